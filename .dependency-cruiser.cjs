@@ -42,7 +42,7 @@ module.exports = {
       forbid(
         `${name}-type-imports`,
         { path: folders(name) },
-        { path: folders('base/contract', ...types), dependencyTypesNot: ['type-only'] },
+        { path: folders('base/types', ...types), dependencyTypesNot: ['type-only'] },
       ),
     ]),
     forbid('worker-code-only-inline', { path: folders('workers'), pathNot: '/inline/' }, { path: folders('worker') }),
@@ -53,15 +53,15 @@ module.exports = {
       outside(folders('base', 'platform', 'addons'), EXTENSION),
     ),
     forbid('extension-only-for-addons', outside(folders('addons')), { path: EXTENSION }),
-    forbid('internals-are-private', outside(folders('addons/(command|testing|threads)')), {
+    forbid('internals-are-private', outside(folders('addons/(cli|testing|threads)')), {
       path: '^src/pool/internals\\.ts$',
     }),
     forbid(
       'independent-addons',
-      { path: '^src/addons/([^/]+)/', pathNot: folders('addons/command') },
+      { path: '^src/addons/([^/]+)/', pathNot: folders('addons/cli') },
       { path: folders('addons'), pathNot: '^src/addons/$1/' },
     ),
-    forbid('nats-is-optional', outside('^src/nats\\.ts$', folders('addons/(nats|command)')), {
+    forbid('nats-is-optional', outside('^src/nats\\.ts$', folders('addons/(nats|cli)')), {
       path: [folders('addons/nats'), '@nats-io/'],
     }),
     forbid(
@@ -73,11 +73,9 @@ module.exports = {
     ),
 
     // These keep Node out of browser bundles.
-    forbid(
-      'no-node-builtins',
-      outside(folders('platform/node', 'addons/(journal|nats|monitor/report|plugin|command)')),
-      { dependencyTypes: ['core'] },
-    ),
+    forbid('no-node-builtins', outside(folders('platform/node', 'addons/(journal|nats|monitor/report|plugin|cli)')), {
+      dependencyTypes: ['core'],
+    }),
     forbid('use-platform-alias', outside(folders('platform')), {
       path: '^src/platform/[^/]+/(node|browser)-(main|worker)\\.ts$',
       dependencyTypesNot: ['aliased', 'type-only'],

@@ -12,7 +12,7 @@ export const alias = [
   { find: /^rearguard$/, replacement: at('src/index.ts') },
   { find: /^rearguard\/(\w+)$/, replacement: at('src/$1.ts') },
   { find: /^#platform$/, replacement: at('src/platform/node/node-main.ts') },
-  { find: /^#codec$/, replacement: at('src/base/wire/binary-codec.ts') },
+  { find: /^#codec$/, replacement: at('src/base/protocol/binary-codec.ts') },
   { find: /^#inline$/, replacement: at('src/workers/link/inline/eager-inline.ts') },
   { find: /^#node-option-rules$/, replacement: at('src/pool/options/node-option-rules.ts') },
   { find: /^#development$/, replacement: at('src/base/development.ts') },

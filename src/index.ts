@@ -5,20 +5,6 @@
  * @group Reference
  */
 
-export type { LogLine } from './base/contract/log-line.js';
-export type { DeadLetter, FailedAttempt, Outcome } from './base/contract/outcome.js';
-export type {
-  OpenPoolOptions,
-  PoolOptions,
-  SolveOptions,
-  TaskOptions,
-  WorkerPoolOptions,
-} from './base/contract/pool-options.js';
-export type { Phase, PoolStatus, WorkerStatus } from './base/contract/pool-status.js';
-export type { MemberState, Quorum } from './base/contract/quorum.js';
-export type { DemandScheduler, Scheduler } from './base/contract/scheduler.js';
-export type { ThreadScheduler } from './base/contract/thread-scheduler.js';
-export type { WorkerInput, WorkerOf } from './base/contract/worker-input.js';
 export {
   OptionError,
   OverflowError,
@@ -33,15 +19,29 @@ export {
   WorkerLostError,
 } from './base/errors/error-classes.js';
 export type { Serializer } from './base/serialization/serializer.js';
+export type { LogLine } from './base/types/log-line.js';
+export type { DeadLetter, FailedAttempt, Outcome } from './base/types/outcome.js';
+export type {
+  CreatePoolOptions,
+  PoolOptions,
+  SolveOptions,
+  TaskOptions,
+  WorkerPoolOptions,
+} from './base/types/pool-options.js';
+export type { Phase, PoolStatus, WorkerStatus } from './base/types/pool-status.js';
+export type { MemberState, Quorum } from './base/types/quorum.js';
+export type { DemandScheduler, Scheduler } from './base/types/scheduler.js';
+export type { ThreadScheduler } from './base/types/thread-scheduler.js';
+export type { WorkerOf, WorkerSource } from './base/types/worker-source.js';
+export { createPool } from './pool/api/create-pool.js';
 export { drainOnSignals } from './pool/api/drain-on-signals.js';
 export { mapAsync } from './pool/api/map-async.js';
-export { openPool } from './pool/api/open-pool.js';
 export type { Pool } from './pool/api/pool.js';
+export type { PoolObservable } from './pool/api/pool-observable.js';
 export { pullFrom } from './pool/api/pull-from.js';
 export { sharedPool } from './pool/api/shared-pool.js';
 export { solveWith } from './pool/api/solve-with.js';
 export { workerPool } from './pool/api/worker-pool.js';
-export type { WorkerPool } from './pool/api/worker-pool-observable.js';
 export type { PausableObservable } from './pool/streams/pausable-observable.js';
 export { fromDemand } from './scheduler/adapters/from-demand.js';
 export { fromThread } from './scheduler/adapters/from-thread.js';

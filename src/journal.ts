@@ -13,8 +13,8 @@ export {
   type JournalSummary,
   readJournal,
 } from './addons/journal/read-journal.js';
-export type { Journal } from './base/contract/journal.js';
-export type { LogLine } from './base/contract/log-line.js';
-export type { FailedAttempt } from './base/contract/outcome.js';
-export type { Percentiles } from './base/contract/pool-status.js';
 export { RearguardError } from './base/errors/error-classes.js';
+export type { Journal } from './base/types/journal.js';
+export type { LogLine } from './base/types/log-line.js';
+export type { FailedAttempt } from './base/types/outcome.js';
+export type { Percentiles } from './base/types/pool-status.js';

@@ -13,6 +13,6 @@ export type {
   PoolStatus,
   SolverStatus,
   WorkerStatus,
-} from './base/contract/pool-status.js';
-export type { MemberState } from './base/contract/quorum.js';
-export type { Several, Solve, Solved, Steps, TaskContext } from './base/contract/solver.js';
+} from './base/types/pool-status.js';
+export type { MemberState } from './base/types/quorum.js';
+export type { ResultStream, Solve, SolverResult, Steps, TaskContext } from './base/types/solver.js';

@@ -14,5 +14,5 @@ export type {
   PoolStatus,
   SolverStatus,
   WorkerStatus,
-} from './base/contract/pool-status.js';
-export type { MemberState } from './base/contract/quorum.js';
+} from './base/types/pool-status.js';
+export type { MemberState } from './base/types/quorum.js';

@@ -6,6 +6,14 @@
  */
 
 export { type InlineWorkerOptions, inlineWorker } from './addons/testing/inline-worker.js';
-export type { LinkFault } from './base/contract/link-fault.js';
-export type { Solvers, SolversModule } from './base/contract/named-solvers.js';
-export type { Several, Solve, Solved, SolverHooks, SolverModule, Steps, TaskContext } from './base/contract/solver.js';
+export type { LinkFault } from './base/types/link-fault.js';
+export type { Solvers, SolversModule } from './base/types/named-solvers.js';
+export type {
+  ResultStream,
+  Solve,
+  SolverHooks,
+  SolverModule,
+  SolverResult,
+  Steps,
+  TaskContext,
+} from './base/types/solver.js';

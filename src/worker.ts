@@ -5,11 +5,19 @@
  * @group Reference
  */
 
-export type { Solvers, SolversModule } from './base/contract/named-solvers.js';
-export type { Several, Solve, Solved, SolverHooks, SolverModule, Steps, TaskContext } from './base/contract/solver.js';
-export type { MakeTasks, SchedulerModule } from './base/contract/thread-scheduler.js';
-export type { TransferList } from './base/contract/transfer-list.js';
 export type { Serializer } from './base/serialization/serializer.js';
+export type { Solvers, SolversModule } from './base/types/named-solvers.js';
+export type {
+  ResultStream,
+  Solve,
+  SolverHooks,
+  SolverModule,
+  SolverResult,
+  Steps,
+  TaskContext,
+} from './base/types/solver.js';
+export type { SchedulerModule, TaskFactory } from './base/types/thread-scheduler.js';
+export type { TransferList } from './base/types/transfer-list.js';
 export { exposeScheduler } from './worker/expose/expose-scheduler.js';
 export { exposeSolver } from './worker/expose/expose-solver.js';
 export { exposeSolvers } from './worker/expose/expose-solvers.js';

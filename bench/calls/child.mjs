@@ -14,8 +14,8 @@ const { idleStreams = 0 } = contestants.find(({ pool }) => pool === poolName);
 
 async function startPool() {
   if (poolName === 'rearguard' || idleStreams > 0) {
-    const { openPool } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
-    const pool = openPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE });
+    const { createPool } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
+    const pool = createPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE });
     for (let i = 0; i < idleStreams; i++) pool.solve(NEVER).subscribe();
     await pool.ready;
     return pool;

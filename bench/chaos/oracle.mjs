@@ -23,7 +23,7 @@ export function slackOf(plan) {
  *
  * @param {{ lost: number, late: number }} slack how often an attempt may fail for reasons outside the task
  */
-export function endsOf(task, { errors, maxAttempts, timeout }, slack) {
+export function endsOf(task, { errors, maxCrashes, timeout }, slack) {
   if (task.uncloneable) return new Set(['TaskError@1']);
   const ends = new Set();
   const seen = new Set();
@@ -34,7 +34,7 @@ export function endsOf(task, { errors, maxAttempts, timeout }, slack) {
     const next = (error, lost2, late2) => {
       const isLoss = error === 'WorkerLostError';
       const [failed2, losses2] = isLoss ? [failed, losses + 1] : [failed + 1, losses];
-      if (isLoss ? losses2 >= maxAttempts : failed2 >= errors) ends.add(`${error}@${attempt}`);
+      if (isLoss ? losses2 >= maxCrashes : failed2 >= errors) ends.add(`${error}@${attempt}`);
       else go(attempt + 1, failed2, losses2, lost2, late2);
     };
     const own = DEEDS[deedAt(task, attempt)].ends;

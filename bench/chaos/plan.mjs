@@ -19,8 +19,8 @@ const poolShape = fc.record({
   queueCapacity: fc.constantFrom(4, 32, 256),
   batch: fc.constantFrom('auto', 'auto', 1, 8),
   idleTimeout: fc.constantFrom(5, 50, 200),
-  grace: fc.constantFrom(0, 50),
-  recycle: fc.constantFrom(undefined, { afterTasks: 20 }, { afterTasks: 75 }, { afterMs: 400 }),
+  gracePeriod: fc.constantFrom(0, 50),
+  recycle: fc.constantFrom(undefined, { maxTasks: 20 }, { maxTasks: 75 }, { maxAge: 400 }),
 });
 
 const streamShape = fc.record({
@@ -29,7 +29,7 @@ const streamShape = fc.record({
   timed: chance(50),
   errors: fc.integer({ min: 1, max: 3 }),
   delay: fc.constantFrom(0, 3, 20),
-  maxAttempts: fc.integer({ min: 1, max: 3 }),
+  maxCrashes: fc.integer({ min: 1, max: 3 }),
   share: fc.integer({ min: 4, max: 16 }),
   slowConsumer: chance(25),
 });
@@ -105,7 +105,7 @@ export function planOf(seed, count, isolation = 'thread') {
     kind: 'run',
     timeout: TIMEOUT_MS,
     errors: 1,
-    maxAttempts: 3,
+    maxCrashes: 3,
     tasks: tasksOf(MOST_TASKS_OF_RUN, kindsFor(true, strays, isolation), true, 100),
   });
   // `oom` is slow and therefore rarely drawn. This ensures that every plan has at least one.

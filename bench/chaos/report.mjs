@@ -7,7 +7,7 @@ const number = (value) => value.toLocaleString('en');
 
 /** Describes a plan in one line. */
 export function describe({ seed, rate, pool, streams }) {
-  const { size, concurrency, batch, queueCapacity, recycle, grace, idleTimeout } = pool;
+  const { size, concurrency, batch, queueCapacity, recycle, gracePeriod, idleTimeout } = pool;
   const tasks = streams.reduce((sum, stream) => sum + stream.tasks.length, 0);
   const old = recycle ? Object.entries(recycle).map(([name, value]) => `recycle.${name} ${value}`) : [];
   const parts = [
@@ -18,7 +18,7 @@ export function describe({ seed, rate, pool, streams }) {
     `batch ${batch}`,
     `queue ${queueCapacity}`,
     ...old,
-    `grace ${grace}`,
+    `gracePeriod ${gracePeriod}`,
     `idle ${idleTimeout}`,
     streams.map(({ kind, cancel }) => (cancel ? `${kind} (${cancel.how})` : kind)).join(' + '),
   ];

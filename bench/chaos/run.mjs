@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openPool } from '../../dist/node/index.js';
+import { createPool } from '../../dist/node/index.js';
 import { KINDS } from './deeds.mjs';
 import { Ledger } from './ledger.mjs';
 import { startStream } from './streams.mjs';
@@ -36,11 +36,11 @@ export async function run(plan, { stallMs = STALL_MS, progress } = {}) {
   const folder = plan.pool.isolation === 'process' ? mkdtempSync(join(tmpdir(), 'chaos-')) : undefined;
   const begunFile = folder && join(folder, 'begun');
   const ledger = new Ledger(plan);
-  const pool = openPool(new URL('./chaos.worker.mjs', import.meta.url), {
+  const pool = createPool(new URL('./chaos.worker.mjs', import.meta.url), {
     ...plan.pool,
     stopTimeout: 2_000,
     resourceLimits: RESOURCE_LIMITS,
-    setupData: { begun: begunFile ?? begun },
+    workerData: { begun: begunFile ?? begun },
     execArgv: [],
   });
   let status;

@@ -17,7 +17,7 @@ export function startStream(pool, stream, name, ledger) {
 }
 
 function startFeed(pool, stream, name, ledger) {
-  const { kind, errors, delay, maxAttempts, timeout, slowConsumer, cancel } = stream;
+  const { kind, errors, delay, maxCrashes, timeout, slowConsumer, cancel } = stream;
   const controller = new AbortController();
   let seen = 0;
   let state = 'running';
@@ -40,7 +40,7 @@ function startFeed(pool, stream, name, ledger) {
       if (cancel && ++seen === cancel.after) leave();
     };
     const options = {
-      maxAttempts,
+      maxCrashes,
       timeout,
       retry: { attempts: errors, delay },
       signal: cancel?.how === 'signal' ? controller.signal : undefined,

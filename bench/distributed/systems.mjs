@@ -1,7 +1,7 @@
 // `consume` runs in each consumer process. `connect` runs in the caller, and its `solve` resolves when all tasks are done.
 import { setTimeout as pause } from 'node:timers/promises';
 import { count, lastValueFrom } from 'rxjs';
-import { openPool, pullFrom, solveWith } from '../../dist/node/index.js';
+import { createPool, pullFrom, solveWith } from '../../dist/node/index.js';
 import { openNatsQueue, remote, serve } from '../../dist/node/nats.js';
 import { startNatsServer } from '../../test/support/nats/nats-server.mjs';
 import { startRedis } from '../../test/support/redis-server.mjs';
@@ -11,7 +11,7 @@ const POLL_MS = 20;
 const BULK_SIZE = 1_000;
 
 async function startPool(size) {
-  const pool = openPool(new URL('./sleep.worker.mjs', import.meta.url), { size });
+  const pool = createPool(new URL('./sleep.worker.mjs', import.meta.url), { size });
   await pool.ready;
   return pool;
 }

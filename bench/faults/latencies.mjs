@@ -1,4 +1,4 @@
-import { openPool } from '../../dist/node/index.js';
+import { createPool } from '../../dist/node/index.js';
 import { RESOURCE_LIMITS, WORKERS } from './limits.mjs';
 
 const TIMEOUT_MS = 200;
@@ -26,9 +26,9 @@ const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
  * @param {number} runs
  */
 export async function latency({ fault, what, aimMs, timeout }, runs) {
-  const pool = openPool(new URL('./latency.worker.mjs', import.meta.url), {
+  const pool = createPool(new URL('./latency.worker.mjs', import.meta.url), {
     size: WORKERS,
-    grace: 50,
+    gracePeriod: 50,
     resourceLimits: RESOURCE_LIMITS,
   });
   const outcome = [];
@@ -42,7 +42,7 @@ export async function latency({ fault, what, aimMs, timeout }, runs) {
       if (lostIds(quorum).some((id) => !lostBefore.includes(id))) lostAt ??= nowMs();
     });
     const endedAt = await new Promise((resolve, reject) => {
-      pool.outcomes([{ fault, at }], { maxAttempts: 1, timeout }).subscribe({
+      pool.outcomes([{ fault, at }], { maxCrashes: 1, timeout }).subscribe({
         next: ({ status }) => (status === 'failed' ? resolve(nowMs()) : reject(new Error(`${fault}: ${status}`))),
         error: reject,
       });

@@ -2,10 +2,10 @@
 import { from, map } from 'rxjs';
 
 // `BENCH_BUILD` is the address of the checkout that `--before` names.
-const { openPool, pullFrom, solveWith } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
+const { createPool, pullFrom, solveWith } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
 
 const [name, count] = process.argv.slice(2);
-const open = () => openPool(new URL('./tiny.worker.mjs', import.meta.url), { size: 2 });
+const open = () => createPool(new URL('./tiny.worker.mjs', import.meta.url), { size: 2 });
 const pools = name === 'two' ? [open(), open()] : [open()];
 
 const same = map((n) => n);

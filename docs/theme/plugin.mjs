@@ -34,7 +34,7 @@ function linked(project, name) {
   return found;
 }
 
-/** A link, or a name with a capital in it, such as `openPool` or `PoolOptions.grace`. Others, such as `report`, are options too. */
+/** A link, or a name with a capital in it, such as `createPool` or `PoolOptions.gracePeriod`. Others, such as `report`, are options too. */
 const NAME_IN_COMMENT = /<a\b.*?<\/a>|<code>([a-z]*[A-Z][\w$.]*)<\/code>/gs;
 
 const AS_TEXT = /(media\/[^"/]+\.(?:ts|mjs|cjs|js|json|sh|yaml)|media\/LICENSE)(?=")/g;

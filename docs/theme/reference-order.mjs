@@ -5,14 +5,14 @@
  * The name of an entry point stands for its other functions and classes. Helper types have pages, but are only linked to.
  */
 export const USES = {
-  'Run tasks': ['workerPool', 'solveWith', 'openPool', 'sharedPool', 'drainOnSignals', 'WorkerPool', 'Pool'],
+  'Run tasks': ['workerPool', 'solveWith', 'createPool', 'sharedPool', 'drainOnSignals', 'PoolObservable', 'Pool'],
   'Write workers': [
     'exposeSolver',
     'exposeSolvers',
     'transfer',
     'RetryAfterError',
     'TaskContext',
-    'WorkerInput',
+    'WorkerSource',
     'WorkerOf',
   ],
   'Feed a pool': [
@@ -49,13 +49,13 @@ export const USES = {
 
 /** The sections of a long list of options. */
 export const OPTION_TOPICS = {
-  'Tasks and workers': ['scheduler', 'worker', 'solver', 'spread', 'size', 'concurrency', 'setupData', 'signal'],
+  'Tasks and workers': ['scheduler', 'worker', 'solver', 'spread', 'size', 'concurrency', 'workerData', 'signal'],
   'Many machines': ['connection', 'ackWait', 'replicas'],
   Results: ['ordered', 'processResult', 'processConcurrency', 'onOutcome', 'onProgress', 'total'],
-  Failures: ['retry', 'timeout', 'grace', 'deadLetters', 'maxAttempts', 'rerun', 'journal', 'id'],
+  Failures: ['retry', 'timeout', 'gracePeriod', 'deadLetters', 'maxCrashes', 'rerun', 'journal', 'id'],
   Backpressure: ['maxQueue', 'queueCapacity', 'queueBytes', 'resultCapacity', 'resultBytes', 'overflow', 'onDropped'],
   Scheduling: ['priority', 'rate', 'key', 'perKey'],
-  Messages: ['payload', 'transferTask', 'batch', 'serializer', 'checkClones'],
+  Messages: ['payload', 'transferList', 'batch', 'serializer', 'checkClones'],
   'Threads and processes': ['isolation', 'name', 'logs', 'env', 'execArgv', 'cwd', 'resourceLimits'],
   'Starting and stopping': [
     'recycle',

@@ -1,4 +1,4 @@
-import { type Outcome, openPool, type Pool, type WorkerOf } from 'rearguard';
+import { createPool, type Outcome, type Pool, type WorkerOf } from 'rearguard';
 import type { Observable } from 'rxjs';
 import {
   distance,
@@ -34,7 +34,7 @@ export class Crew {
       this.threads.push(thread);
       return thread;
     };
-    this.pool = openPool(worker, { size: this.size, queueCapacity: QUEUE_CAPACITY, batch: 1 });
+    this.pool = createPool(worker, { size: this.size, queueCapacity: QUEUE_CAPACITY, batch: 1 });
   }
 
   /** All tiles of a view, at every level of detail. Unsubscribing cancels those that are not done. */

@@ -5,16 +5,16 @@ const SAMPLES = 48;
 /** How busy each worker was, sample by sample. */
 export class BusyHistory {
   private readonly shares = new Map<number, number[]>();
-  private readonly busyMs = new Map<number, number>();
+  private readonly busyTime = new Map<number, number>();
   private at = performance.now();
 
   sample(workers: readonly WorkerStatus[]): void {
     const now = performance.now();
     const elapsed = Math.max(1, now - this.at);
     this.at = now;
-    for (const { id, busyMs } of workers) {
-      const share = Math.min(1, Math.max(0, (busyMs - (this.busyMs.get(id) ?? busyMs)) / elapsed));
-      this.busyMs.set(id, busyMs);
+    for (const { id, busyTime } of workers) {
+      const share = Math.min(1, Math.max(0, (busyTime - (this.busyTime.get(id) ?? busyTime)) / elapsed));
+      this.busyTime.set(id, busyTime);
       this.shares.set(id, [...(this.shares.get(id) ?? new Array<number>(SAMPLES).fill(0)), share].slice(-SAMPLES));
     }
   }

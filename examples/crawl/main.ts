@@ -27,7 +27,7 @@ const worker: WorkerOf<typeof import('./page.worker.js')> = new URL('./page.work
 workerPool({
   scheduler: [start],
   worker,
-  setupData: site,
+  workerData: site,
 }).subscribe({
   next: (page) => pages.set(page.page, page),
   error(error) {

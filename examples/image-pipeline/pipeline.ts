@@ -1,4 +1,4 @@
-import { openPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import type { Observable } from 'rxjs';
 import type { Filter } from './image.worker.js';
 
@@ -11,7 +11,7 @@ const worker: WorkerOf<typeof import('./image.worker.js')> = () =>
   new Worker(new URL('./image.worker.ts', import.meta.url), { type: 'module' });
 
 // Each worker holds one full-size photo at a time. In a component, call `pool.terminate()` when it is destroyed.
-const pool = openPool(worker, { size: Math.min(navigator.hardwareConcurrency, 4) });
+const pool = createPool(worker, { size: Math.min(navigator.hardwareConcurrency, 4) });
 
 /**
  * Emits a filtered thumbnail for each file. A file that fails goes to `onFailure`, and the others continue.
@@ -33,7 +33,7 @@ export function createThumbnails(
     solveWith(pool, {
       solver: 'applyFilter',
       payload: ({ pixels }) => ({ pixels, filter }),
-      transferTask: ({ pixels }) => [pixels.data.buffer],
+      transferList: ({ pixels }) => [pixels.data.buffer],
       processResult: (blob, { file }) => ({ file, blob }),
       deadLetters: ({ task, error }) => onFailure(task.file, error),
     }),

@@ -3,7 +3,7 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { parseArgs } from 'node:util';
-import { openPool, PoolClosedError, TaskError, type WorkerOf } from 'rearguard';
+import { createPool, PoolClosedError, TaskError, type WorkerOf } from 'rearguard';
 
 const { values: given } = parseArgs({
   options: {
@@ -14,7 +14,7 @@ const { values: given } = parseArgs({
 });
 
 const worker: WorkerOf<typeof import('./factor.worker.js')> = new URL('./factor.worker.js', import.meta.url);
-const pool = openPool(worker, {
+const pool = createPool(worker, {
   size: given.workers === undefined ? undefined : Number(given.workers),
 });
 

@@ -1,4 +1,4 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { catchError, distinctUntilChanged, fromEvent, map, of, scan, startWith, switchMap } from 'rxjs';
 import { addShard, NEW_SEARCH, tasksFor } from './search.js';
 import { input, render, renderPoolStatus } from './view.js';
@@ -8,10 +8,10 @@ const worker: WorkerOf<typeof import('./search.worker.js')> = () =>
 
 // The pool outlives the searches, so the workers index the data only once. Each has its own copy, hence the cap.
 // In a component, call `pool.terminate()` when it is destroyed.
-const pool = openPool(worker, {
+const pool = createPool(worker, {
   size: Math.min(navigator.hardwareConcurrency, 4),
   // A worker that stays busy with a cancelled task is replaced. Indexing again is expensive, so wait longer than usual.
-  grace: 2_000,
+  gracePeriod: 2_000,
 });
 
 /** Emits the best matches so far after each shard. Unsubscribing cancels the remaining shards. */

@@ -1,7 +1,7 @@
 // The two limits of a stream: how many tasks it may pull, and how many results it may produce.
 
-import type { Task } from '../base/contract/task.js';
 import { SMALL_TASK_BYTES } from '../base/serialization/estimate-bytes.js';
+import type { Task } from '../base/types/task.js';
 import type { DispatchState } from './dispatch-state.js';
 import type { TaskStream } from './task-stream.js';
 

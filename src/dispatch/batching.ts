@@ -1,10 +1,10 @@
 // How many tasks share a message, and how that message is built.
 
 import { cloneError, snapshot } from '#codec';
-import type { Task } from '../base/contract/task.js';
+import { encodeError } from '../base/protocol/encode-error.js';
+import type { TasksFrame } from '../base/protocol/worker-frames.js';
 import { encodeWith, keptBytes } from '../base/serialization/serializer.js';
-import { encodeError } from '../base/wire/encode-error.js';
-import type { TasksFrame } from '../base/wire/worker-frames.js';
+import type { Task } from '../base/types/task.js';
 import { maxUnsettled, resultsPerSlot } from './backpressure.js';
 import type { DispatchState } from './dispatch-state.js';
 import { endAttempts, failWithoutRetry } from './task-lifecycle.js';
@@ -35,8 +35,8 @@ export const backlogMs = (state: DispatchState): number => 2 * Math.max(BATCH_MS
 const isShort = (state: DispatchState, taskMs = Infinity): boolean => taskMs < Math.min(BATCH_MS, targetMs(state));
 
 /** Updates the estimated running time of a task. The batch size follows it, and at most doubles, like TCP slow start. */
-export function recordRunTime(state: DispatchState, stream: TaskStream, ranMs: number, count: number): void {
-  const measured = ranMs / count;
+export function recordRunTime(state: DispatchState, stream: TaskStream, runTime: number, count: number): void {
+  const measured = runTime / count;
   const estimate = stream.taskMs ?? measured;
   let weight = count / (count + SMOOTHING_TASKS);
   // The first tasks run code that is not compiled yet, so faster ones replace their time at once.

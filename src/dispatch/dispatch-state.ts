@@ -1,7 +1,7 @@
 import type { SchedulerLike } from 'rxjs';
-import type { StreamId, Task, WorkerId } from '../base/contract/task.js';
-import type { QueueContext, SendTime } from '../base/contract/task-queue.js';
 import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
+import type { StreamId, Task, WorkerId } from '../base/types/task.js';
+import type { QueueContext, SendTime } from '../base/types/task-queue.js';
 import { FairQueue } from './fair-queue.js';
 import type { ObserverHub } from './observer-hub.js';
 import { RateLimiter } from './rate-limiter.js';

@@ -1,11 +1,11 @@
 import { noop } from 'rxjs';
-import type { Rate } from '../base/contract/pool-options.js';
-import type { Restored } from '../base/contract/source.js';
-import type { Marks, StreamId, Task, WorkerId } from '../base/contract/task.js';
 import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
+import type { RunningLease } from '../base/protocol/shared-lease-state.js';
+import type { UpFrame } from '../base/protocol/worker-frames.js';
 import { estimateBytes } from '../base/serialization/estimate-bytes.js';
-import type { RunningLease } from '../base/wire/shared-lease-state.js';
-import type { UpFrame } from '../base/wire/worker-frames.js';
+import type { Rate } from '../base/types/pool-options.js';
+import type { Restored } from '../base/types/source.js';
+import type { Marks, StreamId, Task, WorkerId } from '../base/types/task.js';
 import type { Loss } from '../workers/link/link.js';
 import { demand } from './backpressure.js';
 import { shouldCoalesce } from './batching.js';
@@ -281,7 +281,7 @@ export class Dispatcher {
   addWorker(id: WorkerId, ignoresAbort: boolean): void {
     const { state } = this;
     this.post(() => {
-      const worker = new WorkerLeases(id, ignoresAbort, state.options.recycle.afterTasks ?? Infinity);
+      const worker = new WorkerLeases(id, ignoresAbort, state.options.recycle.maxTasks ?? Infinity);
       state.workers = [...state.workers, worker].sort((a, b) => a.id - b.id);
     });
   }

@@ -51,10 +51,10 @@ export class FairQueue extends Heap<TaskStream> {
   }
 
   /** Replaces the estimate for tasks that still count as in flight with their measured running time. */
-  correct(stream: TaskStream, count: number, ranMs: number): void {
+  correct(stream: TaskStream, count: number, runTime: number): void {
     const { share } = stream;
     const estimated = (share.estimatedMs * count) / stream.inFlight;
-    const correction = Math.max(ranMs, MIN_CHARGE_MS * count) - estimated;
+    const correction = Math.max(runTime, MIN_CHARGE_MS * count) - estimated;
     if (stream.taskMs === undefined) this.newStreamsMs += correction;
     share.estimatedMs -= estimated;
     this.add(stream, correction);

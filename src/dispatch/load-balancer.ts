@@ -1,5 +1,5 @@
 import { noop } from 'rxjs';
-import type { Task } from '../base/contract/task.js';
+import type { Task } from '../base/types/task.js';
 import { freeCapacity, isHead, nextTask } from './backpressure.js';
 import { canQueueIn, nextBatchSize, sendBatch } from './batching.js';
 import type { DispatchState } from './dispatch-state.js';

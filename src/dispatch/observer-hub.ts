@@ -1,6 +1,6 @@
-import type { ObservedLoss, Observer } from '../base/contract/pool-observer.js';
-import type { Phase } from '../base/contract/pool-status.js';
-import type { StreamId, Task, WorkerId } from '../base/contract/task.js';
+import type { ObservedLoss, Observer } from '../base/types/pool-observer.js';
+import type { Phase } from '../base/types/pool-status.js';
+import type { StreamId, Task, WorkerId } from '../base/types/task.js';
 
 /** Passes the events of a pool on to its observers. */
 export class ObserverHub {

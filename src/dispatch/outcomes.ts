@@ -1,12 +1,12 @@
 // What happens to tasks when their worker answers or is lost.
 
 import { discard } from '#codec';
-import type { LeaseId, Task } from '../base/contract/task.js';
 import { OptionError } from '../base/errors/error-classes.js';
+import { decodeError, restMsOf } from '../base/protocol/decode-error.js';
+import { type RunningLease, tagOf } from '../base/protocol/shared-lease-state.js';
+import type { EncodedError, OutcomesFrame, PartsFrame, ProgressFrame } from '../base/protocol/worker-frames.js';
 import { decodeWith } from '../base/serialization/serializer.js';
-import { decodeError, restMsOf } from '../base/wire/decode-error.js';
-import { type RunningLease, tagOf } from '../base/wire/shared-lease-state.js';
-import type { EncodedError, OutcomesFrame, PartsFrame, ProgressFrame } from '../base/wire/worker-frames.js';
+import type { LeaseId, Task } from '../base/types/task.js';
 import type { Loss } from '../workers/link/link.js';
 import { recordRunTime } from './batching.js';
 import type { DispatchState } from './dispatch-state.js';
@@ -71,15 +71,15 @@ export function onOutcomes(state: DispatchState, worker: WorkerLeases, frame: Ou
     if (!settle) continue;
     deliver(state, worker, frame, tasks, from, at);
     from = at + 1;
-    const ranMs = frame.times?.[at] ?? frame.ranMs / values.length;
-    endAttempts(state, stream, [task], ranMs);
-    settle(ranMs);
+    const runTime = frame.times?.[at] ?? frame.runTime / values.length;
+    endAttempts(state, stream, [task], runTime);
+    settle(runTime);
   }
   if (stream) deliver(state, worker, frame, tasks, from, tasks.length);
 }
 
 /** Handles an outcome other than a single result. It is called once the results before it are delivered. */
-type Settle = (ranMs: number) => void;
+type Settle = (runTime: number) => void;
 
 function deliver(
   state: DispatchState,
@@ -95,29 +95,29 @@ function deliver(
   const results = isWhole ? frame.values : frame.values.slice(from, to);
   const stream = state.streamOf(tasks[0] as Task);
   const times = frame.times?.slice(from, to);
-  const meanMs = frame.ranMs / all.length;
-  const ranMs = times ? times.reduce((sum, ms) => sum + ms) : meanMs * tasks.length;
-  endAttempts(state, stream, tasks, ranMs);
+  const meanMs = frame.runTime / all.length;
+  const runTime = times ? times.reduce((sum, ms) => sum + ms) : meanMs * tasks.length;
+  endAttempts(state, stream, tasks, runTime);
   succeed(state, stream, tasks, results, times ?? meanMs, frame.bytes / all.length);
-  recordSuccess(state, worker, stream, ranMs, tasks.length);
+  recordSuccess(state, worker, stream, runTime, tasks.length);
 }
 
 function recordSuccess(
   state: DispatchState,
   worker: WorkerLeases,
   stream: TaskStream,
-  ranMs: number,
+  runTime: number,
   count: number,
 ): void {
   worker.isHealthy = true;
   worker.failedTasks = 0;
-  recordRunTime(state, stream, ranMs, count);
+  recordRunTime(state, stream, runTime, count);
 }
 
 function streamEnded(state: DispatchState, worker: WorkerLeases, task: Task): Settle {
-  return (ranMs) => {
+  return (runTime) => {
     complete(state, task);
-    recordSuccess(state, worker, state.streamOf(task), ranMs, 1);
+    recordSuccess(state, worker, state.streamOf(task), runTime, 1);
   };
 }
 
@@ -135,12 +135,12 @@ function accept(
     children = encoded?.map((data) => decodeWith(state.serializer, data));
     values[at] = decodeWith(state.serializer, values[at]);
   } catch (cause) {
-    return (ranMs) => retryOrFail(state, task, taskError(task, cause), cause, ranMs);
+    return (runTime) => retryOrFail(state, task, taskError(task, cause), cause, runTime);
   }
   try {
     handlers.check?.(task, values[at], children, false);
   } catch (cause) {
-    return (ranMs) => failWithoutRetry(state, task, cause, ranMs);
+    return (runTime) => failWithoutRetry(state, task, cause, runTime);
   }
   try {
     if (children && handlers.payload) throw new OptionError('payload', handlers.payload, NO_CHILDREN);
@@ -152,15 +152,15 @@ function accept(
 }
 
 function thrownBySolver(state: DispatchState, task: Task, encoded: EncodedError): Settle {
-  return (ranMs) => {
-    if (state.unsendable.has(task)) return failWithoutRetry(state, task, state.unsendable.get(task), ranMs);
+  return (runTime) => {
+    if (state.unsendable.has(task)) return failWithoutRetry(state, task, state.unsendable.get(task), runTime);
     const stream = state.streamOf(task);
     const cause = decodeThrown(state, encoded);
     const backoffMs = restMsOf(encoded);
-    if (backoffMs !== undefined) return backOff(state, task, cause, backoffMs, ranMs);
+    if (backoffMs !== undefined) return backOff(state, task, cause, backoffMs, runTime);
     // Another task had corrupted the worker, so this failure does not count.
-    if (encoded[0]?.isExcused && task.maxAttempts > 1 && stream.canRerun(task)) return stream.queue.putBack([task]);
-    retryOrFail(state, task, taskError(task, cause), cause, ranMs);
+    if (encoded[0]?.isExcused && task.maxCrashes > 1 && stream.canRerun(task)) return stream.queue.putBack([task]);
+    retryOrFail(state, task, taskError(task, cause), cause, runTime);
   };
 }
 
@@ -176,7 +176,7 @@ function decodeThrown({ serializer }: DispatchState, encoded: EncodedError): unk
 }
 
 /** Asks the retry rule about an attempt that has ended in `thrown`. */
-export function retryOrFail(state: DispatchState, task: Task, error: Error, thrown: unknown, ranMs: number): void {
+export function retryOrFail(state: DispatchState, task: Task, error: Error, thrown: unknown, runTime: number): void {
   const stream = state.streamOf(task);
   let delay: number | undefined;
   try {
@@ -184,7 +184,7 @@ export function retryOrFail(state: DispatchState, task: Task, error: Error, thro
   } catch (ruleError) {
     return failStream(state, task, ruleError);
   }
-  recordFailure(state, task, error, ranMs);
+  recordFailure(state, task, error, runTime);
   // Only this pool knows which results of a streaming task were already delivered.
   if (!task.streamed && stream.handlers.source.broker?.redeliver(task.value, task.attempts, delay, thrown)) {
     stream.counters.retried++;
@@ -204,7 +204,7 @@ function failStream(state: DispatchState, task: Task, error: unknown): void {
 }
 
 /** Handles a `RetryAfterError`. It does not count as an attempt, and holds back all tasks with the same key. */
-function backOff(state: DispatchState, task: Task, cause: unknown, ms: number, ranMs: number): void {
+function backOff(state: DispatchState, task: Task, cause: unknown, ms: number, runTime: number): void {
   const stream = state.streamOf(task);
   // Even a solver that always asks for 0 ms must let the event loop turn.
   const delay = Math.max(1, ms);
@@ -212,12 +212,12 @@ function backOff(state: DispatchState, task: Task, cause: unknown, ms: number, r
     const hasSameKey = ({ streamId, key }: Task): boolean => streamId === task.streamId && Object.is(key, task.key);
     for (const worker of state.workers) if (worker.tasks.some(hasSameKey)) revoke(state, worker, worker.load);
   }
-  if (!stream.canRerun(task)) return failWithoutRetry(state, task, cause, ranMs);
+  if (!stream.canRerun(task)) return failWithoutRetry(state, task, cause, runTime);
   retry(state, task, delay, {
     attempt: task.attempts + 1,
     error: taskError(task, cause),
     workerId: task.worker,
-    ranMs,
+    runTime,
   });
 }
 
@@ -296,11 +296,11 @@ export function onWorkerGone(
       requeue(state, task);
       continue;
     }
-    const ranMs = Math.max(0, state.now - task.leasedAt);
+    const runTime = Math.max(0, state.now - task.leasedAt);
     task.losses++;
-    endAttempts(state, stream, [task], ranMs);
-    recordFailure(state, task, workerLostError(task, loss), ranMs);
-    if (task.losses >= task.maxAttempts || !stream.canRerun(task)) fail(state, task);
+    endAttempts(state, stream, [task], runTime);
+    recordFailure(state, task, workerLostError(task, loss), runTime);
+    if (task.losses >= task.maxCrashes || !stream.canRerun(task)) fail(state, task);
     else {
       stream.counters.retried++;
       stream.queue.putBack([task]);

@@ -1,7 +1,7 @@
 import { ArrayQueue } from '../base/collections/array-queue.js';
-import type { Rate } from '../base/contract/pool-options.js';
+import type { Rate } from '../base/types/pool-options.js';
 
-/** A sliding-window log: at most `rate.limit` attempts in any period of `rate.perMs`. */
+/** A sliding-window log: at most `rate.limit` attempts in any period of `rate.interval`. */
 export class RateLimiter {
   rate: Rate;
   private readonly log = new ArrayQueue<{ readonly at: number; readonly count: number }>();
@@ -13,7 +13,7 @@ export class RateLimiter {
 
   /** When the oldest attempt leaves the window. */
   get nextExpiry(): number {
-    return (this.log.peek()?.at ?? Infinity) + this.rate.perMs;
+    return (this.log.peek()?.at ?? Infinity) + this.rate.interval;
   }
 
   remaining(now: number): number {

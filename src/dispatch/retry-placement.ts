@@ -1,7 +1,7 @@
 // A broken worker fails at once, so it is always free and would get every attempt of a task. A retry therefore waits
 // for a worker on which it has not failed. Spark excludes executors for a task in the same way.
 
-import type { Task } from '../base/contract/task.js';
+import type { Task } from '../base/types/task.js';
 import type { DispatchState } from './dispatch-state.js';
 import { failuresOn, park, unpark } from './task-lifecycle.js';
 import type { WorkerLeases } from './worker-leases.js';

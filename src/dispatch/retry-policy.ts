@@ -1,7 +1,7 @@
-import type { Retry } from '../base/contract/pool-options.js';
-import type { Task } from '../base/contract/task.js';
 import { describeValue } from '../base/errors/describe-value.js';
 import { OptionError } from '../base/errors/error-classes.js';
+import type { Retry } from '../base/types/pool-options.js';
+import type { Task } from '../base/types/task.js';
 import { isDuration } from '../platform/option-rules.js';
 
 /**

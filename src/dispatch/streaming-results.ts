@@ -2,9 +2,9 @@
 
 import { DEVELOPMENT } from '#development';
 import { warn } from '#platform';
-import type { StreamingProgress, Task } from '../base/contract/task.js';
 import { describeValue } from '../base/errors/describe-value.js';
 import { OptionError } from '../base/errors/error-classes.js';
+import type { StreamingProgress, Task } from '../base/types/task.js';
 import { freeCapacity, headCapacity, isHead, MAX_CREDIT, nextTask, resultsPerSlot } from './backpressure.js';
 import type { DispatchState } from './dispatch-state.js';
 import { blockedRetry } from './retry-placement.js';

@@ -1,5 +1,5 @@
-import type { Task } from '../base/contract/task.js';
 import { TaskError, TaskTimeoutError, WorkerLostError } from '../base/errors/error-classes.js';
+import type { Task } from '../base/types/task.js';
 import type { Loss } from '../workers/link/link.js';
 
 /** Creates the error of a failed attempt. It names the task and keeps the value that was thrown. */
@@ -34,7 +34,7 @@ export function workerLostError(task: Task, loss: Loss): WorkerLostError {
   const attempt = task.attempts + 1;
   const detail = task.transferList
     ? 'which cannot run again: what it transferred went down with the worker'
-    : `${task.losses} of ${task.maxAttempts} lost workers`;
+    : `${task.losses} of ${task.maxCrashes} lost workers`;
   return new WorkerLostError(
     `worker ${task.worker} ${loss.reason} while it ${task.transferList ? 'had' : 'ran'} task ${task.index} (attempt ${attempt}, ${detail})`,
     task.value,

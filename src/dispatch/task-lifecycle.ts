@@ -1,12 +1,12 @@
 // The transitions of a task: queued ⇄ in flight ⇄ parked, and finally done, failed or cancelled.
 
-import type { FailedAttempt } from '../base/contract/outcome.js';
-import type { Restored } from '../base/contract/source.js';
-import type { LeaseId, Marks, Task, WorkerId } from '../base/contract/task.js';
-import type { TransferList } from '../base/contract/transfer-list.js';
-import { movedArguments, toMove, unwrapMove } from '../base/interop/moved-value.js';
-import { NO_KEY } from '../base/task-marks.js';
-import { encodeError } from '../base/wire/encode-error.js';
+import { movedArguments, toMove, unwrapMove } from '../base/interop/transfer-descriptor.js';
+import { encodeError } from '../base/protocol/encode-error.js';
+import { NO_KEY } from '../base/task-attributes.js';
+import type { FailedAttempt } from '../base/types/outcome.js';
+import type { Restored } from '../base/types/source.js';
+import type { LeaseId, Marks, Task, WorkerId } from '../base/types/task.js';
+import type { TransferList } from '../base/types/transfer-list.js';
 import type { DispatchState } from './dispatch-state.js';
 import { taskError } from './task-errors.js';
 import { type ParkReason, releasePayload, type TaskStream } from './task-stream.js';
@@ -28,7 +28,7 @@ function createTask(state: DispatchState, stream: TaskStream, value: unknown, ma
     key: marks ? marks.key : NO_KEY,
     priority: marks ? marks.priority : 0,
     timeout: marks?.timeout ?? limits.timeout,
-    maxAttempts: limits.maxAttempts,
+    maxCrashes: limits.maxCrashes,
     transferList: undefined,
     payload: undefined,
     queuedAt: stream.lastQueuedAt,
@@ -78,7 +78,7 @@ export function enqueueCall(state: DispatchState, stream: TaskStream, value: unk
   const marked = wrapper?.list ?? movedArguments(value);
   const task = createTask(state, stream, wrapper ? wrapper.value : value, settings.marks);
   task.timeout = settings.timeout;
-  task.maxAttempts = settings.maxAttempts ?? task.maxAttempts;
+  task.maxCrashes = settings.maxCrashes ?? task.maxCrashes;
   if (marked || transfer?.length) setTransferList(state, stream, task, [...(marked ?? []), ...(transfer ?? [])]);
   stream.handlers.onQueued?.(task);
   if (settings.cancellable) {
@@ -151,9 +151,9 @@ export function unpark(state: DispatchState, task: Task): void {
 }
 
 /** Takes tasks that have left their worker out of flight. The caller must requeue, park or settle them. */
-export function endAttempts(state: DispatchState, stream: TaskStream, tasks: readonly Task[], ranMs: number): void {
+export function endAttempts(state: DispatchState, stream: TaskStream, tasks: readonly Task[], runTime: number): void {
   const { streaming } = state.touch(stream);
-  state.ready.correct(stream, tasks.length, ranMs);
+  state.ready.correct(stream, tasks.length, runTime);
   stream.inFlight -= tasks.length;
   if (!streaming) return;
   for (const task of tasks) {
@@ -260,7 +260,7 @@ export function recordFailure(
   state: DispatchState,
   task: Task,
   error: Error,
-  ranMs: number,
+  runTime: number,
   workerId: WorkerId = task.worker,
 ): void {
   const worker = state.worker(workerId);
@@ -269,7 +269,7 @@ export function recordFailure(
     worker.isHealthy = false;
   }
   releasePayload(task);
-  task.history = [...(task.history ?? []), { attempt: ++task.attempts, error, workerId, ranMs }];
+  task.history = [...(task.history ?? []), { attempt: ++task.attempts, error, workerId, runTime }];
 }
 
 const lastFailure = ({ history }: Task): FailedAttempt => history?.at(-1) as FailedAttempt;
@@ -304,8 +304,8 @@ export function fail(state: DispatchState, task: Task): void {
   });
 }
 
-export function failWithoutRetry(state: DispatchState, task: Task, cause: unknown, ranMs: number): void {
-  recordFailure(state, task, taskError(task, cause), ranMs);
+export function failWithoutRetry(state: DispatchState, task: Task, cause: unknown, runTime: number): void {
+  recordFailure(state, task, taskError(task, cause), runTime);
   fail(state, task);
 }
 

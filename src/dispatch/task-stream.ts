@@ -1,7 +1,7 @@
 import { discard } from '#codec';
 import { Heap } from '../base/collections/heap.js';
-import type { StreamId, Task } from '../base/contract/task.js';
-import type { QueueContext, TaskQueue } from '../base/contract/task-queue.js';
+import type { StreamId, Task } from '../base/types/task.js';
+import type { QueueContext, TaskQueue } from '../base/types/task-queue.js';
 import { KeyedQueue } from './queue/keyed-queue.js';
 import { PriorityQueue } from './queue/priority-queue.js';
 import type { Timer } from './timer-queue.js';

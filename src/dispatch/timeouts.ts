@@ -1,7 +1,7 @@
 import { debugging } from '#platform';
-import type { LeaseId, Task } from '../base/contract/task.js';
-import { NO_KEY } from '../base/task-marks.js';
-import { elapsedMs, type RunningLease, tagOf } from '../base/wire/shared-lease-state.js';
+import { elapsedMs, type RunningLease, tagOf } from '../base/protocol/shared-lease-state.js';
+import { NO_KEY } from '../base/task-attributes.js';
+import type { LeaseId, Task } from '../base/types/task.js';
 import { fairClock, wallClock } from '../platform/clocks.js';
 import { DEFAULT_GRACE_MS } from '../platform/default-timeouts.js';
 import type { DispatchState } from './dispatch-state.js';
@@ -11,7 +11,7 @@ import { abort } from './task-lifecycle.js';
 import { TimerQueue } from './timer-queue.js';
 import type { AbandonedLease, WorkerLeases } from './worker-leases.js';
 
-/** The default `grace` for a cancelled task that delays other work. */
+/** The default `gracePeriod` for a cancelled task that delays other work. */
 const CANCEL_GRACE_MS = 250;
 /** A function that cannot see an abort gets this long, because a short task ends sooner than a new worker starts. */
 const UNABORTABLE_GRACE_MS = 20;
@@ -55,8 +55,8 @@ export class Watchdog {
 
   constructor(state: DispatchState) {
     this.state = state;
-    this.graceMs = state.options.grace ?? DEFAULT_GRACE_MS;
-    this.cancelGraceMs = state.options.grace ?? CANCEL_GRACE_MS;
+    this.graceMs = state.options.gracePeriod ?? DEFAULT_GRACE_MS;
+    this.cancelGraceMs = state.options.gracePeriod ?? CANCEL_GRACE_MS;
     this.hasRealWorkers = state.clock === wallClock;
     this.timer = new TimerQueue(this.hasRealWorkers ? fairClock : state.clock, () => state.post(() => this.check()));
   }
@@ -108,14 +108,14 @@ export class Watchdog {
       const isStarved = running.size === 0 && this.hasElapsed(limit, Math.max(task.leasedAt, worker.lastFrameAt));
       return isStarved && !this.isDebugging() ? `it did not begin a task within ${limit} ms` : undefined;
     }
-    const ranMs = this.runTime(task.leasedAt, started);
+    const runTime = this.runTime(task.leasedAt, started);
     // The clock of a task stops while it waits for credit.
-    if (started?.waitsAfterMs !== undefined && ranMs < timeout)
+    if (started?.waitsAfterMs !== undefined && runTime < timeout)
       state.checkTimeoutsBy(state.now + Math.max(10, timeout / 8));
-    else if (this.hasElapsed(timeout, state.now - ranMs) && !this.isDebugging()) {
+    else if (this.hasElapsed(timeout, state.now - runTime) && !this.isDebugging()) {
       const error = timeoutError(task);
       abort(state, worker, [task], 'timeout', error);
-      retryOrFail(state, task, error, error, ranMs);
+      retryOrFail(state, task, error, error, runTime);
     }
     return undefined;
   }
@@ -137,14 +137,18 @@ export class Watchdog {
     if (isQueued) return undefined;
 
     // Without shared memory, it has started at the latest when the task before it ended.
-    const ranMs = !running && state.concurrency === 1 ? state.now - worker.activeAt : this.runTime(leasedAt, started);
+    const runTime = !running && state.concurrency === 1 ? state.now - worker.activeAt : this.runTime(leasedAt, started);
     const isRunning = started !== undefined || !running;
-    const since = Math.max(at, isRunning ? state.now - ranMs : worker.lastFrameAt);
+    const since = Math.max(at, isRunning ? state.now - runTime : worker.lastFrameAt);
     const overdue = (ms: number): string => `it did not give up a task within ${ms} ms`;
     const limit = cause === 'cancel' ? state.options.stopTimeout : graceMs;
     if (this.hasElapsed(limit, since)) return overdue(limit);
     if (!isRunning) return undefined;
-    if (cause === 'cancel' && task.timeout !== undefined && this.hasElapsed(task.timeout + graceMs, state.now - ranMs))
+    if (
+      cause === 'cancel' &&
+      task.timeout !== undefined &&
+      this.hasElapsed(task.timeout + graceMs, state.now - runTime)
+    )
       return overdue(graceMs);
 
     // The shorter limits are not worth failing another task.

@@ -1,14 +1,14 @@
 import type { SchedulerLike } from 'rxjs';
-import type { Rate, Rerun } from '../base/contract/pool-options.js';
-import type { Source } from '../base/contract/source.js';
-import type { Marks, StreamId, Task, WorkerId } from '../base/contract/task.js';
-import type { QueueKind } from '../base/contract/task-queue.js';
-import type { TransferList } from '../base/contract/transfer-list.js';
 import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
+import type { RunningLease } from '../base/protocol/shared-lease-state.js';
+import type { Revoked } from '../base/protocol/task-claims.js';
+import type { DownFrame } from '../base/protocol/worker-frames.js';
 import type { CloneCheck } from '../base/serialization/clone-warning.js';
-import type { RunningLease } from '../base/wire/shared-lease-state.js';
-import type { Revoked } from '../base/wire/task-claims.js';
-import type { DownFrame } from '../base/wire/worker-frames.js';
+import type { Rate, Rerun } from '../base/types/pool-options.js';
+import type { Source } from '../base/types/source.js';
+import type { Marks, StreamId, Task, WorkerId } from '../base/types/task.js';
+import type { QueueKind } from '../base/types/task-queue.js';
+import type { TransferList } from '../base/types/transfer-list.js';
 import type { TaskSink } from '../results/result-sink.js';
 import type { ObserverHub } from './observer-hub.js';
 
@@ -21,9 +21,9 @@ export interface DispatchOptions {
   readonly queueCapacity: number | undefined;
   readonly queueBytes: number | undefined;
   readonly rate: Rate | undefined;
-  readonly grace: number | undefined;
+  readonly gracePeriod: number | undefined;
   readonly stopTimeout: number;
-  readonly recycle: { readonly afterTasks: number | undefined };
+  readonly recycle: { readonly maxTasks: number | undefined };
   readonly isolation: 'thread' | 'process' | undefined;
   readonly serializer: PoolSerializer | undefined;
   readonly checkClones: CloneCheck;
@@ -71,7 +71,7 @@ export interface StreamConfig {
   readonly ackConcurrency?: number | undefined;
   readonly resultCapacity: number;
   readonly resultBytes: number | undefined;
-  readonly maxAttempts: number;
+  readonly maxCrashes: number;
   readonly timeout: number | undefined;
   /** Undefined if a task may have only one result. */
   readonly rerun: Rerun | undefined;
@@ -102,7 +102,7 @@ export interface StreamHandlers extends TaskSink {
 export interface CallSettings {
   readonly marks: Marks | undefined;
   readonly timeout: number | undefined;
-  readonly maxAttempts: number | undefined;
+  readonly maxCrashes: number | undefined;
   readonly transfer: TransferList | undefined;
   readonly delay: number | undefined;
   /** `cancelCalls` may be called for it. */

@@ -1,7 +1,7 @@
 // Batches are sized by an estimate. When it is wrong, unstarted tasks are revoked and return to their queue.
 
 import { noop } from 'rxjs';
-import type { LeaseId } from '../base/contract/task.js';
+import type { LeaseId } from '../base/types/task.js';
 import { backlogMs } from './batching.js';
 import type { DispatchState } from './dispatch-state.js';
 import { endLease, requeue } from './task-lifecycle.js';

@@ -1,7 +1,7 @@
 import type { Subscription } from 'rxjs';
 import { warnOnce } from '#platform';
-import type { Producer } from '../base/contract/pipeline.js';
 import { estimateBytes } from '../base/serialization/estimate-bytes.js';
+import type { Producer } from '../base/types/pipeline.js';
 import { rxjsClock } from '../platform/clocks.js';
 
 export const MIB: number = 2 ** 20;

@@ -1,6 +1,6 @@
 // A Subject breaks the chain of subscribers, but it passes subscriptions and values on synchronously. So the call stack
 // still tells which stage is on its other side.
-import type { Connection, Producer } from '../base/contract/pipeline.js';
+import type { Connection, Producer } from '../base/types/pipeline.js';
 
 type OnConnection = (connection: Connection) => void;
 

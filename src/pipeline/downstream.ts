@@ -1,5 +1,5 @@
 import { BehaviorSubject } from 'rxjs';
-import type { Link } from '../base/contract/pipeline.js';
+import type { Link } from '../base/types/pipeline.js';
 import { mergeMapLimits } from './merge-map-limit.js';
 import { branchesOf, finishingIn, pipelineFrom } from './subscriber-chain.js';
 

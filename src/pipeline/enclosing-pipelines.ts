@@ -1,6 +1,6 @@
-import type { Link, StopRequest, Supplier } from '../base/contract/pipeline.js';
 import { queueMicrotask } from '../base/interop/real-timers.js';
 import { isInner } from '../base/interop/rxjs-internals.js';
+import type { Link, StopRequest, Supplier } from '../base/types/pipeline.js';
 import { connectionOf, headsOf, inletOf, outerOf, pipelineFrom } from './subscriber-chain.js';
 
 /** A pipeline that opens a stream for each of its values, inside `mergeMap`, `concatMap` or `mapAsync`. */

@@ -1,8 +1,8 @@
 import { isObservable } from 'rxjs';
-import type { Connection, ConsumerFailure, Producer, Receiver, Ticket } from '../base/contract/pipeline.js';
-import type { Stage } from '../base/contract/source.js';
 import { Held } from '../base/interop/held.js';
 import { ownValue } from '../base/serialization/clone-fault.js';
+import type { Connection, ConsumerFailure, Producer, Receiver, Ticket } from '../base/types/pipeline.js';
+import type { Stage } from '../base/types/source.js';
 import { MIB, PausedProducers, SOFT_LIMIT_BYTES, SoftLimit } from './backpressure.js';
 import { emittingProducer } from './call-stack.js';
 import { Upstream } from './upstream.js';

@@ -1,6 +1,6 @@
 import { asapScheduler } from 'rxjs';
-import type { Connection, Link } from '../base/contract/pipeline.js';
 import { latestInnersOf, observeInners } from '../base/interop/rxjs-internals.js';
+import type { Connection, Link } from '../base/types/pipeline.js';
 import { bufferedBytes, SOFT_LIMIT_BYTES, SoftLimit } from './backpressure.js';
 import { emittingProducer } from './call-stack.js';
 import { branchesOf, chainFrom, headsOf } from './subscriber-chain.js';

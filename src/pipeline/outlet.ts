@@ -1,7 +1,7 @@
 import { Subscriber } from 'rxjs';
 import { warnOnce } from '#platform';
-import type { Connection, Link, Producer, Receiver, Supplier } from '../base/contract/pipeline.js';
 import { hasInternals } from '../base/interop/rxjs-internals.js';
+import type { Connection, Link, Producer, Receiver, Supplier } from '../base/types/pipeline.js';
 import type { SoftLimit } from './backpressure.js';
 import { emitAs, reportConnection } from './call-stack.js';
 import { limitBranches, mergeMapLimits } from './merge-map-limit.js';

@@ -1,7 +1,7 @@
 import type { Subscriber } from 'rxjs';
 import { captureContext, warn } from '#platform';
-import type { Connection, Link, StopRequest } from '../base/contract/pipeline.js';
 import { isInner } from '../base/interop/rxjs-internals.js';
+import type { Connection, Link, StopRequest } from '../base/types/pipeline.js';
 import { rxjsClock } from '../platform/clocks.js';
 import { connectionOf, finishingIn, hasInnerOperators, outerOf } from './subscriber-chain.js';
 

@@ -1,6 +1,7 @@
 // Stages find each other by following the chain of subscribers that RxJS builds between them.
-import type { Connection, Link, Receiver } from '../base/contract/pipeline.js';
+
 import { downstreamOf, innersOf, isInner, sourceBeforeInners, upstreamOf } from '../base/interop/rxjs-internals.js';
+import type { Connection, Link, Receiver } from '../base/types/pipeline.js';
 
 const INLET = Symbol.for('rearguard.inlet');
 const CONNECTION = Symbol.for('rearguard.connection');

@@ -1,6 +1,6 @@
 import type { Observable, Subscriber } from 'rxjs';
-import type { Connection, Link, Producer, StopRequest, UpstreamHandle } from '../base/contract/pipeline.js';
 import { isEnding, observesCompletion } from '../base/interop/rxjs-internals.js';
+import type { Connection, Link, Producer, StopRequest, UpstreamHandle } from '../base/types/pipeline.js';
 import { subscribeAs } from './call-stack.js';
 import { PipelineDrain, type UpstreamGraph } from './pipeline-drain.js';
 import {

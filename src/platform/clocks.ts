@@ -3,7 +3,7 @@ import { afterPendingEvents, now } from '#platform';
 import { clearTimeout, setTimeout } from '../base/interop/real-timers.js';
 import { unrefAction } from '../base/interop/rxjs-internals.js';
 import { isInFakeAsync, outsideZone } from '../base/interop/zones.js';
-import { FairClock } from './fair-clock.js';
+import { FairClock } from './lag-compensated-clock.js';
 import { timerScheduler } from './timer-scheduler.js';
 
 /** The clock of real workers. It has fractions of milliseconds, and ignores fake timers and virtual time. */

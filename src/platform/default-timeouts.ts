@@ -1,5 +1,5 @@
 /** The defaults of the time limits for workers and schedulers, in ms. */
 export const DEFAULT_TIMEOUTS = { startTimeout: 30_000, stopTimeout: 5_000 };
 
-/** The default `grace` after a timeout, in ms. */
+/** The default `gracePeriod` after a timeout, in ms. */
 export const DEFAULT_GRACE_MS = 1_000;

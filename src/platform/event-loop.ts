@@ -1,7 +1,7 @@
 import type { SchedulerLike } from 'rxjs';
 import { captureContext } from '#platform';
-import type { EventLoop } from '../base/contract/source.js';
 import { outsideZone } from '../base/interop/zones.js';
+import type { EventLoop } from '../base/types/source.js';
 import { nextTurn } from './next-turn.js';
 
 /** The real clock and event loop. */

@@ -1,7 +1,7 @@
 import { closestName } from '#platform';
 import { classNameOf, describeValue } from '../base/errors/describe-value.js';
 import { OptionError } from '../base/errors/error-classes.js';
-import { isPolluted, optionOf } from '../base/interop/pollution.js';
+import { isPolluted, optionOf } from '../base/interop/prototype-pollution.js';
 
 /** Checks one option and returns its value, or throws an `OptionError`. */
 export type Rule<V> = (given: unknown, option: string) => V;

@@ -1,11 +1,11 @@
-import type { LogLine } from '../base/contract/log-line.js';
-import type { Observer } from '../base/contract/pool-observer.js';
-import type { ResourceLimits } from '../base/contract/pool-options.js';
-import type { LeaseId, WorkerId } from '../base/contract/task.js';
-import type { TransferList } from '../base/contract/transfer-list.js';
-import type { WorkerInit } from '../base/wire/handshake.js';
-import type { LeaseBlock, RunningLease } from '../base/wire/shared-lease-state.js';
-import type { SharedMemory } from '../base/wire/shared-memory.js';
+import type { WorkerInit } from '../base/protocol/handshake.js';
+import type { LeaseBlock, RunningLease } from '../base/protocol/shared-lease-state.js';
+import type { SharedMemory } from '../base/protocol/shared-memory.js';
+import type { LogLine } from '../base/types/log-line.js';
+import type { Observer } from '../base/types/pool-observer.js';
+import type { ResourceLimits } from '../base/types/pool-options.js';
+import type { LeaseId, WorkerId } from '../base/types/task.js';
+import type { TransferList } from '../base/types/transfer-list.js';
 
 /** How to start a worker. */
 export type WorkerSource =

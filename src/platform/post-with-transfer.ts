@@ -1,5 +1,5 @@
-import type { TransferList } from '../base/contract/transfer-list.js';
 import { isDetached } from '../base/serialization/detach.js';
+import type { TransferList } from '../base/types/transfer-list.js';
 
 /** A `MessagePort` of Node or of a browser. */
 export interface TransferPort {

@@ -1,5 +1,5 @@
-import type { LeaseId } from '../base/contract/task.js';
-import type { EncodedError } from '../base/wire/worker-frames.js';
+import type { EncodedError } from '../base/protocol/worker-frames.js';
+import type { LeaseId } from '../base/types/task.js';
 
 /** A message of a thread about its own state. Browsers do not report that a worker has closed or what it threw, and Node alters the thrown value. */
 export type Notice =

@@ -1,4 +1,4 @@
-import type { EventLoop } from '../base/contract/source.js';
+import type { EventLoop } from '../base/types/source.js';
 
 /** Longest time that pulling may block the event loop. */
 const SLICE_MS = 4;

@@ -4,12 +4,12 @@ import { interval, type Observable, type SchedulerLike, type Subscription, start
 import { discard } from '#codec';
 import { DEVELOPMENT } from '#development';
 import { captureContext } from '#platform';
-import type { FailedAttempt } from '../base/contract/outcome.js';
-import type { StreamId, Task, WorkerId } from '../base/contract/task.js';
 import { QueueFullError } from '../base/errors/error-classes.js';
 import { abortedBy, onAbort } from '../base/interop/abort-listeners.js';
-import { asGiven } from '../base/interop/pollution.js';
-import { NO_KEY } from '../base/task-marks.js';
+import { asGiven } from '../base/interop/prototype-pollution.js';
+import { NO_KEY } from '../base/task-attributes.js';
+import type { FailedAttempt } from '../base/types/outcome.js';
+import type { StreamId, Task, WorkerId } from '../base/types/task.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
 import { retryAfter } from '../dispatch/retry-policy.js';
@@ -20,7 +20,7 @@ import { type Caller, rejectCaller } from './caller-stack.js';
 import type { CheckedPoolOptions, CheckedTaskOptions } from './options/check-options.js';
 import { keyRulesOf } from './options/key-option-rules.js';
 import { ReuseWatch } from './reused-task-warning.js';
-import type { OpenStreams } from './streams/open-streams.js';
+import type { OpenStreams } from './streams/active-streams.js';
 import type { Ending } from './streams/stream.js';
 
 /** The stream of calls without a solver name or a key. */
@@ -199,7 +199,7 @@ class CallStream implements StreamHandlers {
         kind: 'calls',
         queue: { ranked: false, ordered: false, keyRules },
         resultCapacity: Infinity,
-        maxAttempts: DEFAULT_MAX_ATTEMPTS,
+        maxCrashes: DEFAULT_MAX_ATTEMPTS,
         // Listed, so that they are not inherited from `Object.prototype`.
         resultBytes: undefined,
         timeout: undefined,
@@ -211,7 +211,7 @@ class CallStream implements StreamHandlers {
 
   add(value: unknown, call: Call): void {
     const { dispatcher, observers } = this.pool;
-    const { signal, key = NO_KEY, priority = 0, timeout, transfer, delay, maxAttempts, onProgress } = call.options;
+    const { signal, key = NO_KEY, priority = 0, timeout, transfer, delay, maxCrashes, onProgress } = call.options;
     const index = this.nextIndex++;
     this.calls.set(index, call);
     this.owner.pending++;
@@ -224,7 +224,7 @@ class CallStream implements StreamHandlers {
       timeout,
       transfer,
       delay,
-      maxAttempts,
+      maxCrashes,
       cancellable: (signal ?? onProgress ?? queueTimeout) !== undefined,
     });
   }

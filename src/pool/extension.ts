@@ -4,10 +4,10 @@
 // The public API, which add-ons cannot import from an entry point.
 export { drainOnSignals } from './api/drain-on-signals.js';
 export { mapAsync } from './api/map-async.js';
-export { openPool } from './api/open-pool.js';
+export { createPool } from './api/create-pool.js';
 export type { Pool } from './api/pool.js';
 export { workerPool } from './api/worker-pool.js';
-export { WorkerPool } from './api/worker-pool-observable.js';
+export { PoolObservable } from './api/pool-observable.js';
 
 // Wrapping a stream (`journal`, `nats`, `command`). Start with `streams/middleware.ts`.
 export type {

@@ -1,8 +1,8 @@
 // The measured parts of a pool's status: durations, rate and utilization.
 import { DurationHistogram } from '../base/collections/histogram.js';
-import type { Observer } from '../base/contract/pool-observer.js';
-import type { PoolStatus, WorkerStatus } from '../base/contract/pool-status.js';
-import type { StreamId, Task } from '../base/contract/task.js';
+import type { Observer } from '../base/types/pool-observer.js';
+import type { PoolStatus, WorkerStatus } from '../base/types/pool-status.js';
+import type { StreamId, Task } from '../base/types/task.js';
 
 /** Number of tasks that are sampled from a batch. They are evenly spread, and each stands for its neighbours. */
 const SAMPLES = 8;
@@ -14,8 +14,8 @@ export class TaskDurations implements Observer {
   private readonly bySolver = new Map<string, TaskDurations>();
   private solvers: ReadonlyMap<StreamId, string> | undefined;
 
-  read(): Pick<PoolStatus, 'queuedMs' | 'ranMs'> {
-    return { queuedMs: this.queued.read(), ranMs: this.ran.read() };
+  read(): Pick<PoolStatus, 'waitTime' | 'runTime'> {
+    return { waitTime: this.queued.read(), runTime: this.ran.read() };
   }
 
   /** Returns the durations of one named solver. */
@@ -39,12 +39,12 @@ export class TaskDurations implements Observer {
     this.ofTask(tasks[0])?.done(worker, tasks, times);
   }
 
-  failed(task: Task, last: { readonly ranMs: number }): void {
-    this.ran.record(last.ranMs);
+  failed(task: Task, last: { readonly runTime: number }): void {
+    this.ran.record(last.runTime);
     this.ofTask(task)?.failed(task, last);
   }
 
-  retried(task: Task, last: { readonly ranMs: number }): void {
+  retried(task: Task, last: { readonly runTime: number }): void {
     this.failed(task, last);
   }
 
@@ -62,7 +62,7 @@ function sample<V>(values: readonly V[], into: DurationHistogram, ms: (value: V)
 interface Sample {
   readonly at: number;
   readonly settled: number;
-  readonly busyMs: ReadonlyMap<number, number>;
+  readonly busyTime: ReadonlyMap<number, number>;
 }
 
 /** The rate is measured over at least this time, and over at least `MIN_SETTLED` settled tasks. */
@@ -73,8 +73,8 @@ const MAX_WINDOW_MS = 30_000;
 const SAMPLE_INTERVAL_MS = 250;
 
 /** A status without the values that are computed from earlier ones. */
-export type PlainStatus = Omit<PoolStatus, 'rate' | 'etaMs' | 'workers' | 'utilization' | 'toString'> & {
-  readonly workers: readonly Omit<WorkerStatus, 'busyShare'>[];
+export type PlainStatus = Omit<PoolStatus, 'rate' | 'remainingTime' | 'workers' | 'utilization' | 'toString'> & {
+  readonly workers: readonly Omit<WorkerStatus, 'utilization'>[];
 };
 
 /** Computes rates from the statuses that were read. Costs nothing between two reads. */
@@ -83,7 +83,7 @@ export class ThroughputMeter {
   private readonly concurrency: number;
 
   constructor(beganAt: number, concurrency: number) {
-    this.samples = [{ at: beganAt, settled: 0, busyMs: new Map() }];
+    this.samples = [{ at: beganAt, settled: 0, busyTime: new Map() }];
     this.concurrency = concurrency;
   }
 
@@ -93,16 +93,16 @@ export class ThroughputMeter {
     const elapsedMs = now - base.at;
     const rate = elapsedMs > 0 ? ((settled - base.settled) * 1000) / elapsedMs : 0;
     this.record(settled, now, status.workers);
-    const workers = status.workers.map((worker) => ({ ...worker, busyShare: this.share(worker, base, elapsedMs) }));
-    const etaMs = eta(status.total, settled, rate);
-    return { ...status, rate, etaMs, workers, utilization: utilizationOf(workers) };
+    const workers = status.workers.map((worker) => ({ ...worker, utilization: this.share(worker, base, elapsedMs) }));
+    const remainingTime = eta(status.total, settled, rate);
+    return { ...status, rate, remainingTime, workers, utilization: utilizationOf(workers) };
   }
 
-  private share({ id, state, busyMs }: Omit<WorkerStatus, 'busyShare'>, base: Sample, elapsedMs: number): number {
-    const ranMs = busyMs - (base.busyMs.get(id) ?? 0);
+  private share({ id, state, busyTime }: Omit<WorkerStatus, 'utilization'>, base: Sample, elapsedMs: number): number {
+    const runTime = busyTime - (base.busyTime.get(id) ?? 0);
     // The worker runs a task that takes longer than the measured time.
-    if (ranMs === 0 && state === 'busy') return 1;
-    return elapsedMs > 0 ? Math.min(ranMs / (elapsedMs * this.concurrency), 1) : 0;
+    if (runTime === 0 && state === 'busy') return 1;
+    return elapsedMs > 0 ? Math.min(runTime / (elapsedMs * this.concurrency), 1) : 0;
   }
 
   /** Returns the latest sample that is old enough and has enough settled tasks since; otherwise the oldest one. */
@@ -115,7 +115,7 @@ export class ThroughputMeter {
   private record(settled: number, now: number, workers: PlainStatus['workers']): void {
     const last = this.samples.at(-1) as Sample;
     if (now - last.at < SAMPLE_INTERVAL_MS) return;
-    this.samples.push({ at: now, settled, busyMs: new Map(workers.map(({ id, busyMs }) => [id, busyMs])) });
+    this.samples.push({ at: now, settled, busyTime: new Map(workers.map(({ id, busyTime }) => [id, busyTime])) });
     const oldest = this.samples.findLastIndex(({ at }) => now - at >= MAX_WINDOW_MS);
     if (oldest > 0) this.samples.splice(0, oldest);
   }
@@ -130,5 +130,5 @@ function eta(total: number | undefined, settled: number, rate: number): number |
 /** Mean share of time that the workers which have not stopped were busy. */
 function utilizationOf(workers: PoolStatus['workers']): number {
   const present = workers.filter(({ state }) => state !== 'stopped' && state !== 'lost');
-  return present.length === 0 ? 0 : present.reduce((sum, { busyShare }) => sum + busyShare, 0) / present.length;
+  return present.length === 0 ? 0 : present.reduce((sum, { utilization }) => sum + utilization, 0) / present.length;
 }

@@ -1,24 +1,24 @@
 import { audit, first, Observable, Subject, share, startWith } from 'rxjs';
 import { registeredSerializer } from '#inline';
 import { captureContext, channels, timeSlicer } from '#platform';
-import type { LogLine } from '../base/contract/log-line.js';
-import type { Phase, PoolStatus } from '../base/contract/pool-status.js';
 import { queueMicrotask } from '../base/interop/real-timers.js';
-import { cloneOption } from '../base/wire/clone-option.js';
-import { serializerMisfit } from '../base/wire/serializer-sample.js';
+import { cloneOption } from '../base/protocol/clone-option.js';
+import { serializerMisfit } from '../base/protocol/serializer-sample.js';
+import type { LogLine } from '../base/types/log-line.js';
+import type { Phase, PoolStatus } from '../base/types/pool-status.js';
 import { ObserverHub } from '../dispatch/observer-hub.js';
 import { wallClock } from '../platform/clocks.js';
 import { eventLoopOf } from '../platform/event-loop.js';
 import { Members } from '../quorum/members.js';
 import type { ReadyFrame } from '../workers/pool-worker.js';
+import { cloneRulesOf } from './link-factory.js';
 import { TaskDurations, ThroughputMeter } from './metrics.js';
-import { cloneRulesOf } from './open-workers.js';
 import { type Limit, solverNameError } from './options/check-options.js';
 import type { PoolConfig, PoolContext, PoolParts } from './pool-types.js';
+import { WaitingForWorkers } from './readiness.js';
 import { Shutdown } from './shutdown.js';
 import { countTasks, expectedTotal, solverStatuses, withText } from './status.js';
 import { createTopology } from './topology.js';
-import { WaitingForWorkers } from './waiting-for-workers.js';
 import { connectWorkers } from './worker-events.js';
 
 /** A running pool: the components of `topology.ts`, with the controls and the status that the public classes expose. */

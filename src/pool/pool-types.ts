@@ -1,5 +1,5 @@
 import type { Observable, SchedulerLike } from 'rxjs';
-import type { SourceStartOptions } from '../base/contract/source.js';
+import type { SourceStartOptions } from '../base/types/source.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
 import type { TimeSlicer } from '../platform/platform-types.js';
@@ -8,7 +8,7 @@ import type { OpenLink } from '../workers/link/link.js';
 import type { Supervisor } from '../workers/supervisor.js';
 import type { Calls } from './calls.js';
 import type { CheckedPoolOptions } from './options/check-options.js';
-import type { OpenStreams } from './streams/open-streams.js';
+import type { OpenStreams } from './streams/active-streams.js';
 import type { Ending } from './streams/stream.js';
 
 export interface PoolConfig {

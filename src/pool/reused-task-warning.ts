@@ -1,6 +1,6 @@
 import { warnOnce } from '#platform';
-import type { HandoverWatch } from '../base/contract/source.js';
-import type { Task } from '../base/contract/task.js';
+import type { HandoverWatch } from '../base/types/source.js';
+import type { Task } from '../base/types/task.js';
 
 /** So many objects are all watched. */
 const FIRST = 128;

@@ -18,14 +18,14 @@ import {
   throwError,
 } from 'rxjs';
 import { captureContext } from '#platform';
-import type { Observer } from '../base/contract/pool-observer.js';
-import type { PoolStatus } from '../base/contract/pool-status.js';
 import { abortedBy } from '../base/interop/abort-listeners.js';
+import type { Observer } from '../base/types/pool-observer.js';
+import type { PoolStatus } from '../base/types/pool-status.js';
 import { Downstream } from '../pipeline/downstream.js';
 import { Outlet } from '../pipeline/outlet.js';
-import type { EarlyEnd } from '../quorum/early-end.js';
+import type { EarlyEnd } from '../quorum/interruption.js';
 import type { Consumer, InContext } from '../results/result-sink.js';
-import { clockOf, openLinks } from './open-workers.js';
+import { clockOf, openLinks } from './link-factory.js';
 import type { CheckedWorkerPoolOptions, Limit } from './options/check-options.js';
 import { PoolEngine } from './pool-engine.js';
 import type { WaitingTasks } from './shutdown.js';

@@ -12,11 +12,11 @@ import {
 } from 'rxjs';
 import { DEVELOPMENT } from '#development';
 import { warn } from '#platform';
-import type { Phase } from '../base/contract/pool-status.js';
 import { PoolClosedError, TeardownError } from '../base/errors/error-classes.js';
-import { encodeError } from '../base/wire/encode-error.js';
+import { encodeError } from '../base/protocol/encode-error.js';
+import type { Phase } from '../base/types/pool-status.js';
 import { LONGEST_MS } from '../platform/option-rules.js';
-import type { EarlyEnd } from '../quorum/early-end.js';
+import type { EarlyEnd } from '../quorum/interruption.js';
 import type { PoolParts } from './pool-types.js';
 import { countTasks } from './status.js';
 import type { Ending } from './streams/stream.js';

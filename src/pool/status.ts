@@ -10,7 +10,7 @@ import {
   type SchedulerLike,
   switchMap,
 } from 'rxjs';
-import type { Phase, PoolStatus, SolverStatus } from '../base/contract/pool-status.js';
+import type { Phase, PoolStatus, SolverStatus } from '../base/types/pool-status.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { zeroCounters } from '../dispatch/task-stream.js';
 import type { TaskCounters } from '../dispatch/types.js';
@@ -56,7 +56,7 @@ function timeLeft(ms: number): string {
 /** `running, 1204 of 5000 tasks (24 %), 3 failed, 64 queued, 4 in flight, 310/s, 12s left, 4 workers 93 % busy` */
 export function statusText(status: PoolStatus): string {
   const { phase, closing, paused, done, failed, cancelled, queued, waitingRetry, inFlight } = status;
-  const { total, rate, etaMs, lostWorkers, workers, utilization } = status;
+  const { total, rate, remainingTime, lostWorkers, workers, utilization } = status;
   const settled = done + failed + cancelled;
   const present = workers.filter(({ state }) => state !== 'stopped' && state !== 'lost').length;
   const state = phase === 'running' && closing ? 'draining' : phase;
@@ -70,7 +70,7 @@ export function statusText(status: PoolStatus): string {
     waitingRetry > 0 && `${waitingRetry} waiting for a retry`,
     inFlight > 0 && `${inFlight} in flight`,
     rate > 0 && phase === 'running' && `${Number(rate.toPrecision(3))}/s`,
-    !isComplete && etaMs !== undefined && `${timeLeft(etaMs)} left`,
+    !isComplete && remainingTime !== undefined && `${timeLeft(remainingTime)} left`,
     lostWorkers > 0 && `${lostWorkers} ${lostWorkers === 1 ? 'worker' : 'workers'} lost`,
     present > 0 && `${present} worker${present === 1 ? '' : 's'} ${share(utilization, 1)} busy`,
   ];
@@ -85,7 +85,7 @@ export const withText = (status: Omit<PoolStatus, 'toString'>): PoolStatus =>
     },
   });
 
-type TaskCounts = Omit<SolverStatus, 'queuedMs' | 'ranMs'>;
+type TaskCounts = Omit<SolverStatus, 'waitTime' | 'runTime'>;
 
 const zeroCounts = (): Record<keyof TaskCounts, number> => ({
   ...zeroCounters(),
@@ -150,9 +150,9 @@ export const INITIAL_STATUS: PoolStatus = /* @__PURE__ */ withText({
   concurrency: 0,
   total: undefined,
   rate: 0,
-  etaMs: undefined,
-  queuedMs: undefined,
-  ranMs: undefined,
+  remainingTime: undefined,
+  waitTime: undefined,
+  runTime: undefined,
   workers: [],
   utilization: 0,
 });

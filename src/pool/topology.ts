@@ -2,9 +2,9 @@ import { combineLatest, concat, defaultIfEmpty, defer, endWith, first, ignoreEle
 import { Dispatcher } from '../dispatch/dispatcher.js';
 import { isIdle, isStopped } from '../quorum/members.js';
 import { Calls } from './calls.js';
-import { createSupervisor } from './open-workers.js';
+import { createSupervisor } from './link-factory.js';
 import type { PoolContext, Topology } from './pool-types.js';
-import { OpenStreams } from './streams/open-streams.js';
+import { OpenStreams } from './streams/active-streams.js';
 
 /**
  * The design of a pool. Tasks are pulled with backpressure into threads.js workers, the workers' states are combined

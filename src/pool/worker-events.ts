@@ -1,5 +1,5 @@
 import { SpawnError } from '../base/errors/error-classes.js';
-import { decodeError } from '../base/wire/decode-error.js';
+import { decodeError } from '../base/protocol/decode-error.js';
 import type { Loss } from '../workers/link/link.js';
 import type { ReadyFrame } from '../workers/pool-worker.js';
 import type { PoolParts } from './pool-types.js';

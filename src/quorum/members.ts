@@ -1,5 +1,5 @@
 import { BehaviorSubject, combineLatest, distinctUntilChanged, map, type Observable, of, switchMap } from 'rxjs';
-import type { Member, MemberState, Quorum } from '../base/contract/quorum.js';
+import type { Member, MemberState, Quorum } from '../base/types/quorum.js';
 
 export const isStopped = (state: MemberState): boolean => state === 'stopped' || state === 'lost';
 export const isIdle = (state: MemberState): boolean => state === 'idle' || isStopped(state);

@@ -1,7 +1,7 @@
 import { discard } from '#codec';
 import { RangeSet } from '../base/collections/range-set.js';
-import type { FailedAttempt } from '../base/contract/outcome.js';
-import type { Task, WorkerId } from '../base/contract/task.js';
+import type { FailedAttempt } from '../base/types/outcome.js';
+import type { Task, WorkerId } from '../base/types/task.js';
 import { timeAt } from './outcomes.js';
 import type { ResultSink, RunTimes, SinkEvents } from './result-sink.js';
 
@@ -10,7 +10,7 @@ interface EarlyResult {
   readonly task: Task;
   readonly worker: WorkerId;
   readonly value: unknown;
-  readonly ranMs: number;
+  readonly runTime: number;
 }
 
 /**
@@ -49,7 +49,7 @@ export class OrderedSink implements ResultSink {
     }
     for (let at = 0; at < tasks.length; at++) {
       const task = tasks[at] as Task;
-      this.earlyResults.set(task.seq, { task, worker, value: values[at], ranMs: timeAt(times, at) });
+      this.earlyResults.set(task.seq, { task, worker, value: values[at], runTime: timeAt(times, at) });
     }
     return this.flush();
   }
@@ -145,7 +145,7 @@ export class OrderedSink implements ResultSink {
     while (next?.worker === worker && !this.earlyParts.has(this.nextSeq)) {
       tasks.push(next.task);
       values.push(next.value);
-      times.push(next.ranMs);
+      times.push(next.runTime);
       this.earlyResults.delete(this.nextSeq);
       this.nextSeq = this.skipped.takeRangeFrom(this.nextSeq + 1);
       next = this.earlyResults.get(this.nextSeq);

@@ -1,20 +1,20 @@
-import type { FailedAttempt, Outcome } from '../base/contract/outcome.js';
-import type { Task } from '../base/contract/task.js';
+import type { FailedAttempt, Outcome } from '../base/types/outcome.js';
+import type { Task } from '../base/types/task.js';
 import type { RunTimes } from './result-sink.js';
 
 export type AnyOutcome = Outcome<unknown, unknown>;
 type Facts = Pick<Task, 'value' | 'index' | 'attempts' | 'leasedAt' | 'queuedAt'>;
 
-export const doneOutcome = (task: Task, value: unknown, worker: number | undefined, ranMs: number): AnyOutcome => ({
+export const doneOutcome = (task: Task, value: unknown, worker: number | undefined, runTime: number): AnyOutcome => ({
   status: 'done',
   value,
-  ...facts(task, task.attempts + 1, worker, ranMs),
+  ...facts(task, task.attempts + 1, worker, runTime),
 });
 
 export const failedOutcome = (task: Task, last: FailedAttempt): AnyOutcome => ({
   status: 'failed',
   error: last.error as (AnyOutcome & { status: 'failed' })['error'],
-  ...facts(task, task.attempts, last.workerId, last.ranMs),
+  ...facts(task, task.attempts, last.workerId, last.runTime),
 });
 
 export const cancelledOutcome = (task: Facts, reason: unknown): AnyOutcome => ({
@@ -23,9 +23,9 @@ export const cancelledOutcome = (task: Facts, reason: unknown): AnyOutcome => ({
   ...facts(task, task.attempts, undefined, 0),
 });
 
-function facts(task: Facts, attempts: number, workerId: number | undefined, ranMs: number) {
-  const queuedMs = task.leasedAt === 0 ? 0 : task.leasedAt - task.queuedAt;
-  return { task: task.value, index: task.index, attempts, workerId, queuedMs, ranMs };
+function facts(task: Facts, attempts: number, workerId: number | undefined, runTime: number) {
+  const waitTime = task.leasedAt === 0 ? 0 : task.leasedAt - task.queuedAt;
+  return { task: task.value, index: task.index, attempts, workerId, waitTime, runTime };
 }
 
 /** Returns the run time of one task of a batch. */

@@ -1,10 +1,10 @@
 import type { NextObserver } from 'rxjs';
 import { discard } from '#codec';
 import { warn } from '#platform';
-import type { DeadLetter, FailedAttempt } from '../base/contract/outcome.js';
-import type { Task, WorkerId } from '../base/contract/task.js';
 import { describeThrown } from '../base/errors/describe-thrown.js';
 import { queueMicrotask } from '../base/interop/real-timers.js';
+import type { DeadLetter, FailedAttempt } from '../base/types/outcome.js';
+import type { Task, WorkerId } from '../base/types/task.js';
 import type { TimeSlicer } from '../platform/platform-types.js';
 import { CallQueue, type Calls } from './call-queue.js';
 import { type AnyOutcome, cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './outcomes.js';
@@ -29,7 +29,7 @@ interface Item {
   /** The result, or the last attempt of a failed task. */
   readonly value: unknown;
   readonly worker: WorkerId | undefined;
-  readonly ranMs: number;
+  readonly runTime: number;
   /** The value to emit. */
   output: unknown;
   /** Whether it was passed to `processResult` or `deadLetters`. */
@@ -39,13 +39,13 @@ interface Item {
   onAccepted: (() => void) | undefined;
 }
 
-function newItem(task: Task, kind: Item['kind'], value?: unknown, worker?: WorkerId, ranMs = 0): Item {
+function newItem(task: Task, kind: Item['kind'], value?: unknown, worker?: WorkerId, runTime = 0): Item {
   return {
     task,
     kind,
     value,
     worker,
-    ranMs,
+    runTime,
     output: value,
     isProcessed: false,
     cancelled: undefined,
@@ -105,7 +105,7 @@ export class ProcessingSink implements ResultSink, Calls<Item> {
 
   fail(task: Task, last: FailedAttempt, onAccepted?: () => void): void {
     if (!this.options.deadLetters && !this.reporter) return this.buffer.fail(task, last);
-    this.addOthers([{ ...newItem(task, 'failure', last, last.workerId, last.ranMs), onAccepted }]);
+    this.addOthers([{ ...newItem(task, 'failure', last, last.workerId, last.runTime), onAccepted }]);
   }
 
   cancel(tasks: readonly Task[], reason: unknown): void {
@@ -311,13 +311,13 @@ class OutcomeReporter {
   }
 
   private takeOutcome(item: Item): AnyOutcome | undefined {
-    const { task, kind, value, worker, ranMs } = item;
+    const { task, kind, value, worker, runTime } = item;
     // `onOutcome` may be what saves a result, and saving must not start after the stream has ended.
     if (!item.isProcessed) item.cancelled ??= this.sink.muted;
     this.propagateCancellation(item);
     if (!this.unreported.delete(item)) return undefined;
     if (item.cancelled) return cancelledOutcome(task, item.cancelled.reason);
-    return kind === 'failure' ? failedOutcome(task, value as FailedAttempt) : doneOutcome(task, value, worker, ranMs);
+    return kind === 'failure' ? failedOutcome(task, value as FailedAttempt) : doneOutcome(task, value, worker, runTime);
   }
 
   private threw(error: unknown, item?: Item): void {

@@ -1,8 +1,8 @@
 import { discard } from '#codec';
 import { ArrayQueue } from '../base/collections/array-queue.js';
-import type { FailedAttempt } from '../base/contract/outcome.js';
-import type { Task, WorkerId } from '../base/contract/task.js';
 import { dropHeld } from '../base/interop/held.js';
+import type { FailedAttempt } from '../base/types/outcome.js';
+import type { Task, WorkerId } from '../base/types/task.js';
 import { rxjsClock } from '../platform/clocks.js';
 import type { TimeSlicer } from '../platform/platform-types.js';
 import { type AnyOutcome, cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './outcomes.js';

@@ -1,5 +1,5 @@
-import type { FailedAttempt, Outcome } from '../base/contract/outcome.js';
-import type { Task, WorkerId } from '../base/contract/task.js';
+import type { FailedAttempt, Outcome } from '../base/types/outcome.js';
+import type { Task, WorkerId } from '../base/types/task.js';
 import type { Outlet } from '../pipeline/outlet.js';
 
 /** The run time of each task of a batch in milliseconds, or one number if only the mean is known. */

@@ -1,9 +1,9 @@
 import type { InteropObservable, Observable } from 'rxjs';
 import { DEVELOPMENT } from '#development';
-import type { ReadableStreamLike, Scheduler } from '../base/contract/scheduler.js';
-import type { OpenSource, Overflow, SourceStartOptions } from '../base/contract/source.js';
 import { describeValue } from '../base/errors/describe-value.js';
 import { OptionError, SourceError } from '../base/errors/error-classes.js';
+import type { ReadableStreamLike, Scheduler } from '../base/types/scheduler.js';
+import type { OpenSource, Overflow, SourceStartOptions } from '../base/types/source.js';
 import { fromAsyncIterable } from './adapters/from-async-iterable.js';
 import { fromIterable } from './adapters/from-iterable.js';
 import { fromNodeReadable, type NodeReadable } from './adapters/from-node-readable.js';

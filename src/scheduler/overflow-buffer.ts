@@ -1,9 +1,9 @@
 import { warnOnce } from '#platform';
 import { ArrayQueue } from '../base/collections/array-queue.js';
-import type { Overflow, SourceSink, Stage } from '../base/contract/source.js';
 import { OverflowError } from '../base/errors/error-classes.js';
 import { dropHeld } from '../base/interop/held.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../base/serialization/estimate-bytes.js';
+import type { Overflow, SourceSink, Stage } from '../base/types/source.js';
 import { bufferedBytes, MIB } from '../pipeline/backpressure.js';
 import { emittingProducer } from '../pipeline/call-stack.js';
 import { Inlet, type InputBuffer } from '../pipeline/inlet.js';

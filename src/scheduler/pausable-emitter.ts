@@ -1,11 +1,11 @@
 import type { Observer, Subscription } from 'rxjs';
 import { warn } from '#platform';
 import { ArrayQueue } from '../base/collections/array-queue.js';
-import type { StopRequest, Supplier } from '../base/contract/pipeline.js';
-import type { EventLoop, OpenSource, Source, SourceSink, Stage } from '../base/contract/source.js';
 import { describeThrown } from '../base/errors/describe-thrown.js';
 import { isAbortError } from '../base/interop/abort-listeners.js';
 import { dropHeld, emitHeld } from '../base/interop/held.js';
+import type { StopRequest, Supplier } from '../base/types/pipeline.js';
+import type { EventLoop, OpenSource, Source, SourceSink, Stage } from '../base/types/source.js';
 import type { Outlet } from '../pipeline/outlet.js';
 import { rxjsClock } from '../platform/clocks.js';
 import { eventLoop, eventLoopOf } from '../platform/event-loop.js';

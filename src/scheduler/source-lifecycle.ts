@@ -1,10 +1,10 @@
 import { config, throwError } from 'rxjs';
 import { warn } from '#platform';
-import type { MemberState } from '../base/contract/quorum.js';
-import type { OpenSource, Overflow, Source, SourceSink, Stage } from '../base/contract/source.js';
 import { describeThrown } from '../base/errors/describe-thrown.js';
 import { SourceError } from '../base/errors/error-classes.js';
 import { isAbortError } from '../base/interop/abort-listeners.js';
+import type { MemberState } from '../base/types/quorum.js';
+import type { OpenSource, Overflow, Source, SourceSink, Stage } from '../base/types/source.js';
 import type { InContext } from '../results/result-sink.js';
 
 /** A source that was never started. */

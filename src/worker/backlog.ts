@@ -1,6 +1,6 @@
 import { discard } from '#codec';
-import type { LeaseId } from '../base/contract/task.js';
-import type { TasksFrame } from '../base/wire/worker-frames.js';
+import type { TasksFrame } from '../base/protocol/worker-frames.js';
+import type { LeaseId } from '../base/types/task.js';
 
 /** A batch of tasks that the worker has received, and how far it has got with it. */
 export interface Batch {

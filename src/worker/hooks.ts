@@ -1,7 +1,7 @@
-import type { SolverHooks } from '../base/contract/solver.js';
 import { isThenable } from '../base/interop/is-thenable.js';
-import { isPolluted } from '../base/interop/pollution.js';
+import { isPolluted } from '../base/interop/prototype-pollution.js';
 import { isSerializer, type Serializer } from '../base/serialization/serializer.js';
+import type { SolverHooks } from '../base/types/solver.js';
 
 /** Calls a hook as a method, if it was given. */
 export const callHook = (

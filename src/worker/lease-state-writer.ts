@@ -1,4 +1,3 @@
-import type { LeaseId } from '../base/contract/task.js';
 import {
   ABORTED,
   CELLS,
@@ -8,7 +7,8 @@ import {
   SINCE,
   tagOf,
   WAITS,
-} from '../base/wire/shared-lease-state.js';
+} from '../base/protocol/shared-lease-state.js';
+import type { LeaseId } from '../base/types/task.js';
 
 /**
  * Records that a lease runs in a place.
@@ -31,9 +31,9 @@ export function markEnded(block: LeaseBlock | undefined, place: number): void {
   if (block) block[place * CELLS] = 0;
 }
 
-/** Pauses the running time of the lease in a place, which has run for `ranMs`. */
-export function pauseTimer(block: LeaseBlock | undefined, place: number, ranMs: number): void {
-  if (block) Atomics.store(block, place * CELLS + WAITS, Math.max(0, ranMs) + 1);
+/** Pauses the running time of the lease in a place, which has run for `runTime`. */
+export function pauseTimer(block: LeaseBlock | undefined, place: number, runTime: number): void {
+  if (block) Atomics.store(block, place * CELLS + WAITS, Math.max(0, runTime) + 1);
 }
 
 /** Resumes the running time of the lease in a place, after a pause of `ms`. */

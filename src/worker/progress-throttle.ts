@@ -1,6 +1,6 @@
 import { discard } from '#codec';
-import type { LeaseId } from '../base/contract/task.js';
-import type { Outbox } from '../base/wire/codec-types.js';
+import type { Outbox } from '../base/protocol/codec-types.js';
+import type { LeaseId } from '../base/types/task.js';
 import type { ThreadEnv } from './thread-env.js';
 
 const INTERVAL_MS = 50;

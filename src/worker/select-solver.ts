@@ -1,5 +1,5 @@
-import type { Solvers, SolversModule } from '../base/contract/named-solvers.js';
-import type { SolverHooks, SolverModule } from '../base/contract/solver.js';
+import type { Solvers, SolversModule } from '../base/types/named-solvers.js';
+import type { SolverHooks, SolverModule } from '../base/types/solver.js';
 import type { RunningTask } from './task-context.js';
 
 /**

@@ -1,11 +1,11 @@
-import type { SolverModule } from '../base/contract/solver.js';
-import type { LeaseId } from '../base/contract/task.js';
+import { decodeError } from '../base/protocol/decode-error.js';
+import { encodeError } from '../base/protocol/encode-error.js';
+import type { WorkerInit } from '../base/protocol/handshake.js';
+import { canRead, sampleOf } from '../base/protocol/serializer-sample.js';
+import type { DownFrame, Sample, TasksFrame } from '../base/protocol/worker-frames.js';
 import { decodeWith } from '../base/serialization/serializer.js';
-import { decodeError } from '../base/wire/decode-error.js';
-import { encodeError } from '../base/wire/encode-error.js';
-import type { WorkerInit } from '../base/wire/handshake.js';
-import { canRead, sampleOf } from '../base/wire/serializer-sample.js';
-import type { DownFrame, Sample, TasksFrame } from '../base/wire/worker-frames.js';
+import type { SolverModule } from '../base/types/solver.js';
+import type { LeaseId } from '../base/types/task.js';
 import { callHook, callMaybeAsync, serializerOf } from './hooks.js';
 import { TaskRunner } from './task-runner.js';
 import type { ThreadEnv } from './thread-env.js';
@@ -48,7 +48,7 @@ export class SolverRuntime {
   /** Runs `setup`, then reports `ready` or `failed`. */
   start(): void {
     if (this.isOver) return;
-    const { spread, setupData, sample: poolSample } = this.init;
+    const { spread, workerData, sample: poolSample } = this.init;
     const serializer = serializerOf(this.module.hooks);
     this.hasWrongSerializer = !!poolSample && !canRead(serializer, poolSample, 'pool');
     let sample: Sample | null;
@@ -56,7 +56,7 @@ export class SolverRuntime {
       () => {
         sample = serializer && (this.hasWrongSerializer ? null : sampleOf(serializer, 'worker'));
         if (this.hasWrongSerializer) return;
-        const data = poolSample ? decodeWith(serializer, setupData) : setupData;
+        const data = poolSample ? decodeWith(serializer, workerData) : workerData;
         return callHook(this.module.hooks, 'setup', ...(spread && Array.isArray(data) ? data : [data]));
       },
       () => {

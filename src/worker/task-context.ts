@@ -1,10 +1,10 @@
 import { snapshot } from '#codec';
-import type { TaskContext } from '../base/contract/solver.js';
-import type { LeaseId } from '../base/contract/task.js';
+import type { Outbox } from '../base/protocol/codec-types.js';
+import type { WorkerInit } from '../base/protocol/handshake.js';
+import type { TasksFrame } from '../base/protocol/worker-frames.js';
 import type { Serializer } from '../base/serialization/serializer.js';
-import type { Outbox } from '../base/wire/codec-types.js';
-import type { WorkerInit } from '../base/wire/handshake.js';
-import type { TasksFrame } from '../base/wire/worker-frames.js';
+import type { TaskContext } from '../base/types/solver.js';
+import type { LeaseId } from '../base/types/task.js';
 import { isAborted } from './lease-state-writer.js';
 import { ProgressThrottle } from './progress-throttle.js';
 import type { ThreadEnv } from './thread-env.js';

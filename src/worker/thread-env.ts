@@ -1,7 +1,7 @@
-import type { TaskContext } from '../base/contract/solver.js';
-import type { TransferList } from '../base/contract/transfer-list.js';
+import type { MemoryUse, UpFrame } from '../base/protocol/worker-frames.js';
 import type { PackedMessage } from '../base/serialization/value-format.js';
-import type { MemoryUse, UpFrame } from '../base/wire/worker-frames.js';
+import type { TaskContext } from '../base/types/solver.js';
+import type { TransferList } from '../base/types/transfer-list.js';
 import type { MicrotaskGate } from './microtask-gate.js';
 
 /** What the worker runtime needs from its thread. */

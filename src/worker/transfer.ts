@@ -1,9 +1,9 @@
 import { discard, snapshotWithTransfer } from '#codec';
-import type { TransferList } from '../base/contract/transfer-list.js';
-import { toMove, unwrapTransfer, type Wrapped, withTransfer } from '../base/interop/moved-value.js';
+import { toMove, unwrapTransfer, type Wrapped, withTransfer } from '../base/interop/transfer-descriptor.js';
 import type { CloneRoot } from '../base/serialization/clone-error.js';
 import { encodeWith, type Serializer } from '../base/serialization/serializer.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
+import type { TransferList } from '../base/types/transfer-list.js';
 
 /**
  * Marks a result, or a task of `exposeScheduler`, so that parts of it move to the main thread instead of being copied.

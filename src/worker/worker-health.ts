@@ -1,9 +1,9 @@
 import { snapshot } from '#codec';
-import type { LeaseId } from '../base/contract/task.js';
+import { encodeError, TRAP } from '../base/protocol/encode-error.js';
+import type { WorkerInit } from '../base/protocol/handshake.js';
+import type { EncodedError, EncodedPart } from '../base/protocol/worker-frames.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
-import { encodeError, TRAP } from '../base/wire/encode-error.js';
-import type { WorkerInit } from '../base/wire/handshake.js';
-import type { EncodedError, EncodedPart } from '../base/wire/worker-frames.js';
+import type { LeaseId } from '../base/types/task.js';
 
 /** A thrown value as it is now, without the parts that cannot be cloned. */
 export class ErrorSnapshot {

@@ -1,11 +1,11 @@
 import { DEVELOPMENT } from '#development';
 import { suggestForString, WORKER_FORMS } from '#platform';
-import type { LinkFault } from '../base/contract/link-fault.js';
-import type { Solve, SolverHooks, SolverOffer } from '../base/contract/solver.js';
 import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
-import { asGiven } from '../base/interop/pollution.js';
+import { asGiven } from '../base/interop/prototype-pollution.js';
 import { isSerializer, type Serializer } from '../base/serialization/serializer.js';
+import type { LinkFault } from '../base/types/link-fault.js';
+import type { Solve, SolverHooks, SolverOffer } from '../base/types/solver.js';
 import { callable, need, nested, or, type Rule, reading, refusal } from '../platform/option-rules.js';
 import type { ExternalWorker } from './external-worker.js';
 import type { InlineLinks } from './link/inline/inline-link.js';

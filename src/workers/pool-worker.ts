@@ -17,13 +17,13 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import type { Recycle } from '../base/contract/pool-options.js';
-import type { MemberState } from '../base/contract/quorum.js';
-import type { WorkerId } from '../base/contract/task.js';
-import type { TransferList } from '../base/contract/transfer-list.js';
-import type { RunningLease } from '../base/wire/shared-lease-state.js';
-import type { Revoked } from '../base/wire/task-claims.js';
-import type { DownFrame, EncodedError, OutcomesFrame, UpFrame } from '../base/wire/worker-frames.js';
+import type { RunningLease } from '../base/protocol/shared-lease-state.js';
+import type { Revoked } from '../base/protocol/task-claims.js';
+import type { DownFrame, EncodedError, OutcomesFrame, UpFrame } from '../base/protocol/worker-frames.js';
+import type { Recycle } from '../base/types/pool-options.js';
+import type { MemberState } from '../base/types/quorum.js';
+import type { WorkerId } from '../base/types/task.js';
+import type { TransferList } from '../base/types/transfer-list.js';
 import type { Slot } from './circuit-breaker.js';
 import type { Link, Loss, OpenLink } from './link/link.js';
 import { DELAYED_MS, exceededMemoryLimit, OVERDUE_MS } from './recycling.js';
@@ -81,7 +81,7 @@ export class PoolWorker {
   /** Number of tasks that were sent to the worker and neither finished nor revoked. */
   pending = 0;
   finished = 0;
-  busyMs = 0;
+  busyTime = 0;
   /** Whether the worker has had no task for the idle timeout. */
   isIdleTooLong = false;
   /** Whether running tasks have delayed its recycling for `OVERDUE_MS`. */
@@ -146,8 +146,8 @@ export class PoolWorker {
     this.pending += frame.values.length;
     this.isIdleTooLong = false;
     this.updateState();
-    const { afterTasks } = this.config.recycle;
-    if (afterTasks !== undefined && this.finished + this.pending >= afterTasks) this.retire();
+    const { maxTasks } = this.config.recycle;
+    if (maxTasks !== undefined && this.finished + this.pending >= maxTasks) this.retire();
     return bytes;
   }
 
@@ -196,7 +196,7 @@ export class PoolWorker {
 
   private ageLimit(): Observable<never> {
     const { recycle, backgroundClock } = this.config;
-    return recycle.afterMs === undefined ? EMPTY : after(recycle.afterMs, backgroundClock, () => this.retire());
+    return recycle.maxAge === undefined ? EMPTY : after(recycle.maxAge, backgroundClock, () => this.retire());
   }
 
   /** Clears the failures of the slot. A worker that has tasks must finish one instead, as it may never start them. */
@@ -241,7 +241,7 @@ export class PoolWorker {
     if (frame.memory && exceededMemoryLimit(this.config.recycle, frame.memory)) this.retire();
     this.pending = Math.max(0, this.pending - frame.values.length);
     this.finished += frame.values.length;
-    this.busyMs += frame.ranMs;
+    this.busyTime += frame.runTime;
     this.slot.failures = 0;
     this.config.receive(this.id, frame);
     this.updateState();

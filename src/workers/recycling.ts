@@ -1,5 +1,5 @@
-import type { Recycle } from '../base/contract/pool-options.js';
-import type { MemoryUse } from '../base/wire/worker-frames.js';
+import type { MemoryUse } from '../base/protocol/worker-frames.js';
+import type { Recycle } from '../base/types/pool-options.js';
 
 /** How long running tasks may delay the recycling of their worker without a warning. */
 export const DELAYED_MS = 30_000;
@@ -9,22 +9,22 @@ export const OVERDUE_MS = 120_000;
 const STAGGER = 0.2;
 
 /** Lowers the limits for one worker, like Gunicorn's `max_requests_jitter`, so that workers are not recycled together. */
-export function stagger({ afterTasks, afterMs, aboveHeapMb, aboveRssMb }: Recycle, jitter: number): Recycle {
+export function stagger({ maxTasks, maxAge, maxHeapMb, maxRssMb }: Recycle, jitter: number): Recycle {
   const lower = (limit: number | undefined) => limit && Math.min(limit, Math.ceil(limit * (1 - STAGGER * jitter)));
   return {
-    afterTasks: lower(afterTasks),
-    afterMs: lower(afterMs),
-    aboveHeapMb: lower(aboveHeapMb),
-    aboveRssMb: lower(aboveRssMb),
+    maxTasks: lower(maxTasks),
+    maxAge: lower(maxAge),
+    maxHeapMb: lower(maxHeapMb),
+    maxRssMb: lower(maxRssMb),
   };
 }
 
 export function exceededMemoryLimit(
-  { aboveHeapMb = Number.POSITIVE_INFINITY, aboveRssMb = Number.POSITIVE_INFINITY }: Recycle,
+  { maxHeapMb = Number.POSITIVE_INFINITY, maxRssMb = Number.POSITIVE_INFINITY }: Recycle,
   { heapMb, rssMb = 0 }: MemoryUse,
 ): { readonly option: keyof Recycle; readonly usedMb: number } | undefined {
-  if (heapMb > aboveHeapMb) return { option: 'aboveHeapMb', usedMb: heapMb };
-  return rssMb > aboveRssMb ? { option: 'aboveRssMb', usedMb: rssMb } : undefined;
+  if (heapMb > maxHeapMb) return { option: 'maxHeapMb', usedMb: heapMb };
+  return rssMb > maxRssMb ? { option: 'maxRssMb', usedMb: rssMb } : undefined;
 }
 
 /** Returns a warning if a worker exceeds a memory limit before its first task. */

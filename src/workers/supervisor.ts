@@ -14,12 +14,12 @@ import {
   timer,
 } from 'rxjs';
 import { DEVELOPMENT } from '#development';
-import type { WorkerStatus } from '../base/contract/pool-status.js';
-import type { WorkerId } from '../base/contract/task.js';
-import type { TransferList } from '../base/contract/transfer-list.js';
-import type { RunningLease } from '../base/wire/shared-lease-state.js';
-import type { Revoked } from '../base/wire/task-claims.js';
-import type { DownFrame, EncodedError } from '../base/wire/worker-frames.js';
+import type { RunningLease } from '../base/protocol/shared-lease-state.js';
+import type { Revoked } from '../base/protocol/task-claims.js';
+import type { DownFrame, EncodedError } from '../base/protocol/worker-frames.js';
+import type { WorkerStatus } from '../base/types/pool-status.js';
+import type { WorkerId } from '../base/types/task.js';
+import type { TransferList } from '../base/types/transfer-list.js';
 import { type BreakerConfig, CircuitBreaker, jitter, restartDelay, type Slot } from './circuit-breaker.js';
 import type { Link, Loss } from './link/link.js';
 import { type Exit, type LifeEvent, PoolWorker, type ReadyFrame, type WorkerConfig } from './pool-worker.js';
@@ -121,8 +121,13 @@ export class Supervisor {
     return this.phase$.value === 'stopping';
   }
 
-  status(): Omit<WorkerStatus, 'busyShare'>[] {
-    return this.all.map(({ id, state$, finished, busyMs }) => ({ id, state: state$.value, tasks: finished, busyMs }));
+  status(): Omit<WorkerStatus, 'utilization'>[] {
+    return this.all.map(({ id, state$, finished, busyTime }) => ({
+      id,
+      state: state$.value,
+      tasks: finished,
+      busyTime,
+    }));
   }
 
   /** See `Link.send`. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { endOf, runCommand, withCommand } from '../support/command.js';
-import { fixture } from '../support/mission.js';
+import { fixture } from '../support/pools.js';
 import { temporaryFolder } from '../support/programs.js';
 import { waitFor } from '../support/wait-for.js';
 

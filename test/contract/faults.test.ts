@@ -11,7 +11,7 @@ import { config, from } from 'rxjs';
 import { expect, it } from 'vitest';
 import { describeContract, type Job } from '../support/contract/constructors.js';
 import { endlessJobs, jobs, letterBox, range, sorted } from '../support/contract/jobs.js';
-import { all, fixture, latest, report, until } from '../support/mission.js';
+import { all, fixture, latest, report, until } from '../support/pools.js';
 import { withoutExtensions } from '../support/start-timeout.js';
 
 describeContract((hire) => {
@@ -82,14 +82,14 @@ describeContract((hire) => {
     },
   );
 
-  it('gives up a task that has lost maxAttempts workers, but not those that ran beside it', async () => {
+  it('gives up a task that has lost maxCrashes workers, but not those that ran beside it', async () => {
     const crew = hire({ concurrency: 2 });
     const deadLetters = letterBox();
     const tasks: Job[] = [
       { n: 0, fault: 'exit', gate: 1 },
       { n: 1, fault: 'hang', times: 1 },
     ];
-    const ended = report(crew.mission(tasks, { maxAttempts: 2, deadLetters }));
+    const ended = report(crew.mission(tasks, { maxCrashes: 2, deadLetters }));
     await crew.seen('start', 2);
     crew.openGate(1);
     expect(await ended).toMatchObject({ results: [1], status: { lostWorkers: 2 } });
@@ -100,7 +100,7 @@ describeContract((hire) => {
   it('aborts a task after its timeout, and ignores its late answer', async () => {
     const crew = hire();
     const deadLetters = letterBox();
-    const options = { timeout: () => 30, grace: 20_000, retry: { attempts: 2 }, deadLetters };
+    const options = { timeout: () => 30, gracePeriod: 20_000, retry: { attempts: 2 }, deadLetters };
     expect(await report(crew.mission(jobs(1, { fault: 'hang' }), options))).toMatchObject({
       results: [],
       status: { lostWorkers: 0 },
@@ -109,8 +109,8 @@ describeContract((hire) => {
     await crew.seen('abort');
   });
 
-  it('replaces a worker that does not give up within grace', async () => {
-    const pool = hire().open({ grace: 800 });
+  it('replaces a worker that does not give up within gracePeriod', async () => {
+    const pool = hire().open({ gracePeriod: 800 });
     await expect(pool.run({ n: 0, fault: 'spin' }, { timeout: 50 })).rejects.toThrow(TaskTimeoutError);
     expect(await pool.run({ n: 1 })).toBe(1);
     expect(latest(pool.status$).lostWorkers).toBe(1);

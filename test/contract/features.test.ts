@@ -5,7 +5,7 @@ import { firstValueFrom, from, mergeMap, take } from 'rxjs';
 import { expect, it } from 'vitest';
 import { describeContract, type Job } from '../support/contract/constructors.js';
 import { jobs, range, sorted } from '../support/contract/jobs.js';
-import { all, fixture, report, until } from '../support/mission.js';
+import { all, fixture, report, until } from '../support/pools.js';
 
 const HOUR = 3_600_000;
 const parity = ({ n }: Job): number => n % 2;
@@ -96,8 +96,8 @@ describeContract((hire) => {
   });
 
   it.each([
-    ['rate', { rate: { limit: 4, perMs: HOUR } }],
-    ['perKey.rate', { key: parity, perKey: { rate: { limit: 2, perMs: HOUR } } }],
+    ['rate', { rate: { limit: 4, interval: HOUR } }],
+    ['perKey.rate', { key: parity, perKey: { rate: { limit: 2, interval: HOUR } } }],
   ])('hands out no more than %s allows', async (_, options) => {
     const pool$ = hire({ concurrency: 2 }).mission(jobs(10), options);
     const subscription = pool$.subscribe();
@@ -194,7 +194,7 @@ describeContract((hire) => {
   });
 
   it('recycles workers without losing a task', async () => {
-    const ended = await report(hire({ recycle: { afterTasks: 3 } }).mission(jobs(6, { answer: 'context' })));
+    const ended = await report(hire({ recycle: { maxTasks: 3 } }).mission(jobs(6, { answer: 'context' })));
     const workers = (ended.results as { workerId: number }[]).map(({ workerId }) => workerId);
     expect(workers.map((id) => workers.indexOf(id))).toEqual([0, 0, 0, 3, 3, 3]);
     expect(ended.status).toMatchObject({ lostWorkers: 0, retried: 0 });

@@ -1,9 +1,9 @@
 import { firstValueFrom, Subject, take } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { RevocableTasks } from '../../src/base/wire/task-claims.js';
+import { RevocableTasks } from '../../src/base/protocol/task-claims.js';
 import { describeContract, type Job } from '../support/contract/constructors.js';
 import { endlessJobs, jobs, letterBox, range, sorted } from '../support/contract/jobs.js';
-import { all, expectEnd, latest, report, until } from '../support/mission.js';
+import { all, expectEnd, latest, report, until } from '../support/pools.js';
 
 describeContract((hire) => {
   it('gives each task exactly one outcome', async () => {

@@ -1,8 +1,8 @@
-import { OptionError, openPool, type Pool, PoolClosedError, SpawnError } from 'rearguard';
+import { createPool, OptionError, type Pool, PoolClosedError, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
-import { closed, type Deed, expectEnd, open, typedFixture, until, workersIn } from '../support/mission.js';
+import { closed, type Deed, expectEnd, open, typedFixture, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -118,7 +118,7 @@ it('is refused at the call if it cannot be cloned, or comes too late', async () 
 });
 
 it('is of no harm to workers without the hook', async () => {
-  const pool = openPool(typedFixture<number, number>('plain.worker.mjs'), { size: 1 });
+  const pool = createPool(typedFixture<number, number>('plain.worker.mjs'), { size: 1 });
   pool.broadcast('who hears this');
   expect(await pool.run(20)).toBe(21);
   await pool.close();

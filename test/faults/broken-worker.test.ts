@@ -1,6 +1,6 @@
-import { openPool, type PoolOptions, type SolveOptions } from 'rearguard';
+import { createPool, type PoolOptions, type SolveOptions } from 'rearguard';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { all, typedFixture } from '../support/mission.js';
+import { all, typedFixture } from '../support/pools.js';
 
 interface Behavior {
   /** Time until the broken worker rejects. Without it, the worker throws. */
@@ -15,8 +15,12 @@ const retry = { attempts: 3 };
 const tasks = [...Array(200).keys()];
 
 function open(behavior: Behavior, options: PoolOptions) {
-  const setupData = { ...behavior, cells: new Int32Array(new SharedArrayBuffer(8)) };
-  const pool = openPool(typedFixture<number, number>('first-is-broken.worker.mjs'), { size: 4, setupData, ...options });
+  const workerData = { ...behavior, cells: new Int32Array(new SharedArrayBuffer(8)) };
+  const pool = createPool(typedFixture<number, number>('first-is-broken.worker.mjs'), {
+    size: 4,
+    workerData,
+    ...options,
+  });
   onTestFinished(() => pool.terminate());
   return pool;
 }

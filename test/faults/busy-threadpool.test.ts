@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as after } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { closed, open } from '../support/mission.js';
+import { closed, open } from '../support/pools.js';
 import { temporaryFolder } from '../support/programs.js';
 
 expectNothingLeftBehind();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, closed, type Deed, echoes, expectEnd, open, until, workersIn } from '../support/mission.js';
+import { all, closed, type Deed, echoes, expectEnd, open, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, echoes, mission, open } from '../support/mission.js';
+import { all, closed, echoes, mission, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -29,7 +29,7 @@ it('are forgotten with a parent that fails, and with each of its attempts', asyn
 });
 
 it('are forgotten with a parent that takes too long', async () => {
-  const pool = open({ grace: 300 });
+  const pool = open({ gracePeriod: 300 });
   const turns = [{ do: 'parentThen', children, next: { do: 'never' } }, parent];
   const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
   expect(outcomes).toHaveLength(6);

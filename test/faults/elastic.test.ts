@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
-import { all, closed, echoes, latest, mission, open, until, workersIn } from '../support/mission.js';
+import { all, closed, echoes, latest, mission, open, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
 it('grows while there are more tasks than workers, and shrinks after idleTimeout, with a teardown for each', async () => {
   const log = sharedCells(2);
   const held = gate();
-  const pool = open({ size: { min: 1, max: 3 }, idleTimeout: 60, setupData: { log } });
+  const pool = open({ size: { min: 1, max: 3 }, idleTimeout: 60, workerData: { log } });
   expect(latest(pool.quorum$).members).toHaveLength(1);
   const calls = [1, 2, 3, 4].map((value) => pool.run({ do: 'gate', gate: held.cells, value }));
   await held.arrived(3);
@@ -52,7 +52,7 @@ it('is told of a worker that cannot be started where there was nobody before', a
   const counter = sharedCells(1);
   const fails = { do: 'throw', message: 'no connection' };
   const setups = Object.fromEntries(Array.from({ length: 20 }, (_, at) => [at + 1, fails]));
-  const { failure } = await mission(echoes(3), { size: { min: 0, max: 1 }, setupData: { counter, setups } });
+  const { failure } = await mission(echoes(3), { size: { min: 0, max: 1 }, workerData: { counter, setups } });
   expect(failure?.error).toMatchObject({ name: 'SpawnError', cause: { message: 'no connection' } });
 });
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { closed, latest, open, until, workersIn } from '../support/mission.js';
+import { closed, latest, open, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();
 

@@ -2,7 +2,7 @@ import { TeardownError, workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { anyWorker, echoes, mission, report, until, workersIn } from '../support/mission.js';
+import { anyWorker, echoes, mission, report, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();
 

@@ -1,10 +1,10 @@
 import { Worker } from 'node:worker_threads';
-import { type Outcome, openPool, TaskError, WorkerLostError } from 'rearguard';
+import { createPool, type Outcome, TaskError, WorkerLostError } from 'rearguard';
 import { lastValueFrom, tap } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, anyWorker, closed, type Deed, echoes, mission, open, until } from '../support/mission.js';
+import { all, anyWorker, closed, type Deed, echoes, mission, open, until } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -12,7 +12,7 @@ const bystanders = echoes(60);
 
 it.each([0, 1, 3])('names the task and the reason when its worker exits with code %i', async (code) => {
   const task = { do: 'exit', code };
-  const { failure, status } = await mission([task, ...bystanders], { maxAttempts: 1 });
+  const { failure, status } = await mission([task, ...bystanders], { maxCrashes: 1 });
   expect(failure?.error).toBeInstanceOf(WorkerLostError);
   expect(failure?.error).toBeInstanceOf(TaskError);
   expect(failure?.error).toMatchObject({
@@ -25,7 +25,7 @@ it.each([0, 1, 3])('names the task and the reason when its worker exits with cod
   expect(status.lostWorkers).toBe(1);
 });
 
-it('runs the task again in another worker, maxAttempts times, and finishes every bystander', async () => {
+it('runs the task again in another worker, maxCrashes times, and finishes every bystander', async () => {
   const letters: unknown[] = [];
   const { results, failure, status } = await mission(
     [...bystanders.slice(0, 30), { do: 'exit', code: 3 }, ...bystanders.slice(30)],
@@ -106,7 +106,7 @@ it('does the task again when somebody else ends its thread', async () => {
     threads.push(thread);
     return thread;
   };
-  const pool = openPool(create, { size: 1 });
+  const pool = createPool(create, { size: 1 });
   const held = gate();
   const call = pool.run({ do: 'gate', gate: held.cells, value: 'again' });
   await held.arrived(1);
@@ -124,7 +124,7 @@ it('goes on when many tasks cost their workers at once', async () => {
   );
   const { results, failure, status } = await mission(tasks, {
     size: 3,
-    maxAttempts: 2,
+    maxCrashes: 2,
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(failure).toBeUndefined();

@@ -2,8 +2,8 @@ import { type Pool, type SolveOptions, TeardownError, workerPool } from 'reargua
 import { Subscription } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, type Deed, echoes, expectEnd, open, report } from '../support/mission.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
+import { anyWorker, type Deed, echoes, expectEnd, open, report } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -34,7 +34,7 @@ const places: Record<string, (end: () => void) => Place> = {
   'retry.delay': (end) => ({ retry: { attempts: 3, delay: () => then(end, 5) } }),
   deadLetters: (end) => ({ deadLetters: { next: end } }),
   processResult: (end) => ({ processResult: (result) => then(end, result) }),
-  transferTask: (end) => ({ transferTask: () => then(end, []) }),
+  transferList: (end) => ({ transferList: () => then(end, []) }),
   'its scheduler': (end) => ({ onPull: end }),
 };
 

@@ -12,7 +12,7 @@ import fs, {
 } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
-import { openPool, workerPool } from 'rearguard';
+import { createPool, workerPool } from 'rearguard';
 import { fileJournal, JournalError, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, take, toArray } from 'rxjs';
@@ -158,7 +158,7 @@ it('a symbolic link is followed, also to a file that does not exist yet, and bot
   const home = folder();
   const [file, link] = [join(home, 'file'), join(home, 'link')];
   symlinkSync('file', link);
-  const pool = openPool(
+  const pool = createPool(
     inlineWorker((task: number) => task),
     { size: 1 },
   );
@@ -175,7 +175,7 @@ describe('one run at a time', () => {
   it('a second run in the same process is refused, and the first one goes on', async () => {
     const path = join(folder(), 'job.journal');
     const journal = fileJournal(path);
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker((task: number) => task),
       { size: 1 },
     );

@@ -3,7 +3,7 @@ import { fileJournal } from 'rearguard/journal';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder } from '../support/journaled.js';
-import { all, closed, type Deed, echoes, open } from '../support/mission.js';
+import { all, closed, type Deed, echoes, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -12,14 +12,14 @@ const fatalOnce: Deed = { do: 'inTurn', value: 'again', turns: [{ do: 'exit', co
 
 it('keeps keys when a worker is lost, and leaves no timer of a rate', async () => {
   const pool = open();
-  const perKey = { concurrency: 2, rate: { limit: 5, perMs: HOUR_MS } };
+  const perKey = { concurrency: 2, rate: { limit: 5, interval: HOUR_MS } };
   expect(await pool.map([fatalOnce, ...echoes(3)], { key: () => 1, perKey })).toEqual(['again', 0, 1, 2]);
   expect(await closed(pool)).toMatchObject({ done: 4, retried: 1, lostWorkers: 1 });
 });
 
 it.each([
   ['keys', {}],
-  ['limits', { perKey: { rate: { limit: 3, perMs: HOUR_MS } } }],
+  ['limits', { perKey: { rate: { limit: 3, interval: HOUR_MS } } }],
 ])('resumes an ordered stream with %s from a journal that has more results than there is room for', async (_, more) => {
   const pool = open({ size: 1 });
   const options = {

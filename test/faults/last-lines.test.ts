@@ -1,7 +1,7 @@
-import { type DeadLetter, openPool, type PoolOptions, type SolveOptions } from 'rearguard';
+import { createPool, type DeadLetter, type PoolOptions, type SolveOptions } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, anyWorker, closed, type Deed } from '../support/mission.js';
+import { all, anyWorker, closed, type Deed } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -14,9 +14,9 @@ async function lastLines(
   limits: SolveOptions<Deed, unknown> = {},
 ): Promise<string[][]> {
   const letters: DeadLetter<Deed>[] = [];
-  const pool = openPool(anyWorker, { size, logs: 'capture', ...options });
+  const pool = createPool(anyWorker, { size, logs: 'capture', ...options });
   const task = { do: 'print', lines: LINES, text: 'no line break', next };
-  await all(pool.solve([task], { maxAttempts: 1, deadLetters: { next: (letter) => letters.push(letter) }, ...limits }));
+  await all(pool.solve([task], { maxCrashes: 1, deadLetters: { next: (letter) => letters.push(letter) }, ...limits }));
   await closed(pool);
   return letters.flatMap(({ history }) => history.map(({ logs = [] }) => logs.map(({ text }) => text)));
 }
@@ -40,7 +40,7 @@ it('has it when the worker ran out of memory', async () => {
 
 it('has it when the worker was blocked until it was terminated', async () => {
   // The worker must have printed all lines by then, also on a busy machine.
-  expect(await lastLines({ do: 'spin' }, { grace: 0 }, { timeout: 2_000 })).toEqual([EXPECTED]);
+  expect(await lastLines({ do: 'spin' }, { gracePeriod: 0 }, { timeout: 2_000 })).toEqual([EXPECTED]);
 });
 
 it('has the lines of each attempt, whether it threw or cost its worker', async () => {
@@ -49,7 +49,7 @@ it('has the lines of each attempt, whether it threw or cost its worker', async (
     { do: 'print', lines: ['second'], next: { do: 'throw', message: 'no' } },
     { do: 'print', lines: ['third'], next: { do: 'exit', code: 1 } },
   ];
-  const limits = { maxAttempts: 2, retry: { attempts: 2 } };
+  const limits = { maxCrashes: 2, retry: { attempts: 2 } };
   expect(await lastLines({ do: 'inTurn', turns }, {}, limits)).toEqual([
     [...LINES.slice(-19), 'no line breakfirst'],
     [...LINES.slice(-19), 'no line breaksecond'],
@@ -59,7 +59,7 @@ it('has the lines of each attempt, whether it threw or cost its worker', async (
 
 it('has no lines without the option', async () => {
   const letters: DeadLetter<Deed>[] = [];
-  const pool = openPool(anyWorker, { size: 1 });
+  const pool = createPool(anyWorker, { size: 1 });
   await all(pool.solve([{ do: 'throw', message: 'no' }], { deadLetters: { next: (letter) => letters.push(letter) } }));
   await closed(pool);
   expect(letters[0]?.history[0]).not.toHaveProperty('logs');

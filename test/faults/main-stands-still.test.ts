@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { read } from '../fixtures/shared-cells.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
-import { closed, open, until, workersIn } from '../support/mission.js';
+import { closed, open, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -39,7 +39,7 @@ it('while a task waits to be begun: its worker is not stuck', async () => {
 
 it('while a cancelled task is given up within its time: its worker stays', async () => {
   const held = gate();
-  const pool = open({ size: 1, grace: 1_000 });
+  const pool = open({ size: 1, gracePeriod: 1_000 });
   const call = expect(pool.run({ do: 'untilAborted', gate: held.cells }, { timeout: 20 })).rejects.toMatchObject({
     name: 'TaskTimeoutError',
   });
@@ -52,7 +52,7 @@ it('while a cancelled task is given up within its time: its worker stays', async
 
 it('while workers tear down: they are not ended by force', async () => {
   const torn = sharedCells(2);
-  const pool = open({ size: 2, stopTimeout: 100, setupData: { log: torn, teardown: { do: 'busy', ms: 60 } } });
+  const pool = open({ size: 2, stopTimeout: 100, workerData: { log: torn, teardown: { do: 'busy', ms: 60 } } });
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === 2);
   const end = pool.close();
   standStill(1_600);
@@ -62,8 +62,8 @@ it('while workers tear down: they are not ended by force', async () => {
 
 it('while an old worker is recycled: it is not ended by force', async () => {
   const onExit = gate();
-  const setupData = { onExit: onExit.cells, teardown: { do: 'busy', ms: 60 } };
-  const pool = open({ size: 1, stopTimeout: 100, recycle: { afterTasks: 1 }, setupData });
+  const workerData = { onExit: onExit.cells, teardown: { do: 'busy', ms: 60 } };
+  const pool = open({ size: 1, stopTimeout: 100, recycle: { maxTasks: 1 }, workerData });
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'stopping').includes(1));
   standStill(1_600);

@@ -1,7 +1,7 @@
 import { TaskError, WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { echoes, mission, open } from '../support/mission.js';
+import { echoes, mission, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -11,7 +11,7 @@ const LARGE = 2 ** 17;
 async function failsFirst(first: object, size: number) {
   const bytes = new Uint8Array(size);
   const task = { do: 'inTurn', turns: [first, { do: 'echo', value: 1 }], bytes };
-  const run = await mission([task], { size: 1, transferTask: () => [bytes.buffer], retry: { attempts: 2 } });
+  const run = await mission([task], { size: 1, transferList: () => [bytes.buffer], retry: { attempts: 2 } });
   return { ...run, left: bytes.length };
 }
 
@@ -43,7 +43,7 @@ it('fails those whose memory went with an earlier task', async () => {
   const { results, status } = await mission(tasks, {
     size: 1,
     batch: 11,
-    transferTask: (task) => ('bytes' in task ? [shared] : []),
+    transferList: (task) => ('bytes' in task ? [shared] : []),
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(results).toEqual([0, 1, 2, 3, 1, 0, 1, 2, 3]);
@@ -67,8 +67,8 @@ it('fails a task whose result has moved away before', async () => {
 it.each([
   [() => JSON.parse('{'), 'SyntaxError'],
   [() => new ArrayBuffer(1), 'OptionError'],
-])('a transferTask that throws or returns no list ends the stream, as a key does (%#)', async (transferTask, name) => {
-  const { failure } = await mission(echoes(1), { transferTask: transferTask as never });
+])('a transferList that throws or returns no list ends the stream, as a key does (%#)', async (transferList, name) => {
+  const { failure } = await mission(echoes(1), { transferList: transferList as never });
   expect(failure?.error).toMatchObject({ name });
 });
 

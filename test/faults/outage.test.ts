@@ -1,14 +1,14 @@
-import { openPool, SpawnError } from 'rearguard';
+import { createPool, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { closed, fixture, open } from '../support/mission.js';
+import { closed, fixture, open } from '../support/pools.js';
 import { start } from '../support/programs.js';
 import { warnings } from '../support/warnings.js';
 
 expectNothingLeftBehind();
 
 it('rejects ready at once, and for good, if the worker file is missing', async () => {
-  const pool = openPool(fixture('no-such.worker.mjs'), { size: 1, outageTimeout: Number.POSITIVE_INFINITY });
+  const pool = createPool(fixture('no-such.worker.mjs'), { size: 1, outageTimeout: Number.POSITIVE_INFINITY });
   await expect(pool.ready).rejects.toBeInstanceOf(SpawnError);
   await expect(pool.ready).rejects.toBeInstanceOf(SpawnError);
   await pool.close();
@@ -16,10 +16,10 @@ it('rejects ready at once, and for good, if the worker file is missing', async (
 
 it('warns once of a limit below the size of a fresh worker', async () => {
   const told = warnings();
-  const pool = open({ recycle: { aboveHeapMb: 0.5 } });
+  const pool = open({ recycle: { maxHeapMb: 0.5 } });
   await pool.ready;
   expect(told.map(([message]) => message)).toEqual([
-    expect.stringMatching(/aboveHeapMb is 0.5, but a fresh worker uses \d+ MiB/),
+    expect.stringMatching(/maxHeapMb is 0.5, but a fresh worker uses \d+ MiB/),
   ]);
   await closed(pool);
 });

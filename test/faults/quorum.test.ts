@@ -4,7 +4,7 @@ import { workerPool } from 'rearguard';
 import { tap } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, anyWorker, closed, echoes, open, until, workersIn } from '../support/mission.js';
+import { all, anyWorker, closed, echoes, open, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -18,18 +18,18 @@ function published<M>(channel: string): M[] {
 }
 
 const EXIT = { do: 'exit', code: 3 };
-const ONCE = { maxAttempts: 1 };
+const ONCE = { maxCrashes: 1 };
 const ENDS = [
   ['crashes', {}, EXIT],
-  ['is recycled', { recycle: { afterTasks: 1 } }, { do: 'echo' }],
+  ['is recycled', { recycle: { maxTasks: 1 } }, { do: 'echo' }],
 ] as const;
 
 it('completes only after every thread has exited and observers were told', async () => {
   const threads = published<{ worker: Worker }>('worker_threads');
   const stopped = published('rearguard:worker:stopped');
   // These threads go on for a while after the frame `stopped`.
-  const setupData = { holdsThread: true };
-  const pool$ = workerPool({ scheduler: echoes(4), worker: anyWorker, size: 2, setupData });
+  const workerData = { holdsThread: true };
+  const pool$ = workerPool({ scheduler: echoes(4), worker: anyWorker, size: 2, workerData });
   let atTheEnd: unknown;
   const complete = (): void => {
     atTheEnd = { threadIds: threads.map(({ worker }) => worker.threadId), stopped: stopped.length };

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, type Deed, open } from '../support/mission.js';
+import { all, closed, type Deed, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -13,15 +13,15 @@ function shares(results: readonly unknown[]): number[] {
   return [...counts.values()];
 }
 
-it('with afterTasks: 1 each task has a worker of its own', async () => {
-  const pool = open({ size: 2, recycle: { afterTasks: 1 } });
+it('with maxTasks: 1 each task has a worker of its own', async () => {
+  const pool = open({ size: 2, recycle: { maxTasks: 1 } });
   const results = await Promise.all(contexts(15).map((deed) => pool.run(deed)));
   expect(shares(results)).toEqual(new Array(15).fill(1));
   expect(await closed(pool)).toMatchObject({ done: 15, retried: 0, lostWorkers: 0 });
 });
 
 it.each([1, 4])('no worker of three runs more than 10 of 100 short tasks, with concurrency %i', async (concurrency) => {
-  const pool = open({ size: 3, concurrency, recycle: { afterTasks: 10 } });
+  const pool = open({ size: 3, concurrency, recycle: { maxTasks: 10 } });
   const results = await all(pool.solve(contexts(100)));
   expect(results).toHaveLength(100);
   expect(Math.max(...shares(results))).toBeLessThanOrEqual(10);
@@ -30,7 +30,7 @@ it.each([1, 4])('no worker of three runs more than 10 of 100 short tasks, with c
 
 it('attempts that fail count, too', async () => {
   const seen: number[] = [];
-  const pool = open({ size: 1, recycle: { afterTasks: 1 } });
+  const pool = open({ size: 1, recycle: { maxTasks: 1 } });
   const turns = [{ do: 'throw', message: 'not yet' }, { do: 'context' }];
   for (let i = 0; i < 3; i++) {
     const { workerId } = (await pool.run({ do: 'inTurn', turns }, { retry: { attempts: 2 } })) as { workerId: number };
@@ -41,7 +41,7 @@ it('attempts that fail count, too', async () => {
 });
 
 it('a task that could not be sent to a worker was not run by it', async () => {
-  const pool = open({ size: 1, recycle: { afterTasks: 2 } });
+  const pool = open({ size: 1, recycle: { maxTasks: 2 } });
   await expect(pool.run({ do: 'echo', value: () => undefined })).rejects.toMatchObject({ name: 'TaskError' });
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
@@ -51,7 +51,7 @@ it('a task that could not be sent to a worker was not run by it', async () => {
 
 it('no more tasks run at a time than there are workers', async () => {
   const running = new Int32Array(new SharedArrayBuffer(8));
-  const pool = open({ size: 2, recycle: { afterTasks: 1 } });
+  const pool = open({ size: 2, recycle: { maxTasks: 1 } });
   const deeds = Array.from({ length: 12 }, () => ({ do: 'counted', cells: running, ms: 20 }));
   const most = (await Promise.all(deeds.map((deed) => pool.run(deed)))) as number[];
   expect(Math.max(...most)).toBeLessThanOrEqual(2);

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openPool, type Pool } from 'rearguard';
+import { createPool, type Pool } from 'rearguard';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { Recycle } from '../../src/base/contract/pool-options.js';
+import type { Recycle } from '../../src/base/types/pool-options.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { type Deed, expectEnd, typedFixture } from '../support/mission.js';
+import { type Deed, expectEnd, typedFixture } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -25,17 +25,17 @@ afterEach(() => {
 
 /** With a fixed batch, no task is taken back from a worker that is slow to begin it, so each worker runs its whole share. */
 const locked = (recycle: Recycle): Pool<Deed, unknown> =>
-  openPool(typedFixture<Deed, unknown>('lock.worker.mjs'), {
+  createPool(typedFixture<Deed, unknown>('lock.worker.mjs'), {
     size: 1,
     batch: 2,
     recycle,
-    setupData: join(folder, 'lock'),
+    workerData: join(folder, 'lock'),
   });
 
 const deed: Deed = { do: 'nothing' };
 
 it('recycling ends the old worker before the new one is started, so its lock is free', async () => {
-  const pool = locked({ afterTasks: 2 });
+  const pool = locked({ maxTasks: 2 });
   const workers = await Promise.all(Array.from({ length: 8 }, () => pool.run(deed)));
   expect(workers).toEqual([1, 1, 2, 2, 3, 3, 4, 4]);
   await pool.close();

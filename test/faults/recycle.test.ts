@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { read } from '../fixtures/shared-cells.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
-import { all, closed, type Deed, echoes, latest, open, until, workersIn } from '../support/mission.js';
+import { all, closed, type Deed, echoes, latest, open, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -13,7 +13,7 @@ const log = () => sharedCells(2);
 
 it('by tasks: the old one tears down; no task notices', async () => {
   const cells = log();
-  const pool = open({ size: 2, queueCapacity: 1, recycle: { afterTasks: 10 }, setupData: { log: cells } });
+  const pool = open({ size: 2, queueCapacity: 1, recycle: { maxTasks: 10 }, workerData: { log: cells } });
   await until(pool.quorum$, (quorum) => atWork(quorum).length === 2);
   let given = 0;
   // Tasks are not distributed evenly, so the scheduler goes on until both workers have done enough.
@@ -30,7 +30,7 @@ it('by tasks: the old one tears down; no task notices', async () => {
 
 it('by age, while nobody has anything to do', async () => {
   const cells = log();
-  const pool = open({ size: 2, recycle: { afterMs: 60 }, setupData: { log: cells } });
+  const pool = open({ size: 2, recycle: { maxAge: 60 }, workerData: { log: cells } });
   await until(pool.quorum$, (quorum) => atWork(quorum).length === 2);
   await until(pool.quorum$, (quorum) => Math.min(...quorum.members.map(({ id }) => Number(id.slice(7)))) > 4);
   expect(await closed(pool)).toMatchObject({ lostWorkers: 0 });
@@ -38,7 +38,7 @@ it('by age, while nobody has anything to do', async () => {
 });
 
 it('by heap, as soon as an answer tells of it', async () => {
-  const pool = open({ size: 1, recycle: { aboveHeapMb: 60 } });
+  const pool = open({ size: 1, recycle: { maxHeapMb: 60 } });
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
   await until(pool.quorum$, (quorum) => atWork(quorum).length === 1);
   // The worker checks its heap only now and then, so the loop keeps giving it tasks.
@@ -51,7 +51,7 @@ it('by heap, as soon as an answer tells of it', async () => {
 
 it('lets the old one finish what it has', async () => {
   const held = gate();
-  const pool = open({ size: 1, concurrency: 2, recycle: { afterTasks: 2 } });
+  const pool = open({ size: 1, concurrency: 2, recycle: { maxTasks: 2 } });
   const long = pool.run({ do: 'waitThere', gate: held.cells });
   await held.arrived(1);
   expect(await pool.run({ do: 'echo', value: 'first' })).toBe('first');
@@ -64,23 +64,23 @@ it('lets the old one finish what it has', async () => {
 });
 
 it('starts another replacement if the first one fails in setup', async () => {
-  const setupData = { counter: sharedCells(1), setups: { 2: { do: 'throw', message: 'no connection' } } };
-  const pool = open({ size: 1, recycle: { afterTasks: 15 }, setupData });
+  const workerData = { counter: sharedCells(1), setups: { 2: { do: 'throw', message: 'no connection' } } };
+  const pool = open({ size: 1, recycle: { maxTasks: 15 }, workerData });
   expect(await all(pool.solve(echoes(20)))).toHaveLength(20);
   expect(await closed(pool)).toMatchObject({ done: 20, retried: 0, lostWorkers: 1 });
 });
 
 it('ends an old one by force that does not leave, which is no loss', async () => {
-  const setupData = { teardown: { do: 'spin' } };
-  const pool = open({ size: 1, stopTimeout: 50, recycle: { afterTasks: 1 }, setupData });
+  const workerData = { teardown: { do: 'spin' } };
+  const pool = open({ size: 1, stopTimeout: 50, recycle: { maxTasks: 1 }, workerData });
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
   await until(pool.quorum$, ({ members }) => members.length === 1 && members[0]?.id === 'worker-2');
   expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
 });
 
 it('replaces an old one once when it dies on its way out', async () => {
-  const setupData = { teardown: { do: 'exit', code: 3 } };
-  const pool = open({ size: 1, recycle: { afterTasks: 1 }, setupData });
+  const workerData = { teardown: { do: 'exit', code: 3 } };
+  const pool = open({ size: 1, recycle: { maxTasks: 1 }, workerData });
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
   await until(pool.quorum$, ({ members }) => members.length === 1 && members[0]?.id === 'worker-2');
   expect(latest(pool.status$).workers).toHaveLength(1);

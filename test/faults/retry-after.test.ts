@@ -1,15 +1,15 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { isolation } from '../support/isolation.js';
-import { expectEnd, fixture, until } from '../support/mission.js';
+import { expectEnd, fixture, until } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
 const HOUR = 3_600_000;
 
 it('begins none of the tasks that wait in the worker, and goes on with other work', async () => {
-  const pool = openPool(fixture('rate-limited.worker.mjs'), { size: 1, batch: 20, isolation: isolation() });
+  const pool = createPool(fixture('rate-limited.worker.mjs'), { size: 1, batch: 20, isolation: isolation() });
   const resting = expect(pool.map(['first', HOUR, ...Array(98).fill('behind')])).rejects.toBe('enough');
   await until(pool.status$, ({ waitingRetry, queued }) => waitingRetry === 1 && queued === 98);
   expect(await pool.run('other')).toBe(3);

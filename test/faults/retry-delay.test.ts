@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { countUp } from '../fixtures/shared-cells.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, anyWorker, closed, echoes, expectEnd, open, report, until } from '../support/mission.js';
+import { all, anyWorker, closed, echoes, expectEnd, open, report, until } from '../support/pools.js';
 
 expectNothingLeftBehind();
 

@@ -1,7 +1,7 @@
 import { type DeadLetter, OptionError, TaskError, WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, type Deed, echoes, mission, open } from '../support/mission.js';
+import { all, closed, type Deed, echoes, mission, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -36,7 +36,7 @@ it('fails a task when its attempts are used up, with every one of them in the hi
     expect(failure.error).toBeInstanceOf(TaskError);
     expect(failure.error.cause).toMatchObject({ code: 'E_AGAIN' });
     expect([1, 2]).toContain(failure.workerId);
-    expect(failure.ranMs).toBeGreaterThanOrEqual(0);
+    expect(failure.runTime).toBeGreaterThanOrEqual(0);
   }
 });
 
@@ -70,7 +70,7 @@ it('asks when whether it is worth another attempt', async () => {
 it('counts lost workers and errors apart', async () => {
   const pool = open();
   const task = inTurn(throws, exits, throws, exits, { do: 'echo', value: 'after four' });
-  const options = { retry: { attempts: 3 }, maxAttempts: 3 };
+  const options = { retry: { attempts: 3 }, maxCrashes: 3 };
   expect(await all(pool.outcomes([task], options))).toMatchObject([
     { status: 'done', value: 'after four', attempts: 5 },
   ]);

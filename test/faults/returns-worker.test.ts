@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { openPool, SpawnError, workerPool } from 'rearguard';
+import { createPool, SpawnError, workerPool } from 'rearguard';
 import { afterEach, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, report } from '../support/mission.js';
+import { anyWorker, report } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -34,7 +34,7 @@ it.each([
   ['returns a worker', WorkerWrapper],
   ['promises a worker', later],
 ])('ends a pool whose function with a parameter %s, and says which form works', async (_, worker) => {
-  const pool = openPool(worker as never, { size: 2, concurrency: 2 });
+  const pool = createPool(worker as never, { size: 2, concurrency: 2 });
   for (const task of [1, 2, 3]) {
     const error = await pool.run(task).catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(SpawnError);
@@ -52,14 +52,14 @@ it('ends a mission of such a function', async () => {
 
 it('ends what only imitates a worker', async () => {
   const ends: string[] = [];
-  const pool = openPool(imitation(ends) as never, { size: 1 });
+  const pool = createPool(imitation(ends) as never, { size: 1 });
   await expect(pool.run(1)).rejects.toBeInstanceOf(SpawnError);
   await pool.close();
   expect(ends).toEqual(['ended']);
 });
 
 it('ends the worker that a function without parameters promises, and says what it must return', async () => {
-  const pool = openPool((async () => make()) as never, { size: 1 });
+  const pool = createPool((async () => make()) as never, { size: 1 });
   await expect(pool.run(1)).rejects.toMatchObject({
     name: 'SpawnError',
     cause: { message: 'the worker factory must return a Worker of node:worker_threads: got an instance of Promise' },

@@ -2,7 +2,7 @@ import { OverflowError, SourceError, workerPool } from 'rearguard';
 import { firstValueFrom, Subject } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, type Deed, expectEnd, mission, report, until } from '../support/mission.js';
+import { anyWorker, type Deed, expectEnd, mission, report, until } from '../support/pools.js';
 import { reportsUnhandled } from '../support/unhandled.js';
 
 expectNothingLeftBehind();

@@ -1,7 +1,7 @@
 import { TaskError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { closed, mission, open } from '../support/mission.js';
+import { closed, mission, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 

@@ -1,14 +1,14 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { isolation } from '../support/isolation.js';
-import { all, typedFixture } from '../support/mission.js';
+import { all, typedFixture } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
 it('a trap in the middle of a batch fails only its task, even if the teardown traps too', async () => {
   const options = { size: 1, batch: 16, isolation: isolation() };
-  const pool = openPool(typedFixture<number | string, number>('traps.worker.mjs'), options);
+  const pool = createPool(typedFixture<number | string, number>('traps.worker.mjs'), options);
   const tasks = Array.from({ length: 100 }, (_, at) => (at === 20 ? 'bad' : at));
   const outcomes = await all(pool.outcomes(tasks));
   await pool.close();

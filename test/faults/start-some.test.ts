@@ -1,9 +1,9 @@
 import { Worker } from 'node:worker_threads';
-import { openPool, SpawnError } from 'rearguard';
+import { createPool, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
-import { all, anyWorker, closed, echoes, expectEnd, fixture, open, until } from '../support/mission.js';
+import { all, anyWorker, closed, echoes, expectEnd, fixture, open, until } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -11,7 +11,7 @@ expectNothingLeftBehind();
 function lame(file: URL, options = {}) {
   let started = 0;
   const create = () => new Worker(started++ === 0 ? anyWorker : file);
-  return openPool(create, { size: 2, ...options });
+  return createPool(create, { size: 2, ...options });
 }
 
 it.each([
@@ -32,7 +32,7 @@ it('goes on with one worker when the setup of the other never ends', async () =>
   const counter = sharedCells(1);
   const never = { do: 'never' };
   const setups = { 2: never, 3: never, 4: never };
-  const pool = open({ startTimeout: 2_000, setupData: { counter, setups } });
+  const pool = open({ startTimeout: 2_000, workerData: { counter, setups } });
   await until(pool.status$, ({ lostWorkers }) => lostWorkers >= 3);
   expect(await all(pool.solve(echoes(20)))).toHaveLength(20);
   expect(await closed(pool)).toMatchObject({ done: 20 });
@@ -42,7 +42,7 @@ it('has all its workers when some of them came at the second or third try', asyn
   const held = gate();
   const counter = sharedCells(1);
   const fails = { do: 'throw', message: 'no connection' };
-  const pool = open({ size: 2, setupData: { counter, setups: { 1: fails, 2: fails } } });
+  const pool = open({ size: 2, workerData: { counter, setups: { 1: fails, 2: fails } } });
   await until(pool.status$, ({ workers }) => workers.filter(({ state }) => state === 'idle').length === 2);
   const calls = ['one', 'two'].map((value) => pool.run({ do: 'gate', gate: held.cells, value }));
   await held.arrived(2);

@@ -1,8 +1,8 @@
 import { Worker } from 'node:worker_threads';
-import { fromThread, openPool, SpawnError } from 'rearguard';
+import { createPool, fromThread, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, type Deed, fixture, mission, typedFixture } from '../support/mission.js';
+import { anyWorker, type Deed, fixture, mission, typedFixture } from '../support/pools.js';
 import { withoutExtensions } from '../support/start-timeout.js';
 
 expectNothingLeftBehind();
@@ -51,13 +51,13 @@ it('says so when the worker file exits before it is ready', async () => {
 });
 
 it('ends with the error of setup, its code included', async () => {
-  const { failure } = await mission(tasks, { setupData: { failSetup: true } });
+  const { failure } = await mission(tasks, { workerData: { failSetup: true } });
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect(failure?.error).toMatchObject({ cause: { message: 'no database', code: 'E_SETUP' } });
 });
 
 it.each([
-  ['setup never ends', { setupData: { hangSetup: true } }, ''],
+  ['setup never ends', { workerData: { hangSetup: true } }, ''],
   [
     'the file exposes no solver',
     { worker: fixture('exposes-nothing.worker.mjs') },
@@ -91,7 +91,7 @@ it('takes workers from a factory', async () => {
 });
 
 it('rejects every call on an open pool that cannot start, then and later', async () => {
-  const pool = openPool(typedFixture<number, number>('no-such.worker.mjs'), { size: 2 });
+  const pool = createPool(typedFixture<number, number>('no-such.worker.mjs'), { size: 2 });
   await expect(pool.run(1)).rejects.toBeInstanceOf(SpawnError);
   await expect(pool.run(2)).rejects.toBeInstanceOf(SpawnError);
   await pool.close();

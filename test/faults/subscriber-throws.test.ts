@@ -1,7 +1,7 @@
 import { workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, closed, echoes, expectEnd, mission, open } from '../support/mission.js';
+import { anyWorker, closed, echoes, expectEnd, mission, open } from '../support/pools.js';
 import { reportsUnhandled } from '../support/unhandled.js';
 
 expectNothingLeftBehind();

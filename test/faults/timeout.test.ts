@@ -2,7 +2,7 @@ import { type DeadLetter, TaskTimeoutError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, closed, type Deed, echoes, latest, mission, open, until, workersIn } from '../support/mission.js';
+import { all, closed, type Deed, echoes, latest, mission, open, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -33,15 +33,15 @@ it.each([
 it.each([
   ['never resolves', 'never'],
   ['never lets go of its thread', 'spin'],
-])('ends and replaces a worker by force after the grace where the solver %s', async (_, deed) => {
-  const pool = open({ size: 1, grace: 800 });
+])('ends and replaces a worker by force after the gracePeriod where the solver %s', async (_, deed) => {
+  const pool = open({ size: 1, gracePeriod: 800 });
   await expect(pool.run({ do: deed }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 2, attempt: 1 });
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 1 });
 });
 
-it('gives a solver its grace before its worker is ended', async () => {
-  const pool = open({ size: 1, grace: 60_000 });
+it('gives a solver its gracePeriod before its worker is ended', async () => {
+  const pool = open({ size: 1, gracePeriod: 60_000 });
   const held = gate();
   await expect(pool.run({ do: 'gate', gate: held.cells }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
   const next = pool.run({ do: 'context' });
@@ -53,7 +53,7 @@ it('gives a solver its grace before its worker is ended', async () => {
 it.each(['spin', 'never'])(
   'runs the neighbours of a task that was ended by force (%s) again, with no attempt lost',
   async (deed) => {
-    const pool = open({ size: 1, grace: 800, batch: 31 });
+    const pool = open({ size: 1, gracePeriod: 800, batch: 31 });
     const tasks = [...echoes(10), { do: deed }, ...echoes(20)];
     const outcomes = await all(pool.outcomes(tasks, { timeout: unlessEcho(200) }));
     expect(outcomes.map(({ index }) => index).sort((a, b) => a - b)).toEqual([...tasks.keys()]);
@@ -69,7 +69,7 @@ it.each(['spin', 'never'])(
 );
 
 it('blames nobody who ran beside it in the same worker', async () => {
-  const pool = open({ size: 1, concurrency: 2, grace: 800 });
+  const pool = open({ size: 1, concurrency: 2, gracePeriod: 800 });
   const held = gate();
   const neighbour = pool.run({ do: 'waitThere', gate: held.cells });
   await held.arrived(1);
@@ -111,8 +111,8 @@ it.each(['untilAborted', 'spinUntilAborted', 'never', 'spin'])(
   'is tried again where retry says so (%s)',
   async (deed) => {
     const lostWorkers = deed === 'never' || deed === 'spin' ? 1 : 0;
-    // On a busy machine, a solver that gives up may need longer than a short grace.
-    const pool = open({ size: 1, grace: lostWorkers ? 800 : 30_000 });
+    // On a busy machine, a solver that gives up may need longer than a short gracePeriod.
+    const pool = open({ size: 1, gracePeriod: lostWorkers ? 800 : 30_000 });
     const turns = [{ do: deed }, { do: 'context' }];
     const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
     expect(outcomes).toMatchObject([{ status: 'done', attempts: 2, value: { attempt: 2 } }]);
@@ -121,7 +121,7 @@ it.each(['untilAborted', 'spinUntilAborted', 'never', 'spin'])(
 );
 
 it('fences a late answer off', async () => {
-  const pool = open({ grace: 60_000 });
+  const pool = open({ gracePeriod: 60_000 });
   const held = gate();
   const turns = [
     { do: 'gate', gate: held.cells, value: 'too late' },
@@ -139,7 +139,7 @@ it('waits with the end of a run for nobody who goes on after its time', async ()
     size: 1,
     batch: 1,
     timeout: unlessEcho(40),
-    grace: 60_000,
+    gracePeriod: 60_000,
     stopTimeout: 50,
     deadLetters: { next: () => undefined },
   });
@@ -150,18 +150,18 @@ it('waits with the end of a run for nobody who goes on after its time', async ()
 it('writes every attempt that took too long into the history', async () => {
   const letters: DeadLetter<Deed>[] = [];
   const turns = [{ do: 'untilAborted' }, { do: 'spinUntilAborted' }, { do: 'never' }];
-  // On a busy machine a worker may notice its abort late. The long `grace` gives it all the time it needs.
-  const pool = open({ size: 1, grace: 30_000, stopTimeout: 20 });
+  // On a busy machine a worker may notice its abort late. The long `gracePeriod` gives it all the time it needs.
+  const pool = open({ size: 1, gracePeriod: 30_000, stopTimeout: 20 });
   const deadLetters = { next: (letter: DeadLetter<Deed>) => letters.push(letter) };
   await all(pool.solve([{ do: 'inTurn', turns }], { timeout: 40, retry: { attempts: 3 }, deadLetters }));
   expect(latest(pool.status$)).toMatchObject({ failed: 1, retried: 2, lostWorkers: 0 });
   await pool.terminate();
   expect(letters).toMatchObject([{ attempts: 3, error: { name: 'TaskTimeoutError', attempts: 3, timeout: 40 } }]);
   expect(letters[0]?.history).toHaveLength(3);
-  for (const { error, workerId, ranMs } of letters[0]?.history ?? []) {
+  for (const { error, workerId, runTime } of letters[0]?.history ?? []) {
     expect(error).toBeInstanceOf(TaskTimeoutError);
     expect(workerId).toBe(1);
-    expect(ranMs).toBeGreaterThanOrEqual(40);
+    expect(runTime).toBeGreaterThanOrEqual(40);
   }
 });
 
@@ -171,14 +171,14 @@ it('blames a task for its time alone when its worker dies of the abort', async (
     { do: 'onAbort', next: { do: 'exit', code: 1 } },
     { do: 'echo', value: 'second' },
   ];
-  const options = { timeout: 400, retry: { attempts: 2 }, maxAttempts: 1 };
+  const options = { timeout: 400, retry: { attempts: 2 }, maxCrashes: 1 };
   const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], options));
   expect(outcomes).toMatchObject([{ status: 'done', value: 'second', attempts: 2 }]);
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers: 1 });
 });
 
 it('finds every one of several workers that are stuck at once', async () => {
-  const pool = open({ size: 3, grace: 800 });
+  const pool = open({ size: 3, gracePeriod: 800 });
   const letters: unknown[] = [];
   const stuck = [{ do: 'spin' }, { do: 'never' }, { do: 'spin' }];
   const options = { timeout: unlessEcho(300), deadLetters: { next: (letter: unknown) => letters.push(letter) } };
@@ -189,7 +189,7 @@ it('finds every one of several workers that are stuck at once', async () => {
 });
 
 it('is of one task: those without a limit beside it have all the time they need', async () => {
-  const pool = open({ grace: 800 });
+  const pool = open({ gracePeriod: 800 });
   const held = gate();
   const long = pool.run({ do: 'waitThere', gate: held.cells });
   await held.arrived(1);

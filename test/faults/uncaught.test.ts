@@ -1,7 +1,7 @@
 import { WorkerLostError } from 'rearguard';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, echoes, mission, open } from '../support/mission.js';
+import { all, closed, echoes, mission, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -12,7 +12,7 @@ it.each([
   ['leaves a rejection unhandled', 'unhandled'],
 ])('names the task and the cause when it %s', async (_, deed) => {
   const task = { do: deed, message: 'out of the blue' };
-  const { failure, status } = await mission([task, ...bystanders], { maxAttempts: 1 });
+  const { failure, status } = await mission([task, ...bystanders], { maxCrashes: 1 });
   const error = failure?.error as WorkerLostError;
   expect(error).toBeInstanceOf(WorkerLostError);
   expect(error.task).toBe(task);
@@ -33,7 +33,7 @@ describe.each([
     ['object', '{"code":7}', { code: 7 }],
     ['many', 'AggregateError: many', { name: 'AggregateError', errors: [{ message: 'one' }] }],
   ])('%s', async (what, words, cause) => {
-    const { failure } = await mission([{ do: 'dieOf', what, rejected }], { maxAttempts: 1 });
+    const { failure } = await mission([{ do: 'dieOf', what, rejected }], { maxCrashes: 1 });
     const error = failure?.error as WorkerLostError;
     expect(error).toBeInstanceOf(WorkerLostError);
     expect(error.reason).toBe(`died of an uncaught error (${words})`);
@@ -43,7 +43,7 @@ describe.each([
 });
 
 it('says nothing of an error that the worker has taken care of', async () => {
-  const { failure } = await mission([{ do: 'surviveThenExit' }], { maxAttempts: 1 });
+  const { failure } = await mission([{ do: 'surviveThenExit' }], { maxCrashes: 1 });
   expect(failure?.error).toMatchObject({ reason: 'exited with code 3', exitCode: 3, cause: undefined });
 });
 

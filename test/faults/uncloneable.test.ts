@@ -1,7 +1,7 @@
 import { TaskError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, echoes, mission, open } from '../support/mission.js';
+import { all, closed, echoes, mission, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -38,11 +38,11 @@ it('lets all through that clones in some form where it is told to', async () => 
 
 it('refuses a message and setup data that would arrive empty, with checkClones', async () => {
   const value = { signal: new AbortController().signal };
-  expect(() => open({ setupData: value, checkClones: true })).toThrow('setupData.signal is an AbortSignal');
+  expect(() => open({ workerData: value, checkClones: true })).toThrow('workerData.signal is an AbortSignal');
   const pool = open({ checkClones: true });
   expect(() => pool.broadcast(value)).toThrow('message.signal is an AbortSignal');
   await closed(pool);
-  await closed(open({ setupData: value, checkClones: false }));
+  await closed(open({ workerData: value, checkClones: false }));
 });
 
 it('sends an error on without the property that cannot be cloned', async () => {

@@ -1,9 +1,9 @@
-import { type WorkerPool, type WorkerPoolOptions, workerPool } from 'rearguard';
+import { type PoolObservable, type WorkerPoolOptions, workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
 import { isolation } from '../support/isolation.js';
-import { anyWorker, type Deed, echoes, expectEnd, latest, open, until, workersIn } from '../support/mission.js';
+import { anyWorker, type Deed, echoes, expectEnd, latest, open, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -21,7 +21,7 @@ function start(options: Partial<WorkerPoolOptions<Deed, unknown>> = {}) {
   returned = 0;
   const scheduler = () => endless();
   const all = { scheduler, worker: anyWorker, size: 2, isolation: isolation(), queueCapacity: 8, ...options };
-  const pool$: WorkerPool<unknown> = workerPool<Deed, unknown>(all);
+  const pool$: PoolObservable<unknown> = workerPool<Deed, unknown>(all);
   const heard: unknown[] = [];
   const subscription = pool$.subscribe({
     next: (value) => heard.push(value),
@@ -51,7 +51,7 @@ it('while one worker is still in its setup', async () => {
   const held = gate();
   const counter = sharedCells(1);
   const setups = { 1: { do: 'never', gate: held.cells } };
-  const { leave } = start({ stopTimeout: 50, setupData: { counter, setups } });
+  const { leave } = start({ stopTimeout: 50, workerData: { counter, setups } });
   await held.arrived(1);
   expect(await leave()).toMatchObject({ lostWorkers: 0 });
   expect(returned).toBe(1);
@@ -68,7 +68,7 @@ it.each([
   const { leave } = start({
     scheduler: () => endless(() => ({ do: deed, gate: held.cells })),
     stopTimeout,
-    setupData: { log },
+    workerData: { log },
   });
   await held.arrived(2);
   expect(await leave()).toMatchObject({ pulled: 10, done: 0, cancelled: 10, lostWorkers: 0 });
@@ -97,7 +97,7 @@ it('while a task waits for its retry', async () => {
 it('while a worker is being replaced', async () => {
   const { pool$, leave } = start({
     scheduler: () => endless(() => ({ do: 'exit', code: 1 })),
-    maxAttempts: 1_000,
+    maxCrashes: 1_000,
   });
   await until(pool$.status$, ({ lostWorkers }) => lostWorkers > 0);
   // A worker may still be lost to a task that had begun before the worker was told to stop.
@@ -121,8 +121,8 @@ it.each([
   ['that never end', 'never', 1_000],
 ])('while the workers are in teardowns %s', async (_, deed, stopTimeout) => {
   const held = gate();
-  const setupData = { teardown: { do: deed, gate: held.cells } };
-  const { pool$, leave } = start({ scheduler: echoes(6), stopTimeout, setupData });
+  const workerData = { teardown: { do: deed, gate: held.cells } };
+  const { pool$, leave } = start({ scheduler: echoes(6), stopTimeout, workerData });
   await until(pool$.quorum$, (quorum) => workersIn(quorum, 'stopping').length === 2);
   await held.arrived(2);
   const left = leave();

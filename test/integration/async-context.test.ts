@@ -1,13 +1,13 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { Worker } from 'node:worker_threads';
-import { fromDemand, fromThread, openPool, type Scheduler, workerPool } from 'rearguard';
+import { createPool, fromDemand, fromThread, type Scheduler, workerPool } from 'rearguard';
 import { exposeScheduler } from 'rearguard/worker';
 import { type Observable, Observable as Rx, take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, anyWorker, closed, type Deed, echoes, open } from '../support/mission.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
+import { all, anyWorker, closed, type Deed, echoes, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -186,7 +186,7 @@ describe('the async context of the caller is there', () => {
     expect(seen).toEqual(['mine']);
   });
 
-  it('in transferTask, priority, and what subscribers hear of values, errors and ends', async () => {
+  it('in transferList, priority, and what subscribers hear of values, errors and ends', async () => {
     const pool = await used();
     const seen: Record<string, unknown> = {};
     const see = (name: string): void => {
@@ -201,20 +201,20 @@ describe('the async context of the caller is there', () => {
         values$.subscribe({ next: () => see(`${name} next`), error: end('error'), complete: end('complete') });
       });
     await context.run('mine', async () => {
-      const transferTask = (): [] => {
-        see('transferTask');
+      const transferList = (): [] => {
+        see('transferList');
         return [];
       };
       const priority = (): number => {
         see('priority');
         return 1;
       };
-      await tell('solve', pool.solve(echoes(3), { transferTask, priority }));
+      await tell('solve', pool.solve(echoes(3), { transferList, priority }));
       await tell('outcomes', pool.outcomes([FAILS]));
       await tell('failing', pool.solve([FAILS]));
     });
     await closed(pool);
-    const names = ['transferTask', 'priority', 'solve next', 'solve complete', 'outcomes next', 'outcomes complete'];
+    const names = ['transferList', 'priority', 'solve next', 'solve complete', 'outcomes next', 'outcomes complete'];
     expect(seen).toEqual(Object.fromEntries([...names, 'failing error'].map((name) => [name, 'mine'])));
   });
 
@@ -256,18 +256,18 @@ describe('the async context of the caller is there', () => {
     expect([...seen].sort()).toEqual(wanted.sort());
   });
 
-  it('of openPool, in the factory of each worker, a replacement too, and on the channels of Node', async () => {
+  it('of createPool, in the factory of each worker, a replacement too, and on the channels of Node', async () => {
     const seen = new Set<unknown>();
     const heard = (): void => void seen.add(`channel ${context.getStore()}`);
     const names = ['rearguard:task:start', 'rearguard:task:end', 'rearguard:worker:lost', 'rearguard:pool:phase'];
     for (const name of names) subscribe(name, heard);
     const pool = context.run('of who opened it', () =>
-      openPool<Deed, unknown>(
+      createPool<Deed, unknown>(
         () => {
           seen.add(`factory ${context.getStore()}`);
           return new Worker(anyWorker);
         },
-        { size: 1, recycle: { afterTasks: 1 } },
+        { size: 1, recycle: { maxTasks: 1 } },
       ),
     );
     await context.run('of a caller', async () => {
@@ -278,7 +278,7 @@ describe('the async context of the caller is there', () => {
     expect([...seen].sort()).toEqual(['channel of who opened it', 'factory of who opened it']);
   });
 
-  it('of openPool, in a solver that runs on this thread and in its hooks', async () => {
+  it('of createPool, in a solver that runs on this thread and in its hooks', async () => {
     const seen = new Set<unknown>();
     const see = (name: string): void => void seen.add(`${name} ${context.getStore()}`);
     const { exposeSolver } = await import('rearguard/worker');
@@ -289,7 +289,7 @@ describe('the async context of the caller is there', () => {
       },
       { setup: () => see('setup'), teardown: () => see('teardown'), onBroadcast: () => see('onBroadcast') },
     );
-    const pool = context.run('of who opened it', () => openPool(solver, { size: 2 }));
+    const pool = context.run('of who opened it', () => createPool(solver, { size: 2 }));
     await context.run('of a caller', async () => {
       await pool.run(1);
       pool.broadcast('news');

@@ -1,9 +1,9 @@
-import { type WorkerPool, workerPool } from 'rearguard';
+import { type PoolObservable, workerPool } from 'rearguard';
 import { finalize, take } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, anyWorker, latest } from '../support/mission.js';
+import { all, anyWorker, latest } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -93,7 +93,7 @@ it('returns the source exactly once when the consumer has enough', async () => {
 });
 
 /** Waits until an abandoned run has stopped. */
-async function gone(pool$: WorkerPool<unknown>): Promise<void> {
+async function gone(pool$: PoolObservable<unknown>): Promise<void> {
   await new Promise<void>((resolve) => {
     const subscription = pool$.status$.subscribe(({ phase }) => {
       if (phase === 'stopped') {

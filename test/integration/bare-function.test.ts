@@ -9,10 +9,10 @@ const CODE = 'REARGUARD_INLINE';
 /** Runs a program and returns its warnings. */
 async function warningsOf(program: string, ...args: string[]): Promise<string> {
   const imports = `
-    import { openPool, workerPool } from '${DIST}index.js';
+    import { createPool, workerPool } from '${DIST}index.js';
     import { inlineWorker } from '${DIST}testing.js';
     import { exposeSolver } from '${DIST}worker.js';
-    const run = async (worker) => { const pool = openPool(worker, { size: 1 }); await pool.run(1); await pool.close(); };`;
+    const run = async (worker) => { const pool = createPool(worker, { size: 1 }); await pool.run(1); await pool.close(); };`;
   const { stderr } = await promisify(execFile)(
     process.execPath,
     [...args, '--input-type=module', '--eval', `${imports}${program}`],

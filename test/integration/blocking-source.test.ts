@@ -1,13 +1,13 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { firstValueFrom, take, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { fixture } from '../support/mission.js';
+import { fixture } from '../support/pools.js';
 
 const COUNT = 3000;
 const OBSERVABLES = ['rxjs', 'operators', 'observableFns'];
 
 describe.each(['thread', 'process'] as const)('a task that blocks its %s', (isolation) => {
-  const open = () => openPool(fixture('blocking-source.worker.mjs'), { size: 1, isolation, grace: 30_000 });
+  const open = () => createPool(fixture('blocking-source.worker.mjs'), { size: 1, isolation, gracePeriod: 30_000 });
 
   it.each([...OBSERVABLES, 'generator', 'asyncGenerator'])('delivers what it emitted before: %s', async (solver) => {
     await using pool = open();
@@ -24,7 +24,7 @@ describe.each(['thread', 'process'] as const)('a task that blocks its %s', (isol
 
   it('is ended after its cancellation, although a later task runs beside it', async () => {
     const options = { size: 1, concurrency: 2, isolation, stopTimeout: 600_000 };
-    await using pool = openPool(fixture('blocking-source.worker.mjs'), options);
+    await using pool = createPool(fixture('blocking-source.worker.mjs'), options);
     const abort = new AbortController();
     const onProgress = () => abort.abort('left');
     const cancelled = pool.run(0, { solver: 'blockWhenJoined', onProgress, signal: abort.signal });

@@ -1,8 +1,8 @@
-import { openPool, type Pool, RearguardError, TaskError } from 'rearguard';
+import { createPool, type Pool, RearguardError, TaskError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { mayRecordStack } from '../../src/pool/caller-stack.js';
-import { fixture } from '../support/mission.js';
+import { fixture } from '../support/pools.js';
 
 const worker = inlineWorker((task: string, { signal }) => {
   if (task === 'throw') throw new RangeError('costs $& more');
@@ -16,7 +16,7 @@ function closing<P extends Pick<AnyPool, 'terminate'>>(pool: P): P {
   return pool;
 }
 
-const open = (options = {}): AnyPool => closing(openPool(worker, { size: 1, ...options }));
+const open = (options = {}): AnyPool => closing(createPool(worker, { size: 1, ...options }));
 
 const errorOf = (call: Promise<unknown>): Promise<Error> =>
   call.then(
@@ -54,7 +54,7 @@ const CALLS: [string, string, () => Promise<unknown>][] = [
   [
     'TaskError',
     'call',
-    () => closing(openPool(inlineWorker({ parse: (text: string) => JSON.parse(text) }))).call.parse(''),
+    () => closing(createPool(inlineWorker({ parse: (text: string) => JSON.parse(text) }))).call.parse(''),
   ],
   ['TaskError', 'map', () => open().map(['', 'throw'])],
   ['TaskTimeoutError', 'run', () => open().run('wait', { timeout: 1 })],
@@ -125,7 +125,7 @@ it.each([
   ['SpawnError', 'throws-at-start.worker.mjs'],
 ])('names the caller in a %s', async (name, file) => {
   afterCalls(0);
-  const pool = closing(openPool<object, unknown>(fixture(file), { size: 1 }));
-  const checkout = (): Promise<unknown> => pool.run({ do: 'exit', code: 3 }, { maxAttempts: 1 });
+  const pool = closing(createPool<object, unknown>(fixture(file), { size: 1 }));
+  const checkout = (): Promise<unknown> => pool.run({ do: 'exit', code: 3 }, { maxCrashes: 1 });
   expect(await errorOf(checkout())).toMatchObject({ name, stack: expect.stringContaining('at checkout ') });
 });

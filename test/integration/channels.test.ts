@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { afterEach, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, echoes, mission, open } from '../support/mission.js';
+import { all, closed, echoes, mission, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -31,8 +31,8 @@ it('tell of the start and the end of every task, with its running time', async (
     expect(message).toMatchObject({ pool: 'echo', attempt: 1, task: { do: 'echo', value: message.index } });
     expect(message.workerId).toBeGreaterThan(0);
   }
-  for (const { queuedMs } of starts) expect(queuedMs).toBeGreaterThanOrEqual(0);
-  for (const { ranMs } of ends) expect(ranMs).toBeGreaterThanOrEqual(0);
+  for (const { waitTime } of starts) expect(waitTime).toBeGreaterThanOrEqual(0);
+  for (const { runTime } of ends) expect(runTime).toBeGreaterThanOrEqual(0);
 });
 
 it('tell of attempts that fail, and of tasks that do', async () => {
@@ -40,7 +40,7 @@ it('tell of attempts that fail, and of tasks that do', async () => {
   const pool = open({ size: 1 });
   await expect(pool.run({ do: 'no such deed' }, { retry: { attempts: 3 } })).rejects.toThrow();
   await closed(pool);
-  expect(retries.map(({ attempt, afterMs }) => [attempt, afterMs])).toEqual([
+  expect(retries.map(({ attempt, delay }) => [attempt, delay])).toEqual([
     [1, 0],
     [2, 0],
   ]);
@@ -68,7 +68,7 @@ it('tell of workers that come, are lost, and stop, and of the phases of the pool
     told('pool:phase'),
   ];
   const pool = open({ size: 1 });
-  await expect(all(pool.solve([{ do: 'exit', code: 3 }], { maxAttempts: 1 }))).rejects.toThrow();
+  await expect(all(pool.solve([{ do: 'exit', code: 3 }], { maxCrashes: 1 }))).rejects.toThrow();
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
   await closed(pool);
   expect(ready.map(({ workerId }) => workerId)).toEqual([1, 2]);

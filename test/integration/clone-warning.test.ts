@@ -1,7 +1,7 @@
-import { fromThread, openPool } from 'rearguard';
+import { createPool, fromThread } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { closed, type Deed, echoes, fixture, mission, open } from '../support/mission.js';
+import { closed, type Deed, echoes, fixture, mission, open } from '../support/pools.js';
 
 let warnings: unknown[];
 beforeEach(() => {
@@ -26,7 +26,7 @@ describe.each(['thread', 'process'] as const)('by default, with a worker %s', (i
     ['result.rows[1].signal is an AbortSignal', { do: 'emptied' }],
     ['child[1].signal is an AbortSignal', { do: 'emptiedChild' }],
   ])('warns once for all workers that %s', async (text, task) => {
-    const { failure } = await mission([task, task], { isolation, recycle: { afterTasks: 1 } });
+    const { failure } = await mission([task, task], { isolation, recycle: { maxTasks: 1 } });
     expect(failure).toBeUndefined();
     expectWarning(text);
   });
@@ -40,9 +40,9 @@ describe('by default', () => {
     expectWarning('checkClones: false');
   });
 
-  it('warns about setupData', async () => {
-    expect((await mission(echoes(1), { setupData: value })).results).toEqual([0]);
-    expectWarning('setupData.to is an Empty');
+  it('warns about workerData', async () => {
+    expect((await mission(echoes(1), { workerData: value })).results).toEqual([0]);
+    expectWarning('workerData.to is an Empty');
   });
 
   it('warns about a broadcast', async () => {
@@ -53,7 +53,7 @@ describe('by default', () => {
   });
 
   it('warns about progress', async () => {
-    await using pool = openPool(inlineWorker((_: number, context) => context.report(value)));
+    await using pool = createPool(inlineWorker((_: number, context) => context.report(value)));
     await pool.run(1);
     expectWarning('progress.to is an Empty');
   });

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { endOf, runCommand, startCommand, withCommand } from '../support/command.js';
 import { gate } from '../support/gate.js';
-import { anyWorker, fixture } from '../support/mission.js';
+import { anyWorker, fixture } from '../support/pools.js';
 import { temporaryFolder } from '../support/programs.js';
 
 const ANY = fileURLToPath(anyWorker);

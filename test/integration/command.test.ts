@@ -8,7 +8,7 @@ import { describe, expect, it } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
 import { endOf, runCommand, startCommand } from '../support/command.js';
 import { gate } from '../support/gate.js';
-import { anyWorker, type Deed, fixture } from '../support/mission.js';
+import { anyWorker, type Deed, fixture } from '../support/pools.js';
 import { temporaryFolder } from '../support/programs.js';
 
 const worker = fileURLToPath(anyWorker);

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { endless } from '../support/endless.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, closed, type Deed, echoes, open, until } from '../support/mission.js';
+import { all, closed, type Deed, echoes, open, until } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -134,7 +134,7 @@ describe('keys', () => {
     const letters: unknown[] = [];
     const tasks: Deed[] = [{ do: 'throw', message: 'no' }, { do: 'exit', code: 9 }, ...echoes(3)];
     const deadLetters = { next: ({ index }: { index: number }) => void letters.push(index) };
-    expect(await all(pool.solve(tasks, { key: () => 'the only one', maxAttempts: 1, deadLetters }))).toEqual([0, 1, 2]);
+    expect(await all(pool.solve(tasks, { key: () => 'the only one', maxCrashes: 1, deadLetters }))).toEqual([0, 1, 2]);
     expect(letters).toEqual([0, 1]);
   });
 });

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { type Endless, endless } from '../support/endless.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, closed, type Deed, echoes, open, until } from '../support/mission.js';
+import { all, closed, type Deed, echoes, open, until } from '../support/pools.js';
 
 expectNothingLeftBehind();
 

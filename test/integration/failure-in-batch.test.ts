@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import { openPool, type Pool, type SolveOptions, workerPool } from 'rearguard';
+import { createPool, type Pool, type SolveOptions, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder } from '../support/journaled.js';
-import { all, report } from '../support/mission.js';
+import { all, report } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -28,7 +28,7 @@ const throwNo = (): never => {
 const nextTurn = (value: number): Promise<number> => new Promise((resolve) => setImmediate(resolve, value));
 
 function open(solver: unknown = worker, options: object = { batch: 40 }): Pool<number, number> {
-  const pool = openPool<number, number>(solver as typeof worker, { size: 1, ...options });
+  const pool = createPool<number, number>(solver as typeof worker, { size: 1, ...options });
   onTestFinished(() => pool.close());
   return pool;
 }

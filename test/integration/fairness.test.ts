@@ -2,7 +2,7 @@ import type { Outcome } from 'rearguard';
 import { takeWhile, tap } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, type Deed, open } from '../support/mission.js';
+import { all, closed, type Deed, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -17,8 +17,8 @@ it('streams of short and of long tasks are given the same time of the workers', 
   const isOn = (): boolean => Math.min(given.short, given.long) < 600;
   const count =
     (stream: 'short' | 'long') =>
-    ({ ranMs }: Outcome<Deed, unknown>): void => {
-      given[stream] += ranMs;
+    ({ runTime }: Outcome<Deed, unknown>): void => {
+      given[stream] += runTime;
     };
   await Promise.all([
     all(pool.outcomes(() => busy(1)).pipe(tap(count('short')), takeWhile(isOn))),

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { fixture } from '../support/mission.js';
+import { fixture } from '../support/pools.js';
 import { start } from '../support/programs.js';
 
 it('answers of threads arrive although the timers were replaced before the import', async () => {
@@ -17,8 +17,8 @@ describe.each(['thread', 'process'] as const)('a pool with isolation %s', (isola
     if (order === 'after') await import('rearguard');
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const { openPool } = await import('rearguard');
-    const pool = openPool(worker, { size: 1, isolation, grace: 10 });
+    const { createPool } = await import('rearguard');
+    const pool = createPool(worker, { size: 1, isolation, gracePeriod: 10 });
     const started = pool.run('start', { timeout: 60_000 });
     await vi.runAllTimersAsync();
     expect(await started).toBe('start in attempt 1');
@@ -29,8 +29,8 @@ describe.each(['thread', 'process'] as const)('a pool with isolation %s', (isola
   });
 
   it('starts inside TestScheduler.run', async () => {
-    const { openPool } = await import('rearguard');
-    const pool = new TestScheduler(() => undefined).run(() => openPool(worker, { size: 1, isolation }));
+    const { createPool } = await import('rearguard');
+    const pool = new TestScheduler(() => undefined).run(() => createPool(worker, { size: 1, isolation }));
     expect(await pool.run('start')).toBe('start in attempt 1');
     await pool.close();
   });

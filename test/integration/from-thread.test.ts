@@ -1,20 +1,18 @@
 import { Worker } from 'node:worker_threads';
-import { fromThread, openPool, type Scheduler, SourceError, SpawnError, type WorkerPool, workerPool } from 'rearguard';
+import {
+  createPool,
+  fromThread,
+  type PoolObservable,
+  type Scheduler,
+  SourceError,
+  SpawnError,
+  workerPool,
+} from 'rearguard';
 import { config, take } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import {
-  all,
-  anyWorker,
-  type Deed,
-  fixture,
-  latest,
-  mission,
-  report,
-  typedFixture,
-  until,
-} from '../support/mission.js';
+import { all, anyWorker, type Deed, fixture, latest, mission, report, typedFixture, until } from '../support/pools.js';
 import { withoutExtensions } from '../support/start-timeout.js';
 import { waitFor } from '../support/wait-for.js';
 
@@ -221,7 +219,7 @@ describe('a scheduler in a thread that is stopped early', () => {
 
 describe('on an open pool', () => {
   it('a stream completes when the thread of its scheduler is gone, and the pool goes on', async () => {
-    const pool = openPool(anyWorker, { size: 1 });
+    const pool = createPool(anyWorker, { size: 1 });
     const count = counters();
     expect(await all(pool.solve(scheduler('slowly', { log: count.log, upTo: 3 })))).toEqual([0, 1, 2]);
     expect(count.released).toBe(1);
@@ -231,7 +229,7 @@ describe('on an open pool', () => {
   });
 
   it('close() waits for the thread of a stream that was left', async () => {
-    const pool = openPool(anyWorker, { size: 1 });
+    const pool = createPool(anyWorker, { size: 1 });
     const count = counters();
     const gate = new Int32Array(new SharedArrayBuffer(4));
     expect(await all(pool.solve(scheduler('slowly', { log: count.log, gate })).pipe(take(3)))).toEqual([0, 1, 2]);
@@ -332,7 +330,7 @@ describe('the failure of a scheduler in a thread', () => {
   });
 });
 
-type Mission = WorkerPool<unknown>;
+type Mission = PoolObservable<unknown>;
 
 const state = (pool$: Mission): string | undefined =>
   latest(pool$.quorum$).members.find(({ kind }) => kind === 'scheduler')?.state;

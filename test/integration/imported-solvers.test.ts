@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { fromThread, openPool } from 'rearguard';
+import { createPool, fromThread } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { fixture, typedFixture } from '../support/mission.js';
+import { fixture, typedFixture } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -21,7 +21,7 @@ describe('in a thread that no pool has started', () => {
   });
 
   it('nor do they in a thread that a worker of a pool has started, before its own call or after', async () => {
-    const pool = openPool(typedFixture<number, unknown>('threads/nested.worker.mjs'), { size: 1 });
+    const pool = createPool(typedFixture<number, unknown>('threads/nested.worker.mjs'), { size: 1 });
     expect(await pool.run(1)).toEqual([IMPORTED, IMPORTED]);
     await pool.close();
   });
@@ -34,20 +34,20 @@ describe('a worker file that imports others with calls of their own', () => {
     ['after its own call, and while it works', 'threads/own-first.worker.mjs', 41],
     ['and makes no call itself', 'threads/loads-another.worker.mjs', 40],
   ])('%s: its own call counts, else that of the other', async (_, file, result) => {
-    const pool = openPool(typedFixture<number, number>(file), { size: 1 });
+    const pool = createPool(typedFixture<number, number>(file), { size: 1 });
     expect(await pool.run(20)).toBe(result);
     await pool.close();
   });
 
   it('is the same for a worker that a function has made, and with a query', async () => {
     const url = new URL('?v=2', fixture('threads/plus-one-later.worker.mjs'));
-    const pool = openPool<number, number>(() => new Worker(url), { size: 2 });
+    const pool = createPool<number, number>(() => new Worker(url), { size: 2 });
     expect(await Promise.all([1, 2].map((n) => pool.run(n)))).toEqual([3, 5]);
     await pool.close();
   });
 
   it('is the same for a scheduler', async () => {
-    const pool = openPool(typedFixture<number, number>('threads/plus-one.worker.mjs'), { size: 1 });
+    const pool = createPool(typedFixture<number, number>('threads/plus-one.worker.mjs'), { size: 1 });
     const tasks = fromThread<number>(fixture('threads/half.worker.mjs'));
     expect(await lastValueFrom(pool.solve(tasks).pipe(toArray()))).toEqual([5, 9]);
     await pool.close();

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { type OpenPoolOptions, type Outcome, openPool, type SolveOptions } from 'rearguard';
+import { type CreatePoolOptions, createPool, type Outcome, type SolveOptions } from 'rearguard';
 import { type FileJournalOptions, fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { from, lastValueFrom, Subject, toArray } from 'rxjs';
@@ -23,7 +23,7 @@ const messageOf = (n: number) => {
 type Message = ReturnType<typeof messageOf>;
 type Options = SolveOptions<Message, string, string, number>;
 
-function consumer(given: Options = {}, poolOptions: OpenPoolOptions = {}) {
+function consumer(given: Options = {}, poolOptions: CreatePoolOptions = {}) {
   const path = join(folder(), 'job.journal');
   const [solved, saved, letters] = [[], [], []] as [number[], number[], number[]];
   const solve = (n: number) => {
@@ -32,7 +32,7 @@ function consumer(given: Options = {}, poolOptions: OpenPoolOptions = {}) {
     return `${n}!`;
   };
   // These tests need messages in the queue, so prefetch must not follow the rate of completion.
-  const pool = openPool(inlineWorker(solve), { size: 1, queueCapacity: 1024, queueBytes: Infinity, ...poolOptions });
+  const pool = createPool(inlineWorker(solve), { size: 1, queueCapacity: 1024, queueBytes: Infinity, ...poolOptions });
   const acknowledge = (outcome: Outcome<Message, string>) =>
     outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
   const options = (journal?: FileJournalOptions): Options => ({

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, range, toArray } from 'rxjs';
@@ -37,7 +37,7 @@ describe('a task without an id', () => {
   });
 
   it('is among the outcomes', async () => {
-    await using pool = openPool(inlineWorker<Task, Task>((task) => task));
+    await using pool = createPool(inlineWorker<Task, Task>((task) => task));
     const journal = fileJournal(join(folder(), 'job.journal'));
     const outcomes = await lastValueFrom(
       pool.outcomes(range(2, 3), { id: throwing, journal, ordered: true }).pipe(toArray()),

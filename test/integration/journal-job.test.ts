@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { openPool, workerPool } from 'rearguard';
+import { createPool, workerPool } from 'rearguard';
 import { fileJournal, JournalError, readJournal } from 'rearguard/journal';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -79,7 +79,7 @@ describe('a worker file', () => {
     expect(await run('b', 'mended', [1, 2])).toEqual(['mended']);
 
     const before = readFileSync(join(home, 'b/job.journal'));
-    await using pool = openPool(solver(join(home, 'b/upload.mjs'), 'uploaded'), { size: 1 });
+    await using pool = createPool(solver(join(home, 'b/upload.mjs'), 'uploaded'), { size: 1 });
     const refused = lastValueFrom(pool.solve([1, 2], kept('b')));
     await expect(refused).rejects.toThrow(JournalError);
     await expect(refused).rejects.toThrow(/of \[resize.mjs\], not of \[upload.mjs\].* force \(--force\)/);

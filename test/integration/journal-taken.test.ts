@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { mapAsync, openPool, type Pool, pullFrom, type SolveOptions } from 'rearguard';
+import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { bufferCount, filter, from, lastValueFrom, map, type Observable, retry, share, take, toArray } from 'rxjs';
@@ -36,7 +36,7 @@ function job(solve: Solve<number, number> = (task) => task, given: Options = {},
 }
 
 function open(solve: Solve<number, number>): Pool<number, number> {
-  return openPool(inlineWorker(solve), { size: 1 });
+  return createPool(inlineWorker(solve), { size: 1 });
 }
 
 async function each<V>(values: AsyncIterable<V>, save: (value: V) => Promise<unknown>): Promise<void> {
@@ -142,7 +142,7 @@ it('a task with several results is taken with the last of them', async () => {
 });
 
 it('each result of a batch counts by itself', async () => {
-  const pool = openPool<number, number>(
+  const pool = createPool<number, number>(
     inlineWorker((task: number) => task),
     {
       size: 1,

@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { type DeadLetter, openPool, TaskError, workerPool } from 'rearguard';
+import { createPool, type DeadLetter, TaskError, workerPool } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { firstValueFrom, lastValueFrom, toArray } from 'rxjs';
@@ -182,7 +182,7 @@ describe('what cannot be stored fails its own task, and no other', () => {
     ['cannot travel', { call: () => 1 }],
   ])('a task that %s is described in its record, and counted as failed', async (_, task) => {
     const path = join(folder(), 'job.journal');
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker((_: unknown) => 'done'),
       { size: 1 },
     );

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { openPool, workerPool } from 'rearguard';
+import { createPool, workerPool } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { lastValueFrom, of, takeWhile, toArray } from 'rxjs';
@@ -222,7 +222,7 @@ describe.each([
 
 describe('every way to consume goes on', () => {
   const open = () =>
-    openPool(
+    createPool(
       inlineWorker((task: number) => ({ task, half: task / 2 })),
       { size: 1 },
     );
@@ -279,7 +279,7 @@ describe('a stream that could not go on is refused at once:', () => {
   it.each<[string, object, RegExp]>([
     ['an array without id', { scheduler: [1] }, /must know which task is which: give the option id/],
     ['a function that ignores where to begin', { scheduler: () => [1] }, /make scheduler a function \(from\)/],
-    ['moved tasks', { scheduler: [1], id: String, transferTask: () => [] }, /transferTask cannot be combined/],
+    ['moved tasks', { scheduler: [1], id: String, transferList: () => [] }, /transferList cannot be combined/],
     [
       'tasks that are dropped and counted',
       { scheduler: (from: number) => [from], overflow: { strategy: 'drop-newest' } },
@@ -306,7 +306,7 @@ describe('a stream that could not go on is refused at once:', () => {
 describe('what the consumer has taken is written down', () => {
   const tasks = [...Array(100).keys()];
   const open = () =>
-    openPool(
+    createPool(
       inlineWorker((task: number) => task),
       { size: 1 },
     );

@@ -8,7 +8,7 @@ import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
-import { all } from '../support/mission.js';
+import { all } from '../support/pools.js';
 import { runs } from '../support/property-runs.js';
 
 const MIB = 2 ** 20;

@@ -1,11 +1,11 @@
 import { getEventListeners } from 'node:events';
 import { setImmediate as turn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { drainOnSignals, openPool, type Pool, workerPool } from 'rearguard';
+import { createPool, drainOnSignals, type Pool, workerPool } from 'rearguard';
 import { lastValueFrom, NEVER, of, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { fixture } from '../support/mission.js';
+import { fixture } from '../support/pools.js';
 
 const worker = fixture('any.worker.mjs');
 const listeners = (signal: AbortSignal): number => getEventListeners(signal, 'abort').length;
@@ -30,7 +30,7 @@ describe('with threads', () => {
     const controller = new AbortController();
     const { signal } = controller;
     const before = handlers();
-    const pools: Pool<unknown, unknown>[] = Array.from({ length: 12 }, () => openPool(worker, { size: 1 }));
+    const pools: Pool<unknown, unknown>[] = Array.from({ length: 12 }, () => createPool(worker, { size: 1 }));
     for (const pool of pools) drainOnSignals(pool);
     const ends = Array.from({ length: 20 }, (_, i) => [
       (pools[i % 12] as Pool<unknown, unknown>).run({ do: 'untilAborted' }, { signal }),

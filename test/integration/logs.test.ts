@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { type LogLine, openPool, workerPool } from 'rearguard';
+import { createPool, type LogLine, workerPool } from 'rearguard';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, anyWorker, closed, open, until } from '../support/mission.js';
+import { all, anyWorker, closed, open, until } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -120,7 +120,7 @@ describe('with several tasks at a time in a worker, a line names its own task', 
 
   it('and those of a hook name none', async () => {
     const teardown = { do: 'print', lines: ['tears down'] };
-    const { pool, lines } = listening({ concurrency: 2, setupData: { teardown } });
+    const { pool, lines } = listening({ concurrency: 2, workerData: { teardown } });
     await Promise.all([pool.run({ do: 'later' }), pool.run({ do: 'later' })]);
     await closed(pool);
     expect(texts(lines)).toEqual(['tears down']);
@@ -128,7 +128,7 @@ describe('with several tasks at a time in a worker, a line names its own task', 
 });
 
 it('logs$ completes with the pool, whoever listens and whatever the option', async () => {
-  const pool = openPool(anyWorker, { size: 1 });
+  const pool = createPool(anyWorker, { size: 1 });
   const during = all(pool.logs$);
   await pool.run({ do: 'echo' });
   await pool.close();

@@ -2,7 +2,7 @@ import { type Quorum, SourceError, workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { sharedCells, valuesOf } from '../support/gate.js';
-import { all, anyWorker, type Deed, latest, mission, report } from '../support/mission.js';
+import { all, anyWorker, type Deed, latest, mission, report } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -53,7 +53,7 @@ it('completes only after child tasks of child tasks', async () => {
 
 it('runs setup and teardown once in every worker, teardown before it completes', async () => {
   const log = sharedCells(2);
-  const { quorum } = await mission(echoes(10), { size: 3, setupData: { log } });
+  const { quorum } = await mission(echoes(10), { size: 3, workerData: { log } });
   expect(valuesOf(log, 2)).toEqual([3, 3]);
   expect(quorum.members.map(({ id, state }) => `${id} ${state}`)).toEqual([
     'worker-1 stopped',
@@ -139,10 +139,10 @@ it('ten runs in a row leave the process as it was', async () => {
   for (let run = 0; run < 10; run++) expect((await mission(echoes(100))).results).toHaveLength(100);
 });
 
-it('moves what transfer and transferTask name', async () => {
+it('moves what transfer and transferList name', async () => {
   const buffer = new ArrayBuffer(200_000);
   const { results } = await mission([{ do: 'byteLength', buffer }], {
-    transferTask: (task) => [task.buffer as ArrayBuffer],
+    transferList: (task) => [task.buffer as ArrayBuffer],
   });
   expect(results).toEqual([200_000]);
   expect(buffer.byteLength).toBe(0);

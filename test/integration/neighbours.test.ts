@@ -1,8 +1,8 @@
-import { openPool, type Pool, type PoolOptions, TaskError, WorkerLostError } from 'rearguard';
+import { createPool, type Pool, type PoolOptions, TaskError, WorkerLostError } from 'rearguard';
 import { ReplaySubject, take, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Gate, gate, sharedCells, valuesOf } from '../support/gate.js';
-import { all, type Deed, echoes, typedFixture, until, workersIn } from '../support/mission.js';
+import { all, type Deed, echoes, typedFixture, until, workersIn } from '../support/pools.js';
 
 const upTo = (count: number): number[] => [...Array(count).keys()];
 const sorted = (values: unknown[]): number[] => (values as number[]).toSorted((a, b) => a - b);
@@ -20,7 +20,7 @@ async function passBlockedTask(pool: Pick<Pool<Deed, unknown>, 'run'>, held: Gat
 describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
   /** Opens a pool whose workers are all ready, and whose batches have grown. */
   async function warmPool(options: PoolOptions & { size: number }): Promise<Pool<Deed, unknown>> {
-    const pool = openPool(typedFixture<Deed, unknown>('neighbours.worker.mjs'), { isolation, ...options });
+    const pool = createPool(typedFixture<Deed, unknown>('neighbours.worker.mjs'), { isolation, ...options });
     onTestFinished(() => pool.terminate());
     await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === options.size);
     await all(pool.solve(echoes(3_000)));
@@ -147,10 +147,10 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
         expect(await Promise.all(calls)).toEqual(expected);
       });
 
-      it('with transferTask', async () => {
+      it('with transferList', async () => {
         const pool = await warmPool({ size: 2 });
         const outcomes = await all(
-          pool.outcomes(withBuffers(), { transferTask: ({ buffer }) => [buffer as ArrayBuffer] }),
+          pool.outcomes(withBuffers(), { transferList: ({ buffer }) => [buffer as ArrayBuffer] }),
         );
         const ends = outcomes
           .sort((a, b) => a.index - b.index)

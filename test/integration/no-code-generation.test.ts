@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { fixture } from '../support/mission.js';
+import { fixture } from '../support/pools.js';
 import { start } from '../support/programs.js';
 
 it('runs in a process that may not generate code from strings', async () => {

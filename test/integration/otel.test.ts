@@ -6,13 +6,13 @@ import {
   PeriodicExportingMetricReader,
 } from '@opentelemetry/sdk-metrics';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
-import { openPool, type WorkerInput, workerPool } from 'rearguard';
+import { createPool, type WorkerSource, workerPool } from 'rearguard';
 import { type InstrumentOptions, instrument, traced } from 'rearguard/otel';
 import { inlineWorker } from 'rearguard/testing';
 import { take } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all } from '../support/mission.js';
+import { all } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -21,7 +21,7 @@ interface Made {
   readonly parentId: string;
 }
 
-const worker: WorkerInput<string, Made> = new URL('../fixtures/traced.worker.mjs', import.meta.url);
+const worker: WorkerSource<string, Made> = new URL('../fixtures/traced.worker.mjs', import.meta.url);
 const exporter = new InMemorySpanExporter();
 
 beforeEach(() => {
@@ -48,7 +48,7 @@ async function within<V>(name: string, work: () => Promise<V>): Promise<{ traceI
 
 describe('spans', () => {
   it('of a call join the trace of the caller, on both sides of the thread', async () => {
-    const pool = openPool(worker, { size: 2 });
+    const pool = createPool(worker, { size: 2 });
     instrument(pool, { name: 'sums' });
     const callers = await Promise.all([1, 2, 3, 4].map((n) => within(`caller ${n}`, () => pool.run('make'))));
     await pool.close();
@@ -85,7 +85,7 @@ describe('spans', () => {
   });
 
   it('of attempts that fail say so, each one', async () => {
-    const pool = openPool(worker, { size: 1 });
+    const pool = createPool(worker, { size: 1 });
     instrument(pool);
     await expect(pool.run('throw', { retry: { attempts: 2 } })).rejects.toThrow('as told');
     await pool.close();
@@ -106,7 +106,7 @@ describe('spans', () => {
   });
 
   it('are none where none are wanted, and none once it was ended', async () => {
-    const pool = openPool(worker, { size: 1 });
+    const pool = createPool(worker, { size: 1 });
     instrument(pool, { spans: 'none' });
     const end = instrument(pool);
     await pool.run('make');
@@ -122,7 +122,7 @@ describe('metrics', () => {
     const metricExporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
     const reader = new PeriodicExportingMetricReader({ exporter: metricExporter, exportIntervalMillis: 2 ** 30 });
     const provider = new MeterProvider({ readers: [reader] });
-    const pool = openPool(worker, { size: 1 });
+    const pool = createPool(worker, { size: 1 });
     instrument(pool, { spans: 'none', meter: provider.getMeter('test'), name: 'sums' });
     await Promise.all(['make', 'make', 'make'].map((task) => pool.run(task)));
     await expect(pool.run('throw', { retry: { attempts: 3 } })).rejects.toThrow();
@@ -160,14 +160,14 @@ it.each([
   [{ nam: 'x' }, 'unknown option "nam": did you mean "name"?'],
 ])('refuses %o', (options, message) => {
   const pool$ = workerPool({ scheduler: [], worker });
-  expect(() => instrument({ status$: pool$.status$ })).toThrow('pool must be what openPool or workerPool returned');
+  expect(() => instrument({ status$: pool$.status$ })).toThrow('pool must be what createPool or workerPool returned');
   expect(() => instrument(pool$, options as InstrumentOptions)).toThrow(message);
 });
 
 it('spans and metrics name the solver, also of calls that began before the pool was instrumented', async () => {
   const metricExporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
   const provider = new MeterProvider({ readers: [new PeriodicExportingMetricReader({ exporter: metricExporter })] });
-  const pool = openPool(inlineWorker({ a: (n: number) => n, b: (n: number) => n }), { size: 1 });
+  const pool = createPool(inlineWorker({ a: (n: number) => n, b: (n: number) => n }), { size: 1 });
   await pool.call.a(1);
   instrument(pool, { name: 'sums', meter: provider.getMeter('test') });
   await pool.call.a(1);
@@ -185,7 +185,7 @@ it('spans and metrics name the solver, also of calls that began before the pool 
 
 it('an iterable whose next means something else is read through its iterator', async () => {
   const selection = { next: () => selection, [Symbol.iterator]: () => [1, 2].values() };
-  const pool = openPool(inlineWorker(traced<number, unknown>(() => selection)), { size: 1 });
+  const pool = createPool(inlineWorker(traced<number, unknown>(() => selection)), { size: 1 });
   instrument(pool);
   const { value } = await within('caller', () => all(pool.solve([0]).pipe(take(3))));
   await pool.close();

@@ -2,7 +2,7 @@ import { from } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, closed, type Deed, echoes, latest, open, until, workersIn } from '../support/mission.js';
+import { all, closed, type Deed, echoes, latest, open, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -35,20 +35,20 @@ it('close() of a pool that is paused finishes what was accepted', async () => {
 });
 
 it('with a rate no more attempts are handed out in any time than its limit', async () => {
-  const [limit, perMs] = [4, 60];
-  const pool = open({ rate: { limit, perMs } });
+  const [limit, interval] = [4, 60];
+  const pool = open({ rate: { limit, interval } });
   const tasks: Deed[] = echoes(18);
   // An Observable has all tasks queued at one moment. An array may be pulled in several turns.
-  const handedOut = (await all(pool.outcomes(from(tasks)))).map(({ queuedMs }) => queuedMs).sort((a, b) => a - b);
+  const handedOut = (await all(pool.outcomes(from(tasks)))).map(({ waitTime }) => waitTime).sort((a, b) => a - b);
   for (let i = limit; i < handedOut.length; i++) {
-    expect((handedOut[i] as number) - (handedOut[i - limit] as number)).toBeGreaterThanOrEqual(perMs - 1e-6);
+    expect((handedOut[i] as number) - (handedOut[i - limit] as number)).toBeGreaterThanOrEqual(interval - 1e-6);
   }
   expect(latest(pool.status$)).toMatchObject({ done: 18 });
   await closed(pool);
 });
 
 it('a pool that waits for its rate ends when it is terminated', async () => {
-  const pool = open({ rate: { limit: 1, perMs: 1_000_000 } });
+  const pool = open({ rate: { limit: 1, interval: 1_000_000 } });
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
   const waiting = expect(pool.run({ do: 'echo', value: 2 })).rejects.toBe('enough');
   await pool.terminate('enough');

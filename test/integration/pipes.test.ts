@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { mapAsync, openPool, type Pool, pullFrom, solveWith } from 'rearguard';
+import { createPool, mapAsync, type Pool, pullFrom, solveWith } from 'rearguard';
 import { bufferCount, count, filter, lastValueFrom, map, take, tap } from 'rxjs';
 import { afterEach, expect, test } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
@@ -14,7 +14,7 @@ type Task = { way: 'numbers'; count?: number } | { way: 'one'; value: unknown };
 const one = (value: unknown): Task => ({ way: 'one', value });
 
 function opened() {
-  const pool = openPool<Task, number>(new URL('../fixtures/several.worker.mjs', import.meta.url), { size: 2 });
+  const pool = createPool<Task, number>(new URL('../fixtures/several.worker.mjs', import.meta.url), { size: 2 });
   pools.push(pool);
   return pool;
 }

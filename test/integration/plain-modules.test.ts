@@ -1,13 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { openPool, type PoolOptions, SpawnError, TaskTimeoutError } from 'rearguard';
+import { createPool, type PoolOptions, SpawnError, TaskTimeoutError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeSolver } from 'rearguard/worker';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runCommand } from '../support/command.js';
 import { gate } from '../support/gate.js';
-import { fixture, latest } from '../support/mission.js';
+import { fixture, latest } from '../support/pools.js';
 import { temporaryFolder } from '../support/programs.js';
 import { waitFor } from '../support/wait-for.js';
 
@@ -15,7 +15,7 @@ const plain = fixture('plain-module.mjs');
 const own = fixture('plain.worker.mjs');
 const RUNTIME = new URL('../../dist/node/worker.js', import.meta.url);
 /** A test would time out if it had to wait for these. */
-const POLLING = { stopTimeout: 600_000, grace: 600_000 };
+const POLLING = { stopTimeout: 600_000, gracePeriod: 600_000 };
 
 function file(name: string, text: string): URL {
   const path = join(temporaryFolder(), name);
@@ -24,7 +24,7 @@ function file(name: string, text: string): URL {
 }
 
 function open(worker: URL, options: PoolOptions = {}) {
-  const pool = openPool<unknown, unknown>(worker, { size: 1, ...POLLING, ...options });
+  const pool = createPool<unknown, unknown>(worker, { size: 1, ...POLLING, ...options });
   onTestFinished(() => pool.terminate().catch(() => undefined));
   return pool;
 }
@@ -37,7 +37,7 @@ describe.each(['thread', 'process'] as const)('a plain module in a %s', (isolati
     expect(await pool.run([1, 2])).toEqual([[1, 2]]);
     await expect(pool.run(1, { solver: 'spun' })).rejects.toThrow('one of fill, spin, waitOnce: got "spun"');
     const [waits, spins, controller] = [cells(), cells(), new AbortController()];
-    const other = pool.run(waits.cells, { solver: 'waitOnce', maxAttempts: 1 });
+    const other = pool.run(waits.cells, { solver: 'waitOnce', maxCrashes: 1 });
     await waits.arrived(1);
     const aborted = pool.run(spins.cells, { solver: 'spin', signal: controller.signal });
     await spins.arrived(1);
@@ -143,13 +143,13 @@ describe('spread', () => {
 
   it('works for a function on this thread', async () => {
     const worker = inlineWorker<unknown, unknown>((...args: unknown[]) => args);
-    const pool = openPool(worker, { size: 1, spread: true });
+    const pool = createPool(worker, { size: 1, spread: true });
     expect(await pool.run([1, 2, 3])).toEqual([1, 2, 3]);
     await pool.close();
   });
 
   it('is refused by a worker that calls exposeSolver', async () => {
-    expect(() => openPool(exposeSolver(String), { spread: true })).toThrow('spread must be left out');
+    expect(() => createPool(exposeSolver(String), { spread: true })).toThrow('spread must be left out');
     const error = await open(own, { spread: true })
       .run([1])
       .catch((thrown: unknown) => thrown);

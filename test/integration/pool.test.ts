@@ -1,15 +1,15 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { type Outcome, openPool, PoolClosedError, solveWith, TaskError } from 'rearguard';
+import { createPool, type Outcome, PoolClosedError, solveWith, TaskError } from 'rearguard';
 import { from, NEVER } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, anyWorker, type Deed, expectConservation, latest } from '../support/mission.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
+import { all, anyWorker, type Deed, expectConservation, latest } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
-const open = (options = {}) => openPool(anyWorker, { size: 2, ...options });
+const open = (options = {}) => createPool(anyWorker, { size: 2, ...options });
 const echoes = (count: number): Deed[] => Array.from({ length: count }, (_, value) => ({ do: 'echo', value }));
 
 it('run resolves with the result and rejects with the error', async () => {
@@ -53,9 +53,9 @@ it('outcomes tells of every task what became of it, and goes on after a failure'
     { status: 'failed', error: { name: 'TaskError' }, index: 1, attempts: 1 },
     { status: 'done', value: 2, index: 2, attempts: 1 },
   ]);
-  for (const { queuedMs, ranMs, workerId } of outcomes) {
-    expect(queuedMs).toBeGreaterThanOrEqual(0);
-    expect(ranMs).toBeGreaterThanOrEqual(0);
+  for (const { waitTime, runTime, workerId } of outcomes) {
+    expect(waitTime).toBeGreaterThanOrEqual(0);
+    expect(runTime).toBeGreaterThanOrEqual(0);
     expect([1, 2]).toContain(workerId);
   }
 });
@@ -173,7 +173,7 @@ it('tells a task its attempt, id and worker', async () => {
 });
 
 it('gives every worker the setup data', async () => {
-  await using pool = open({ setupData: { answer: 42 } });
+  await using pool = open({ workerData: { answer: 42 } });
   expect(await pool.run({ do: 'data' })).toEqual({ answer: 42 });
 });
 

@@ -1,12 +1,12 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { typedFixture } from '../support/mission.js';
+import { typedFixture } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
 it('a worker that solves tasks loads neither node:perf_hooks nor node:v8', async () => {
-  const pool = openPool(typedFixture<number, string[]>('loaded-modules.worker.mjs'), { size: 1 });
+  const pool = createPool(typedFixture<number, string[]>('loaded-modules.worker.mjs'), { size: 1 });
   await pool.run(1);
   const loaded = await pool.run(2);
   await pool.close();

@@ -7,7 +7,7 @@ import { report, trace } from 'rearguard/report';
 import { inlineWorker } from 'rearguard/testing';
 import { expect, it } from 'vitest';
 import { runCommand } from '../support/command.js';
-import { anyWorker } from '../support/mission.js';
+import { anyWorker } from '../support/pools.js';
 import { temporaryFolder } from '../support/programs.js';
 
 const recordIn = (page: string): unknown =>

@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { fromDemand, openPool, type Pool, type PoolOptions, type Scheduler } from 'rearguard';
+import { createPool, fromDemand, type Pool, type PoolOptions, type Scheduler } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { from, Subject, switchMap, take } from 'rxjs';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { folder } from '../support/journaled.js';
-import { all } from '../support/mission.js';
+import { all } from '../support/pools.js';
 
 const warnOnce = vi.hoisted(() => vi.fn<(code: string, message: () => string) => void>());
 vi.mock('../../src/platform/node/process-warnings.js', () => ({ warnOnce, warn: vi.fn() }));
@@ -18,7 +18,7 @@ const WARNED = ['REARGUARD_REUSED_TASK'];
 
 /** Its worker is slower than any of the schedulers, and gets one task at a time, so tasks wait. */
 function open(options?: PoolOptions): Pool<unknown, unknown> {
-  const pool = openPool(
+  const pool = createPool(
     inlineWorker((task: unknown) => nextTurn(task)),
     { size: 1, batch: 1, checkClones: true, ...options },
   );

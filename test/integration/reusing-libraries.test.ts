@@ -1,7 +1,7 @@
 import { ByteBuffer } from 'flatbuffers';
-import { openPool, type Pool } from 'rearguard';
+import { createPool, type Pool } from 'rearguard';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { all, fixture } from '../support/mission.js';
+import { all, fixture } from '../support/pools.js';
 
 /** Reads the first field of the root table, as the code that `flatc` generates does. */
 function nameIn(bytes: Uint8Array): unknown {
@@ -13,7 +13,7 @@ function nameIn(bytes: Uint8Array): unknown {
 describe.each(['thread', 'process'] as const)('in a %s, each task gets its own result', (isolation) => {
   let pool: Pool<unknown, unknown>;
   beforeAll(() => {
-    pool = openPool(fixture('libraries.worker.mjs'), { size: 1, isolation });
+    pool = createPool(fixture('libraries.worker.mjs'), { size: 1, isolation });
   });
   afterAll(() => pool.close());
 

@@ -4,10 +4,10 @@ import { deserialize, serialize } from 'node:v8';
 import { ObjectId } from 'bson';
 import { Packr } from 'msgpackr';
 import {
+  createPool,
   type DeadLetter,
   fromThread,
   OptionError,
-  openPool,
   type Pool,
   type Serializer,
   sharedPool,
@@ -20,7 +20,7 @@ import { take } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { Fuse, Money, serializer } from '../fixtures/serializer/serializer.mjs';
 import { echoSolver } from '../fixtures/serializer/solver.mjs';
-import { all, fixture, latest } from '../support/mission.js';
+import { all, fixture, latest } from '../support/pools.js';
 import { ROOT, start, temporaryFolder } from '../support/programs.js';
 
 interface Echo {
@@ -42,8 +42,8 @@ const json: Serializer = { encode: JSON.stringify, decode: JSON.parse };
 describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (place) => {
   let pool: Pool<Echo, unknown>;
   beforeAll(() => {
-    const options = { size: 1, serializer, setupData: order(1), logs: 'capture' } as const;
-    pool = place === 'inline' ? openPool(inlineEcho(), options) : openPool(file, { ...options, isolation: place });
+    const options = { size: 1, serializer, workerData: order(1), logs: 'capture' } as const;
+    pool = place === 'inline' ? createPool(inlineEcho(), options) : createPool(file, { ...options, isolation: place });
   });
   afterAll(async () => {
     await pool.close();
@@ -57,7 +57,7 @@ describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (
     expect(reports.map(centsOf)).toEqual([13]);
   });
 
-  it('and in setupData and broadcasts', async () => {
+  it('and in workerData and broadcasts', async () => {
     expect(() => pool.broadcast(new Fuse(0))).toThrow('the fuse has blown');
     pool.broadcast(order(2));
     expect(((await pool.run({ way: 'heard' })) as unknown[]).map(centsOf)).toEqual([1, 2]);
@@ -148,7 +148,7 @@ it.each<[string, Serializer]>([
   ['bytes of node:v8', { encode: serialize, decode: deserialize }],
   ['plain data', { encode: (value) => [value], decode: ([value]: unknown[]) => value }],
 ])('may give %s, and never gets undefined', async (_, serializer) => {
-  await using pool = openPool(
+  await using pool = createPool(
     inlineWorker((task: unknown) => task, { serializer }),
     { size: 1, serializer },
   );
@@ -164,7 +164,7 @@ describe.each(['encode', 'decode'] as const)('a promise from %s, only for some v
     const sometimes = (value: unknown) => (String(value).length > 100 ? later(value) : json[method](value));
     const serializer = { ...json, [method]: sometimes };
     const worker = inlineWorker((task: string) => (task === 'grow' ? task.repeat(50) : task.length), { serializer });
-    await using pool = openPool(worker, { size: 1, serializer });
+    await using pool = createPool(worker, { size: 1, serializer });
     const errors: string[] = [];
     const tasks = ['a', 'long'.repeat(50), 'grow', 'bb'];
     expect(await all(pool.solve(tasks, { deadLetters: ({ error }) => errors.push(error.message) }))).toEqual([1, 2]);
@@ -182,7 +182,7 @@ describe('bytes that it writes over', () => {
   ])('may be %s', async (_, data, decode) => {
     const serializer = { encode: (value: unknown) => scratch.fill(' ').write(JSON.stringify(value)) && data, decode };
     const worker = inlineWorker((task: number) => task, { serializer });
-    await using pool = openPool(worker, { size: 1, batch: 4, serializer });
+    await using pool = createPool(worker, { size: 1, batch: 4, serializer });
     const tasks = [...Array(12).keys()];
     expect(await pool.map(tasks)).toEqual(tasks);
   });
@@ -191,7 +191,7 @@ describe('bytes that it writes over', () => {
 it('what it leaves as it is can be moved, and is checked', async () => {
   const serializer: Serializer = { encode: (value) => [value], decode: ([value]: unknown[]) => value };
   const worker = inlineWorker((port: unknown) => (port as { close(): void }).close(), { serializer });
-  await using pool = openPool(worker, { size: 1, serializer, checkClones: true });
+  await using pool = createPool(worker, { size: 1, serializer, checkClones: true });
   const { port1 } = new MessageChannel();
   await pool.run(port1, { transfer: [port1] });
   await expect(pool.run(new Money(1))).rejects.toThrow('task[0] is a Money');
@@ -214,7 +214,7 @@ it('msgpackr changes what the guide says', () => {
 });
 
 it('a shared pool stays if its serializer is made again', async () => {
-  const open = () => sharedPool('packed', () => openPool(inlineEcho(), { size: 1, serializer: new Packr() }));
+  const open = () => sharedPool('packed', () => createPool(inlineEcho(), { size: 1, serializer: new Packr() }));
   await using pool = open();
   expect(open()).toBe(pool);
 });
@@ -237,7 +237,7 @@ describe('a pool and a worker that disagree', () => {
     const solve = vi.fn((task: number) => task);
     const setup = vi.fn();
     const worker = inlineWorker(solve, { serializer: ofWorker, setup });
-    const run = openPool(worker, { size: 1, serializer: ofPool, setupData: { a: 1 } }).run(1);
+    const run = createPool(worker, { size: 1, serializer: ofPool, workerData: { a: 1 } }).run(1);
     await expect(run).rejects.toThrow(OptionError);
     await expect(run).rejects.toThrow(message);
     expect(solve).not.toHaveBeenCalled();
@@ -253,16 +253,16 @@ describe('a pool and a worker that disagree', () => {
 
   it('both refuse what is no serializer', () => {
     for (const encode of [async () => '', () => Promise.reject(new Error('not now'))])
-      expect(() => openPool(file, { serializer: { ...json, encode }, setupData: 1 })).toThrow(
+      expect(() => createPool(file, { serializer: { ...json, encode }, workerData: 1 })).toThrow(
         'serializer must encode any plain data, at once',
       );
     const wrong = { serialize, deserialize } as never;
-    expect(() => openPool(file, { serializer: wrong })).toThrow('an object with the functions encode and decode');
+    expect(() => createPool(file, { serializer: wrong })).toThrow('an object with the functions encode and decode');
     expect(() => exposeSolver(String, { serializer: wrong })).toThrow('an object with the functions encode and decode');
   });
 
   it('without one, the error about an instance advises it', async () => {
-    await using pool = openPool(
+    await using pool = createPool(
       inlineWorker((task: unknown) => task),
       { checkClones: true },
     );

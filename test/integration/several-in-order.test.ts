@@ -1,9 +1,9 @@
-import { type DeadLetter, openPool, type SolveOptions, solveWith, type WorkerInput, workerPool } from 'rearguard';
+import { createPool, type DeadLetter, type SolveOptions, solveWith, type WorkerSource, workerPool } from 'rearguard';
 import { from, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Rerun } from '../../src/base/contract/pool-options.js';
+import type { Rerun } from '../../src/base/types/pool-options.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all } from '../support/mission.js';
+import { all } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -12,8 +12,8 @@ interface Way {
   readonly [what: string]: unknown;
 }
 
-const worker: WorkerInput<Way, unknown> = new URL('../fixtures/several.worker.mjs', import.meta.url);
-const open = (options = {}) => openPool(worker, { size: 4, ...options });
+const worker: WorkerSource<Way, unknown> = new URL('../fixtures/several.worker.mjs', import.meta.url);
+const open = (options = {}) => createPool(worker, { size: 4, ...options });
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const WAYS = ['numbers', 'later', 'observable', 'nested'];
 /** Tasks with 0 to 40 results each, produced in every way. */
@@ -101,7 +101,7 @@ describe('the first task has to run again while a later one holds the only worke
   it.each([
     ['a retry', 'throws', {}],
     ['a retry, in a batch', 'throws', { batch: 4 }],
-    ['a retry, on a worker that is being recycled', 'throws', { recycle: { afterTasks: 2 } }],
+    ['a retry, on a worker that is being recycled', 'throws', { recycle: { maxTasks: 2 } }],
     ['a crash', 'crash', { concurrency: 2 }],
   ])('memory stays bounded after %s', async (_, way, options) => {
     pool = open({ size: 1, ...options });

@@ -1,8 +1,8 @@
-import { openPool, type SolveOptions, TaskError, type WorkerInput, workerPool } from 'rearguard';
+import { createPool, type SolveOptions, TaskError, type WorkerSource, workerPool } from 'rearguard';
 import { Subject, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all } from '../support/mission.js';
+import { all } from '../support/pools.js';
 import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -12,8 +12,8 @@ interface Way {
   readonly [what: string]: unknown;
 }
 
-const worker: WorkerInput<Way, unknown> = new URL('../fixtures/several.worker.mjs', import.meta.url);
-const open = (options = {}) => openPool(worker, { size: 1, ...options });
+const worker: WorkerSource<Way, unknown> = new URL('../fixtures/several.worker.mjs', import.meta.url);
+const open = (options = {}) => createPool(worker, { size: 1, ...options });
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const newLog = (): Int32Array<SharedArrayBuffer> => new Int32Array(new SharedArrayBuffer(12));
 const sorted = (values: unknown[]): number[] => (values as number[]).sort((a, b) => a - b);

@@ -2,11 +2,11 @@ import { copyFileSync, mkdirSync, mkdtempSync, rmSync, utimesSync } from 'node:f
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
-import { OptionError, openPool, type Pool, type PoolOptions, sharedPool } from 'rearguard';
+import { createPool, OptionError, type Pool, type PoolOptions, sharedPool } from 'rearguard';
 import { afterAll, expect, it, vi } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { closed, type Deed, expectEnd, fixture } from '../support/mission.js';
+import { closed, type Deed, expectEnd, fixture } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -20,16 +20,16 @@ copyFileSync(fixture('any.worker.mjs'), file);
 copyFileSync(fixture('shared-cells.mjs'), join(home, 'shared-cells.mjs'));
 
 const shared = (options: PoolOptions = {}, name = 'shared'): Pool<Deed, unknown> =>
-  sharedPool(name, () => openPool<Deed, unknown>(pathToFileURL(file), { size: 1, ...options }));
+  sharedPool(name, () => createPool<Deed, unknown>(pathToFileURL(file), { size: 1, ...options }));
 
 it('is the same pool for each call, even from a module that was loaded again', async () => {
-  const pool = shared({ setupData: { list: [1, 2] } });
-  expect(shared({ setupData: { list: [1, 2] } })).toBe(pool);
+  const pool = shared({ workerData: { list: [1, 2] } });
+  expect(shared({ workerData: { list: [1, 2] } })).toBe(pool);
   vi.resetModules();
   const again = await import('rearguard');
   expect(again.sharedPool).not.toBe(sharedPool);
   const found = again.sharedPool('shared', () =>
-    again.openPool(pathToFileURL(file), { size: 1, setupData: { list: [1, 2] } }),
+    again.createPool(pathToFileURL(file), { size: 1, workerData: { list: [1, 2] } }),
   );
   expect(found).toBe(pool);
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
@@ -76,16 +76,16 @@ it('is opened again after it was closed', async () => {
 
 it('compares a function that makes workers by its text', async () => {
   const create = () => () => new Worker(pathToFileURL(file));
-  const open = () => sharedPool('factory', () => openPool<Deed, unknown>(create(), { size: 1 }));
+  const open = () => sharedPool('factory', () => createPool<Deed, unknown>(create(), { size: 1 }));
   const pool = open();
   expect(open()).toBe(pool);
   await closed(pool);
 });
 
 it('refuses what does not open a pool', async () => {
-  const other = openPool<Deed, unknown>(pathToFileURL(file), { size: 1 });
+  const other = createPool<Deed, unknown>(pathToFileURL(file), { size: 1 });
   expect(() => sharedPool('', () => other)).toThrow('name must be the name of a pool: got ""');
   expect(() => sharedPool('other', () => other)).toThrow(OptionError);
-  expect(() => sharedPool('other', () => openPool(pathToFileURL(file), { size: 0 }))).toThrow('size must be');
+  expect(() => sharedPool('other', () => createPool(pathToFileURL(file), { size: 0 }))).toThrow('size must be');
   await closed(other);
 });

@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { openPool, workerPool } from 'rearguard';
+import { createPool, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
 import { runCommand } from '../support/command.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder } from '../support/journaled.js';
-import { all, fixture } from '../support/mission.js';
+import { all, fixture } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -17,7 +17,7 @@ describe.each(['thread', 'process'] as const)('in a %s', (isolation) => {
   const options = { isolation, size: 1, logs: 'capture' } as const;
 
   it('a task reaches its solver, also after a lost worker', async () => {
-    const pool = openPool<number, number>(named, options);
+    const pool = createPool<number, number>(named, options);
     const ends = await Promise.allSettled(
       ['double', 'negate', 'survive', 'other'].map((solver) => pool.run(3, { solver })),
     );

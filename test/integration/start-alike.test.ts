@@ -2,11 +2,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { openPool, solveWith } from 'rearguard';
+import { createPool, solveWith } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, of } from 'rxjs';
 import { expect, it } from 'vitest';
-import { fixture } from '../support/mission.js';
+import { fixture } from '../support/pools.js';
 import { ROOT, start, temporaryFolder } from '../support/programs.js';
 
 const path = (name: string): string => fileURLToPath(fixture(name));
@@ -80,7 +80,7 @@ it('takes options from a class or from defaults', async () => {
   }
   const same = inlineWorker((n: number) => n);
   expect(await lastValueFrom(of(1).pipe(solveWith(same, new Options())))).toBe(10);
-  const pool = openPool(
+  const pool = createPool(
     fixture('surroundings.worker.mjs'),
     Object.create({ size: 1, env: Object.create({ COLOUR: 'red' }) }),
   );
@@ -92,7 +92,7 @@ it.each([new Map([['KEY', 'secret']]), new URLSearchParams('KEY=secret'), Promis
   'refuses an env that has its variables elsewhere than in properties, without showing them (%#)',
   (env) => {
     const message = expect.stringMatching(/^env must be an object of strings .*: got an instance of \w+$/);
-    expect(() => openPool(fixture('plain.worker.mjs'), { env: env as never })).toThrow(
+    expect(() => createPool(fixture('plain.worker.mjs'), { env: env as never })).toThrow(
       expect.objectContaining({ name: 'OptionError', option: 'env', given: undefined, message }),
     );
   },

@@ -1,7 +1,7 @@
 import { Readable, Stream } from 'node:stream';
 import { pullFrom } from 'rearguard';
 import { expect, it } from 'vitest';
-import { all } from '../support/mission.js';
+import { all } from '../support/pools.js';
 
 /** Like unzipper's parser, this emits `end` and `close` itself instead of pushing `null`. */
 function selfEnding(beforeEnd?: (stream: Readable) => void): Readable {

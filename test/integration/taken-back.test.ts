@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import type { PoolOptions, SolveOptions } from 'rearguard';
 import { expect, it } from 'vitest';
-import { createSharedBuffer, ThreadMemory } from '../../src/base/wire/shared-memory.js';
-import { RevocableTasks } from '../../src/base/wire/task-claims.js';
+import { createSharedBuffer, ThreadMemory } from '../../src/base/protocol/shared-memory.js';
+import { RevocableTasks } from '../../src/base/protocol/task-claims.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { type Gate, gate } from '../support/gate.js';
-import { all, closed, type Deed, fixture, open } from '../support/mission.js';
+import { all, closed, type Deed, fixture, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 

@@ -1,16 +1,16 @@
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { expect, it, vi } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { fixture } from '../support/mission.js';
+import { fixture } from '../support/pools.js';
 import { start } from '../support/programs.js';
 
 expectNothingLeftBehind();
 
 it('sends a task as one call of threads.js, and gets one value of its Observable back', async () => {
   let thread!: Worker;
-  const pool = openPool(() => (thread = new Worker(fixture('threads/double.worker.mjs'))), { size: 1 });
+  const pool = createPool(() => (thread = new Worker(fixture('threads/double.worker.mjs'))), { size: 1 });
   await pool.run(0);
   const sent = vi.spyOn(thread, 'postMessage');
   const received: { type: string; uid: number }[] = [];

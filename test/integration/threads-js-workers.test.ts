@@ -2,14 +2,14 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
-import { openPool, type Pool, type PoolOptions, solveWith, type TaskError, workerPool } from 'rearguard';
+import { createPool, type Pool, type PoolOptions, solveWith, type TaskError, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { of, take, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fromText, toText } from '../../src/addons/journal/values/value-text.js';
 import { Money, NoFunds, serializer } from '../fixtures/threads-js/money.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, fixture, latest } from '../support/mission.js';
+import { all, fixture, latest } from '../support/pools.js';
 import { start, temporaryFolder } from '../support/programs.js';
 import { waitFor } from '../support/wait-for.js';
 
@@ -37,7 +37,7 @@ const WAYS = {
 describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js, by %s', (way) => {
   const open = (name: string, options: PoolOptions = {}): Pool<unknown, unknown> => {
     const { worker, ...rest } = WAYS[way](file(name));
-    return openPool(worker, { size: 1, ...rest, ...options });
+    return createPool(worker, { size: 1, ...rest, ...options });
   };
 
   describe('with a module', () => {
@@ -176,7 +176,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
 
     it('names the uncaught error, ends a call that hangs, and goes on', async () => {
       const pool = open('faults.worker.mjs');
-      await expect(pool.run('uncaught', { solver: 'always', maxAttempts: 1 })).rejects.toMatchObject({
+      await expect(pool.run('uncaught', { solver: 'always', maxCrashes: 1 })).rejects.toMatchObject({
         name: 'WorkerLostError',
         message: expect.stringContaining('nobody catches this'),
       });
@@ -239,9 +239,9 @@ describe('beside threads.js', () => {
   });
 
   it('fails the task if a serializer cannot read one of several results', async () => {
-    const pool = openPool(file('faults.worker.mjs'), { size: 1 });
+    const pool = createPool(file('faults.worker.mjs'), { size: 1 });
     const seen: unknown[] = [];
-    const results$ = pool.solve([['not for reading', 'later']], { solver: 'each', maxAttempts: 1 });
+    const results$ = pool.solve([['not for reading', 'later']], { solver: 'each', maxCrashes: 1 });
     await expect(all(results$.pipe(tap((value) => seen.push(value))))).rejects.toMatchObject({
       name: 'TaskError',
       cause: expect.any(SyntaxError),
@@ -251,7 +251,7 @@ describe('beside threads.js', () => {
   });
 
   it('sees the crash of a worker of our own that imports it', async () => {
-    const pool = openPool(file('own.worker.mjs'), { size: 1 });
+    const pool = createPool(file('own.worker.mjs'), { size: 1 });
     expect(await Promise.all([pool.run('uncaught'), pool.run('rejection')])).toEqual(['recovered', 'recovered']);
     await pool.close();
   });

@@ -1,7 +1,7 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, latest, typedFixture } from '../support/mission.js';
+import { all, latest, typedFixture } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -10,7 +10,7 @@ interface Job {
   readonly way: unknown;
 }
 
-const open = () => openPool(typedFixture<Job, Job>('mixed-results.worker.mjs'), { size: 1 });
+const open = () => createPool(typedFixture<Job, Job>('mixed-results.worker.mjs'), { size: 1 });
 const jobs = (count: number): Job[] => Array.from({ length: count }, (_, id) => ({ id, way: null }));
 
 it('a task that differs from the thousands around it gets its own outcome', async () => {
@@ -21,7 +21,7 @@ it('a task that differs from the thousands around it gets its own outcome', asyn
   tasks[5_000] = new Proxy({ id: 5_000, way: null }, {});
   const failed: number[] = [];
   const results = await all(
-    pool.solve(tasks, { maxAttempts: 1, deadLetters: { next: ({ index }) => failed.push(index) } }),
+    pool.solve(tasks, { maxCrashes: 1, deadLetters: { next: ({ index }) => failed.push(index) } }),
   );
   await pool.close();
   expect(failed.sort()).toEqual([1_111, 2_222, 5_000]);

@@ -1,7 +1,7 @@
-import { openPool, type PoolOptions } from 'rearguard';
+import { createPool, type PoolOptions } from 'rearguard';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { fixture, typedFixture } from '../support/mission.js';
+import { fixture, typedFixture } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -17,13 +17,13 @@ describe('a worker file in TypeScript is loaded by tsx', () => {
     ['through a file that registers it', worker, { execArgv: ['--import', register] }],
     ['through a worker file that registers it', fixture('typescript/bootstrap.worker.mjs'), {}],
   ])('%s', async (_, file, options) => {
-    const pool = openPool(file, { size: 1, ...options });
+    const pool = createPool(file, { size: 1, ...options });
     expect(await pool.run(21)).toBe(42);
     await pool.close();
   });
 
   it('by its name, from Node 22 on', async () => {
-    const pool = openPool(worker, { size: 1, execArgv: ['--import', 'tsx'] });
+    const pool = createPool(worker, { size: 1, execArgv: ['--import', 'tsx'] });
     const answer = await pool.run(21).catch((error: unknown) => error);
     if (NAMED) expect(answer).toBe(42);
     else
@@ -38,7 +38,7 @@ describe('a worker file in TypeScript is loaded by tsx', () => {
 
 it('finds the compiled file of a worker file in TypeScript', async () => {
   // Only triple.worker.js is there, as in the output folder of tsc.
-  const pool = openPool(typedFixture<number, number>('typescript/compiled/triple.worker.ts'), { size: 1 });
+  const pool = createPool(typedFixture<number, number>('typescript/compiled/triple.worker.ts'), { size: 1 });
   expect(await pool.run(14)).toBe(42);
   await pool.close();
 });

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
-import { openPool, type Pool, type PoolOptions, type TaskError } from 'rearguard';
+import { createPool, type Pool, type PoolOptions, type TaskError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { carelessSerializer, carelessSolver, SHAPES, WAYS } from '../fixtures/careless-solver.mjs';
-import { all, fixture } from '../support/mission.js';
 import { type CarelessTask, Ledger, plainLoop, sharedBy, textOf } from '../support/plain-loop.js';
+import { all, fixture } from '../support/pools.js';
 import { runs, runsMs } from '../support/property-runs.js';
 
 type CarelessPool = Pool<CarelessTask, unknown>;
@@ -152,20 +152,20 @@ const POOLS = [
   ...(['thread', 'process'] as const).flatMap((isolation) =>
     SETTINGS.map(([setting, file, options, ways]) => ({
       name: `a ${isolation} pool with ${setting}`,
-      open: (): CarelessPool => openPool(fixture(`${file}.worker.mjs`), { ...options, isolation }),
+      open: (): CarelessPool => createPool(fixture(`${file}.worker.mjs`), { ...options, isolation }),
       ways,
       canCrash: true,
     })),
   ),
   ...SETTINGS.filter(([setting]) => setting !== 'concurrency').map(([setting, file, options, ways]) => ({
     name: `a pool with a serializer and ${setting}`,
-    open: (): CarelessPool => openPool(fixture(`${file}.worker.mjs`), { ...options, ...withSerializer }),
+    open: (): CarelessPool => createPool(fixture(`${file}.worker.mjs`), { ...options, ...withSerializer }),
     ways,
     canCrash: true,
   })),
   {
     name: 'an inline worker',
-    open: (): CarelessPool => openPool(inlineWorker<CarelessTask, unknown>(carelessSolver(false)), { size: 1 }),
+    open: (): CarelessPool => createPool(inlineWorker<CarelessTask, unknown>(carelessSolver(false)), { size: 1 }),
     ways: WAYS,
     canCrash: false,
   },
@@ -204,7 +204,7 @@ describe.each(POOLS)('$name gives what a plain loop with structuredClone gives',
 it('a stream gives the same in long batches, and when a second one ends them', {
   timeout: runsMs(60_000),
 }, async () => {
-  await using pool: CarelessPool = openPool(fixture('careless.worker.mjs'), { size: 2 });
+  await using pool: CarelessPool = createPool(fixture('careless.worker.mjs'), { size: 2 });
   // The feed of calls would stay open.
   const streams = programs(WAYS, true).filter(({ consumer }) => consumer !== 'calls');
   const lead = { count: 250, way: 'return', shape: 'record', steps: 1, hasOptions: false };
@@ -227,7 +227,7 @@ it.each([{ size: 2 }, { concurrency: 4 }])(
   async (options) => {
     const reused = new Int32Array(1);
     const fill = async (n: number) => reused.fill(n);
-    await using pool = openPool(
+    await using pool = createPool(
       inlineWorker(async (n: number) => fill(n)),
       { size: 1, ...options },
     );

@@ -1,8 +1,8 @@
-import { openPool, type Pool } from 'rearguard';
+import { createPool, type Pool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { transfer } from 'rearguard/worker';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { all, fixture } from '../support/mission.js';
+import { all, fixture } from '../support/pools.js';
 
 const NUMBERS = [...Array(300).keys()];
 
@@ -15,7 +15,7 @@ const memoryOf = (views: unknown[]) =>
 describe('a view of the memory of WebAssembly', () => {
   let pool: Pool<unknown, unknown>;
   beforeAll(() => {
-    pool = openPool(fixture('webassembly.worker.mjs'), { size: 1 });
+    pool = createPool(fixture('webassembly.worker.mjs'), { size: 1 });
   });
   afterAll(() => pool.close());
 
@@ -39,7 +39,7 @@ it('views that together cover most of a buffer are moved with it', async () => {
     const planes = [0, 1, 2].map((at) => bytes.subarray(at * 2 ** 16, (at + 1) * 2 ** 16));
     return transfer(planes, [bytes.buffer]);
   });
-  const pool = openPool(worker, { size: 1 });
+  const pool = createPool(worker, { size: 1 });
   expect((await pool.run(0)).map(({ byteOffset }) => byteOffset)).toEqual([0, 2 ** 16, 2 * 2 ** 16]);
   await pool.close();
 });

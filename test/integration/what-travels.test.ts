@@ -1,9 +1,9 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
 import { whatTravels } from '../compat/browser/app/travellers.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { open } from '../support/mission.js';
+import { open } from '../support/pools.js';
 import { travelColumn } from '../support/travel-table.js';
 
 expectNothingLeftBehind();
@@ -19,7 +19,7 @@ it.each(Object.entries(WAYS))('the table of the guide is true for %s', async (co
 });
 
 it('inline workers get what threads get', async () => {
-  await using pool = openPool(
+  await using pool = createPool(
     inlineWorker(({ value }: { value: unknown }) => value),
     { checkClones: true },
   );
@@ -34,19 +34,19 @@ it('a result that cannot travel from a process fails its task once, with its pat
   });
 });
 
-describe.each(['thread', 'process'] as const)('setupData of a %s', (isolation) => {
+describe.each(['thread', 'process'] as const)('workerData of a %s', (isolation) => {
   it('travels as a task does, and is what it was when the pool was opened', async () => {
-    const setupData = { bytes: Buffer.from('hi') };
-    await using pool = open({ size: 1, isolation, setupData });
-    setupData.bytes.fill(0);
+    const workerData = { bytes: Buffer.from('hi') };
+    await using pool = open({ size: 1, isolation, workerData });
+    workerData.bytes.fill(0);
     expect(await pool.run({ do: 'data' })).toStrictEqual({ bytes: Buffer.from('hi') });
   });
 });
 
-it('setupData and messages that cannot reach a process are refused at the call', async () => {
+it('workerData and messages that cannot reach a process are refused at the call', async () => {
   const value = { content: new Blob(['a']) };
   const why = 'content is a Blob, which cannot be sent to another process';
-  expect(() => open({ isolation: 'process', setupData: value })).toThrow(`setupData.${why}`);
+  expect(() => open({ isolation: 'process', workerData: value })).toThrow(`workerData.${why}`);
   await using pool = open({ size: 1, isolation: 'process' });
   expect(() => pool.broadcast(value)).toThrow(`message.${why}`);
 });

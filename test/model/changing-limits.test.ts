@@ -1,9 +1,9 @@
-import { type OpenPoolOptions, OptionError, openPool, QueueFullError, workerPool } from 'rearguard';
+import { type CreatePoolOptions, createPool, OptionError, QueueFullError, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settle, sleep } from '../support/fake-time.js';
-import { all, latest } from '../support/mission.js';
+import { all, latest } from '../support/pools.js';
 
 const pools: { terminate(): Promise<void> }[] = [];
 
@@ -47,9 +47,9 @@ function crew(ms = 100) {
   return { log, worker: inlineWorker(solve, { setup, teardown: () => void log.teardowns++ }) };
 }
 
-function open(options: OpenPoolOptions, ms?: number) {
+function open(options: CreatePoolOptions, ms?: number) {
   const { log, worker } = crew(ms);
-  const pool = openPool(worker, options);
+  const pool = createPool(worker, options);
   pools.push(pool);
   return { log, pool };
 }
@@ -57,8 +57,8 @@ function open(options: OpenPoolOptions, ms?: number) {
 describe('resize', () => {
   it.each([
     ['plain', {}, {}],
-    ['recycled after each task', { recycle: { afterTasks: 1 } }, {}],
-    ['recycled after three tasks', { recycle: { afterTasks: 3 } }, {}],
+    ['recycled after each task', { recycle: { maxTasks: 1 } }, {}],
+    ['recycled after three tasks', { recycle: { maxTasks: 3 } }, {}],
     ['with keys', {}, { key: (n: number) => n % 16 }],
     ['with a short queue', { queueCapacity: 1 }, {}],
   ])('goes up and down under load, and runs each task once: %s', async (_, options, ofStream) => {
@@ -127,7 +127,7 @@ describe('resize', () => {
     const first = all(run$);
     run$.resize(3);
     await settle('the first run', [first]);
-    run$.setRate({ limit: 8, perMs: 60_000 });
+    run$.setRate({ limit: 8, interval: 60_000 });
     await settle('the second run', [all(run$)]);
     expect(log.setups).toHaveLength(6);
     expect(log.begun.at(-1)?.at).toBeGreaterThan(60_000);
@@ -149,17 +149,17 @@ describe('setRate', () => {
       return log.begun.length - before;
     };
     await pass(55);
-    expect(await begunIn(500, { limit: 5, perMs: 1_000 })).toBe(5);
-    expect(await begunIn(400, { limit: 2, perMs: 1_000 })).toBe(0);
-    expect(await begunIn(500, { limit: 2, perMs: 1_000 })).toBe(2);
-    expect(await begunIn(100, { limit: 6, perMs: 1_000 })).toBe(4);
+    expect(await begunIn(500, { limit: 5, interval: 1_000 })).toBe(5);
+    expect(await begunIn(400, { limit: 2, interval: 1_000 })).toBe(0);
+    expect(await begunIn(500, { limit: 2, interval: 1_000 })).toBe(2);
+    expect(await begunIn(100, { limit: 6, interval: 1_000 })).toBe(4);
     expect(await begunIn(100, undefined)).toBeGreaterThan(15);
     expect(await settle('the stream', [results])).toMatchObject([{ value: numbers(200) }]);
     expect(log.begun).toHaveLength(200);
   });
 
   it('refuses a wrong rate', () => {
-    expect(() => open({ size: 1 }).pool.setRate({ limit: 0, perMs: 1 })).toThrow(/rate.limit must be .* got 0/);
+    expect(() => open({ size: 1 }).pool.setRate({ limit: 0, interval: 1 })).toThrow(/rate.limit must be .* got 0/);
   });
 });
 
@@ -172,7 +172,7 @@ it('with idleTimeout: Infinity, a pool grows and never shrinks', async () => {
 
 describe('workers are recycled at different moments, never late', () => {
   it('by age', async () => {
-    const { log } = open({ size: 4, recycle: { afterMs: 10_000 } });
+    const { log } = open({ size: 4, recycle: { maxAge: 10_000 } });
     await pass(10_010);
     const times = log.setups.slice(4);
     expect(times).toHaveLength(4);
@@ -180,7 +180,7 @@ describe('workers are recycled at different moments, never late', () => {
   });
 
   it('by tasks', async () => {
-    const { pool, log } = open({ size: 4, recycle: { afterTasks: 50 } });
+    const { pool, log } = open({ size: 4, recycle: { maxTasks: 50 } });
     await settle('the stream', [pool.map(numbers(240))]);
     const counts = [1, 2, 3, 4].map((id) => log.begun.filter(({ workerId }) => workerId === id).length);
     expect(new Set(counts).size).toBe(4);

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { mapAsync, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { createPool, mapAsync, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { concatMap, from, identity, lastValueFrom, type Observable, range, tap } from 'rxjs';
@@ -115,7 +115,7 @@ async function run({ count, isAsync, head, stages, shared, end }: Pipe) {
     yield* numbers();
   }
   const solvers = Object.fromEntries(stages.map((stage, at) => [`stage${at}`, solverOf(stage)]));
-  const pool = openPool(inlineWorker(solvers), shared);
+  const pool = createPool(inlineWorker(solvers), shared);
   const stepOf = (stage: Stage, at: number): Step => {
     const { kind, crew, most, resultCapacity, resultBytes } = stage;
     const options = { ordered: true, resultCapacity, resultBytes };
@@ -228,7 +228,7 @@ test('a stream ends with all its results, however few bytes of them may wait', a
       const took = (text: string): void => void names.push(text.trim());
       const take = (text: string): Promise<void> => after(10).then(() => took(text));
       await inFakeTime(async () => {
-        const pool = openPool(worker, { size, concurrency });
+        const pool = createPool(worker, { size, concurrency });
         const all$ = range(tasks.length);
         if (end === 'iterate') for await (const text of pool.iterate(all$, options)) await take(text);
         else if (end === 'processResult') await pool.solve(all$, { ...options, processResult: take }).forEach(identity);

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom } from 'rxjs';
 import { expect, test } from 'vitest';
@@ -23,7 +23,7 @@ test('thousands of recycled workers leave no worker behind in memory', async () 
       registry.register(own as object, undefined);
     },
   });
-  const pool = openPool(worker, { size: 2, batch: 1, queueCapacity: 4, recycle: { afterTasks: 1 }, setupData: {} });
+  const pool = createPool(worker, { size: 2, batch: 1, queueCapacity: 4, recycle: { maxTasks: 1 }, workerData: {} });
   await lastValueFrom(
     pool.solve(
       (function* () {
@@ -45,9 +45,9 @@ test('workers that fail by themselves are given up, although each is to be recyc
   const onBroadcast = (): void => {
     if (++failures < 20) throw new Error('no such setting');
   };
-  const pool = openPool(
+  const pool = createPool(
     inlineWorker((task: number) => task, { onBroadcast }),
-    { size: 1, recycle: { afterTasks: 1 } },
+    { size: 1, recycle: { maxTasks: 1 } },
   );
   pool.broadcast('bad');
   await expect(pool.run(1)).rejects.toMatchObject({ name: 'SpawnError' });

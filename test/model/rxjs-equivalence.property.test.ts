@@ -1,6 +1,6 @@
 // Random pipelines are run with the stages of this package, and with the RxJS operators that they replace.
 import fc from 'fast-check';
-import { mapAsync, openPool, type Pool, type PoolClosedError, pullFrom, solveWith } from 'rearguard';
+import { createPool, mapAsync, type Pool, type PoolClosedError, pullFrom, solveWith } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import * as rx from 'rxjs';
 import { expect, test } from 'vitest';
@@ -177,7 +177,7 @@ const collectIds = (items$: Items): Promise<number[]> => rx.lastValueFrom(items$
 
 const withPool = <R>(work: (pool: Pool<number, number>) => Promise<R>): Promise<R> =>
   inFakeTime(async () => {
-    const pool = openPool(worker, SMALL);
+    const pool = createPool(worker, SMALL);
     return work(pool).finally(() => pool.close());
   });
 
@@ -225,9 +225,9 @@ test('after a drain at any point, every value that was pulled is saved or report
       const pulled: Item[] = [];
       const reported: Item[] = [];
       let interruptions = 0;
-      const onInterrupted = ({ givenUp }: PoolClosedError) => {
+      const onInterrupted = ({ cancelledTasks }: PoolClosedError) => {
         interruptions++;
-        reported.push(...(givenUp as Item[]));
+        reported.push(...(cancelledTasks as Item[]));
       };
       const saved = await withPool((pool) => {
         const kit = kitOf(pool, { onInterrupted });

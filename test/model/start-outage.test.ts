@@ -1,9 +1,9 @@
-import { type OpenPoolOptions, openPool, PoolClosedError, SpawnError, workerPool } from 'rearguard';
+import { type CreatePoolOptions, createPool, PoolClosedError, SpawnError, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settle, sleep } from '../support/fake-time.js';
-import { all, expectConservation, latest } from '../support/mission.js';
+import { all, expectConservation, latest } from '../support/pools.js';
 import { warnings } from '../support/warnings.js';
 
 /** A database to which workers connect in `setup`. */
@@ -27,7 +27,7 @@ function database(isUp = true) {
 
 const refused = { status: 'rejected', reason: { name: 'SpawnError', cause: { message: 'no database' } } };
 /** Each task needs a new worker, so an outage is felt at once. */
-const recycle = { afterTasks: 1 };
+const recycle = { maxTasks: 1 };
 
 describe('when workers fail to start', () => {
   const pools: { terminate(): Promise<void> }[] = [];
@@ -50,8 +50,8 @@ describe('when workers fail to start', () => {
     }
   });
 
-  function open(db: ReturnType<typeof database>, options: OpenPoolOptions = {}) {
-    const pool = openPool(
+  function open(db: ReturnType<typeof database>, options: CreatePoolOptions = {}) {
+    const pool = createPool(
       inlineWorker((n: number) => n * 2, { setup: db.setup }),
       { size: 3, ...options },
     );
@@ -154,7 +154,7 @@ describe('when workers fail to start', () => {
 
   it('a stream ends although workers keep getting ready, if they never begin a task', async () => {
     const onBroadcast = () => sleep(1_500).then(() => Promise.reject(new Error('no database')));
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker((n: number) => n, { onBroadcast }),
       { size: 1 },
     );

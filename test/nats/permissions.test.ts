@@ -1,6 +1,6 @@
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { openPool, workerPool } from 'rearguard';
+import { createPool, workerPool } from 'rearguard';
 import { openNatsQueue, remote, serve } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
@@ -44,10 +44,10 @@ async function expectNoSubscribe(user: string, subject: string): Promise<void> {
 describe('remote with the permissions of the guide', () => {
   it('solves small and large tasks', async () => {
     const options = { connection: site.as('remote'), name: 'words' };
-    await using machine = openPool(worker, { size: 1 });
+    await using machine = createPool(worker, { size: 1 });
     const server = serve(machine, options);
     onTestFinished(() => server.close());
-    await using caller = openPool(remote(options));
+    await using caller = createPool(remote(options));
     for (const task of ['small', 'x'.repeat(5_000_000)]) expect(await caller.run(task)).toHaveLength(task.length);
     expect(site.nodes[0]?.log.filter((line) => /Violation.*words/.test(line))).toEqual([]);
   });

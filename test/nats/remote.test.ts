@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { openPool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { createPool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { remote, serve } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
@@ -27,7 +27,7 @@ const solveAll = (name: string, tasks: unknown[]) =>
   lastValueFrom(pullFrom(tasks).pipe(solveWith(remote(where(name)), { ordered: true }), toArray()));
 
 function machine(name: string, worker: object = inlineWorker((task) => task)) {
-  const pool = openPool(worker as URL, { size: 2 });
+  const pool = createPool(worker as URL, { size: 2 });
   const serving = serve(pool, where(name));
   onTestFinished(async () => void (await Promise.allSettled([pool.close(), serving.closed])));
   return serving;
@@ -53,7 +53,7 @@ it('calls named solvers, whose errors keep their name, fields and cause', async 
     },
   });
   machine('named', solvers);
-  const pool = openPool(remote<typeof solvers>(where('named')));
+  const pool = createPool(remote<typeof solvers>(where('named')));
   onTestFinished(() => pool.close());
   await expect(pool.call.check(7)).rejects.toMatchObject({
     name: 'TaskError',
@@ -113,7 +113,7 @@ it('stops serving if the worker file cannot be loaded', async () => {
 
 it('closes both ends while there is no server', async () => {
   const nowhere = { connection: '127.0.0.1:1', name: 'nowhere' };
-  const pool = openPool(remote(nowhere));
+  const pool = createPool(remote(nowhere));
   const { closed } = serve(pool, nowhere);
   await pool.close();
   await expect(closed).resolves.toBeUndefined();

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { remote } from 'rearguard/nats';
 import { expect, onTestFinished, test } from 'vitest';
 import { startNatsServer } from '../support/nats/nats-server.mjs';
@@ -17,7 +17,7 @@ const startMachine = (name: string, args: string[], url = server().url) =>
 const startSnippet = (...args: string[]) => start('node', args, SNIPPETS, { NATS_URL: server().url });
 
 function call(name: string, task: string): Promise<unknown> {
-  const pool = openPool(remote({ connection: server().url, name }));
+  const pool = createPool(remote({ connection: server().url, name }));
   onTestFinished(() => pool.terminate());
   return pool.run(task);
 }

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@nats-io/transport-node';
 import { expect, onTestFinished, test } from 'vitest';
-import { findServer } from '../../src/addons/command/server/find-server.js';
+import { findServer } from '../../src/addons/cli/server/find-server.js';
 import { findNatsServer } from '../support/nats/nats-server.mjs';
 import { ROOT, type Running, start, temporaryFolder } from '../support/programs.js';
 

@@ -4,11 +4,11 @@ import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { fixture } from '../support/mission.js';
 import { expectNoChildLeft, natsChild } from '../support/nats/child.js';
 import { natsCluster } from '../support/nats/cluster.js';
 import { findNatsServer, isOlder, LEAST_VERSION, startNatsServer } from '../support/nats/nats-server.mjs';
 import { natsServer } from '../support/nats/server.js';
+import { fixture } from '../support/pools.js';
 import { waitUntil } from '../support/wait-for.js';
 
 interface Info {

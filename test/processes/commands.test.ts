@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { openPool, type Pool } from 'rearguard';
+import { createPool, type Pool } from 'rearguard';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { fixture, typedFixture } from '../support/mission.js';
+import { fixture, typedFixture } from '../support/pools.js';
 import { start } from '../support/programs.js';
 
 interface Command {
@@ -34,8 +34,8 @@ describe.runIf(process.platform !== 'win32')('a command and its child end', () =
     ['when their worker crashes', 'crash', (_, call) => call],
   ])('%s', async (_, next, end) => {
     const { port, started, ended } = await listen();
-    const pool = openPool(worker, { size: 1, isolation: 'process', stopTimeout: 10 });
-    const call = pool.map([{ port, next }], { maxAttempts: 1 }).catch(() => undefined);
+    const pool = createPool(worker, { size: 1, isolation: 'process', stopTimeout: 10 });
+    const call = pool.map([{ port, next }], { maxCrashes: 1 }).catch(() => undefined);
     await started;
     await end(pool, call);
     await expect(ended).resolves.toEqual([false]);
@@ -49,8 +49,8 @@ describe.runIf(process.platform !== 'win32')('a command and its child end', () =
       { port: second.port, next: 'return' },
     ];
     const program = `
-      import { openPool } from 'rearguard';
-      for (const task of ${JSON.stringify(tasks)}) openPool(new URL('${worker}'), { size: 1, isolation: 'process' }).run(task);
+      import { createPool } from 'rearguard';
+      for (const task of ${JSON.stringify(tasks)}) createPool(new URL('${worker}'), { size: 1, isolation: 'process' }).run(task);
       setInterval(() => undefined, 1000);`;
     const running = start('node', ['--input-type=module', '-e', program]);
     await Promise.all([first.started, second.started]);
@@ -64,8 +64,8 @@ it.runIf(process.platform !== 'win32')(
   async () => {
     const { port, started } = await listen();
     const program = `
-    import { openPool } from 'rearguard';
-    const pool = openPool(new URL('${fixture('starts-others.worker.mjs')}'), { size: 1, isolation: 'process' });
+    import { createPool } from 'rearguard';
+    const pool = createPool(new URL('${fixture('starts-others.worker.mjs')}'), { size: 1, isolation: 'process' });
     for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => undefined);
     console.log(await pool.run({ do: 'signalled', port: '${port}' }));
     await pool.close();`;

@@ -3,19 +3,22 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
-import { all, closed, echoes, fixture, open, typedFixture, until } from '../support/mission.js';
+import { all, closed, echoes, fixture, open, typedFixture, until } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
 it('has threads, worker processes and other processes of its own', async () => {
-  const pool = openPool(typedFixture<{ do: string; [detail: string]: unknown }, unknown>('starts-others.worker.mjs'), {
-    size: 1,
-    isolation: 'process',
-  });
+  const pool = createPool(
+    typedFixture<{ do: string; [detail: string]: unknown }, unknown>('starts-others.worker.mjs'),
+    {
+      size: 1,
+      isolation: 'process',
+    },
+  );
   for (const isolation of ['thread', 'thread', 'process', 'process'])
     expect(await pool.run({ do: 'pool', isolation, value: 21 })).toBe(42);
   expect(await pool.run({ do: 'fork' })).toBe(0);
@@ -38,8 +41,8 @@ it('finishes its tasks when a signal reaches all processes of the terminal', asy
 
 it('does not keep the process of the pool alive with what it has left behind', async () => {
   const program = `
-    import { openPool } from 'rearguard';
-    const pool = openPool(new URL(process.argv[1]), { size: 1, isolation: 'process', logs: 'capture' });
+    import { createPool } from 'rearguard';
+    const pool = createPool(new URL(process.argv[1]), { size: 1, isolation: 'process', logs: 'capture' });
     await pool.run({ do: 'leave' });
     await pool.close();
     const endsAt = performance.now();

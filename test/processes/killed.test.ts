@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, echoes, open } from '../support/mission.js';
+import { all, closed, echoes, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 

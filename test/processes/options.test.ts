@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { type OptionError, openPool, workerPool } from 'rearguard';
+import { createPool, type OptionError, workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, closed, echoes, fixture, open, report } from '../support/mission.js';
+import { anyWorker, closed, echoes, fixture, open, report } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -19,8 +19,8 @@ it('a worker process has its own working directory, environment and flags', asyn
   await closed(pool);
 });
 
-it('is replaced when it uses more memory than recycle.aboveRssMb', async () => {
-  const pool = open({ size: 1, recycle: { aboveRssMb: 1 } });
+it('is replaced when it uses more memory than recycle.maxRssMb', async () => {
+  const pool = open({ size: 1, recycle: { maxRssMb: 1 } });
   const first = (await pool.run({ do: 'surroundings' })) as { pid: number };
   let next = first;
   while (next.pid === first.pid) next = (await pool.run({ do: 'surroundings' })) as { pid: number };
@@ -48,7 +48,7 @@ it('reports that it cannot start because too many files are open', () => {
 
 const refused = (options: object, worker: unknown = anyWorker): OptionError => {
   try {
-    openPool(worker as URL, options);
+    createPool(worker as URL, options);
   } catch (error) {
     return error as OptionError;
   }
@@ -57,7 +57,7 @@ const refused = (options: object, worker: unknown = anyWorker): OptionError => {
 
 it.each([
   [{ cwd: '.', isolation: 'thread' }, 'cwd', /needs isolation: 'process'/],
-  [{ recycle: { aboveRssMb: 100 }, isolation: 'thread' }, 'recycle.aboveRssMb', /needs isolation: 'process'/],
+  [{ recycle: { maxRssMb: 100 }, isolation: 'thread' }, 'recycle.maxRssMb', /needs isolation: 'process'/],
   [{ env: { UV_THREADPOOL_SIZE: '32' }, isolation: 'thread' }, 'env.UV_THREADPOOL_SIZE', /share one thread pool/],
   [{ isolation: 'fork' }, 'isolation', /must be one of thread, process: got "fork"/],
 ])('refuses %j', (options, option, message) => {

@@ -8,7 +8,7 @@ const TOLERANCE_MS = 10;
 
 /** The first worker always exists, and usually holds several tasks when it crashes. */
 const crashScenarios = scenarios({
-  client: { maxAttempts: mostly(3, oneOf(1)), resultCapacity: oneOf(undefined) },
+  client: { maxCrashes: mostly(3, oneOf(1)), resultCapacity: oneOf(undefined) },
   pool: { size: oneOf(1, 2), concurrency: oneOf(1, 2, 3) },
   faults: crashes,
 }).filter(({ faults }) => faults.some(({ worker }) => worker === 1));
@@ -45,19 +45,19 @@ test('an attempt is aborted at its timeout, however long it has waited before', 
     },
   ));
 
-test('a worker that ignores a timeout is replaced after `grace`, even while it finishes other tasks', () =>
+test('a worker that ignores a timeout is replaced after `gracePeriod`, even while it finishes other tasks', () =>
   forAll(
     scenarios({
       job: { failures, failsBy: oneOf('block') },
       client: { timeout: oneOf(50) },
-      pool: { grace: oneOf(20, 100) },
+      pool: { gracePeriod: oneOf(20, 100) },
     }),
     200,
     ({ executions, scenario }) => {
       const blocked = executions.filter(({ job, attempt }) => attempt <= Number(job.failures));
       const firstOfWorker = blocked.filter((each) => each === blocked.find(({ worker }) => worker === each.worker));
       for (const { job, startedAt, endedAt } of firstOfWorker) {
-        const late = Number(endedAt) - startedAt - 50 - Number(scenario.pool.grace);
+        const late = Number(endedAt) - startedAt - 50 - Number(scenario.pool.gracePeriod);
         expect(late, job.id).toBeGreaterThanOrEqual(0);
         expect(late, job.id).toBeLessThanOrEqual(TOLERANCE_MS);
       }

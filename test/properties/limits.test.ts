@@ -110,12 +110,12 @@ test('tasks that are submitted after resize() run on at most `size` workers at a
     },
   ));
 
-test('a worker runs at most recycle.afterTasks attempts', () =>
+test('a worker runs at most recycle.maxTasks attempts', () =>
   forAll(
-    scenarios({ job: { failures }, pool: { recycle: fc.record({ afterTasks: oneOf(1, 3, 7) }) }, faults: crashes }),
+    scenarios({ job: { failures }, pool: { recycle: fc.record({ maxTasks: oneOf(1, 3, 7) }) }, faults: crashes }),
     150,
     ({ executions, scenario }) => {
       const counts = executions.map(({ worker }) => executions.filter((other) => other.worker === worker).length);
-      expect(Math.max(...counts)).toBeLessThanOrEqual(Number(scenario.pool.recycle?.afterTasks));
+      expect(Math.max(...counts)).toBeLessThanOrEqual(Number(scenario.pool.recycle?.maxTasks));
     },
   ));

@@ -31,13 +31,13 @@ const everything = {
   client: {
     perKey: mostly(undefined, keyLimits),
     timeout: mostly(undefined, oneOf(200)),
-    maxAttempts: oneOf(3, 2, 1),
+    maxCrashes: oneOf(3, 2, 1),
     abortAfter: mostly(undefined, moments),
     abortAtResult: mostly(undefined, fc.nat(20)),
   },
   pool: {
     rate: mostly(undefined, rates),
-    recycle: mostly(undefined, oneOf({ afterTasks: 1 }, { afterTasks: 5 }, { afterMs: 80 })),
+    recycle: mostly(undefined, oneOf({ maxTasks: 1 }, { maxTasks: 5 }, { maxAge: 80 })),
     spareWorkers: oneOf(undefined, 0, 1),
   },
   actions: fc.oneof(pauses, resizes, rateChanges),

@@ -42,9 +42,9 @@ test('a rate delays tasks no longer than it must', () =>
     }),
     100,
     ({ executions, scenario }) => {
-      const { limit, perMs } = scenario.pool.rate as Rate;
+      const { limit, interval } = scenario.pool.rate as Rate;
       for (const [i, { startedAt }] of executions.entries())
-        expect(startedAt).toBeLessThanOrEqual(Math.floor(i / limit) * (perMs + 1) + 2);
+        expect(startedAt).toBeLessThanOrEqual(Math.floor(i / limit) * (interval + 1) + 2);
     },
   ));
 

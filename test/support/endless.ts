@@ -1,4 +1,4 @@
-import type { Deed } from './mission.js';
+import type { Deed } from './pools.js';
 
 /** A scheduler that never ends, with a record of how it was used. */
 export interface Endless {

@@ -7,7 +7,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 
 const HERE = dirname(fileURLToPath(import.meta.url));
 const HEAD = `
-  import { openPool, solveWith, workerPool, type WorkerOf } from 'rearguard';
+  import { createPool, solveWith, workerPool, type WorkerOf } from 'rearguard';
   import { of } from 'rxjs';
   const url = new URL('./worker.js', import.meta.url);
   const worker: WorkerOf<(text: string) => number> = url;
@@ -24,17 +24,17 @@ const HEAD = `
 const MISTAKES: Record<string, readonly (readonly [code: string, message: string])[]> = {
   'concurrency is misspelt': [
     ['workerPool({ scheduler, worker, «concurency»: 2 })', "Did you mean to write 'concurrency'?"],
-    ['openPool(url, { «concurency»: 2 })', "Did you mean to write 'concurrency'?"],
+    ['createPool(url, { «concurency»: 2 })', "Did you mean to write 'concurrency'?"],
     ["of('a').pipe(solveWith(worker, { «concurency»: 2 }))", "Did you mean to write 'concurrency'?"],
   ],
   'size has the wrong type': [
     ["workerPool({ scheduler, worker, «size»: '4' })", "'string' is not assignable to type '((number"],
-    ["openPool(url, { «size»: '4' })", "'string' is not assignable to type '((number"],
+    ["createPool(url, { «size»: '4' })", "'string' is not assignable to type '((number"],
     ["of(1).pipe(solveWith((n) => n, { «size»: '4' }))", "'string' is not assignable to type '((number"],
   ],
   'size is given for a pool that is open': [
-    ["of('a').pipe(solveWith(openPool(worker), { «size»: 4 }))", "'size' does not exist"],
-    ['openPool(worker).map(scheduler, { «size»: 4 })', "'size' does not exist"],
+    ["of('a').pipe(solveWith(createPool(worker), { «size»: 4 }))", "'size' does not exist"],
+    ['createPool(worker).map(scheduler, { «size»: 4 })', "'size' does not exist"],
   ],
   'scheduler gives tasks that the worker does not take': [
     ['workerPool({ «scheduler»: numbers, worker })', "'number' is not assignable to type 'string'"],
@@ -47,12 +47,12 @@ const MISTAKES: Record<string, readonly (readonly [code: string, message: string
   ],
   'tasks is no option': [['workerPool({ «tasks»: scheduler, worker })', "'tasks' does not exist"]],
   'timeout is a text': [
-    ["openPool(worker).run('a', { «timeout»: '5s' })", "'string' is not assignable"],
-    ["openPool(worker).map(scheduler, { «timeout»: '5s' })", "'string' is not assignable"],
+    ["createPool(worker).run('a', { «timeout»: '5s' })", "'string' is not assignable"],
+    ["createPool(worker).map(scheduler, { «timeout»: '5s' })", "'string' is not assignable"],
   ],
   'worker is missing, a path, or a file without a solver': [
     ['workerPool(«{ scheduler }»)', "'worker' is missing"],
-    ["workerPool({ scheduler, «worker»: './worker.js' })", "'string' is not assignable to type 'WorkerInput<"],
+    ["workerPool({ scheduler, «worker»: './worker.js' })", "'string' is not assignable to type 'WorkerSource<"],
     ["const «none»: WorkerOf<typeof import('./no-solver.js')> = url", 'the worker file must export a function'],
   ],
   'processResult takes other results': [
@@ -61,27 +61,27 @@ const MISTAKES: Record<string, readonly (readonly [code: string, message: string
       "'number' is not assignable to type 'string'",
     ],
     [
-      'openPool(worker).map(scheduler, { «processResult»: (n: string) => n })',
+      'createPool(worker).map(scheduler, { «processResult»: (n: string) => n })',
       "'number' is not assignable to type 'string'",
     ],
   ],
   'payload is not what the worker takes': [
     ['workerPool({ scheduler: numbers, worker, «payload»: (n) => n })', "'number' is not assignable to type 'string'"],
-    ['openPool(worker).solve(numbers, { «payload»: (n) => n })', "'number' is not assignable to type 'string'"],
+    ['createPool(worker).solve(numbers, { «payload»: (n) => n })', "'number' is not assignable to type 'string'"],
   ],
   'solver has an unknown name': [
     ["workerPool({ scheduler, worker: named, «solver»: 'hsah' })", `'"hsah"' is not assignable to type '(("`],
-    ["openPool(named).run('a', { «solver»: 'hsah' })", `'"hsah"' is not assignable to type '(("`],
+    ["createPool(named).run('a', { «solver»: 'hsah' })", `'"hsah"' is not assignable to type '(("`],
   ],
   'solver is missing': [
     ['workerPool({ scheduler, «worker»: named })', 'choose one with the option solver'],
-    ["openPool(named).run(«'a'»)", 'choose one with the option solver'],
+    ["createPool(named).run(«'a'»)", 'choose one with the option solver'],
     ["of('a').pipe(solveWith(«named»))", 'choose one with the option solver'],
   ],
   'spread is missing': [
     ['workerPool({ scheduler: [[1, 2]], «worker»: add })', 'needs the option spread: true'],
     ['of([1, 2]).pipe(solveWith(«add»))', 'needs the option spread: true'],
-    ['openPool(«add»)', 'needs the option spread: true'],
+    ['createPool(«add»)', 'needs the option spread: true'],
   ],
 };
 

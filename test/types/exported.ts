@@ -1,5 +1,5 @@
 // What a library exports without writing its types. Its declarations must get along with the names that are exported.
-import { fromDemand, fromThread, openPool, solveWith, type WorkerOf, workerPool } from 'rearguard';
+import { createPool, fromDemand, fromThread, solveWith, type WorkerOf, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeSolvers } from 'rearguard/worker';
 import { map } from 'rxjs';
@@ -10,9 +10,9 @@ const plain: WorkerOf<typeof import('./plain.js')> = () => ({ postMessage: () =>
 const tasks: WorkerOf<typeof import('./tasks.js')> = url;
 
 export const settings = { worker, plain, tasks };
-export const pool = openPool(worker);
-export const plainPool = openPool(plain, { spread: true });
-export const namedPool = openPool(exposeSolvers({ twice: (n: number) => 2 * n }));
+export const pool = createPool(worker);
+export const plainPool = createPool(plain, { spread: true });
+export const namedPool = createPool(exposeSolvers({ twice: (n: number) => 2 * n }));
 export const inline = inlineWorker((n: number) => n);
 export const { call, status$, quorum$, logs$ } = namedPool;
 export const scheduler = fromThread(tasks, { upTo: 3 });

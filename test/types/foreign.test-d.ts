@@ -1,4 +1,4 @@
-import { openPool, type Pool, solveWith, type WorkerOf, type WorkerPool, workerPool } from 'rearguard';
+import { createPool, type Pool, type PoolObservable, solveWith, type WorkerOf, workerPool } from 'rearguard';
 import { type Observable, of } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
@@ -7,19 +7,21 @@ declare function workerOf<M>(): WorkerOf<M>;
 
 // A plain module offers its default function and its named ones.
 const worker: WorkerOf<typeof import('./plain.js')> = url;
-const pool = openPool(worker);
+const pool = createPool(worker);
 expectTypeOf(pool.run('a')).toEqualTypeOf<Promise<number>>();
 expectTypeOf(pool.call.negate(1)).toEqualTypeOf<Promise<number>>();
 expectTypeOf(pool.call.later(true)).toEqualTypeOf<Promise<string>>();
 expectTypeOf<keyof typeof pool.call>().toEqualTypeOf<'add' | 'negate' | 'later'>();
-expectTypeOf(workerPool({ scheduler: ['a'], worker, processResult: (n) => [n] })).toEqualTypeOf<WorkerPool<number[]>>();
+expectTypeOf(workerPool({ scheduler: ['a'], worker, processResult: (n) => [n] })).toEqualTypeOf<
+  PoolObservable<number[]>
+>();
 expectTypeOf(of(true).pipe(solveWith(worker, { solver: 'later' }))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(of('a').pipe(solveWith(pool))).toEqualTypeOf<Observable<number>>();
 // @ts-expect-error: it needs spread
 void pool.call.add([1, 2]);
 
 // With `spread`, each task is the tuple of the arguments.
-const spread = openPool(worker, { spread: true });
+const spread = createPool(worker, { spread: true });
 expectTypeOf(spread.call.add([1, 2])).toEqualTypeOf<Promise<number>>();
 expectTypeOf(spread.run(['a'])).toEqualTypeOf<Promise<number>>();
 expectTypeOf(spread.map([[1]], { solver: 'negate' })).toEqualTypeOf<Promise<number[]>>();
@@ -30,33 +32,33 @@ void spread.call.add([1]);
 
 const add: WorkerOf<(a: number, b: number) => string> = url;
 declare const pairs$: Observable<[number, number]>;
-expectTypeOf(openPool(add, { spread: true }).run([1, 2])).toEqualTypeOf<Promise<string>>();
+expectTypeOf(createPool(add, { spread: true }).run([1, 2])).toEqualTypeOf<Promise<string>>();
 expectTypeOf(workerPool({ scheduler: [[1, 2]], worker: add, key: ([a]) => a.toFixed(), spread: true })).toEqualTypeOf<
-  WorkerPool<string>
+  PoolObservable<string>
 >();
 expectTypeOf(pairs$.pipe(solveWith(add, { spread: true }))).toEqualTypeOf<Observable<string>>();
 workerPool({ scheduler: ['a'], worker: add, spread: true, payload: (text): [number, number] => [text.length, 1] });
 // @ts-expect-error: it needs spread
-openPool(add);
+createPool(add);
 // @ts-expect-error: it needs spread
 workerPool({ scheduler: [[1, 2]], worker: add, spread: false });
 // @ts-expect-error: it needs spread
 pairs$.pipe(solveWith(add));
-void openPool(worker, { spread: undefined }).run('a');
-openPool<string, number>(url, { spread: undefined });
+void createPool(worker, { spread: undefined }).run('a');
+createPool<string, number>(url, { spread: undefined });
 // A parameter that is optional does not need it.
-expectTypeOf(openPool(workerOf<(n: number, radix?: number) => string>())).toEqualTypeOf<Pool<number, string>>();
+expectTypeOf(createPool(workerOf<(n: number, radix?: number) => string>())).toEqualTypeOf<Pool<number, string>>();
 
 // A promise of a handler, and the forms of CommonJS.
 type Length = (text: string) => number;
-expectTypeOf(openPool(workerOf<{ default: Promise<Length> }>())).toEqualTypeOf<Pool<string, number>>();
-expectTypeOf(openPool(workerOf<Promise<Length>>())).toEqualTypeOf<Pool<string, number>>();
-expectTypeOf(openPool(workerOf<{ default: { default: Length } }>())).toEqualTypeOf<Pool<string, number>>();
-expectTypeOf(openPool(workerOf<Length & { twice: Length }>()).call.twice('a')).toEqualTypeOf<Promise<number>>();
-expectTypeOf(openPool(workerOf<{ default: { twice: Length } }>()).call.twice('a')).toEqualTypeOf<Promise<number>>();
+expectTypeOf(createPool(workerOf<{ default: Promise<Length> }>())).toEqualTypeOf<Pool<string, number>>();
+expectTypeOf(createPool(workerOf<Promise<Length>>())).toEqualTypeOf<Pool<string, number>>();
+expectTypeOf(createPool(workerOf<{ default: { default: Length } }>())).toEqualTypeOf<Pool<string, number>>();
+expectTypeOf(createPool(workerOf<Length & { twice: Length }>()).call.twice('a')).toEqualTypeOf<Promise<number>>();
+expectTypeOf(createPool(workerOf<{ default: { twice: Length } }>()).call.twice('a')).toEqualTypeOf<Promise<number>>();
 // A file without declarations.
 // biome-ignore lint/suspicious/noExplicitAny: that is the type of such a file
-expectTypeOf(openPool(workerOf<any>())).toEqualTypeOf<Pool<unknown, unknown>>();
+expectTypeOf(createPool(workerOf<any>())).toEqualTypeOf<Pool<unknown, unknown>>();
 
 // What `expose` gets. These two have the shapes that threads.js and observable-fns declare.
 declare const transferable: unique symbol;
@@ -77,7 +79,7 @@ interface Exposed {
   mail(to: string): { send: boolean; transferables: string[] };
   reset(): void;
 }
-const exposed = openPool(workerOf<Exposed>());
+const exposed = createPool(workerOf<Exposed>());
 expectTypeOf(exposed.map([1], { solver: 'count' })).toEqualTypeOf<Promise<number[]>>();
 expectTypeOf(exposed.map(['a'], { solver: 'letters' })).toEqualTypeOf<Promise<string[]>>();
 expectTypeOf(exposed.call.bytes(1)).toEqualTypeOf<Promise<ArrayBuffer>>();

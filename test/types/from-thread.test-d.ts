@@ -1,4 +1,4 @@
-import { fromThread, type ThreadScheduler, type WorkerOf, type WorkerPool, workerPool } from 'rearguard';
+import { fromThread, type PoolObservable, type ThreadScheduler, type WorkerOf, workerPool } from 'rearguard';
 import { exposeScheduler, exposeSolver } from 'rearguard/worker';
 import { expectTypeOf } from 'vitest';
 
@@ -38,7 +38,7 @@ expectTypeOf(
     scheduler: fromThread(tasks, { upTo: 3 }),
     worker,
   }),
-).toEqualTypeOf<WorkerPool<string>>();
+).toEqualTypeOf<PoolObservable<string>>();
 // @ts-expect-error: the worker file solves { a, b }
 workerPool({ scheduler: fromThread<number>(url), worker });
 workerPool({ scheduler: fromThread<number>(url), worker: (n: number) => n });
@@ -49,10 +49,10 @@ type Both = { tasks: typeof inline; solver: ReturnType<typeof exposeSolver<numbe
 const both: WorkerOf<Both> = url;
 declare const imported: WorkerOf<Both>;
 expectTypeOf(workerPool({ scheduler: fromThread(imported, 'path'), worker: imported })).toEqualTypeOf<
-  WorkerPool<Date>
+  PoolObservable<Date>
 >();
 // @ts-expect-error: it has a scheduler alone
 workerPool({ scheduler: [1], worker: tasks });
-expectTypeOf(workerPool({ scheduler: fromThread(both, 'path'), worker: both })).toEqualTypeOf<WorkerPool<Date>>();
+expectTypeOf(workerPool({ scheduler: fromThread(both, 'path'), worker: both })).toEqualTypeOf<PoolObservable<Date>>();
 
 declare const Worker: new (url: URL) => { postMessage(data: unknown): void };

@@ -1,18 +1,18 @@
 import {
+  createPool,
   fromDemand,
   type Outcome,
-  openPool,
   type PausableObservable,
   type Pool,
+  type PoolObservable,
   type PoolStatus,
   type Quorum,
   solveWith,
   type WorkerOf,
-  type WorkerPool,
   workerPool,
 } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { exposeSolver, type Solved, type SolverModule, type TaskContext, transfer } from 'rearguard/worker';
+import { exposeSolver, type SolverModule, type SolverResult, type TaskContext, transfer } from 'rearguard/worker';
 import { type Observable, of } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
@@ -20,22 +20,22 @@ const url = new URL('./worker.js', import.meta.url);
 const tasks = [{ a: 1, b: 2 }];
 
 // Task and result are given.
-expectTypeOf(workerPool<number, string>({ scheduler: [1], worker: url })).toEqualTypeOf<WorkerPool<string>>();
+expectTypeOf(workerPool<number, string>({ scheduler: [1], worker: url })).toEqualTypeOf<PoolObservable<string>>();
 expectTypeOf(workerPool<number, string>({ scheduler: [1], worker: url })).toExtend<Observable<string>>();
 // @ts-expect-error: the scheduler gives other tasks
 workerPool<number, string>({ scheduler: ['one'], worker: url });
 
 // From the worker file.
 const worker: WorkerOf<typeof import('./worker.js')> = new URL('./worker.js', import.meta.url);
-expectTypeOf(workerPool({ scheduler: tasks, worker })).toEqualTypeOf<WorkerPool<string>>();
+expectTypeOf(workerPool({ scheduler: tasks, worker })).toEqualTypeOf<PoolObservable<string>>();
 // @ts-expect-error: the worker file solves { a, b }
 workerPool({ scheduler: [1], worker });
-expectTypeOf(openPool(worker)).toEqualTypeOf<Pool<{ a: number; b: number }, string>>();
+expectTypeOf(createPool(worker)).toEqualTypeOf<Pool<{ a: number; b: number }, string>>();
 
 // From an inline solver.
-expectTypeOf(workerPool({ scheduler: [1, 2], worker: (n: number) => n > 1 })).toEqualTypeOf<WorkerPool<boolean>>();
+expectTypeOf(workerPool({ scheduler: [1, 2], worker: (n: number) => n > 1 })).toEqualTypeOf<PoolObservable<boolean>>();
 expectTypeOf(workerPool({ scheduler: [1, 2], worker: inlineWorker(async (n: number) => `${n}`) })).toEqualTypeOf<
-  WorkerPool<string>
+  PoolObservable<string>
 >();
 // @ts-expect-error: the solver takes numbers
 workerPool({ scheduler: ['one'], worker: (n: number) => n });
@@ -43,7 +43,7 @@ workerPool({ scheduler: ['one'], worker: (n: number) => n });
 // What processResult returns is what is emitted.
 expectTypeOf(
   workerPool({ scheduler: [1], worker: (n: number) => n, processResult: async (result, task) => `${result}${task}` }),
-).toEqualTypeOf<WorkerPool<string>>();
+).toEqualTypeOf<PoolObservable<string>>();
 
 // Every kind of scheduler.
 workerPool<number, number>({ scheduler: new Set([1]), worker: url });
@@ -57,7 +57,7 @@ workerPool<number, number>({
   worker: url,
 });
 
-const pool = openPool<number, string>(url, { size: 2 });
+const pool = createPool<number, string>(url, { size: 2 });
 expectTypeOf(pool.run(1)).toEqualTypeOf<Promise<string>>();
 expectTypeOf(pool.solve([1])).toEqualTypeOf<PausableObservable<string>>();
 expectTypeOf(pool.outcomes([1])).toEqualTypeOf<PausableObservable<Outcome<number, string>>>();
@@ -87,7 +87,7 @@ exposeSolver((text: string, { signal, enqueue }) => {
 expectTypeOf(transfer(new Uint8Array(1), [])).toEqualTypeOf<Uint8Array<ArrayBuffer>>();
 
 // Several results a task: each of them is a result.
-const given = <R>(_: (task: number, context: TaskContext<number>) => Solved<R>): R => undefined as R;
+const given = <R>(_: (task: number, context: TaskContext<number>) => SolverResult<R>): R => undefined as R;
 expectTypeOf(
   given(function* () {
     yield 1;
@@ -125,7 +125,7 @@ expectTypeOf(
   }),
 ).toEqualTypeOf<SolverModule<number, string>>();
 expectTypeOf(workerPool({ scheduler: [1], worker: (n: number) => of(n, n > 1) })).toEqualTypeOf<
-  WorkerPool<number | boolean>
+  PoolObservable<number | boolean>
 >();
 expectTypeOf(
   of(1).pipe(

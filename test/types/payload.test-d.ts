@@ -1,4 +1,11 @@
-import { type Outcome, openPool, type PausableObservable, solveWith, type WorkerPool, workerPool } from 'rearguard';
+import {
+  createPool,
+  type Outcome,
+  type PausableObservable,
+  type PoolObservable,
+  solveWith,
+  workerPool,
+} from 'rearguard';
 import { exposeSolvers } from 'rearguard/worker';
 import { type Observable, of } from 'rxjs';
 import { expectTypeOf } from 'vitest';
@@ -10,8 +17,8 @@ interface Message {
 declare const messages: AsyncIterable<Message>;
 declare const message: Message;
 const length = (text: string): number => text.length;
-const pool = openPool(length);
-const named = openPool(exposeSolvers({ length }));
+const pool = createPool(length);
+const named = createPool(exposeSolvers({ length }));
 
 // The solver gets the payload, and every option the message.
 const acknowledged = workerPool({
@@ -21,7 +28,7 @@ const acknowledged = workerPool({
   processResult: (count, { data }) => data.length === count,
   onOutcome: (outcome) => void expectTypeOf(outcome).toEqualTypeOf<Outcome<Message, number>>(),
 });
-expectTypeOf(acknowledged).toEqualTypeOf<WorkerPool<boolean>>();
+expectTypeOf(acknowledged).toEqualTypeOf<PoolObservable<boolean>>();
 workerPool({
   scheduler: messages,
   worker: new URL('./worker.js', import.meta.url),

@@ -1,27 +1,27 @@
 import {
+  createPool,
   type DeadLetter,
-  openPool,
   type PausableObservable,
+  type PoolObservable,
   solveWith,
   type WorkerOf,
-  type WorkerPool,
   workerPool,
 } from 'rearguard';
 import { type Observable, of, Subject } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
 const length = (text: string): number => text.length;
-const pool = openPool(length);
+const pool = createPool(length);
 const worker: WorkerOf<typeof import('./worker.js')> = new URL('./worker.js', import.meta.url);
 
 // What processResult returns is what comes out, a promise awaited.
 const even = (count: number): boolean => count % 2 === 0;
 const evenLater = async (count: number, task: string): Promise<string> => `${task} is ${even(count)}`;
 expectTypeOf(workerPool({ scheduler: ['a'], worker: length, processResult: even })).toEqualTypeOf<
-  WorkerPool<boolean>
+  PoolObservable<boolean>
 >();
 expectTypeOf(workerPool({ scheduler: ['a'], worker: length, processResult: evenLater })).toEqualTypeOf<
-  WorkerPool<string>
+  PoolObservable<string>
 >();
 expectTypeOf(of('a').pipe(solveWith(length, { processResult: even }))).toEqualTypeOf<Observable<boolean>>();
 expectTypeOf(of('a').pipe(solveWith(length, { processResult: evenLater }))).toEqualTypeOf<Observable<string>>();
@@ -32,7 +32,7 @@ expectTypeOf(pool.iterate(['a'], { processResult: evenLater })).toEqualTypeOf<As
 expectTypeOf(pool.transform({ processResult: even })).toEqualTypeOf<TransformStream<string, boolean>>();
 expectTypeOf(pool.solve(['a'], { processResult: () => undefined })).toEqualTypeOf<PausableObservable<undefined>>();
 expectTypeOf(workerPool({ scheduler: [{ a: 1, b: 2 }], worker, processResult: (sum) => new Date(sum) })).toEqualTypeOf<
-  WorkerPool<Date>
+  PoolObservable<Date>
 >();
 
 // It sees the result and the task.
@@ -42,7 +42,7 @@ pool.solve(['a'], {
     expectTypeOf(task).toEqualTypeOf<string>();
   },
 });
-openPool(worker).solve([{ a: 1, b: 2 }], {
+createPool(worker).solve([{ a: 1, b: 2 }], {
   processResult(result, task) {
     expectTypeOf(result).toEqualTypeOf<string>();
     expectTypeOf(task).toEqualTypeOf<{ a: number; b: number }>();
@@ -51,7 +51,7 @@ openPool(worker).solve([{ a: 1, b: 2 }], {
 // Of a task with several results, each of them.
 expectTypeOf(
   workerPool({ scheduler: ['a'], worker: (text: string) => of(text.length), processResult: (each) => [each] }),
-).toEqualTypeOf<WorkerPool<number[]>>();
+).toEqualTypeOf<PoolObservable<number[]>>();
 // @ts-expect-error: results are numbers
 pool.solve(['a'], { processResult: (result: string) => result });
 // @ts-expect-error: tasks are texts
@@ -66,7 +66,7 @@ pool.solve(['a'], {
   key: (task) => expectTypeOf(task).toEqualTypeOf<string>(),
   priority: (task) => task.length,
   retry: { attempts: 2, when: (error, task) => error instanceof Error && task.length > 1, delay: (attempt) => attempt },
-  transferTask(task) {
+  transferList(task) {
     expectTypeOf(task).toEqualTypeOf<string>();
     return [];
   },
@@ -74,7 +74,7 @@ pool.solve(['a'], {
 });
 of('a').pipe(solveWith(length, { deadLetters: new Subject<DeadLetter<string>>(), key: (task) => task.length }));
 pool.solve(['a'], { retry: 3, deadLetters: (letter) => expectTypeOf(letter).toEqualTypeOf<DeadLetter<string>>() });
-pool.run('a', { retry: 3, maxAttempts: 1 });
+pool.run('a', { retry: 3, maxCrashes: 1 });
 // @ts-expect-error: tasks are texts
 pool.solve(['a'], { key: (task: number) => task });
 // @ts-expect-error: a priority is a number

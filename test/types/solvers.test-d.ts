@@ -1,13 +1,13 @@
 import { Worker } from 'node:worker_threads';
 import {
+  createPool,
   drainOnSignals,
-  openPool,
   type PausableObservable,
   type Pool,
+  type PoolObservable,
   sharedPool,
   solveWith,
   type WorkerOf,
-  type WorkerPool,
   workerPool,
 } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
@@ -26,20 +26,20 @@ type Named = { default: typeof named };
 const url = new URL('./named.js', import.meta.url);
 const worker: WorkerOf<Named> = url;
 const factory: WorkerOf<Named> = () => new Worker(url);
-const pool = openPool(worker);
+const pool = createPool(worker);
 
 drainOnSignals(pool);
-expectTypeOf(openPool(worker)).toEqualTypeOf(pool);
-expectTypeOf(openPool(factory)).toEqualTypeOf(pool);
-expectTypeOf(openPool(named)).toEqualTypeOf(pool);
-expectTypeOf(sharedPool('named', () => openPool(worker))).toEqualTypeOf(pool);
-expectTypeOf(openPool(inlineWorker({ half: (n: number) => n / 2 })).call.half(1)).toEqualTypeOf<Promise<number>>();
-const _written: Pool<never, never, { words(text: string): string[] }> = openPool(
+expectTypeOf(createPool(worker)).toEqualTypeOf(pool);
+expectTypeOf(createPool(factory)).toEqualTypeOf(pool);
+expectTypeOf(createPool(named)).toEqualTypeOf(pool);
+expectTypeOf(sharedPool('named', () => createPool(worker))).toEqualTypeOf(pool);
+expectTypeOf(createPool(inlineWorker({ half: (n: number) => n / 2 })).call.half(1)).toEqualTypeOf<Promise<number>>();
+const _written: Pool<never, never, { words(text: string): string[] }> = createPool(
   exposeSolvers({ words: named.solvers.words }),
 );
 expectTypeOf(
   workerPool({ scheduler: [new Date()], worker, solver: 'text', payload: (date) => date.getTime() }),
-).toEqualTypeOf<WorkerPool<string>>();
+).toEqualTypeOf<PoolObservable<string>>();
 expectTypeOf(of(new Date()).pipe(solveWith(pool, { solver: 'text', payload: (date) => date.getTime() }))).toEqualTypeOf<
   Observable<string>
 >();
@@ -49,10 +49,10 @@ expectTypeOf(pool.solve([''], { solver: 'digits' })).toEqualTypeOf<PausableObser
 expectTypeOf(pool.solve([1], { solver: 'text', processResult: (text, n) => text.length > n })).toEqualTypeOf<
   PausableObservable<boolean>
 >();
-expectTypeOf(workerPool({ scheduler: [1], worker, solver: 'text' })).toEqualTypeOf<WorkerPool<string>>();
+expectTypeOf(workerPool({ scheduler: [1], worker, solver: 'text' })).toEqualTypeOf<PoolObservable<string>>();
 expectTypeOf(
   workerPool({ scheduler: (from) => [from], worker, solver: 'text', processResult: (text) => text.length }),
-).toEqualTypeOf<WorkerPool<number>>();
+).toEqualTypeOf<PoolObservable<number>>();
 expectTypeOf(of(1).pipe(solveWith(pool, { solver: 'text' }))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(of(1).pipe(solveWith(worker, { solver: 'text', size: 1 }))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(of(1).pipe(solveWith(factory, { solver: 'text' }))).toEqualTypeOf<Observable<string>>();

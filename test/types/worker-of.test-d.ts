@@ -1,10 +1,10 @@
 import {
-  openPool,
+  createPool,
   type Pool,
+  type PoolObservable,
   solveWith,
-  type WorkerInput,
   type WorkerOf,
-  type WorkerPool,
+  type WorkerSource,
   workerPool,
 } from 'rearguard';
 import { type Observable, of } from 'rxjs';
@@ -19,17 +19,17 @@ const scheduler = [{ a: 1, b: 2 }];
 const worker: WorkerOf<Sum> = url;
 const factory: WorkerOf<Sum> = () => new Worker(url);
 for (const each of [worker, factory]) {
-  expectTypeOf(openPool(each)).toEqualTypeOf<Pool<Terms, string>>();
-  expectTypeOf(workerPool({ scheduler, worker: each })).toEqualTypeOf<WorkerPool<string>>();
+  expectTypeOf(createPool(each)).toEqualTypeOf<Pool<Terms, string>>();
+  expectTypeOf(workerPool({ scheduler, worker: each })).toEqualTypeOf<PoolObservable<string>>();
   expectTypeOf(workerPool({ scheduler, worker: each, processResult: (sum) => sum.length })).toEqualTypeOf<
-    WorkerPool<number>
+    PoolObservable<number>
   >();
   expectTypeOf(of(...scheduler).pipe(solveWith(each, { size: 2, processResult: (sum) => [sum] }))).toEqualTypeOf<
     Observable<string[]>
   >();
 }
-expectTypeOf(openPool(worker)).toEqualTypeOf<Pool<Terms, string>>();
-expectTypeOf(openPool(factory)).toEqualTypeOf<Pool<Terms, string>>();
+expectTypeOf(createPool(worker)).toEqualTypeOf<Pool<Terms, string>>();
+expectTypeOf(createPool(factory)).toEqualTypeOf<Pool<Terms, string>>();
 // @ts-expect-error: the worker file solves { a, b }
 workerPool({ scheduler: [1], worker });
 // @ts-expect-error: the worker file solves { a, b }
@@ -38,13 +38,13 @@ workerPool<number, string>({ scheduler: [1], worker });
 const _forgotten: WorkerOf<typeof import('./no-solver.js')> = url;
 
 // Literals keep their types.
-declare const steps: WorkerInput<{ do: 'wait'; ms: number } | { do: 'exit' }, void>;
+declare const steps: WorkerSource<{ do: 'wait'; ms: number } | { do: 'exit' }, void>;
 workerPool({ scheduler: [{ do: 'exit' }], worker: steps, key: (step) => step.do === 'wait' && step.ms });
-openPool(steps).solve([{ do: 'exit' }, { do: 'wait', ms: 1 }]);
+createPool(steps).solve([{ do: 'exit' }, { do: 'wait', ms: 1 }]);
 
 // Functions of your own, for any task and result.
-export function solveAll<T, R>(tasks: Iterable<T>, solver: WorkerInput<T, R>): WorkerPool<R> {
-  const pool: Pool<T, R> = openPool(solver, { size: 2 });
+export function solveAll<T, R>(tasks: Iterable<T>, solver: WorkerSource<T, R>): PoolObservable<R> {
+  const pool: Pool<T, R> = createPool(solver, { size: 2 });
   const _solved$: Observable<R> = of(...tasks).pipe(solveWith(pool, { ordered: true }));
   const _alone$: Observable<R> = of(...tasks).pipe(solveWith(solver, { size: 2 }));
   return workerPool({ scheduler: tasks, worker: solver });

@@ -1,7 +1,7 @@
 // One run of a job that is killed. The variable CRASH_JOB has the job as JSON.
 import { openSync, readFileSync, writeSync } from 'node:fs';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
-import { mapAsync, openPool, pullFrom, solveWith, workerPool } from '../../../dist/node/index.js';
+import { createPool, mapAsync, pullFrom, solveWith, workerPool } from '../../../dist/node/index.js';
 import { fileJournal } from '../../../dist/node/journal.js';
 import { nameIn, numberOf, streamOf } from './job.mjs';
 
@@ -36,7 +36,7 @@ async function save(result) {
 const CONSUMERS = {
   processResult: () => results({ processResult: save, processConcurrency: job.saves }).forEach(() => {}),
   async iterate() {
-    const pool = openPool(worker, poolOptions);
+    const pool = createPool(worker, poolOptions);
     for await (const result of pool.iterate(scheduler, options)) await save(result);
     await pool.close();
   },

@@ -46,7 +46,7 @@ export function randomFrom(seed) {
 }
 
 /** How long a task runs. */
-export const ranMs = (name) => ((name.length * 7 + name.charCodeAt(0)) % 5) / 8;
+export const runTime = (name) => ((name.length * 7 + name.charCodeAt(0)) % 5) / 8;
 
 /** Tasks whose name begins with `c` have child tasks, and some of these as well. */
 export function childrenOf(name) {

@@ -1,7 +1,7 @@
 import { openSync, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { exposeSolver } from '../../../dist/node/worker.js';
-import { childrenOf, ranMs, resultOf } from './job.mjs';
+import { childrenOf, resultOf, runTime } from './job.mjs';
 
 const job = JSON.parse(process.env.CRASH_JOB);
 const begun = openSync(job.begun, 'a');
@@ -10,7 +10,7 @@ const begun = openSync(job.begun, 'a');
 export default exposeSolver(async (name, { enqueue }) => {
   writeSync(begun, `${name}\n`);
   if (name === process.env.CRASH_STUCK) await sleep(60_000);
-  const until = performance.now() + ranMs(name);
+  const until = performance.now() + runTime(name);
   while (performance.now() < until);
   for (const child of childrenOf(name)) enqueue(child);
   return resultOf(name, job);

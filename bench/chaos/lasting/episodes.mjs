@@ -65,18 +65,18 @@ const EPISODES = {
     const onSettled = (settled) => {
       if (!sizes.has(settled)) return;
       changes.push(site.resize(sizes.get(settled)));
-      site.pool.setRate(changes.length % 2 === 0 ? { limit: 500, perMs: 10 } : undefined);
+      site.pool.setRate(changes.length % 2 === 0 ? { limit: 500, interval: 10 } : undefined);
     };
     expectFailures(await work(site, { ...job, onSettled }));
     await Promise.all(changes);
     await whole(site, [...sizes.values()].at(-1));
 
-    const rate = { limit: dice.between(1, 10), perMs: 30 };
+    const rate = { limit: dice.between(1, 10), interval: 30 };
     const began = performance.now();
     site.pool.setRate(rate);
     expectFailures(await work(site, { ...job, count: 4 * rate.limit }));
     const ms = performance.now() - began;
-    check(ms >= 3 * rate.perMs - 3, `${4 * rate.limit} tasks took only ${ms} ms at ${JSON.stringify(rate)}`);
+    check(ms >= 3 * rate.interval - 3, `${4 * rate.limit} tasks took only ${ms} ms at ${JSON.stringify(rate)}`);
     site.pool.setRate(undefined);
     await site.resize(SIZE);
   },

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { firstValueFrom } from 'rxjs';
-import { openPool } from '../../../dist/node/index.js';
+import { createPool } from '../../../dist/node/index.js';
 
 export const KINDS = ['threads', 'processes'];
 export const SIZE = 4;
@@ -48,7 +48,7 @@ export async function openSite(kind, dice) {
 
 async function startPool({ kind, folder, shape, options }) {
   const isolation = kind === 'threads' ? 'thread' : 'process';
-  const pool = openPool(WORKER, { ...options, size: SIZE, isolation, batch: shape.batch, setupData: { folder } });
+  const pool = createPool(WORKER, { ...options, size: SIZE, isolation, batch: shape.batch, workerData: { folder } });
   await pool.ready;
   return { pool, resize: (size) => pool.resize(size), lostWorkers: async () => (await now(pool)).lostWorkers };
 }

@@ -1,6 +1,6 @@
 // A machine that solves tasks until it is killed.
 import { lastValueFrom } from 'rxjs';
-import { openPool, workerPool } from '../../../dist/node/index.js';
+import { createPool, workerPool } from '../../../dist/node/index.js';
 import { openNatsQueue, serve } from '../../../dist/node/nats.js';
 import { now, write } from './log.mjs';
 import { addressOf, outcomeOf, queueOptionsOf, retryOf } from './workload.mjs';
@@ -8,7 +8,7 @@ import { addressOf, outcomeOf, queueOptionsOf, retryOf } from './workload.mjs';
 const settings = JSON.parse(process.argv[2]);
 const { mode, features, folder, name, ackWait } = settings;
 const worker = new URL('./chaos.worker.mjs', import.meta.url);
-const poolOptions = { size: 1, concurrency: 4, setupData: { folder, name } };
+const poolOptions = { size: 1, concurrency: 4, workerData: { folder, name } };
 const timeout = features.includes('timeout') ? 1_000 : undefined;
 
 const MODES = {
@@ -23,7 +23,7 @@ const MODES = {
         processResult: (result) => write(folder, 'results', `${name} ${outcomeOf(result, settings)} ${now()}`),
       }),
     ),
-  remote: () => serve(openPool(worker, poolOptions), { ...addressOf(settings), ackWait, timeout }).closed,
+  remote: () => serve(createPool(worker, poolOptions), { ...addressOf(settings), ackWait, timeout }).closed,
 };
 
 process.send('ready');

@@ -36,7 +36,7 @@ export function planOf({ seed, servers }, kinds = KILLS) {
       const isCut = !kind.startsWith('kill');
       const isLong = kind === long || (isCut && kind.endsWith('server') && servers > 1);
       const forMs = isLong ? LONG_MS : isCut ? 1_000 + 7_000 * random() : 100 + 600 * random();
-      return { kind, forMs, share: random(), afterMs: 1_500 * random(), isHasty: !isCut && random() < 1 / 3 };
+      return { kind, forMs, share: random(), delay: 1_500 * random(), isHasty: !isCut && random() < 1 / 3 };
     });
 }
 

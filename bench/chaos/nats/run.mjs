@@ -82,7 +82,7 @@ class Fleet {
     let idle = await this.recover();
     for (const [at, fault] of plan.entries()) {
       if (idle.length > 0 || this.hasFailed()) break;
-      await pause(fault.afterMs);
+      await pause(fault.delay);
       await this.inject(fault);
       if (!plan[at + 1]?.isHasty) idle = await this.recover();
     }

@@ -1,11 +1,11 @@
-import { openPool } from '../../../dist/node/index.js';
+import { createPool } from '../../../dist/node/index.js';
 import { TIMEOUT_MS, WORKERS } from '../limits.mjs';
 
 /** Submits all tasks as one stream, because `retry` and `timeout` are options of a stream. */
 export default async function rearguard(resourceLimits) {
-  const pool = openPool(new URL('../workers/rearguard.mjs', import.meta.url), {
+  const pool = createPool(new URL('../workers/rearguard.mjs', import.meta.url), {
     size: WORKERS,
-    grace: 200,
+    gracePeriod: 200,
     resourceLimits,
   });
   return {

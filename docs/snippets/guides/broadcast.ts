@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./greeting.worker.js')> = new URL('./greeting.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 2 });
+const pool = createPool(worker, { size: 2 });
 
 console.log(await pool.run('Ada'));
 pool.broadcast('good evening');

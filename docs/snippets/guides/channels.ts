@@ -1,5 +1,5 @@
 import { subscribe } from 'node:diagnostics_channel';
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 subscribe('rearguard:worker:lost', (message) => {
   const { pool, workerId, reason } = message as { pool: string; workerId: number; reason: string };
@@ -7,12 +7,12 @@ subscribe('rearguard:worker:lost', (message) => {
 });
 
 const worker: WorkerOf<typeof import('./poison.worker.js')> = new URL('./poison.worker.js', import.meta.url);
-const pool = openPool(worker, {
+const pool = createPool(worker, {
   size: 1,
   name: 'reports',
 });
 await pool
-  .solve(['poison'], { maxAttempts: 1, deadLetters: { next: ({ error }) => console.log(error.message) } })
+  .solve(['poison'], { maxCrashes: 1, deadLetters: { next: ({ error }) => console.log(error.message) } })
   .forEach(() => {});
 
 await pool.close();

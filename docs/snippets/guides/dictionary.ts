@@ -1,9 +1,9 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./dictionary.worker.js')> = new URL('./dictionary.worker.js', import.meta.url);
-const pool = openPool(worker, {
+const pool = createPool(worker, {
   size: 2,
-  setupData: ['lantern', 'rearguard'],
+  workerData: ['lantern', 'rearguard'],
 });
 
 console.log(await pool.run('rearguard'), await pool.run('vanguard'));

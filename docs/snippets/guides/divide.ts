@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./divide.worker.js')> = new URL('./divide.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 1 });
+const pool = createPool(worker, { size: 1 });
 
 await pool.outcomes([7, 8, 0, 9], { ordered: true }).forEach((outcome) => {
   if (outcome.status === 'cancelled') return;

@@ -1,8 +1,8 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { lastValueFrom, map, take, toArray } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./divisors.worker.js')> = new URL('./divisors.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 2 });
+const pool = createPool(worker, { size: 2 });
 
 const all$ = pool.solve([6, 28]).pipe(toArray());
 const sums = new Map<number, number>();

@@ -1,7 +1,7 @@
-import { openPool, TaskError, type WorkerOf } from 'rearguard';
+import { createPool, TaskError, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./picky.worker.js')> = new URL('./picky.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 1 });
+const pool = createPool(worker, { size: 1 });
 
 try {
   await pool.run('far too long for it');

@@ -1,8 +1,8 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { lastValueFrom, takeWhile } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./sleep.worker.js')> = new URL('./sleep.worker.js', import.meta.url);
-const pool = openPool(worker, {
+const pool = createPool(worker, {
   size: 2,
 });
 
@@ -16,8 +16,8 @@ const share = (stream: 'short' | 'long', ms: number) =>
     pool
       .outcomes(() => tasks(ms))
       .pipe(
-        takeWhile(({ ranMs }) => {
-          totalMs[stream] += ranMs;
+        takeWhile(({ runTime }) => {
+          totalMs[stream] += runTime;
           return Math.min(totalMs.short, totalMs.long) < 500;
         }),
       ),

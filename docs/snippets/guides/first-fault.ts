@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./poison.worker.js')> = new URL('./poison.worker.js', import.meta.url);
-const pool = openPool(worker);
+const pool = createPool(worker);
 
 const tasks = ['one task', 'poison', 'another task'];
 const outcomes = await Promise.allSettled(tasks.map((task) => pool.run(task)));

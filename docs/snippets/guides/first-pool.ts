@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
-const pool = openPool(worker);
+const pool = createPool(worker);
 
 const [first, second] = await Promise.all([pool.run('one task'), pool.run('and another task')]);
 console.log(`${first} words and ${second} words`);

@@ -1,5 +1,5 @@
 import { EventEmitter, once } from 'node:events';
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const queue = new EventEmitter();
 
@@ -13,7 +13,7 @@ async function* messages(_from: number, signal: AbortSignal) {
 }
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
-const pool = openPool(worker);
+const pool = createPool(worker);
 
 for await (const count of pool.iterate(messages)) {
   console.log(`${count} words`);

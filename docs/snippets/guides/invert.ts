@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./invert.worker.js')> = new URL('./invert.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 1 });
+const pool = createPool(worker, { size: 1 });
 
 const image = new Uint8Array(1_000_000).fill(1);
 const inverted = await pool.run(image, { transfer: [image.buffer] });

@@ -1,7 +1,7 @@
-import { openPool, WorkerLostError, type WorkerOf } from 'rearguard';
+import { createPool, WorkerLostError, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./fragile.worker.js')> = new URL('./fragile.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 2, isolation: 'process' });
+const pool = createPool(worker, { size: 2, isolation: 'process' });
 
 console.log(await pool.run('a picture'));
 

@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./printing.worker.js')> = new URL('./printing.worker.js', import.meta.url);
-const pool = openPool(worker, {
+const pool = createPool(worker, {
   size: 1,
   logs: 'capture',
 });
@@ -9,7 +9,7 @@ pool.logs$.subscribe(({ workerId, taskId, text }) => console.log(`worker ${worke
 
 await pool
   .solve(['a', 'b', 'c'], {
-    maxAttempts: 1,
+    maxCrashes: 1,
     deadLetters: {
       next({ error, history }) {
         const lines = history.flatMap(({ logs = [] }) => logs.map(({ text }) => text));

@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
-const pool = openPool(worker);
+const pool = createPool(worker);
 
 console.log(await pool.map(['now three words', 'one', 'two words']));
 

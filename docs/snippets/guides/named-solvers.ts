@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./text.worker.js')> = new URL('./text.worker.js', import.meta.url);
-const pool = openPool(worker);
+const pool = createPool(worker);
 
 console.log(await pool.call.hash('to be'));
 console.log(await pool.run({ text: 'to be or not to be', word: 'be' }, { solver: 'count' }));

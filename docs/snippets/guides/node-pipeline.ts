@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { pipeline } from 'node:stream/promises';
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const folder = await mkdtemp(join(tmpdir(), 'counts-'));
 const [texts, counts] = [join(folder, 'texts.txt'), join(folder, 'counts.txt')];
 await writeFile(texts, 'one\ntwo words\nnow three words\n');
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 2 });
+const pool = createPool(worker, { size: 2 });
 
 await pipeline(
   createInterface({ input: createReadStream(texts) }),

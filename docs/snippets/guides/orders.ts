@@ -1,7 +1,7 @@
 import { ObjectId } from 'bson';
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { serializer } from './orders.serializer.js';
 
-const pool = openPool(new URL('./orders.worker.js', import.meta.url), { size: 1, serializer });
+const pool = createPool(new URL('./orders.worker.js', import.meta.url), { size: 1, serializer });
 console.log(await pool.run(new ObjectId('65a1b2c3d4e5f60718293a4b')));
 await pool.close();

@@ -1,12 +1,12 @@
 import { trace } from '@opentelemetry/api';
 import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { instrument } from 'rearguard/otel';
 
 new NodeTracerProvider().register();
 
 const worker: WorkerOf<typeof import('./traced.worker.js')> = new URL('./traced.worker.js', import.meta.url);
-const pool = openPool(worker, {
+const pool = createPool(worker, {
   size: 1,
 });
 instrument(pool, { name: 'words' });

@@ -1,8 +1,8 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./picky.worker.js')> = new URL('./picky.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 2 });
+const pool = createPool(worker, { size: 2 });
 
 const outcomes$ = pool.outcomes(['one', 'far too long for it', 'two']);
 const outcomes = await lastValueFrom(outcomes$.pipe(toArray()));

@@ -1,8 +1,8 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./sleep.worker.js')> = new URL('./sleep.worker.js', import.meta.url);
-const pool = openPool(worker, {
+const pool = createPool(worker, {
   size: 1,
 });
 console.log(await pool.run(10));

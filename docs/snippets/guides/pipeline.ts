@@ -1,4 +1,4 @@
-import { type DeadLetter, solveWith, type WorkerInput } from 'rearguard';
+import { type DeadLetter, solveWith, type WorkerSource } from 'rearguard';
 import { filter, map, type Observable } from 'rxjs';
 
 const flaky = new URL('./flaky.worker.js', import.meta.url);
@@ -7,7 +7,7 @@ const flaky = new URL('./flaky.worker.js', import.meta.url);
 export function readPages(
   names$: Observable<string>,
   report: (letter: DeadLetter<string>) => void,
-  worker: WorkerInput<string, string> = flaky,
+  worker: WorkerSource<string, string> = flaky,
 ): Observable<string> {
   return names$.pipe(
     map((name) => name.trim()),

@@ -1,6 +1,6 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 
-const pool = openPool(new URL('./arithmetic.js', import.meta.url), { size: 1, spread: true });
+const pool = createPool(new URL('./arithmetic.js', import.meta.url), { size: 1, spread: true });
 
 console.log(await pool.run([4]));
 console.log(await pool.run([2, 3], { solver: 'add' }));

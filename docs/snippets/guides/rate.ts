@@ -1,11 +1,11 @@
 import { subscribe } from 'node:diagnostics_channel';
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./sleep.worker.js')> = new URL('./sleep.worker.js', import.meta.url);
-const pool = openPool(worker, {
+const pool = createPool(worker, {
   size: 4,
-  rate: { limit: 2, perMs: 100 },
+  rate: { limit: 2, interval: 100 },
 });
 
 const startTimes: number[] = [];

@@ -1,12 +1,12 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { lastValueFrom } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./picky.worker.js')> = new URL('./picky.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 1 });
+const pool = createPool(worker, { size: 1 });
 const path = join(mkdtempSync(join(tmpdir(), 'picky-')), 'picky.journal');
 
 const texts = ['one', 'far too long for it', 'two'];

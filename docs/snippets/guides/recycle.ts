@@ -1,10 +1,10 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
-const pool = openPool(worker, {
+const pool = createPool(worker, {
   size: 1,
-  recycle: { afterTasks: 1_000, aboveHeapMb: 512 },
+  recycle: { maxTasks: 1_000, maxHeapMb: 512 },
 });
 
 const served = new Set<number | undefined>();

@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./sleep.worker.js')> = new URL('./sleep.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 1 });
+const pool = createPool(worker, { size: 1 });
 
 pool.resize(3);
 await pool.ready;
@@ -9,7 +9,7 @@ console.log(`${pool.size} workers`);
 
 const calls = [10, 20, 30].map((ms) => pool.run(ms));
 pool.resize(1);
-pool.setRate({ limit: 100, perMs: 1_000 });
+pool.setRate({ limit: 100, interval: 1_000 });
 console.log((await Promise.all(calls)).join(', '));
 
 await pool.close();

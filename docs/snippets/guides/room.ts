@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 2, maxQueue: 8 });
+const pool = createPool(worker, { size: 2, maxQueue: 8 });
 
 let words = 0;
 for (const text of Array(1_000).fill('three more words')) {

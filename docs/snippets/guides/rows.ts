@@ -1,8 +1,8 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./row.worker.js')> = new URL('./row.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 1 });
+const pool = createPool(worker, { size: 1 });
 
 /** Simulates a parser that reuses one object for all rows. */
 function* parsed() {

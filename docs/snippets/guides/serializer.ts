@@ -1,4 +1,4 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { registerSerializer } from 'rearguard/threads';
 
 registerSerializer({
@@ -6,6 +6,6 @@ registerSerializer({
   deserialize: (message, next) => (Object(message).href ? new URL(Object(message).href) : next(message)),
 });
 
-const pool = openPool(new URL('./serializer.worker.js', import.meta.url), { size: 1 });
+const pool = createPool(new URL('./serializer.worker.js', import.meta.url), { size: 1 });
 console.log((await pool.run('/about')) instanceof URL);
 await pool.close();

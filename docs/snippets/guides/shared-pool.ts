@@ -1,9 +1,9 @@
-import { openPool, sharedPool, type WorkerOf } from 'rearguard';
+import { createPool, sharedPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
 
 /** A development server runs this module again after each change, and gets the same pool. */
-const words = () => sharedPool('words', () => openPool(worker, { size: 2 }));
+const words = () => sharedPool('words', () => createPool(worker, { size: 2 }));
 
 const pool = words();
 console.log(await pool.run('four words, one pool'), words() === pool);

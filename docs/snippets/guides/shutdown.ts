@@ -6,9 +6,9 @@ const counts$ = workerPool({
     for (;;) yield 'there is always one more';
   },
   worker,
-  onInterrupted({ message, pulled, done, givenUp }) {
+  onInterrupted({ message, pulled, done, cancelledTasks }) {
     console.log(message);
-    console.log(`nothing is missing: ${pulled === done + givenUp.length}`);
+    console.log(`nothing is missing: ${pulled === done + cancelledTasks.length}`);
   },
 });
 

@@ -1,5 +1,5 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 
-const pool = openPool(new URL('./missing.worker.js', import.meta.url), { size: 1 });
+const pool = createPool(new URL('./missing.worker.js', import.meta.url), { size: 1 });
 
 await pool.ready.catch((error) => console.log(error.name));

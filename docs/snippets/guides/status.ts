@@ -13,6 +13,6 @@ const counts$ = workerPool({
 const end = lastValueFrom(counts$.status$.pipe(takeWhile(({ phase }) => phase !== 'stopped', true)));
 await counts$.forEach(() => {});
 
-const { done, total, etaMs, rate, queuedMs, ranMs } = await end;
-console.log({ done, total, etaMs });
-console.log(rate > 0 && queuedMs && ranMs ? 'and how fast it went' : 'nothing was measured');
+const { done, total, remainingTime, rate, waitTime, runTime } = await end;
+console.log({ done, total, remainingTime });
+console.log(rate > 0 && waitTime && runTime ? 'and how fast it went' : 'nothing was measured');

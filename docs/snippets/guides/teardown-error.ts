@@ -1,9 +1,9 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 
 const teardown = () => Promise.reject(new Error('the file could not be closed'));
 const worker = inlineWorker((n: number) => n * 2, { teardown });
-const pool = openPool(worker, { size: 1 });
+const pool = createPool(worker, { size: 1 });
 
 console.log(await pool.run(21));
 await pool.close().catch((error) => console.log(error.name, error.cause.message));

@@ -1,9 +1,9 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./account.worker.js')> = new URL('./account.worker.js', import.meta.url);
-const pool = openPool(worker, {
+const pool = createPool(worker, {
   size: 1,
-  perKey: { concurrency: 2, rate: { limit: 100, perMs: 1000 }, fair: true },
+  perKey: { concurrency: 2, rate: { limit: 100, interval: 1000 }, fair: true },
 });
 
 async function book(account: string, amount: number) {

@@ -1,8 +1,8 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./loop.worker.js')> = new URL('./loop.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 1, grace: 500 });
+const pool = createPool(worker, { size: 1, gracePeriod: 500 });
 
 for (const kind of ['cooperative', 'endless'] as const) {
   await pool.run(kind, { timeout: 100 }).catch((error) => console.log(`${error.name}: ${error.message}`));

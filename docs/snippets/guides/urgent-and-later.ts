@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 1 });
+const pool = createPool(worker, { size: 1 });
 
 await Promise.all([
   pool.run('a', { delay: 200 }).then(() => console.log('later')),

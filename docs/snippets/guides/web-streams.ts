@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
-const pool = openPool(worker, { size: 2 });
+const pool = createPool(worker, { size: 2 });
 
 /** Simulates the body of a response. */
 const body = new Blob(['the first line\n', 'the second\nand ', 'the third']).stream();

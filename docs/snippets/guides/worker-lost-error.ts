@@ -1,8 +1,8 @@
-import { openPool, WorkerLostError } from 'rearguard';
+import { createPool, WorkerLostError } from 'rearguard';
 
-const pool = openPool(new URL('./poison.worker.js', import.meta.url), { size: 1 });
+const pool = createPool(new URL('./poison.worker.js', import.meta.url), { size: 1 });
 
-await pool.run('poison', { maxAttempts: 2 }).catch((error) => {
+await pool.run('poison', { maxCrashes: 2 }).catch((error) => {
   if (error instanceof WorkerLostError) console.log(error.attempts, error.reason);
 });
 console.log(await pool.run('the pool goes on'));

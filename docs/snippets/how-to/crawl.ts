@@ -18,10 +18,10 @@ const pages$ = workerPool({
   worker,
   size: 2,
   concurrency: 4,
-  rate: { limit: 20, perMs: 1_000 },
+  rate: { limit: 20, interval: 1_000 },
   timeout: 10_000,
   retry: { attempts: 3, delay: 500 },
-  setupData: claimed,
+  workerData: claimed,
 });
 
 const pages = await lastValueFrom(pages$.pipe(toArray()));

@@ -1,6 +1,6 @@
 import type { AddressInfo } from 'node:net';
 import express from 'express';
-import { openPool, QueueFullError, TaskTimeoutError, type WorkerOf } from 'rearguard';
+import { createPool, QueueFullError, TaskTimeoutError, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
   './primes.worker.js',
@@ -8,7 +8,7 @@ const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
 );
 
 // Open one pool for the whole process, not one for each request.
-const pool = openPool(worker, { maxQueue: 100 });
+const pool = createPool(worker, { maxQueue: 100 });
 
 const app = express();
 

@@ -1,5 +1,5 @@
 import fastify, { type FastifyInstance } from 'fastify';
-import { openPool, QueueFullError, TaskTimeoutError, type WorkerOf } from 'rearguard';
+import { createPool, QueueFullError, TaskTimeoutError, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
   './primes.worker.js',
@@ -9,7 +9,7 @@ const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
 /** Creates a server with its own pool. Closing the server closes the pool. */
 async function build(): Promise<FastifyInstance> {
   const app = fastify();
-  const pool = openPool(worker, { maxQueue: 100 });
+  const pool = createPool(worker, { maxQueue: 100 });
   app.addHook('onClose', () => pool.close());
 
   const schema = {

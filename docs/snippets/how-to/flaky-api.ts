@@ -21,7 +21,7 @@ const customers$ = workerPool({
   worker,
   size: 1,
   concurrency: 8,
-  rate: { limit: 10, perMs: 250 },
+  rate: { limit: 10, interval: 250 },
   timeout: 5_000,
   retry: {
     attempts: 4,

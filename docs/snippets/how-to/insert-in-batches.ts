@@ -1,9 +1,9 @@
-import { solveWith, type WorkerInput } from 'rearguard';
+import { solveWith, type WorkerSource } from 'rearguard';
 import { bufferTime, concatAll, filter, type OperatorFunction, pipe } from 'rxjs';
 import type { Row, RowResult } from './insert.worker.js';
 
 export function insertInBatches(
-  worker: WorkerInput<Row[], RowResult[]>,
+  worker: WorkerSource<Row[], RowResult[]>,
 ): OperatorFunction<Row, RowResult> {
   return pipe(
     // Emit a batch after 50 ms or 100 rows, whichever comes first.

@@ -1,4 +1,4 @@
-import { type DeadLetter, solveWith, type WorkerInput } from 'rearguard';
+import { type DeadLetter, solveWith, type WorkerSource } from 'rearguard';
 import { bufferCount, map, type Observable } from 'rxjs';
 
 export interface Order {
@@ -10,7 +10,7 @@ export interface Order {
 export function pricedLots(
   orders$: Observable<Order>,
   report: (letter: DeadLetter<Order>) => void,
-  worker: WorkerInput<Order, number>,
+  worker: WorkerSource<Order, number>,
 ): Observable<string> {
   return orders$.pipe(
     solveWith(worker, {

@@ -30,7 +30,7 @@ const thumbnails$ = workerPool({
   scheduler: photos,
   worker: new URL('./thumbnail.worker.js', import.meta.url),
   queueCapacity: 8,
-  transferTask: ({ bytes }: Photo) => [bytes.buffer],
+  transferList: ({ bytes }: Photo) => [bytes.buffer],
   async processResult(thumbnail: {
     name: string;
     width: number;

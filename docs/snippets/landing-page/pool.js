@@ -1,6 +1,6 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 
-const pool = openPool(
+const pool = createPool(
   new URL('./hash.worker.js', import.meta.url),
 );
 

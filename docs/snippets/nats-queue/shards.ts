@@ -1,4 +1,4 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { openNatsQueue } from 'rearguard/nats';
 import { lastValueFrom, merge } from 'rxjs';
 
@@ -11,7 +11,7 @@ await Promise.all(texts.map((text, at) => shards[at % shards.length]?.add(text))
 
 // One pool consumes them all, and they share its workers.
 const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
-const pool = openPool(worker);
+const pool = createPool(worker);
 const streams = shards.map((shard) => {
   const { scheduler, ...hooks } = shard.consume({ untilEmpty: true });
   return pool.solve(scheduler, { ...hooks, processResult: (words, { data }) => console.log(`${data}: ${words}`) });

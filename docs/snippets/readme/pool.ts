@@ -1,7 +1,7 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./hash.worker.ts')> = new URL('./hash.worker.ts', import.meta.url);
-const pool = openPool(worker);
+const pool = createPool(worker);
 
 const { sha256 } = await pool.run('package.json');
 console.log(sha256);

@@ -1,8 +1,8 @@
-import { drainOnSignals, openPool } from 'rearguard';
+import { createPool, drainOnSignals } from 'rearguard';
 import { serve } from 'rearguard/nats';
 
 const connection = process.env.NATS_URL ?? 'nats://127.0.0.1:4222';
-const pool = openPool(new URL('./count.worker.js', import.meta.url));
+const pool = createPool(new URL('./count.worker.js', import.meta.url));
 drainOnSignals(pool);
 
 await serve(pool, { connection, name: 'words', timeout: 60_000 }).closed;

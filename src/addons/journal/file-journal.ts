@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
-import type { Journal } from '../../base/contract/journal.js';
 import { OptionError } from '../../base/errors/error-classes.js';
+import type { Journal } from '../../base/types/journal.js';
 import { checkAll, flag, milliseconds, need, oneOf, or, type Rules, text } from '../../platform/option-rules.js';
 import type { MiddlewareSession, StreamControl, StreamInfo, StreamMiddleware } from '../../pool/extension.js';
 import { JournalRun, type JournalSettings } from './journal-run.js';
@@ -162,10 +162,10 @@ function createSession(stream: StreamInfo, control: StreamControl, settings: Jou
 
 /** @throws OptionError: the tasks of the stream cannot be stored, or identified in a later run. */
 function checkStream({ scheduler, options }: StreamInfo): void {
-  const { id, transferTask, overflow, onOutcome, payload } = options;
-  if (transferTask) {
+  const { id, transferList, overflow, onOutcome, payload } = options;
+  if (transferList) {
     const why = 'a task that was moved to its worker cannot be written down with its outcome. Leave one of them out';
-    throw new OptionError('transferTask', transferTask, `transferTask cannot be combined with a journal: ${why}`);
+    throw new OptionError('transferList', transferList, `transferList cannot be combined with a journal: ${why}`);
   }
   if (id) return;
   if (onOutcome ?? payload) {

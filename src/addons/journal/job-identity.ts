@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { canRead, sampleOf } from '../../base/protocol/serializer-sample.js';
+import type { Sample } from '../../base/protocol/worker-frames.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
-import { canRead, sampleOf } from '../../base/wire/serializer-sample.js';
-import type { Sample } from '../../base/wire/worker-frames.js';
 import type { StreamInfo } from '../../pool/extension.js';
 import { fromText, toText } from './values/value-text.js';
 

@@ -1,6 +1,6 @@
-import type { Ticket } from '../../base/contract/pipeline.js';
-import type { Task } from '../../base/contract/task.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
+import type { Ticket } from '../../base/types/pipeline.js';
+import type { Task } from '../../base/types/task.js';
 import type { StreamControl, StreamInfo, StreamOptions } from '../../pool/extension.js';
 import { CrashFile } from './crashes/crash-file.js';
 import { CrashWatch } from './crashes/crash-watch.js';

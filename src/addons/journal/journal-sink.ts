@@ -1,5 +1,5 @@
-import type { FailedAttempt } from '../../base/contract/outcome.js';
-import type { Task, WorkerId } from '../../base/contract/task.js';
+import type { FailedAttempt } from '../../base/types/outcome.js';
+import type { Task, WorkerId } from '../../base/types/task.js';
 import type { MakeSink, ResultConsumer, ResultSink, SinkEvents } from '../../pool/extension.js';
 import { type Delivery, Receipt } from './delivery/delivery-tracker.js';
 import { unwrapForCallbacks, unwrapForConsumer } from './delivery/unwrap-receipts.js';
@@ -105,7 +105,7 @@ export class JournalSink implements ResultSink {
       texts: encoder.encodeFailed(this.payloadOf(task), last, task.history ?? [last]),
       attempts: last.attempt,
       worker: last.workerId,
-      runMs: last.ranMs,
+      runMs: last.runTime,
     }));
     if (!isStored) return;
     this.passFailure(task, last, receipt);

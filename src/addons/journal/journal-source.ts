@@ -1,7 +1,7 @@
 import { warn } from '#platform';
-import type { Ticket } from '../../base/contract/pipeline.js';
-import type { MemberState } from '../../base/contract/quorum.js';
-import type { HandoverWatch, OpenSource, Source, SourceSink, SourceStartOptions } from '../../base/contract/source.js';
+import type { Ticket } from '../../base/types/pipeline.js';
+import type { MemberState } from '../../base/types/quorum.js';
+import type { HandoverWatch, OpenSource, Source, SourceSink, SourceStartOptions } from '../../base/types/source.js';
 import { Replay } from './delivery/replay.js';
 import type { JournalRun, RunListener } from './journal-run.js';
 import { storageError } from './storage/journal-reader.js';

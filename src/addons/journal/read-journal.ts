@@ -3,9 +3,9 @@ import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { DurationHistogram } from '../../base/collections/histogram.js';
-import type { FailedAttempt } from '../../base/contract/outcome.js';
-import type { Percentiles } from '../../base/contract/pool-status.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
+import type { FailedAttempt } from '../../base/types/outcome.js';
+import type { Percentiles } from '../../base/types/pool-status.js';
 import { checkAll } from '../../platform/option-rules.js';
 import { serializerRule } from '../../pool/extension.js';
 import { canReadJob, jobName, OTHER_SERIALIZER } from './job-identity.js';
@@ -34,7 +34,7 @@ export interface JournalRecord {
   /** Id of the worker that ran the last attempt, unique in its run. */
   readonly workerId: number;
   /** Running time of the last attempt in milliseconds. Of a batch of short tasks, the mean. Undefined if the task gave several results. */
-  readonly ranMs: number | undefined;
+  readonly runTime: number | undefined;
   /** When the outcome was written, in milliseconds since the epoch. */
   readonly at: number;
   /** The failed attempts, oldest first, if the task failed. The error of the last one is the error of the task. */
@@ -58,9 +58,9 @@ export interface JournalSummary {
   /** Number of child tasks that have no outcome yet. */
   readonly childrenLeft: number;
   /** How long the tasks ran. Undefined if none of them was measured. */
-  readonly ranMs: Percentiles | undefined;
+  readonly runTime: Percentiles | undefined;
   /** Sum of all running times in milliseconds. */
-  readonly busyMs: number;
+  readonly busyTime: number;
 }
 
 /** A journal that is read. Iterate over it for its records, in the order in which they were written. */
@@ -114,7 +114,7 @@ function toRecord(row: OutcomeRow, serializer: Serializer | undefined): JournalR
     results: decodeResults(row, serializer),
     attempts: row.attempts,
     workerId: row.worker,
-    ranMs: row.run_ms ?? undefined,
+    runTime: row.run_ms ?? undefined,
     at: row.finished_at,
     history: decodeHistory(row, task),
   };
@@ -122,7 +122,7 @@ function toRecord(row: OutcomeRow, serializer: Serializer | undefined): JournalR
 
 async function summarize(path: string): Promise<JournalSummary> {
   const histogram = new DurationHistogram();
-  const totals = { done: 0, failed: 0, childrenLeft: 0, busyMs: 0 };
+  const totals = { done: 0, failed: 0, childrenLeft: 0, busyTime: 0 };
   let header!: Pick<JournalSummary, 'job' | 'tasks' | 'startedAt' | 'runs'>;
   let lastAt: number | undefined;
   const rows = read(path, (journal) => {
@@ -135,10 +135,10 @@ async function summarize(path: string): Promise<JournalSummary> {
     totals[row.status]++;
     lastAt = row.finished_at;
     if (row.run_ms === null) continue;
-    totals.busyMs += row.run_ms;
+    totals.busyTime += row.run_ms;
     histogram.record(row.run_ms);
   }
-  return { ...header, lastAt, ...totals, ranMs: histogram.read() };
+  return { ...header, lastAt, ...totals, runTime: histogram.read() };
 }
 
 /** Keeps the journal open while the values of `query` are iterated. */

@@ -1,7 +1,7 @@
-import type { Restored, SourceSink } from '../../base/contract/source.js';
-import type { Task } from '../../base/contract/task.js';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
 import { describeValue } from '../../base/errors/describe-value.js';
+import type { Restored, SourceSink } from '../../base/types/source.js';
+import type { Task } from '../../base/types/task.js';
 import { taskError } from '../../pool/extension.js';
 import type { Replay } from './delivery/replay.js';
 import type { JournalRun } from './journal-run.js';

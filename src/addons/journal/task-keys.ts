@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Task } from '../../base/contract/task.js';
+import type { Task } from '../../base/types/task.js';
 import type { TaskKey } from './storage/schema.js';
 
 const LABELS = { number: 'task number', id: 'task', child: 'child task' };

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
 import { warn } from '#platform';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
-import { asGiven } from '../../base/interop/pollution.js';
+import { asGiven } from '../../base/interop/prototype-pollution.js';
 import { ConnectionError } from './errors.js';
 import { connectWithoutLeaks } from './sockets.js';
 

@@ -1,4 +1,4 @@
-import type { LinkFault } from '../../base/contract/link-fault.js';
+import type { LinkFault } from '../../base/types/link-fault.js';
 import {
   type Checked,
   milliseconds,

@@ -1,6 +1,6 @@
-import type { LinkFault } from '../../base/contract/link-fault.js';
-import type { Solvers, SolversModule } from '../../base/contract/named-solvers.js';
-import type { Solve, SolverHooks, SolverModule } from '../../base/contract/solver.js';
+import type { LinkFault } from '../../base/types/link-fault.js';
+import type { Solvers, SolversModule } from '../../base/types/named-solvers.js';
+import type { Solve, SolverHooks, SolverModule } from '../../base/types/solver.js';
 import { checkAll, or } from '../../platform/option-rules.js';
 import { checkHooks, inlineLinks, selectSolver } from '../../pool/internals.js';
 import { linkFaults } from './check-link-faults.js';
@@ -12,7 +12,7 @@ export interface InlineWorkerOptions {
 }
 
 /**
- * Makes a worker that runs on the current thread, for tests. Give it to `workerPool` or `openPool` in place of a URL.
+ * Makes a worker that runs on the current thread, for tests. Give it to `workerPool` or `createPool` in place of a URL.
  *
  * ```marbles
  * faults: worker 1 crashes, and a runs again

@@ -1,5 +1,5 @@
 // biome-ignore-all assist/source/organizeImports: the listeners are noted before threads.js is loaded
-import { earlierListeners } from './earlier-listeners.js';
+import { earlierListeners } from './existing-listeners.js';
 // @ts-expect-error: threads.js has types only for `require`. The declarations of the build are CommonJS, so they find them.
 import { registerSerializer as register, type SerializerImplementation } from 'threads';
 import { dropThreadsJsListeners } from '../../base/interop/threads-js-listeners.js';

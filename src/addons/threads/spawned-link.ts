@@ -1,6 +1,6 @@
 import { noticeWorkers } from '#platform';
 import { PoolClosedError, WorkerLostError } from '../../base/errors/error-classes.js';
-import type { DownFrame } from '../../base/wire/worker-frames.js';
+import type { DownFrame } from '../../base/protocol/worker-frames.js';
 import { refusal } from '../../platform/option-rules.js';
 import type { Link, LinkEvents, Loss } from '../../pool/extension.js';
 import { lossOf, startFailure } from '../../pool/internals.js';
@@ -70,7 +70,7 @@ export class SpawnedLink<W> implements Link {
     if (this.phase === 'gone') return false;
     this.tasks.delete(task);
     const none = { failed: undefined, children: undefined, times: undefined, memory: undefined };
-    this.events.frame({ type: 'outcomes', leases: 0, values: [undefined], bytes: 0, ranMs: 0, ...none });
+    this.events.frame({ type: 'outcomes', leases: 0, values: [undefined], bytes: 0, runTime: 0, ...none });
     return true;
   }
 

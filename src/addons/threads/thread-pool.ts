@@ -31,7 +31,7 @@ interface Job<W> {
   resolve(value: unknown): void;
   reject(error: unknown): void;
   workerID: number;
-  grace?: ReturnType<typeof setTimeout>;
+  graceTimer?: ReturnType<typeof setTimeout>;
 }
 
 /** A call of `completed`, `settled` or `terminate` that waits until no task is left. */
@@ -237,7 +237,7 @@ export class ThreadPool<W> {
 
   private settle(job: Job<W>, outcome: { value: unknown } | { error: unknown }): void {
     if (!this.jobs.delete(job)) return;
-    clearTimeout(job.grace);
+    clearTimeout(job.graceTimer);
     const ids = { taskID: job.task.id, workerID: job.workerID };
     if ('value' in outcome) {
       job.resolve(outcome.value);
@@ -274,7 +274,7 @@ export class ThreadPool<W> {
     for (const job of tasks.keys() as Iterable<Job<W>>) {
       // A listener of its last event may have ended the worker.
       if (!this.jobs.has(job)) continue;
-      job.grace = setTimeout(() => {
+      job.graceTimer = setTimeout(() => {
         this.settle(job, { error });
         this.moveOn();
       }, GRACE_MS);
@@ -314,7 +314,7 @@ export class ThreadPool<W> {
 
   private rejectAll(error: Error): void {
     for (const job of this.jobs) {
-      clearTimeout(job.grace);
+      clearTimeout(job.graceTimer);
       job.reject(error);
       for (const waiter of this.waiters) waiter.failed(error);
     }

@@ -1,4 +1,4 @@
-import type { Percentiles } from '../contract/pool-status.js';
+import type { Percentiles } from '../types/pool-status.js';
 
 /** Number of buckets for each doubling: a reading is at most 4.5 % too high. */
 const STEPS = 16;

@@ -156,10 +156,10 @@ export class TaskTimeoutError<T = unknown> extends TaskError<T> {
 }
 
 /**
- * Too many workers were lost while they ran the task; `SolveOptions.maxAttempts` sets the limit.
+ * Too many workers were lost while they ran the task; `SolveOptions.maxCrashes` sets the limit.
  *
  * ```marbles
- * maxAttempts 2: a ends two workers
+ * maxCrashes 2: a ends two workers
  *
  * scheduler  (a|)
  * worker 1   a=======!-----
@@ -229,7 +229,7 @@ const NO_TASKS: StreamCounts = { pulled: 0, enqueued: 0, done: 0, failed: 0, can
  * scheduler  (ab)---c---------
  * signal     ---------!-------
  * worker 1   a======b=====----
- * givenUp    -------------c---
+ * cancelledTasks    -------------c---
  * pool$      -------A-----(B|)
  * ```
  *
@@ -248,9 +248,12 @@ export class PoolClosedError extends RearguardError implements StreamCounts {
   readonly failed: number;
   readonly cancelled: number;
   /** The tasks that were cancelled, so that you can keep them for later. */
-  readonly givenUp: readonly unknown[];
+  readonly cancelledTasks: readonly unknown[];
   /** @internal */
-  constructor(message: string, { counts = NO_TASKS, givenUp = [], ...options }: ErrorOptions & ClosedDetails = {}) {
+  constructor(
+    message: string,
+    { counts = NO_TASKS, cancelledTasks = [], ...options }: ErrorOptions & ClosedDetails = {},
+  ) {
     super(message, options);
     const { pulled, enqueued, done, failed, cancelled } = counts;
     this.pulled = pulled;
@@ -258,13 +261,13 @@ export class PoolClosedError extends RearguardError implements StreamCounts {
     this.done = done;
     this.failed = failed;
     this.cancelled = cancelled;
-    this.givenUp = givenUp;
+    this.cancelledTasks = cancelledTasks;
   }
 }
 
 interface ClosedDetails {
   readonly counts?: StreamCounts;
-  readonly givenUp?: readonly unknown[];
+  readonly cancelledTasks?: readonly unknown[];
 }
 
 /**

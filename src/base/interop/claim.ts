@@ -1,4 +1,4 @@
-import type { ConsumerFailure, Producer, Ticket } from '../contract/pipeline.js';
+import type { ConsumerFailure, Producer, Ticket } from '../types/pipeline.js';
 
 /** So many values may lie between two that arrive at a stage. More are not in a buffer but filtered out, and count as taken. */
 const MOST_CARRIED = 100_000;

@@ -1,4 +1,4 @@
-import type { Producer, Ticket } from '../contract/pipeline.js';
+import type { Producer, Ticket } from '../types/pipeline.js';
 
 /** A value that waits in a stage, with the ticket that tells a journal when the stage is done with it. */
 export class Held {

@@ -1,6 +1,6 @@
 // The only file that touches non-public fields of RxJS 7. Every field is optional: where one is missing, these
 // functions find nothing, and stages fall back to the buffering that they use across a Subject.
-import type { Link } from '../contract/pipeline.js';
+import type { Link } from '../types/pipeline.js';
 
 const IS_INNER: unique symbol = Symbol('is inner');
 

@@ -1,10 +1,10 @@
-import type { TaskContext } from '../contract/solver.js';
-import type { TransferList } from '../contract/transfer-list.js';
-import type { ObservableReceiver } from './foreign-observable.js';
-import type { Foreign, ForeignCall } from './foreign-solver.js';
-import { withTransfer } from './moved-value.js';
+import type { TaskContext } from '../types/solver.js';
+import type { TransferList } from '../types/transfer-list.js';
+import type { ObservableReceiver } from './observable-like.js';
+import type { Foreign, ForeignCall } from './plain-function-solver.js';
 import { queueMicrotask } from './real-timers.js';
 import { errorOf, type ThreadsJsMessage } from './threads-js-messages.js';
+import { withTransfer } from './transfer-descriptor.js';
 
 /** Time for which an Observable may go on after it was cancelled, in ms. threads.js cannot stop one that never yields. */
 const RUNAWAY_MS = 1_000;

@@ -1,4 +1,4 @@
-import type { TransferList } from '../contract/transfer-list.js';
+import type { TransferList } from '../types/transfer-list.js';
 import { describeClass, members } from './clone-fault.js';
 import { findCloneLoss } from './find-clone-loss.js';
 import { isProxy } from './value-format.js';

@@ -1,4 +1,4 @@
-import type { TransferList } from '../contract/transfer-list.js';
+import type { TransferList } from '../types/transfer-list.js';
 import type { CloneFault } from './clone-fault.js';
 import { findCloneLoss } from './find-clone-loss.js';
 

@@ -1,4 +1,4 @@
-import type { TransferList } from '../contract/transfer-list.js';
+import type { TransferList } from '../types/transfer-list.js';
 
 /** Does to a message what a port would do, without one. */
 export function detach<M>(message: M, moved: TransferList = []): M {

@@ -1,5 +1,5 @@
 import { DEVELOPMENT } from '#development';
-import type { TransferList } from '../contract/transfer-list.js';
+import type { TransferList } from '../types/transfer-list.js';
 import { binaryBytes, isObject } from './byte-size.js';
 import {
   below,

@@ -1,5 +1,5 @@
-import type { TransferList } from '../contract/transfer-list.js';
-import type { Wrapped } from '../interop/moved-value.js';
+import type { Wrapped } from '../interop/transfer-descriptor.js';
+import type { TransferList } from '../types/transfer-list.js';
 import { type CloneRoot, cloneError } from './clone-error.js';
 import { detach } from './detach.js';
 import { encodeWith, type Serializer } from './serializer.js';

@@ -1,8 +1,8 @@
 // Prepares values for the structured clone of browsers. They are left as they are, except where it would copy too much.
 
 import { DEVELOPMENT } from '#development';
-import type { TransferList } from '../contract/transfer-list.js';
-import type { Wrapped } from '../interop/moved-value.js';
+import type { Wrapped } from '../interop/transfer-descriptor.js';
+import type { TransferList } from '../types/transfer-list.js';
 import { binaryBytes } from './byte-size.js';
 import { type CloneRoot, lossError, refusalOf, cloneError as withPath } from './clone-error.js';
 import { findCloneLoss } from './find-clone-loss.js';

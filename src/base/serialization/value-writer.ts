@@ -1,4 +1,4 @@
-import type { TransferList } from '../contract/transfer-list.js';
+import type { TransferList } from '../types/transfer-list.js';
 import { ByteWriter } from './byte-writer.js';
 import { lossError, refusalOf } from './clone-error.js';
 import { isPlain, isUntagged, kindOf, tagOf } from './clone-fault.js';

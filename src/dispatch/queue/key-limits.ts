@@ -1,6 +1,6 @@
 import { ArrayQueue } from '../../base/collections/array-queue.js';
-import type { KeyRules, SendTime } from '../../base/contract/task-queue.js';
-import { NO_KEY } from '../../base/task-marks.js';
+import { NO_KEY } from '../../base/task-attributes.js';
+import type { KeyRules, SendTime } from '../../base/types/task-queue.js';
 import { byArrival, type Entry, entryHeap, type KeyGroup } from './keyed-entry.js';
 
 /** Receives the first task of each key, for as long as the limits let it start. */
@@ -125,7 +125,7 @@ export class KeyLimits {
   }
 
   private nextExpiry(): number {
-    return (this.startedAt.peek()?.at ?? Number.POSITIVE_INFINITY) + (this.rules.rate?.perMs ?? 0);
+    return (this.startedAt.peek()?.at ?? Number.POSITIVE_INFINITY) + (this.rules.rate?.interval ?? 0);
   }
 
   private leave(entry: Entry): void {

@@ -1,5 +1,5 @@
 import { Heap } from '../../base/collections/heap.js';
-import type { Task } from '../../base/contract/task.js';
+import type { Task } from '../../base/types/task.js';
 
 /** What a keyed queue knows about a task, from when it is queued until it has its outcome and gives up its key. */
 export interface Entry {

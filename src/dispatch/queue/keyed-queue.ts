@@ -1,6 +1,6 @@
-import type { Task } from '../../base/contract/task.js';
-import type { KeyRules, QueueContext, TaskQueue } from '../../base/contract/task-queue.js';
-import { LEVEL_MS, NO_KEY } from '../../base/task-marks.js';
+import { LEVEL_MS, NO_KEY } from '../../base/task-attributes.js';
+import type { Task } from '../../base/types/task.js';
+import type { KeyRules, QueueContext, TaskQueue } from '../../base/types/task-queue.js';
 import { KeyLimits, type Offers } from './key-limits.js';
 import { byRank, type Entry, entryHeap } from './keyed-entry.js';
 import { ResultSlots } from './ordered-result-slots.js';

@@ -1,5 +1,5 @@
 import { Heap } from '../../base/collections/heap.js';
-import type { Task } from '../../base/contract/task.js';
+import type { Task } from '../../base/types/task.js';
 
 /** A heap of tasks from which any task can be removed. */
 export class TaskHeap extends Heap<Task> {

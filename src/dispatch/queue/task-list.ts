@@ -1,4 +1,4 @@
-import type { Task } from '../../base/contract/task.js';
+import type { Task } from '../../base/types/task.js';
 
 /** The array is not compacted while it has fewer unused entries than this. */
 const COMPACT_THRESHOLD = 1024;

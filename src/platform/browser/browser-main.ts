@@ -11,11 +11,11 @@ import type { loadedSerializers as loadedSerializersInNode } from '../node/loade
 import type { openLogs as openLogsInNode } from '../node/logs/worker-logs.js';
 import type { drainOn as drainOnInNode } from '../node/signals/drain-on-signal.js';
 import type { startDeadline as startDeadlineInNode } from '../node/start/start-deadline.js';
-import type { noteOrigin as noteOriginInNode } from '../node/start/surroundings.js';
+import type { noteOrigin as noteOriginInNode } from '../node/start/worker-environment.js';
 import type { whyUnsupported as whyUnsupportedInNode } from '../node/unsupported-options.js';
 import type { carriers as carriersInNode } from '../node/worker-isolation.js';
 import type { LoadHints, OpenChannels, Signals, ThreadEvents, TimeSlicer } from '../platform-types.js';
-import { PageSlicer } from './page-slicer.js';
+import { PageSlicer } from './time-slicer.js';
 
 declare const navigator: { readonly hardwareConcurrency?: number };
 
@@ -70,7 +70,7 @@ export const compileRecord = undefined;
 
 export { warn, warnOnce } from './console-warnings.js';
 export { loadThreads } from './load-threads.js';
-export { noticeWorkers } from './notice-workers.js';
+export { noticeWorkers } from './observe-new-workers.js';
 export { startThread } from './web-worker.js';
 export { FACTORY_FORM as WORKER_EXAMPLE, suggestForString, WORKER_FORMS } from './worker-forms.js';
 

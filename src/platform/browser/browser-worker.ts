@@ -1,11 +1,11 @@
 // @ts-expect-error: threads.js has types only for `require`.
 import { expose as exposeModule, registerSerializer, Transfer } from 'threads/worker';
-import { encodeError } from '../../base/wire/encode-error.js';
-import { unreadableFrame } from '../../base/wire/handshake.js';
-import type { MemoryUse } from '../../base/wire/worker-frames.js';
-import { acceptStart } from '../accept-start.js';
+import { encodeError } from '../../base/protocol/encode-error.js';
+import { unreadableFrame } from '../../base/protocol/handshake.js';
+import type { MemoryUse } from '../../base/protocol/worker-frames.js';
 import type { captureOutput as captureOutputInNode } from '../node/logs/capture-output.js';
 import type { Control, StopWork } from '../platform-types.js';
+import { acceptStart } from '../start-handshake.js';
 import { isPoolHello, type Notice } from '../thread-notices.js';
 import { exposeThread } from '../threads-js/expose-thread.js';
 import { postMessage } from './post-message.js';

@@ -1,5 +1,5 @@
 import { DEVELOPMENT } from '#development';
-import type { TransferList } from '../../base/contract/transfer-list.js';
+import type { TransferList } from '../../base/types/transfer-list.js';
 import type { TransferPort } from '../post-with-transfer.js';
 import { warnOnce } from './console-warnings.js';
 

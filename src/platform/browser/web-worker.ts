@@ -1,8 +1,8 @@
-import type { LeaseId } from '../../base/contract/task.js';
 import { clearInterval, queueMicrotask, setInterval } from '../../base/interop/real-timers.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
 import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
-import { decodeError } from '../../base/wire/decode-error.js';
+import { decodeError } from '../../base/protocol/decode-error.js';
+import type { LeaseId } from '../../base/types/task.js';
 import type { RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
 import { noticeOf, POOL_HELLO } from '../thread-notices.js';
 import { postMessage } from './post-message.js';

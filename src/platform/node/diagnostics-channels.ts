@@ -1,6 +1,6 @@
 import { type Channel, channel } from 'node:diagnostics_channel';
-import type { Observer } from '../../base/contract/pool-observer.js';
-import type { StreamId, Task } from '../../base/contract/task.js';
+import type { Observer } from '../../base/types/pool-observer.js';
+import type { StreamId, Task } from '../../base/types/task.js';
 
 const start: Channel = channel('rearguard:task:start');
 const end: Channel = channel('rearguard:task:end');
@@ -36,7 +36,7 @@ export function channels(pool: string, inContext: (work: () => void) => void): O
           // The task was handed out before and came back without being begun.
           if (publishedStarts.get(task) === attempt) continue;
           publishedStarts.set(task, attempt);
-          start.publish({ ...describeTask(task), workerId, attempt, queuedMs: at - task.queuedAt });
+          start.publish({ ...describeTask(task), workerId, attempt, waitTime: at - task.queuedAt });
         }
       });
     },
@@ -44,18 +44,18 @@ export function channels(pool: string, inContext: (work: () => void) => void): O
       if (!end.hasSubscribers) return;
       inContext(() => {
         for (const [i, task] of tasks.entries()) {
-          const ranMs = typeof times === 'number' ? times : (times[i] as number);
-          end.publish({ ...describeTask(task), workerId, attempt: task.attempts + 1, ranMs });
+          const runTime = typeof times === 'number' ? times : (times[i] as number);
+          end.publish({ ...describeTask(task), workerId, attempt: task.attempts + 1, runTime });
         }
       });
     },
-    failed(task, { workerId, attempt, ranMs, error }) {
+    failed(task, { workerId, attempt, runTime, error }) {
       if (failed.hasSubscribers)
-        inContext(() => failed.publish({ ...describeTask(task), workerId, attempt, ranMs, error }));
+        inContext(() => failed.publish({ ...describeTask(task), workerId, attempt, runTime, error }));
     },
-    retried(task, { workerId, attempt, ranMs, error }, afterMs) {
+    retried(task, { workerId, attempt, runTime, error }, delay) {
       if (retry.hasSubscribers)
-        inContext(() => retry.publish({ ...describeTask(task), workerId, attempt, ranMs, error, afterMs }));
+        inContext(() => retry.publish({ ...describeTask(task), workerId, attempt, runTime, error, delay }));
     },
     cancelled(tasks, reason) {
       if (!cancelled.hasSubscribers) return;

@@ -1,5 +1,5 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
-import type { WorkerId } from '../../base/contract/task.js';
+import type { WorkerId } from '../../base/types/task.js';
 import type { LingeringThreads, ThreadEnding } from '../platform-types.js';
 import { warnOnce } from './process-warnings.js';
 

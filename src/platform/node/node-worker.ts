@@ -10,12 +10,12 @@ import {
   resourceLimits,
   threadId,
 } from 'node:worker_threads';
-import { encodeError } from '../../base/wire/encode-error.js';
-import { UNREADABLE_FRAME } from '../../base/wire/handshake.js';
-import type { MemoryUse } from '../../base/wire/worker-frames.js';
-import { acceptStart } from '../accept-start.js';
+import { encodeError } from '../../base/protocol/encode-error.js';
+import { UNREADABLE_FRAME } from '../../base/protocol/handshake.js';
+import type { MemoryUse } from '../../base/protocol/worker-frames.js';
 import type { Control, WorkerWire } from '../platform-types.js';
 import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
+import { acceptStart } from '../start-handshake.js';
 import { type Envelope, EXPOSED } from '../thread-notices.js';
 import { exposeThread } from '../threads-js/expose-thread.js';
 import type { ThreadsWorker } from '../threads-js/threads-api.js';

@@ -1,4 +1,4 @@
-const REPLACE_INSTEAD = 'use recycle: { aboveHeapMb }, which replaces a worker whose heap grows';
+const REPLACE_INSTEAD = 'use recycle: { maxHeapMb }, which replaces a worker whose heap grows';
 
 type Option = 'resourceLimits' | 'execArgv' | 'env' | 'isolation' | 'logs';
 

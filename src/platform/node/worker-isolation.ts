@@ -1,6 +1,6 @@
-import type { PoolOptions } from '../../base/contract/pool-options.js';
 import { OptionError } from '../../base/errors/error-classes.js';
-import { asGiven } from '../../base/interop/pollution.js';
+import { asGiven } from '../../base/interop/prototype-pollution.js';
+import type { PoolOptions } from '../../base/types/pool-options.js';
 import type { OpenCarrier, WorkerSource } from '../platform-types.js';
 import { openProcess } from './process/start-process.js';
 
@@ -15,7 +15,7 @@ export function carriers(
 ): OpenCarrier | undefined {
   if (isolation !== 'process') {
     refuseInThreads('cwd', cwd, 'one working directory');
-    refuseInThreads('recycle.aboveRssMb', recycle?.aboveRssMb, 'the memory of one process');
+    refuseInThreads('recycle.maxRssMb', recycle?.maxRssMb, 'the memory of one process');
     const { UV_THREADPOOL_SIZE: size } = asGiven(env);
     // Deno asks for a permission when a variable is read, so read it only if there is something to compare.
     if (size !== undefined && size !== process.env.UV_THREADPOOL_SIZE) {

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { MessageChannel } from 'node:worker_threads';
-import type { TransferList } from '../../base/contract/transfer-list.js';
 import { copyOfBytes } from '../../base/serialization/value-writer.js';
+import type { TransferList } from '../../base/types/transfer-list.js';
 import type { ThreadEvents } from '../platform-types.js';
 
 /** One of so many messages waits until its port has no more. */

@@ -3,7 +3,7 @@ import { describeValue } from '../../base/errors/describe-value.js';
 import { clearTimeout, setTimeout } from '../../base/interop/real-timers.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
 import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
-import { decodeError } from '../../base/wire/decode-error.js';
+import { decodeError } from '../../base/protocol/decode-error.js';
 import type { RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
 import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
 import { noticeOf } from '../thread-notices.js';
@@ -19,8 +19,8 @@ import { writeOutput } from './logs/inherited-output.js';
 import { MARK, newMark, sign } from './pool-thread-mark.js';
 import { warnOnce } from './process-warnings.js';
 import requireThreads from './require-threads/main.js';
-import { refuseEndlessNesting } from './start/endless-nesting.js';
-import { newThread } from './start/new-thread.js';
+import { newThread } from './start/create-thread.js';
+import { refuseEndlessNesting } from './start/recursion-guard.js';
 
 let threads: Threads | undefined;
 

@@ -1,4 +1,4 @@
-import type { TransferList } from '../../base/contract/transfer-list.js';
+import type { TransferList } from '../../base/types/transfer-list.js';
 import type { RawThread } from '../platform-types.js';
 import type { Threads } from './threads-api.js';
 

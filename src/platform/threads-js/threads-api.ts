@@ -1,5 +1,5 @@
 // The part of threads.js that rearguard uses. Its own declarations cannot be resolved from an ES module.
-import type { TransferList } from '../../base/contract/transfer-list.js';
+import type { TransferList } from '../../base/types/transfer-list.js';
 
 type Convert = (value: unknown, fallback: (value: unknown) => unknown) => unknown;
 

@@ -1,15 +1,15 @@
 import { combineLatest, distinctUntilChanged, first, map, startWith } from 'rxjs';
 import { drainOn, expectUncaught, signals as processSignals } from '#platform';
 import { OptionError } from '../../base/errors/error-classes.js';
-import { asGiven } from '../../base/interop/pollution.js';
+import { asGiven } from '../../base/interop/prototype-pollution.js';
 import { fairClock } from '../../platform/clocks.js';
 import type { Drainable, DrainOn } from '../../platform/node/signals/drain-on-signal.js';
 import { checkAll, milliseconds, need, or, type Rules } from '../../platform/option-rules.js';
 import type { Signals } from '../../platform/platform-types.js';
-import { withCause } from '../../quorum/early-end.js';
+import { withCause } from '../../quorum/interruption.js';
 import type { WaitingTasks } from '../shutdown.js';
 import type { Pool } from './pool.js';
-import type { WorkerPool } from './worker-pool-observable.js';
+import type { PoolObservable } from './pool-observable.js';
 
 /** Options of `drainOnSignals`. An option that is `undefined` has its default. */
 export interface DrainOnSignalsOptions {
@@ -41,7 +41,7 @@ export interface DrainOnSignalsOptions {
  * scheduler  (ab)---c---------
  * signal     ---------!-------
  * worker 1   a======b=====----
- * givenUp    -------------c---
+ * cancelledTasks    -------------c---
  * pool$      -------A-----(B|)
  * ```
  *
@@ -68,7 +68,7 @@ export interface DrainOnSignalsOptions {
  * `SIGINT`, 129 after `SIGHUP`. The process is not forced to exit: it ends by itself when nothing keeps it alive.
  *
  * **Lifetime** Signals are handled only while there is something to drain, and have their usual effect at all other
- * times. A `Pool` handles them until it has stopped. A `WorkerPool` handles them during each run, from before the first
+ * times. A `Pool` handles them until it has stopped. A `PoolObservable` handles them during each run, from before the first
  * task is pulled until all workers have stopped. Both keep handling them while a downstream stage, `concatMap` or
  * `mergeMap` works on their last results.
  * A run that starts after a signal is not drained by it.
@@ -79,7 +79,7 @@ export interface DrainOnSignalsOptions {
  * @typeParam T - task.
  * @typeParam R - result.
  * @typeParam S - the solvers, if they have names.
- * @param pool - what `openPool` or `workerPool` returned. For several pools, call this function once for each.
+ * @param pool - what `createPool` or `workerPool` returned. For several pools, call this function once for each.
  * @param options - which signals to handle, and how long the drain may take.
  * @returns a function that removes the signal handlers. A drain that has begun continues, without a time limit.
  * @throws OptionError: `pool` is not a pool, or an option is unknown or invalid.
@@ -87,18 +87,18 @@ export interface DrainOnSignalsOptions {
  * {@includeCode ../../../docs/snippets/guides/shutdown.ts}
  */
 export function drainOnSignals<T, R, S = unknown>(
-  pool: Pool<T, R, S> | WorkerPool<R>,
+  pool: Pool<T, R, S> | PoolObservable<R>,
   options?: DrainOnSignalsOptions,
 ): () => void {
   if (!(Object(pool).shared ?? Object(pool).core)) {
     throw new OptionError(
       'pool',
       pool,
-      'pool must be what openPool or workerPool returned: call this once for each pool. For solveWith(worker), call it in the onStart option',
+      'pool must be what createPool or workerPool returned: call this once for each pool. For solveWith(worker), call it in the onStart option',
     );
   }
   const checked = checkAll(options, rules(processSignals));
-  const drainable = drainableOf(pool as Pool<T, R> | WorkerPool<R>, checked.waiting);
+  const drainable = drainableOf(pool as Pool<T, R> | PoolObservable<R>, checked.waiting);
   const isHardLimit = asGiven(options).within !== undefined;
   return drainOn(isHardLimit ? { ...drainable, unsaved: undefined } : drainable, checked, processSignals, fairClock);
 }
@@ -122,7 +122,7 @@ const rules = (known: Signals | undefined): Rules<DrainOn & { readonly waiting: 
 });
 
 /** Adapts a pool to what the signal handler needs. Errors that end its streams and calls do not count as unhandled. */
-function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: WaitingTasks): Drainable {
+function drainableOf<T, R>(pool: Pool<T, R> | PoolObservable<R>, waiting: WaitingTasks): Drainable {
   const { isRunning$, downstream, shutdown, engine } = controlsOf(pool);
   // Without a handler, a signal would end the process while the last results are being saved.
   const isOn$ = combineLatest([isRunning$, downstream.isBusy$]).pipe(
@@ -150,7 +150,7 @@ function drainableOf<T, R>(pool: Pool<T, R> | WorkerPool<R>, waiting: WaitingTas
   };
 }
 
-function controlsOf<T, R>(pool: Pool<T, R> | WorkerPool<R>) {
+function controlsOf<T, R>(pool: Pool<T, R> | PoolObservable<R>) {
   if ('shared' in pool) {
     const { isRunning$, downstream, pool$ } = pool.shared;
     return { isRunning$, downstream, shutdown: pool.shared, engine: () => pool$.value };

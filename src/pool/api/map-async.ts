@@ -1,9 +1,9 @@
 import { type InteropObservable, type Observable, type OperatorFunction, type Subscriber, tap } from 'rxjs';
 import { captureContext } from '#platform';
-import type { ConsumerFailure } from '../../base/contract/pipeline.js';
-import type { OpenSource, Source } from '../../base/contract/source.js';
 import { dropHeld, Held } from '../../base/interop/held.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
+import type { ConsumerFailure } from '../../base/types/pipeline.js';
+import type { OpenSource, Source } from '../../base/types/source.js';
 import { emitAs } from '../../pipeline/call-stack.js';
 import { Outlet } from '../../pipeline/outlet.js';
 import { callable, checkAll, flag, or, whole } from '../../platform/option-rules.js';

@@ -2,25 +2,25 @@
 
 import { lastValueFrom, type Observable, toArray } from 'rxjs';
 import { DEVELOPMENT } from '#development';
-import type { LogLine } from '../../base/contract/log-line.js';
+import { bareObject } from '../../base/interop/prototype-pollution.js';
+import type { LogLine } from '../../base/types/log-line.js';
 import type {
   Choice,
   Named,
   ResultFor,
+  ResultOf,
   Scheduled,
-  SolverResult,
   SolverTask,
   TaskFor,
-} from '../../base/contract/named-solvers.js';
-import type { Outcome } from '../../base/contract/outcome.js';
-import type { Observer } from '../../base/contract/pool-observer.js';
-import type { CloseOptions, PoolOptions, Rate, StreamOptions, TaskOptions } from '../../base/contract/pool-options.js';
-import type { PoolStatus } from '../../base/contract/pool-status.js';
-import type { Quorum } from '../../base/contract/quorum.js';
-import type { Scheduler } from '../../base/contract/scheduler.js';
-import { bareObject } from '../../base/interop/pollution.js';
+} from '../../base/types/named-solvers.js';
+import type { Outcome } from '../../base/types/outcome.js';
+import type { Observer } from '../../base/types/pool-observer.js';
+import type { CloseOptions, PoolOptions, Rate, StreamOptions, TaskOptions } from '../../base/types/pool-options.js';
+import type { PoolStatus } from '../../base/types/pool-status.js';
+import type { Quorum } from '../../base/types/quorum.js';
+import type { Scheduler } from '../../base/types/scheduler.js';
 import { refusal } from '../../platform/option-rules.js';
-import { CLOSED, withCause } from '../../quorum/early-end.js';
+import { CLOSED, withCause } from '../../quorum/interruption.js';
 import type { ExternalWorker } from '../../workers/external-worker.js';
 import { mayRecordStack, nameCaller } from '../caller-stack.js';
 import {
@@ -41,7 +41,7 @@ import { inOwnContext } from '../subscriber-context.js';
 const NO_OPTIONS: CheckedTaskOptions = /* @__PURE__ */ bareObject();
 
 /**
- * A pool that lives as long as the application. Made by `openPool`.
+ * A pool that lives as long as the application. Made by `createPool`.
  *
  * ```marbles
  * The workers stay until close()
@@ -126,7 +126,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     readonly [N in keyof S]: (
       task: SolverTask<S[N]>,
       options?: Omit<TaskOptions<SolverTask<S[N]>>, 'solver'>,
-    ) => Promise<SolverResult<S[N]>>;
+    ) => Promise<ResultOf<S[N]>>;
   } {
     this.byName ??= callsByName((task, options) => this.run(task as never, options));
     return this.byName as never;
@@ -200,7 +200,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * @returns a promise of the result. It rejects with one of these:
    * - `TaskError`: the solver threw or gave several results, or the task or its result cannot be cloned.
    * - `TaskTimeoutError`: the task ran longer than its `timeout`.
-   * - `WorkerLostError`: `maxAttempts` workers were lost while they ran the task.
+   * - `WorkerLostError`: `maxCrashes` workers were lost while they ran the task.
    * - `SpawnError`: no worker could be started. A later call may find one: see `PoolOptions.outageTimeout`.
    * - `PoolClosedError`: the pool was closed.
    * - `QueueFullError`: `maxQueue` calls are waiting already.
@@ -426,7 +426,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * against the old rate count against the new one; without an old rate, the count begins now. `perKey.rate` is
    * unchanged, and applies as well.
    *
-   * @param rate - `{ limit, perMs }`, or `undefined` for no limit.
+   * @param rate - `{ limit, interval }`, or `undefined` for no limit.
    * @throws OptionError: `rate` is invalid.
    */
   setRate(rate: Rate | undefined): void {

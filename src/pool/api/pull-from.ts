@@ -1,7 +1,7 @@
 import { asapScheduler } from 'rxjs';
 import { captureContext } from '#platform';
-import type { Scheduler } from '../../base/contract/scheduler.js';
-import type { Overflow } from '../../base/contract/source.js';
+import type { Scheduler } from '../../base/types/scheduler.js';
+import type { Overflow } from '../../base/types/source.js';
 import { Outlet } from '../../pipeline/outlet.js';
 import { callable, checkAll, or } from '../../platform/option-rules.js';
 import { PausableEmitter } from '../../scheduler/pausable-emitter.js';

@@ -2,7 +2,7 @@ import { dequal } from 'dequal';
 import { fileVersion, warn } from '#platform';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { OptionError } from '../../base/errors/error-classes.js';
-import { type Recipe, reuse } from './open-pool.js';
+import { type Recipe, reuse } from './create-pool.js';
 import type { Pool } from './pool.js';
 
 interface SharedPool {
@@ -16,7 +16,7 @@ const REGISTRY = Symbol.for('rearguard.sharedPools');
 
 /**
  * Returns the pool with this name, and opens it if there is none. Use it in development servers, which run a module
- * again after each change: `openPool` alone would open another pool each time, and nobody would close the old one.
+ * again after each change: `createPool` alone would open another pool each time, and nobody would close the old one.
  *
  * If the options or the worker file have changed since, the pool is replaced: the old one finishes its tasks and closes.
  * Changes in files that the worker file imports are not noticed. A pool that has ended is replaced as well.
@@ -26,10 +26,10 @@ const REGISTRY = Symbol.for('rearguard.sharedPools');
  * @typeParam S - the named solvers of the pool.
  * @param name - name of the pool, unique in the process. Two places that use the same name share the pool, and should
  * open it in the same way.
- * @param open - opens the pool with `openPool` and returns it. It is called each time, but workers are started only for
+ * @param open - opens the pool with `createPool` and returns it. It is called each time, but workers are started only for
  * a new pool.
  * @returns the pool. Do not close it unless you are done with it everywhere.
- * @throws OptionError: `name` is no text, `open` does not return what `openPool` returned in it, or an option of the pool
+ * @throws OptionError: `name` is no text, `open` does not return what `createPool` returned in it, or an option of the pool
  * is invalid.
  * @example
  * {@includeCode ../../../docs/snippets/guides/shared-pool.ts}
@@ -56,7 +56,7 @@ export function sharedPool<T, R, S = unknown>(name: string, open: () => Pool<T, 
   }
   if (!shared || given !== shared.pool) {
     if (shared !== before) void shared?.pool.terminate().catch(() => undefined);
-    const wanted = 'open must return the pool that openPool returns in it, as in () => openPool(…)';
+    const wanted = 'open must return the pool that createPool returns in it, as in () => createPool(…)';
     throw new OptionError('open', given, `${wanted}: got ${describeValue(given)}`);
   }
   pools.set(name, shared);

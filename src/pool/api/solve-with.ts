@@ -1,17 +1,17 @@
 import { type Observable, type OperatorFunction, type Subscriber, Subscription } from 'rxjs';
 import { DEVELOPMENT } from '#development';
 import { warnOnce } from '#platform';
-import type { Given, Named, ResultFor, Scheduled, Takes, TaskFor, Usable } from '../../base/contract/named-solvers.js';
-import type { PoolOptions, SolveOptions, StreamOptions } from '../../base/contract/pool-options.js';
-import type { WorkerInput } from '../../base/contract/worker-input.js';
-import { asGiven } from '../../base/interop/pollution.js';
+import { asGiven } from '../../base/interop/prototype-pollution.js';
+import type { Given, Named, ResultFor, Scheduled, Takes, TaskFor, Usable } from '../../base/types/named-solvers.js';
+import type { PoolOptions, SolveOptions, StreamOptions } from '../../base/types/pool-options.js';
+import type { WorkerSource } from '../../base/types/worker-source.js';
 import { sinkOf } from '../../pipeline/subscriber-chain.js';
 import { callable, or } from '../../platform/option-rules.js';
 import { checkSolveOptions } from '../options/check-options.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
 import { Pool } from './pool.js';
+import type { PoolObservable } from './pool-observable.js';
 import { workerPoolFactory } from './worker-pool.js';
-import type { WorkerPool } from './worker-pool-observable.js';
 
 /** The option that `solveWith` takes only with a worker. */
 export interface StartOptions {
@@ -19,7 +19,7 @@ export interface StartOptions {
    * Receives the pool of each subscription, just before it starts. Pass it to `drainOnSignals` or `showProgress`, or use
    * its `status$`, `quorum$`, `drain()` and `terminate()`. What this function throws errors the stream. Default: none.
    */
-  onStart?(pool: WorkerPool<unknown>): void;
+  onStart?(pool: PoolObservable<unknown>): void;
 }
 
 /** The options of a crew, unless the names `K` show an open pool, whose crew has started. */
@@ -63,7 +63,7 @@ type CrewOptions<A, K> = { readonly spread?: A | undefined } & ('quorum$' extend
  * @typeParam K - the names of the options that are given, and of the properties of `solver`.
  * @typeParam U - what the worker takes; it differs from `T` with the option `payload`.
  * @typeParam P - what is emitted: what `processResult` returns, or the result without it.
- * @param solver - an open pool, or what solves the tasks; see `WorkerInput`.
+ * @param solver - an open pool, or what solves the tasks; see `WorkerSource`.
  * @param options - the `SolveOptions` of the stream. With a worker, also the `PoolOptions` of its crew.
  * @returns an operator. The Observable that it returns is cold: each subscriber subscribes to the source and gets its
  * own results. It completes and errors like that of `Pool.solve`, or like that of `workerPool`.
@@ -86,7 +86,7 @@ export function solveWith<
   U = 'payload' extends K ? unknown : T,
   P = ResultFor<R, S, N>,
 >(
-  solver: Usable<Pool<U, R, S> | WorkerInput<U, R, S>, S, TaskFor<U, S, N, A>> & Given<K>,
+  solver: Usable<Pool<U, R, S> | WorkerSource<U, R, S>, S, TaskFor<U, S, N, A>> & Given<K>,
   options?: StreamOptions<U, R, S, N, P, T, K, A> & CrewOptions<A, K>,
 ): OperatorFunction<Scheduled<T, Takes<U, S, N, A>, K>, NoInfer<P>> {
   const given = (options === undefined ? {} : options) as SolveOptions<unknown, unknown, P>;
@@ -117,7 +117,7 @@ const SUSPICIOUS_POOL_COUNT = 4;
 /** For each worker, the number of pools that were started by pipelines which are still subscribed to. */
 const startedPools = new Map<unknown, number>();
 
-function warnOfPoolPerValue(worker: unknown, subscriber: Subscriber<never>, { shared }: WorkerPool<unknown>): void {
+function warnOfPoolPerValue(worker: unknown, subscriber: Subscriber<never>, { shared }: PoolObservable<unknown>): void {
   // Inside `mergeMap`, a URL or a factory is often created anew for each value.
   const key = worker instanceof URL || typeof worker === 'function' ? String(worker) : worker;
   const count = (startedPools.get(key) ?? 0) + 1;
@@ -126,7 +126,7 @@ function warnOfPoolPerValue(worker: unknown, subscriber: Subscriber<never>, { sh
       'REARGUARD_POOL_PER_VALUE',
       () =>
         `solveWith(worker) has started ${count} pools for the same worker, one per subscription. Inside mergeMap, ` +
-        'concatMap or switchMap, share one pool: const pool = openPool(worker), then solveWith(pool).',
+        'concatMap or switchMap, share one pool: const pool = createPool(worker), then solveWith(pool).',
     );
   }
   startedPools.set(key, count);

@@ -9,15 +9,15 @@ import type {
   Takes,
   TaskFor,
   Usable,
-} from '../../base/contract/named-solvers.js';
-import type { PoolOptions, SolveOptions, WorkerPoolOptions } from '../../base/contract/pool-options.js';
-import type { WorkerInput } from '../../base/contract/worker-input.js';
+} from '../../base/types/named-solvers.js';
+import type { PoolOptions, SolveOptions, WorkerPoolOptions } from '../../base/types/pool-options.js';
+import type { WorkerSource } from '../../base/types/worker-source.js';
 import type { Rule } from '../../platform/option-rules.js';
-import { openLinks } from '../open-workers.js';
+import { openLinks } from '../link-factory.js';
 import { checkWorkerPoolOptions } from '../options/check-options.js';
 import { SharedRun } from '../shared-run.js';
 import { defineStream } from '../streams/definition.js';
-import { WorkerPool } from './worker-pool-observable.js';
+import { PoolObservable } from './pool-observable.js';
 
 /**
  * Solves the tasks of a scheduler on a crew of workers and returns an Observable of the results. The crew stops when all
@@ -92,11 +92,11 @@ export function workerPool<
     ResultFor<R, S, N>,
     P,
     Takes<U, S, N, A>,
-    Beside<K, Usable<WorkerInput<U, R, S>, S, TaskFor<U, S, N, A>>>
+    Beside<K, Usable<WorkerSource<U, R, S>, S, TaskFor<U, S, N, A>>>
   > & { readonly spread?: A | undefined } & Choice<S, N> &
     Given<K> &
     Named<PoolOptions & SolveOptions<unknown, unknown>>,
-): WorkerPool<NoInfer<P>> {
+): PoolObservable<NoInfer<P>> {
   return workerPoolFactory<P>(options)();
 }
 
@@ -105,7 +105,10 @@ export function workerPool<
  *
  * @param moreRules - for options that the caller handles itself
  */
-export function workerPoolFactory<P>(given: unknown, moreRules?: Record<string, Rule<unknown>>): () => WorkerPool<P> {
+export function workerPoolFactory<P>(
+  given: unknown,
+  moreRules?: Record<string, Rule<unknown>>,
+): () => PoolObservable<P> {
   const options = checkWorkerPoolOptions(
     given as WorkerPoolOptions<unknown, unknown>,
     { size: defaultSize() },
@@ -113,7 +116,7 @@ export function workerPoolFactory<P>(given: unknown, moreRules?: Record<string, 
     moreRules,
   );
   const definition = defineStream(options.scheduler, options, options);
-  // This rejects `setupData` that no worker could receive.
+  // This rejects `workerData` that no worker could receive.
   openLinks(options.worker, options);
-  return () => new WorkerPool(new SharedRun(options, definition));
+  return () => new PoolObservable(new SharedRun(options, definition));
 }

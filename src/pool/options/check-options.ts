@@ -1,17 +1,17 @@
 import { DEVELOPMENT } from '#development';
 import { closestName } from '#platform';
+import { describeValue } from '../../base/errors/describe-value.js';
+import { OptionError } from '../../base/errors/error-classes.js';
+import { bareObject } from '../../base/interop/prototype-pollution.js';
 import type {
   CloseOptions,
-  OpenPoolOptions,
+  CreatePoolOptions,
   PoolOptions,
   SolveOptions,
   TaskOptions,
   WorkerPoolOptions,
-} from '../../base/contract/pool-options.js';
-import type { Scheduler } from '../../base/contract/scheduler.js';
-import { describeValue } from '../../base/errors/describe-value.js';
-import { OptionError } from '../../base/errors/error-classes.js';
-import { bareObject } from '../../base/interop/pollution.js';
+} from '../../base/types/pool-options.js';
+import type { Scheduler } from '../../base/types/scheduler.js';
 import { checkAll, oneOf, or, type Rule, type Rules, refusal } from '../../platform/option-rules.js';
 import { type CheckedWorker, checkWorker } from '../../workers/check-worker.js';
 import { rateRule } from './key-option-rules.js';
@@ -42,8 +42,8 @@ export type CheckedWorkerPoolOptions<T, R> = CheckedPoolOptions &
  * @param defaults - `size`: the default number of workers
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
-export function checkOpenPoolOptions(
-  options: OpenPoolOptions | undefined,
+export function checkCreatePoolOptions(
+  options: CreatePoolOptions | undefined,
   defaults: { size: number },
 ): CheckedPoolOptions {
   return checkAll(options, { ...poolRules(defaults), ...callRules() }, hint);
@@ -138,7 +138,7 @@ export const cancelsWaiting = (options: CloseOptions | undefined): boolean =>
  * Checks the options of `workerPool`, including that scheduler and worker are present. The kind of the scheduler is
  * checked later, when its source is made.
  *
- * @param defaults - as in `checkOpenPoolOptions`
+ * @param defaults - as in `checkCreatePoolOptions`
  * @param allowedProtocols - as in `checkWorker`
  * @throws OptionError: an option is missing, unknown or invalid; the first one found
  */

@@ -1,6 +1,6 @@
-import type { PerKey, Rate, SolveOptions } from '../../base/contract/pool-options.js';
-import type { KeyRules } from '../../base/contract/task-queue.js';
-import { asGiven } from '../../base/interop/pollution.js';
+import { asGiven } from '../../base/interop/prototype-pollution.js';
+import type { PerKey, Rate, SolveOptions } from '../../base/types/pool-options.js';
+import type { KeyRules } from '../../base/types/task-queue.js';
 import {
   flag,
   isWhole,
@@ -19,7 +19,7 @@ export interface KeyOptions {
   readonly perKey?: PerKey | undefined;
 }
 
-export const rateRule: Rule<Rate | undefined> = or(nested({ limit: whole(1), perMs: milliseconds }));
+export const rateRule: Rule<Rate | undefined> = or(nested({ limit: whole(1), interval: milliseconds }));
 
 export const limitRules = <D>(concurrency: D): Rules<{ concurrency: number | D; rate: Rate | undefined }> => ({
   concurrency: or(

@@ -1,7 +1,7 @@
 import { whyUnsupported } from '#platform';
-import type { PoolOptions } from '../../base/contract/pool-options.js';
 import { OptionError } from '../../base/errors/error-classes.js';
-import { isPolluted } from '../../base/interop/pollution.js';
+import { isPolluted } from '../../base/interop/prototype-pollution.js';
+import type { PoolOptions } from '../../base/types/pool-options.js';
 import {
   type Checked,
   isRecord,

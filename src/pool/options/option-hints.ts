@@ -4,15 +4,16 @@ import { solveRules, taskRules } from './solve-option-rules.js';
 
 /** The rules of each group of functions. */
 const groups = (): Record<string, object> => ({
-  'openPool, workerPool and solveWith(worker)': poolRules({ size: 1 }),
-  openPool: callRules(),
+  'createPool, workerPool and solveWith(worker)': poolRules({ size: 1 }),
+  createPool: callRules(),
   'solve, outcomes, iterate, transform, solveWith and workerPool': solveRules(),
   run: taskRules(),
 });
 
-const WORKER_ADVICE = 'the worker is an argument of openPool and solveWith, and the option worker of workerPool: a URL';
+const WORKER_ADVICE =
+  'the worker is an argument of createPool and solveWith, and the option worker of workerPool: a URL';
 const FACTORY_ADVICE = 'give a function that makes the worker with it: () => new Worker(url, { … })';
-const RECYCLE_HINT = 'recycle, { afterTasks, afterMs, aboveHeapMb, aboveRssMb }';
+const RECYCLE_HINT = 'recycle, { maxTasks, maxAge, maxHeapMb, maxRssMb }';
 const SIZE_HINT = 'size, a number or { min, max }';
 
 /** Hints by name, in lower case: parts of nested options, and the names that other pools and queues use. Each hint begins with the option that is meant. */
@@ -43,24 +44,24 @@ addAliases(
   'tasktimeout tasktimeoutms jobtimeout jobtimeoutms calltimeout worktimeout runtimeout solvetimeout executiontimeout timeoutms maxexecutiontime maxtasktime maxruntime timelimit tasktimelimit',
 );
 addAliases(
-  'queueCapacity (how far the pool pulls ahead of the workers) or, with openPool, maxQueue (how many run() calls may wait)',
+  'queueCapacity (how far the pool pulls ahead of the workers) or, with createPool, maxQueue (how many run() calls may wait)',
   'maxqueuesize queuesize queuelimit maxqueuedtasks maxqueuedjobs highwatermark',
 );
-addAliases('setupData, which setup of the worker file is given', 'workerdata initdata data context');
-addAliases('recycle: { afterTasks: 1 }', 'isolateworkers');
+addAliases('workerData, which setup of the worker file is given', 'workerdata initdata data context');
+addAliases('recycle: { maxTasks: 1 }', 'isolateworkers');
 addAliases(
   RECYCLE_HINT,
   'aftertasks afterms aboveheapmb maxtasksperworker maxtasks maxmemorylimitbeforerecycle maxtasksperchild',
 );
 addAliases('retry, { attempts, delay, when }', 'attempts delay when retries maxretries retrylimit retrycount backoff');
-addAliases('rate, { limit, perMs }', 'limit perms ratelimit interval intervalcap');
+addAliases('rate, { limit, interval }', 'limit perms ratelimit interval intervalcap');
 addAliases('overflow, { strategy, bytes, limit }', 'strategy buffersize');
 addAliases(
   'resourceLimits, { maxOldGenerationSizeMb, … }',
   'maxoldgenerationsizemb maxyounggenerationsizemb coderangesizemb stacksizemb memorylimit maxmemory',
 );
 addAliases('signal', 'abortsignal cancelsignal aborter');
-addAliases('transfer (run) or transferTask (streams)', 'transferlist transferables');
+addAliases('transfer (run) or transferList (streams)', 'transferlist transferables');
 addAliases(
   'resourceLimits, env, execArgv and name, each by itself',
   'workeropts workerthreadopts workeroptions forkopts forkargs',

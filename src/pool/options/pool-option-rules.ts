@@ -1,8 +1,8 @@
 import { DEVELOPMENT } from '#development';
 import { nodeRules } from '#node-option-rules';
 import { isDevelopment, warn } from '#platform';
-import type { OpenPoolOptions, PoolOptions, Recycle } from '../../base/contract/pool-options.js';
 import { type CloneCheck, CloneWarning } from '../../base/serialization/clone-warning.js';
+import type { CreatePoolOptions, PoolOptions, Recycle } from '../../base/types/pool-options.js';
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import {
   byteCount,
@@ -67,10 +67,10 @@ const timeOrNever: Rule<number> = need(
 );
 
 const NEVER: CheckedPoolOptions['recycle'] = {
-  afterTasks: undefined,
-  afterMs: undefined,
-  aboveHeapMb: undefined,
-  aboveRssMb: undefined,
+  maxTasks: undefined,
+  maxAge: undefined,
+  maxHeapMb: undefined,
+  maxRssMb: undefined,
   onErrors: undefined,
 };
 
@@ -90,13 +90,13 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   stopTimeout: or(milliseconds, DEFAULT_TIMEOUTS.stopTimeout),
   idleTimeout: or(timeOrNever, 10_000),
   outageTimeout: or(timeOrNever, 5_000),
-  grace: or(nonNegativeMs),
+  gracePeriod: or(nonNegativeMs),
   recycle: or(
     nested<CheckedPoolOptions['recycle']>({
-      afterTasks: or(whole(1)),
-      afterMs: or(milliseconds),
-      aboveHeapMb: megabytes,
-      aboveRssMb: megabytes,
+      maxTasks: or(whole(1)),
+      maxAge: or(milliseconds),
+      maxHeapMb: megabytes,
+      maxRssMb: megabytes,
       onErrors: or(
         need(
           'an array of names or codes of errors, such as ["ExitStatus"]',
@@ -111,14 +111,14 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   ...nodeRules,
   name: or(text, 'rearguard'),
   spread: or(flag),
-  setupData: (given) => given,
+  workerData: (given) => given,
   serializer: serializerRule,
   checkClones: (given, option) =>
     given === undefined ? DEVELOPMENT && isDevelopment() && new CloneWarning(warnOfCloneLoss) : flag(given, option),
 });
 
 /** The rules for what an open pool has beyond that: the limits of its calls. */
-export const callRules = (): Rules<Checked<Omit<OpenPoolOptions, keyof PoolOptions>, never>> => ({
+export const callRules = (): Rules<Checked<Omit<CreatePoolOptions, keyof PoolOptions>, never>> => ({
   maxQueue: or(whole(0)),
   ...keyOptionRules(),
 });

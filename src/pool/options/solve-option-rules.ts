@@ -1,8 +1,8 @@
 import type { NextObserver } from 'rxjs';
-import type { DeadLetter } from '../../base/contract/outcome.js';
-import type { Rerun, Retry, SolveOptions, TaskOptions } from '../../base/contract/pool-options.js';
-import type { Overflow } from '../../base/contract/source.js';
 import { OptionError } from '../../base/errors/error-classes.js';
+import type { DeadLetter } from '../../base/types/outcome.js';
+import type { Rerun, Retry, SolveOptions, TaskOptions } from '../../base/types/pool-options.js';
+import type { Overflow } from '../../base/types/source.js';
 import {
   byteCount,
   type Checked,
@@ -30,7 +30,7 @@ import { checkKeyOptions, keyOptionRules } from './key-option-rules.js';
 /** `SolveOptions` with their defaults. */
 export type CheckedSolveOptions<T, R> = Checked<
   Omit<SolveOptions<T, R>, 'overflow' | 'retry' | 'deadLetters'>,
-  'resultCapacity' | 'resultBytes' | 'maxAttempts' | 'ordered' | 'processConcurrency' | 'rerun'
+  'resultCapacity' | 'resultBytes' | 'maxCrashes' | 'ordered' | 'processConcurrency' | 'rerun'
 > & {
   readonly retry: Retry<T> | undefined;
   readonly deadLetters: NextObserver<DeadLetter<T>> | undefined;
@@ -127,11 +127,11 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   processResult: or(callable()),
   resultCapacity: or(whole(1), 1024),
   resultBytes: or(byteCount, 64 * 2 ** 20),
-  transferTask: or(callable()),
+  transferList: or(callable()),
   overflow: overflowRule,
   signal: or(abortSignal),
   total: or(whole(0)),
-  maxAttempts: or(whole(1), 3),
+  maxCrashes: or(whole(1), 3),
   timeout: or(timeLimit<T>()),
   retry: or(retry<T>()),
   ordered: or(flag, false),
@@ -174,6 +174,6 @@ export const taskRules = (): Rules<CheckedTaskOptions> => ({
   priority: or(need('a finite number', Number.isFinite)),
   delay: or(nonNegativeMs),
   queueTimeout: or(milliseconds),
-  maxAttempts: or(whole(1)),
+  maxCrashes: or(whole(1)),
   onProgress: or(callable()),
 });

@@ -1,9 +1,9 @@
 import { isObservable } from 'rxjs';
-import type { Scheduler } from '../../base/contract/scheduler.js';
-import type { OpenSource, Overflow, Source } from '../../base/contract/source.js';
-import type { StreamId } from '../../base/contract/task.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
-import { markTasks } from '../../base/task-marks.js';
+import { markTasks } from '../../base/task-attributes.js';
+import type { Scheduler } from '../../base/types/scheduler.js';
+import type { OpenSource, Overflow, Source } from '../../base/types/source.js';
+import type { StreamId } from '../../base/types/task.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import type { StreamConfig, StreamHandlers } from '../../dispatch/types.js';
 import { refusal } from '../../platform/option-rules.js';
@@ -68,7 +68,7 @@ export function dispatchConfig(
     ackConcurrency: scheduler && isFromBroker ? options.processConcurrency : undefined,
     resultCapacity: options.resultCapacity,
     resultBytes: options.resultBytes,
-    maxAttempts: options.maxAttempts,
+    maxCrashes: options.maxCrashes,
     timeout: typeof timeout === 'number' ? timeout : undefined,
     rerun: takesOneResult ? undefined : options.rerun,
   };
@@ -76,13 +76,13 @@ export function dispatchConfig(
 
 /** Binds the options that are called for each task to the async context of the consumer. */
 export function taskCallbacks(
-  { key, priority, timeout, transferTask, payload, retry, onProgress }: StreamOptions,
+  { key, priority, timeout, transferList, payload, retry, onProgress }: StreamOptions,
   inContext: InContext,
 ): Required<Pick<StreamHandlers, 'marks' | 'payload' | 'retryAfter' | 'progress'>> {
   const marks = markTasks({
     key,
     priority,
-    transferTask,
+    transferList,
     timeout: typeof timeout === 'function' ? timeout : undefined,
   });
   return {

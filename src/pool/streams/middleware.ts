@@ -4,9 +4,9 @@
 //
 // To learn when the consumer has finished with a result, a session attaches a `Ticket` to it.
 
-import type { OpenSource } from '../../base/contract/source.js';
-import type { StreamId, Task } from '../../base/contract/task.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
+import type { OpenSource } from '../../base/types/source.js';
+import type { StreamId, Task } from '../../base/types/task.js';
 import type { DispatchGate } from '../../dispatch/dispatch-state.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { ResultConsumer, ResultSink, SinkEvents } from '../../results/result-sink.js';

@@ -1,6 +1,6 @@
 import { BehaviorSubject, filter, firstValueFrom } from 'rxjs';
-import type { ConsumerFailure, Ticket } from '../../base/contract/pipeline.js';
 import { Held, type HoldingIterator } from '../../base/interop/held.js';
+import type { ConsumerFailure, Ticket } from '../../base/types/pipeline.js';
 import type { TimeSlicer } from '../../platform/platform-types.js';
 import type { PullingConsumer, ReadableBuffer } from '../../results/result-sink.js';
 import type { Ending, Stream } from './stream.js';

@@ -4,7 +4,7 @@ import { PoolClosedError } from '../../base/errors/error-classes.js';
 import { Downstream } from '../../pipeline/downstream.js';
 import { EnclosingPipelines } from '../../pipeline/enclosing-pipelines.js';
 import { Outlet } from '../../pipeline/outlet.js';
-import { interruptionWarning } from '../../quorum/early-end.js';
+import { interruptionWarning } from '../../quorum/interruption.js';
 import type { Consumer } from '../../results/result-sink.js';
 import { fromWritableStream } from '../../scheduler/adapters/from-writable-stream.js';
 import type { PoolEngine } from '../pool-engine.js';
@@ -161,10 +161,10 @@ class PausableSubscriber implements Consumer<unknown> {
 /** Reports a stream that a shutdown has kept from starting, with the tasks that its scheduler gives synchronously. */
 function reportUnstarted(why: string, { scheduler, options }: StreamDefinition, shouldWarn: boolean): void {
   const { onInterrupted } = options;
-  const givenUp: unknown[] = Array.isArray(scheduler) ? [...scheduler] : [];
+  const cancelledTasks: unknown[] = Array.isArray(scheduler) ? [...scheduler] : [];
   if (onInterrupted && isObservable(scheduler))
-    scheduler.subscribe({ next: (task) => givenUp.push(task), error: () => undefined }).unsubscribe();
-  const reason = new PoolClosedError(`${why} before this stream was started`, { givenUp });
+    scheduler.subscribe({ next: (task) => cancelledTasks.push(task), error: () => undefined }).unsubscribe();
+  const reason = new PoolClosedError(`${why} before this stream was started`, { cancelledTasks });
   if (onInterrupted) onInterrupted(reason);
   else if (shouldWarn) warn(interruptionWarning(reason));
 }

@@ -11,19 +11,19 @@ import {
 } from 'rxjs';
 import { DEVELOPMENT } from '#development';
 import { warn } from '#platform';
-import type { EarlyEnd, StopRequest, Supplier } from '../../base/contract/pipeline.js';
-import type { MemberState } from '../../base/contract/quorum.js';
-import type { Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
-import type { StreamId } from '../../base/contract/task.js';
 import { asSourceError } from '../../base/errors/as-source-error.js';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
 import type { PoolClosedError, StreamCounts } from '../../base/errors/error-classes.js';
 import { abortedBy, isAbortError, onAbort } from '../../base/interop/abort-listeners.js';
+import type { EarlyEnd, StopRequest, Supplier } from '../../base/types/pipeline.js';
+import type { MemberState } from '../../base/types/quorum.js';
+import type { Source, SourceSink, SourceStartOptions, Stage } from '../../base/types/source.js';
+import type { StreamId } from '../../base/types/task.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { StreamHandlers } from '../../dispatch/types.js';
 import type { Outlet } from '../../pipeline/outlet.js';
 import type { TimeSlicer } from '../../platform/platform-types.js';
-import { incompleteError, interruptionWarning } from '../../quorum/early-end.js';
+import { incompleteError, interruptionWarning } from '../../quorum/interruption.js';
 import type { Members } from '../../quorum/members.js';
 import { createSink } from '../../results/create-sink.js';
 import type { InContext, ResultConsumer, ResultSink, SinkEvents } from '../../results/result-sink.js';
@@ -502,7 +502,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
     return (
       interruption &&
       counts &&
-      incompleteError(interruption.request, { counts, isAtEnd, givenUp: interruption.unsolved })
+      incompleteError(interruption.request, { counts, isAtEnd, cancelledTasks: interruption.unsolved })
     );
   }
 

@@ -1,10 +1,10 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
-import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
 import { Held, type HoldingIterator } from '../../base/interop/held.js';
 import { endsReads, iteratorFrom, readStep } from '../../base/interop/iterator-protocol.js';
+import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../../base/types/source.js';
 import { rxjsClock } from '../../platform/clocks.js';
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
-import { warnOfStuckScheduler } from '../../platform/stuck-scheduler.js';
+import { warnOfStuckScheduler } from '../../platform/scheduler-timeout-warning.js';
 import { failedSource, readOnce, reportReleaseError } from '../source-lifecycle.js';
 
 /**

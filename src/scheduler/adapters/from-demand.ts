@@ -1,8 +1,8 @@
 import { Observable, type SchedulerLike, Subject, type Subscription, tap } from 'rxjs';
 import { captureContext } from '#platform';
-import type { DemandScheduler } from '../../base/contract/scheduler.js';
-import type { OpenSource, Overflow } from '../../base/contract/source.js';
 import { SourceError } from '../../base/errors/error-classes.js';
+import type { DemandScheduler } from '../../base/types/scheduler.js';
+import type { OpenSource, Overflow } from '../../base/types/source.js';
 import { rxjsClock } from '../../platform/clocks.js';
 import type { OverflowBuffer } from '../overflow-buffer.js';
 import { withAdapter } from '../source-lifecycle.js';

@@ -1,6 +1,6 @@
-import type { EventLoop, OpenSource, Source, SourceSink, Stage } from '../../base/contract/source.js';
 import { iteratorFrom, stepOf } from '../../base/interop/iterator-protocol.js';
 import { estimateBytes, SMALL_TASK_BYTES } from '../../base/serialization/estimate-bytes.js';
+import type { EventLoop, OpenSource, Source, SourceSink, Stage } from '../../base/types/source.js';
 import { eventLoop } from '../../platform/event-loop.js';
 import { TimeSlice } from '../../platform/time-slice.js';
 import { failedSource, readOnce, reportReleaseError } from '../source-lifecycle.js';

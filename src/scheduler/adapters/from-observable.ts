@@ -1,6 +1,6 @@
 import { type InteropObservable, Observable, type Subscriber } from 'rxjs';
-import type { OpenSource, Overflow, SourceSink } from '../../base/contract/source.js';
-import { isObservableLike, type ObservableReceiver, subscribeTo } from '../../base/interop/foreign-observable.js';
+import { isObservableLike, type ObservableReceiver, subscribeTo } from '../../base/interop/observable-like.js';
+import type { OpenSource, Overflow, SourceSink } from '../../base/types/source.js';
 import { setInlet } from '../../pipeline/subscriber-chain.js';
 import { OverflowBuffer, type Pusher } from '../overflow-buffer.js';
 import { reportReleaseError } from '../source-lifecycle.js';

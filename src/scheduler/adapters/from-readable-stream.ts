@@ -1,7 +1,7 @@
-import type { ReadableStreamLike } from '../../base/contract/scheduler.js';
-import type { OpenSource } from '../../base/contract/source.js';
 import { SourceError } from '../../base/errors/error-classes.js';
 import type { InterruptibleIterator } from '../../base/interop/iterator-protocol.js';
+import type { ReadableStreamLike } from '../../base/types/scheduler.js';
+import type { OpenSource } from '../../base/types/source.js';
 import { readOnce } from '../source-lifecycle.js';
 import { fromReading, type Reading } from './from-async-iterable.js';
 

@@ -1,23 +1,23 @@
 import { inlineScheduler } from '#inline';
 import { suggestForString, workerProtocols } from '#platform';
-import type { MemberState } from '../../base/contract/quorum.js';
-import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../../base/contract/source.js';
-import type {
-  DataArgument,
-  MakeTasks,
-  SchedulerModule,
-  ThreadInput,
-  ThreadScheduler,
-} from '../../base/contract/thread-scheduler.js';
 import { OptionError, SourceError } from '../../base/errors/error-classes.js';
+import { cloneOption } from '../../base/protocol/clone-option.js';
+import { decodeError } from '../../base/protocol/decode-error.js';
+import type { SchedulerUpFrame } from '../../base/protocol/scheduler-frames.js';
+import { canRead } from '../../base/protocol/serializer-sample.js';
+import type { EncodedError } from '../../base/protocol/worker-frames.js';
 import { describeLoss, warningOf } from '../../base/serialization/clone-warning.js';
 import { findCloneLoss } from '../../base/serialization/find-clone-loss.js';
 import { decodeWith, type Serializer } from '../../base/serialization/serializer.js';
-import { cloneOption } from '../../base/wire/clone-option.js';
-import { decodeError } from '../../base/wire/decode-error.js';
-import type { SchedulerUpFrame } from '../../base/wire/scheduler-frames.js';
-import { canRead } from '../../base/wire/serializer-sample.js';
-import type { EncodedError } from '../../base/wire/worker-frames.js';
+import type { MemberState } from '../../base/types/quorum.js';
+import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../../base/types/source.js';
+import type {
+  DataArgument,
+  SchedulerModule,
+  TaskFactory,
+  ThreadInput,
+  ThreadScheduler,
+} from '../../base/types/thread-scheduler.js';
 import { fairClock, rxjsClock } from '../../platform/clocks.js';
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import { reading, refusal } from '../../platform/option-rules.js';
@@ -121,7 +121,11 @@ export type CheckedThread =
   /** `create` makes the worker. Its return value is not checked here. */
   | { readonly kind: 'factory'; readonly create: () => unknown }
   /** Runs on this thread. */
-  | { readonly kind: 'inline'; readonly tasks: MakeTasks<unknown, never>; readonly serializer: Serializer | undefined };
+  | {
+      readonly kind: 'inline';
+      readonly tasks: TaskFactory<unknown, never>;
+      readonly serializer: Serializer | undefined;
+    };
 
 const OPTION = 'fromThread.worker';
 const WANTED =

@@ -1,4 +1,4 @@
-import type { OpenSource, SourceSink } from '../../base/contract/source.js';
+import type { OpenSource, SourceSink } from '../../base/types/source.js';
 
 /** A source whose tasks are written to a `WritableStream`. */
 export interface WrittenSource<T> {

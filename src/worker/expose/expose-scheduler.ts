@@ -1,10 +1,10 @@
 import { unpack } from '#codec';
 import { DEVELOPMENT } from '#development';
 import { later, now } from '#worker-platform';
-import type { MakeTasks, SchedulerModule } from '../../base/contract/thread-scheduler.js';
+import type { SchedulerDownFrame } from '../../base/protocol/scheduler-frames.js';
 import { forwardedWarning } from '../../base/serialization/clone-warning.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
-import type { SchedulerDownFrame } from '../../base/wire/scheduler-frames.js';
+import type { SchedulerModule, TaskFactory } from '../../base/types/thread-scheduler.js';
 import type { WorkerWire } from '../../platform/platform-types.js';
 import { checkHooks, serializerOf } from '../hooks.js';
 import { SchedulerRuntime } from '../scheduler/scheduler-runtime.js';
@@ -45,7 +45,7 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * {@includeCode ../../../docs/snippets/guides/notes.worker.ts}
  */
 export function exposeScheduler<T, D = unknown>(
-  tasks: MakeTasks<T, D>,
+  tasks: TaskFactory<T, D>,
   options: { readonly serializer?: Serializer | undefined } = {},
 ): SchedulerModule<T, D> {
   requireFunction('exposeScheduler', tasks);

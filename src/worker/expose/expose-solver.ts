@@ -11,9 +11,9 @@ import {
   memory,
   now,
 } from '#worker-platform';
-import type { Solve, SolverHooks, SolverModule } from '../../base/contract/solver.js';
+import type { WorkerInit } from '../../base/protocol/handshake.js';
 import { forwardedWarning } from '../../base/serialization/clone-warning.js';
-import type { WorkerInit } from '../../base/wire/handshake.js';
+import type { Solve, SolverHooks, SolverModule } from '../../base/types/solver.js';
 import type { WorkerWire } from '../../platform/platform-types.js';
 import { checkHooks } from '../hooks.js';
 import { MicrotaskGate } from '../microtask-gate.js';
@@ -37,8 +37,8 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * A worker file may import another worker file and use its solver: `double.solve(n)`. The call of the file that the pool was given then counts,
  * not the calls of imported files. If one file contains several calls (a bundle, for example), the last one counts.
  *
- * @param solve - solves one task: `(task, context) => result`. It may be async, and it may give several results: see `Several`. If it throws, the task fails, not the worker.
- * @param hooks - `setup(data)` runs before the first task, with the pool's `setupData`. `onBroadcast(message)` runs for each message that the pool broadcasts.
+ * @param solve - solves one task: `(task, context) => result`. It may be async, and it may give several results: see `ResultStream`. If it throws, the task fails, not the worker.
+ * @param hooks - `setup(data)` runs before the first task, with the pool's `workerData`. `onBroadcast(message)` runs for each message that the pool broadcasts.
  * `teardown()` runs whenever the worker stops in an orderly way. All hooks may be async. `serializer` is that of the pool, if it has one.
  * @returns the solver as a value. Export it, so that `WorkerOf<typeof import('./solve.worker.js')>` can infer the types of task and
  * result, and so that a test can run it without a thread.
@@ -69,7 +69,7 @@ function begin(module: SolverModule<unknown, unknown>, wire: WorkerWire, sent: W
     throw new TypeError('spread must be left out, because the worker calls exposeSolver: write ([a, b]) => … there');
   const readFrame = createFrameReader(compileRecord);
   wire.listen((message) => runtime.receive(readFrame(message)));
-  const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), setupData: unpack(sent.setupData) };
+  const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), workerData: unpack(sent.workerData) };
   if (DEVELOPMENT && sent.reportsCloneLoss) welcome.checkClones = forwardedWarning(wire.post);
   const captured = captureOutput?.(module, welcome.logs, (output) => {
     wire.post(output);

@@ -1,5 +1,5 @@
-import type { Solvers, SolversModule } from '../../base/contract/named-solvers.js';
-import type { SolverHooks } from '../../base/contract/solver.js';
+import type { Solvers, SolversModule } from '../../base/types/named-solvers.js';
+import type { SolverHooks } from '../../base/types/solver.js';
 import { checkHooks } from '../hooks.js';
 import { selectSolver } from '../select-solver.js';
 import { exposeModule } from './expose-solver.js';

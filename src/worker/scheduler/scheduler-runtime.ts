@@ -1,18 +1,18 @@
 import { cloneError, createTaskWriter } from '#codec';
-import type { MakeTasks } from '../../base/contract/thread-scheduler.js';
-import type { TransferList } from '../../base/contract/transfer-list.js';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
 import { asyncIteratorOf, isAsyncIterable, iteratorFrom } from '../../base/interop/iterator-protocol.js';
-import { toMove, unwrapTransfer } from '../../base/interop/moved-value.js';
+import { toMove, unwrapTransfer } from '../../base/interop/transfer-descriptor.js';
+import type { TaskWriter } from '../../base/protocol/codec-types.js';
+import { encodeError } from '../../base/protocol/encode-error.js';
+import type { SchedulerDownFrame, SchedulerUpFrame } from '../../base/protocol/scheduler-frames.js';
+import { sampleOf } from '../../base/protocol/serializer-sample.js';
+import type { Sample } from '../../base/protocol/worker-frames.js';
 import type { CloneCheck } from '../../base/serialization/clone-warning.js';
 import { encodeWith, type Serializer } from '../../base/serialization/serializer.js';
 import type { Packed } from '../../base/serialization/value-format.js';
-import type { TaskWriter } from '../../base/wire/codec-types.js';
-import { encodeError } from '../../base/wire/encode-error.js';
-import type { SchedulerDownFrame, SchedulerUpFrame } from '../../base/wire/scheduler-frames.js';
-import { sampleOf } from '../../base/wire/serializer-sample.js';
-import type { Sample } from '../../base/wire/worker-frames.js';
+import type { TaskFactory } from '../../base/types/thread-scheduler.js';
+import type { TransferList } from '../../base/types/transfer-list.js';
 import { TimeSlice } from '../../platform/time-slice.js';
 import type { ThreadEnv } from '../thread-env.js';
 import { TaskPuller } from './task-puller.js';
@@ -36,13 +36,13 @@ type Failure = { readonly thrown: unknown } | undefined;
 export class SchedulerRuntime {
   private phase: 'new' | 'open' | 'closing' | 'left' = 'new';
   private puller: TaskPuller | undefined;
-  private readonly make: MakeTasks<unknown, never>;
+  private readonly make: TaskFactory<unknown, never>;
   private readonly data: unknown;
   private readonly env: SchedulerEnv;
   private readonly writer: TaskWriter;
   private readonly stopper = new AbortController();
 
-  constructor(make: MakeTasks<unknown, never>, data: unknown, env: SchedulerEnv) {
+  constructor(make: TaskFactory<unknown, never>, data: unknown, env: SchedulerEnv) {
     this.make = make;
     this.data = data;
     this.env = env;

@@ -1,5 +1,5 @@
-import { isObservableLike } from '../../base/interop/foreign-observable.js';
 import { isAsyncIterable } from '../../base/interop/iterator-protocol.js';
+import { isObservableLike } from '../../base/interop/observable-like.js';
 import type { RunningTask } from '../task-context.js';
 import { IteratorEmitter } from './iterator-emitter.js';
 import { ObservableEmitter } from './observable-emitter.js';

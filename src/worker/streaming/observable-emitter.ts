@@ -1,7 +1,7 @@
 import { sizeOf } from '#codec';
 import { ArrayQueue } from '../../base/collections/array-queue.js';
-import { type ObservableReceiver, subscribeTo, type Teardown } from '../../base/interop/foreign-observable.js';
-import { unwrapTransfer } from '../../base/interop/moved-value.js';
+import { type ObservableReceiver, subscribeTo, type Teardown } from '../../base/interop/observable-like.js';
+import { unwrapTransfer } from '../../base/interop/transfer-descriptor.js';
 import { creditOf } from '../lease-state-writer.js';
 import type { RunningTask } from '../task-context.js';
 import { discardResult, snapshotResult } from '../transfer.js';

@@ -1,8 +1,8 @@
-import type { WorkerId } from '../../base/contract/task.js';
-import type { TransferList } from '../../base/contract/transfer-list.js';
-import type { RunningLease } from '../../base/wire/shared-lease-state.js';
-import type { Revoked } from '../../base/wire/task-claims.js';
-import type { DownFrame, UpFrame } from '../../base/wire/worker-frames.js';
+import type { RunningLease } from '../../base/protocol/shared-lease-state.js';
+import type { Revoked } from '../../base/protocol/task-claims.js';
+import type { DownFrame, UpFrame } from '../../base/protocol/worker-frames.js';
+import type { WorkerId } from '../../base/types/task.js';
+import type { TransferList } from '../../base/types/transfer-list.js';
 import type { LingeringThreads, WorkerLogs } from '../../platform/platform-types.js';
 
 /** Why a worker was lost. */

@@ -1,4 +1,4 @@
-import type { SchedulerUpFrame } from '../../base/wire/scheduler-frames.js';
+import type { SchedulerUpFrame } from '../../base/protocol/scheduler-frames.js';
 
 /** The main-thread end of a scheduler that runs in its own thread. */
 export interface SchedulerThread {

@@ -1,11 +1,11 @@
 // Gives up a worker in the middle of a native call: node give-up.mjs ADDON (time-out|close) (thread|process). Prints what happened, as JSON.
 import { firstValueFrom } from 'rxjs';
-import { openPool } from '../../../dist/node/index.js';
+import { createPool } from '../../../dist/node/index.js';
 
 const [, , addon, how, isolation] = process.argv;
 // On a busy machine, a native call may outlast the usual `lingerTimeout`.
-const options = { size: 1, grace: 0, isolation, ...(isolation === 'thread' && { lingerTimeout: 600_000 }) };
-const pool = openPool(new URL('./addon.worker.mjs', import.meta.url), options);
+const options = { size: 1, gracePeriod: 0, isolation, ...(isolation === 'thread' && { lingerTimeout: 600_000 }) };
+const pool = createPool(new URL('./addon.worker.mjs', import.meta.url), options);
 await pool.run({ addon });
 let error;
 let next;

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { report } from 'rearguard/report';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { ROOT } from './support/app.js';
@@ -17,7 +17,7 @@ let browser: Browser;
 
 /** Writes the report of a run with as many tasks, one of which fails and one of which costs a worker. */
 async function write(name: string, count: number): Promise<void> {
-  const pool = openPool(new URL('../../fixtures/any.worker.mjs', import.meta.url), {
+  const pool = createPool(new URL('../../fixtures/any.worker.mjs', import.meta.url), {
     size: 2,
     logs: 'capture',
   });
@@ -109,7 +109,7 @@ test('failures come first, and the timeline tells of them', async () => {
 });
 
 test('the report of a run without tasks says so', async () => {
-  const pool = openPool(new URL('../../fixtures/any.worker.mjs', import.meta.url), { size: 1 });
+  const pool = createPool(new URL('../../fixtures/any.worker.mjs', import.meta.url), { size: 1 });
   report(pool, join(HOME, 'none.html'));
   await pool.close();
   const page = await browser.newPage();

@@ -217,7 +217,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('closes')).toEqual(onceLost(1, [lost('went away')]));
   });
 
-  test('a task that closes its worker each time is given up after maxAttempts', async () => {
+  test('a task that closes its worker each time is given up after maxCrashes', async () => {
     expect(await run('closesThrice')).toEqual(onceLost(3, [lost('went away')]));
   });
 

@@ -21,7 +21,7 @@ const PAGES = {
   'the landing page': 'index.html',
   'a guide': 'documents/Flow.html',
   'a page of options': 'interfaces/rearguard.PoolOptions.html',
-  'the page of a function': 'functions/rearguard.openPool.html',
+  'the page of a function': 'functions/rearguard.createPool.html',
   'a page with wide tables': 'documents/Reliability.html',
 };
 
@@ -135,7 +135,7 @@ test.each([
   ['timeout', /^documents\//],
   ['express', /^documents\/Use_it_in_an_Express/],
   ['backpressure', /^documents\//],
-  ['openPool', /^functions\/rearguard\.openPool/],
+  ['createPool', /^functions\/rearguard\.createPool/],
 ])('the search for %s begins with %s', async (words, wanted) => {
   const page = await open('index.html', { viewport: DESKTOP });
   await page.keyboard.press('/');
@@ -197,7 +197,7 @@ describe('the reference', () => {
   ];
 
   test('each function and class opens with what it does, a marble diagram and an example', async () => {
-    const pools = ['Pool', 'WorkerPool', 'PausableObservable'].map((name) => `interfaces/rearguard.${name}.html`);
+    const pools = ['Pool', 'PoolObservable', 'PausableObservable'].map((name) => `interfaces/rearguard.${name}.html`);
     const pages = await outlines([
       ...pagesIn('functions', 'classes'),
       'variables/rearguard_plugin.bundleWorkers.html',
@@ -221,7 +221,7 @@ describe('the reference', () => {
   test.each([
     'functions/rearguard.workerPool.html',
     'functions/rearguard.solveWith.html',
-    'functions/rearguard.openPool.html',
+    'functions/rearguard.createPool.html',
     'interfaces/rearguard.PoolOptions.html',
   ])('%s has the options in a table, before any signature', async (path) => {
     const [{ parts = [], options = [] } = {}] = await outlines([path]);
@@ -246,8 +246,8 @@ describe('the reference', () => {
       }),
     );
     const names = links.map(({ name }) => name);
-    expect(names.slice(0, 4)).toEqual(['Overview', 'workerPool', 'solveWith', 'openPool']);
-    expect(names).not.toContain('Solved');
+    expect(names.slice(0, 4)).toEqual(['Overview', 'workerPool', 'solveWith', 'createPool']);
+    expect(names).not.toContain('SolverResult');
     expect(links.filter(({ isWhole }) => !isWhole)).toEqual([]);
   });
 });

@@ -84,7 +84,7 @@ async function outlastTimeout(program: Running, { hit }: { readonly hit: Promise
 
 describe('a breakpoint', () => {
   it.each(WORKERS)('is hit in a thread of %s, and outlasts the timeout', async (worker) => {
-    const program = launch(['--inspect-brk=0'], worker, { timeout: 100, grace: 0 });
+    const program = launch(['--inspect-brk=0'], worker, { timeout: 100, gracePeriod: 0 });
     await outlastTimeout(program, await attach(await addressOf(program, 0)));
   });
 
@@ -95,7 +95,7 @@ describe('a breakpoint', () => {
     ['NODE_OPTIONS', './plain.js', [], { NODE_OPTIONS: '--inspect-wait=0' }],
     ['auto attach', './plain.js', [], autoAttach],
   ])('is hit in a process with %s', async (_, worker, flags, env) => {
-    const program = launch(flags, worker, { isolation: 'process', timeout: 100, grace: 0 }, env);
+    const program = launch(flags, worker, { isolation: 'process', timeout: 100, gracePeriod: 0 }, env);
     await attach(await addressOf(program, 0));
     await outlastTimeout(program, await attach(await addressOf(program, 1)));
   });

@@ -1,4 +1,4 @@
-import { openPool, type Pool } from 'rearguard';
+import { createPool, type Pool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { openNatsQueue } from 'rearguard/nats';
 import { instrument } from 'rearguard/otel';
@@ -9,7 +9,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { exposeSolver } from 'rearguard/worker';
 
 const square = exposeSolver((task: number) => task * task);
-const pool: Pool<number, number> = openPool(inlineWorker(square.solve), { size: 1 });
+const pool: Pool<number, number> = createPool(inlineWorker(square.solve), { size: 1 });
 instrument(pool);
 pool.solve((from) => [from], { journal: fileJournal('squares.journal') });
 showProgress(pool);

@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { fromDemand, mapAsync, openPool, pullFrom, type Scheduler, solveWith, workerPool } from 'rearguard';
+import { createPool, fromDemand, mapAsync, pullFrom, type Scheduler, solveWith, workerPool } from 'rearguard';
 import { concatMap, delay, filter, from, take, tap } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { drawMarbles } from '../../../scripts/draw-marbles.mjs';
@@ -49,7 +49,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const one$ = film.show('tasks', letters('abc', 1));
     const other$ = film.show('other tasks', letters('xy', 1).pipe(delay(1 * FRAME_MS)));
     const worker = film.workers(2, { a: 4, b: 4, c: 4, x: 4, y: 4 });
-    const pool = openPool(worker, { size: 2, batch: 1 });
+    const pool = createPool(worker, { size: 2, batch: 1 });
     film.show('solve(tasks)', pool.solve(one$)).subscribe();
     film.show('solve(other)', pool.solve(other$)).subscribe();
     return film.develop('Two streams share one crew', 20);
@@ -154,7 +154,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
   rate: (film) => {
     const scheduler = film.show('scheduler', letters('abcde', 1));
     const worker = film.workers(2, { a: 2, b: 2, c: 2, d: 2, e: 2 });
-    const rate = { limit: 2, perMs: 8 * FRAME_MS };
+    const rate = { limit: 2, interval: 8 * FRAME_MS };
     film.show('pool$', workerPool({ scheduler, worker, size: 2, rate })).subscribe();
     return film.develop('rate: no more than 2 in any 8', 24);
   },

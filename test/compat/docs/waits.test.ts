@@ -1,6 +1,6 @@
 // Makes the table of the guide on consuming: each place where a pool waits for user code, with each way to end.
 import { fileURLToPath } from 'node:url';
-import { mapAsync, openPool, type Pool, type SolveOptions, workerPool } from 'rearguard';
+import { createPool, mapAsync, type Pool, type SolveOptions, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { identity, type OperatorFunction, Subscription } from 'rxjs';
 import { expect, it, vi } from 'vitest';
@@ -90,7 +90,7 @@ function start(place: Place, ending: Ending): { end(): Promise<unknown>; termina
     );
     return { end: () => Promise.all([pool$.drain(), ended]), terminate: () => pool$.terminate() };
   }
-  const pool = openPool(worker, crew);
+  const pool = createPool(worker, crew);
   const subscription = new Subscription(pull?.(pool, options));
   if (!pull)
     subscription.add(

@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ROOT, type Running, runExample, start, startExample, temporaryFolder } from '../../support/programs.js';
 
-const MAIN = 'examples/census/main.js';
+const MAIN = 'examples/find-duplicates/main.js';
 const LONGEST_PATH = process.platform === 'darwin' ? 1023 : 4095;
 
 const WORKERS = ['gzip  worker-1', 'gzip  worker-2', 'hash  worker-1', 'hash  worker-2'];
@@ -334,7 +334,7 @@ describe('Ctrl-C', () => {
 
   test('pressed twice ends the process at once', async () => {
     // The same handler, in a process whose work never stops.
-    const module = JSON.stringify(new URL('build/examples/census/interrupt.js', `file://${ROOT}/`).href);
+    const module = JSON.stringify(new URL('build/examples/find-duplicates/interrupt.js', `file://${ROOT}/`).href);
     const stubborn = `
       const { onInterrupt } = await import(${module});
       const { signal } = onInterrupt(() => console.log('at once'));

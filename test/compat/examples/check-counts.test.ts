@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { checkCounts } from '../../../examples/census/check-counts.js';
+import { checkCounts } from '../../../examples/find-duplicates/check-counts.js';
 import type { PoolStatus } from '../../../src/index.js';
 
 const CLOSED: PoolStatus = {
@@ -21,9 +21,9 @@ const CLOSED: PoolStatus = {
   lostWorkers: 0,
   total: undefined,
   rate: 0,
-  etaMs: undefined,
-  queuedMs: undefined,
-  ranMs: undefined,
+  remainingTime: undefined,
+  waitTime: undefined,
+  runTime: undefined,
   workers: [],
   utilization: 0,
 };

@@ -15,7 +15,7 @@ const TSC = join(ROOT, 'node_modules/@typescript/native/bin/tsc');
 const NAMES: Record<string, readonly string[]> = {
   rearguard: [
     'workerPool',
-    'openPool',
+    'createPool',
     'solveWith',
     'fromDemand',
     'RearguardError',
@@ -207,7 +207,7 @@ describe.each(WAYS)('in a process that %ss it %j', (how, options) => {
   test('a stack has the names of functions, and leads to short lines', async () => {
     const stack = await node(...options, 'stack.mjs', how);
     const frames = [...stack.matchAll(/at (?:Object\.)?(\S+) \(.*\/node_modules\/rearguard\/(.+):(\d+):\d+\)/g)];
-    expect(frames.map(([, name]) => name)).toEqual(expect.arrayContaining(['refusal', 'openPool']));
+    expect(frames.map(([, name]) => name)).toEqual(expect.arrayContaining(['refusal', 'createPool']));
     const lines = frames.map(([, , path = '', line]) => readInstalled(path).split('\n')[Number(line) - 1] ?? '');
     expect(lines[0]).toContain('new OptionError(');
     expect(lines.filter((line) => line.length > 200)).toEqual([]);
@@ -341,9 +341,9 @@ async function pageBundle(names: string, conditions: string[] = []): Promise<str
 
 describe('a browser bundle', () => {
   test.each([
-    ['ThreadSource', 'fromThread', 'openPool, solveWith'],
-    ['openDemand', 'fromDemand', 'openPool, solveWith'],
-    ['PausableEmitter', 'pullFrom', 'openPool, solveWith'],
+    ['ThreadSource', 'fromThread', 'createPool, solveWith'],
+    ['openDemand', 'fromDemand', 'createPool, solveWith'],
+    ['PausableEmitter', 'pullFrom', 'createPool, solveWith'],
     ['node_modules/threads/', 'workerPool', 'pullFrom, mapAsync'],
     ['class Dispatcher|Dispatcher = class', 'workerPool', 'TaskError'],
   ])('contains %s if it imports %s, but not for %s', async (code, needing, others) => {
@@ -360,8 +360,8 @@ describe('a browser bundle', () => {
       'has made no progress',
     ];
     const foundIn = (bundle = '') => diagnostics.filter((text) => bundle.includes(text));
-    expect(foundIn(await pageBundle('openPool, solveWith', ['development']))).toEqual(diagnostics);
-    expect(foundIn(await pageBundle('openPool, solveWith'))).toEqual([]);
+    expect(foundIn(await pageBundle('createPool, solveWith', ['development']))).toEqual(diagnostics);
+    expect(foundIn(await pageBundle('createPool, solveWith'))).toEqual([]);
   });
 
   test("is the development build in Vite's development server", async () => {

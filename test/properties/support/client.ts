@@ -19,7 +19,7 @@ export const ABORTED = new Error('aborted by the client');
 
 /** Submits the jobs of a client and consumes their results. Never rejects. */
 export async function runClient(pool: Pool<Job, string>, client: Client): Promise<ClientTrace> {
-  const { api, jobs, startAt, produceMs, consumeMs, abortAfter, order, perKey, timeout, maxAttempts } = client;
+  const { api, jobs, startAt, produceMs, consumeMs, abortAfter, order, perKey, timeout, maxCrashes } = client;
   const trace: ClientTrace = { client, pulled: [], results: [], failed: [], cancelled: [], isSourceOpen: false };
   const controller = new AbortController();
   const retry = { attempts: (client.retries ?? 0) + 1, delay: client.retryDelay };
@@ -75,7 +75,7 @@ export async function runClient(pool: Pool<Job, string>, client: Client): Promis
       const call = pool.run(task, {
         retry,
         timeout,
-        maxAttempts,
+        maxCrashes,
         signal: calls.length % 2 === 0 ? controller.signal : undefined,
         key: perKey && task.id[0] + String(task.key),
         priority: order === 'priority' ? task.priority : undefined,
@@ -93,7 +93,7 @@ export async function runClient(pool: Pool<Job, string>, client: Client): Promis
     const options = {
       retry,
       timeout,
-      maxAttempts,
+      maxCrashes,
       signal: controller.signal,
       resultCapacity: client.resultCapacity,
       ordered: order === 'ordered',

@@ -30,10 +30,10 @@ export function executionsOf({ executions }: Trace, jobs: readonly Job[]): Execu
   return executions.filter(({ job }) => ids.has(job.id));
 }
 
-export function expectRate(executions: readonly Execution[], { limit, perMs }: Rate): void {
+export function expectRate(executions: readonly Execution[], { limit, interval }: Rate): void {
   for (const { startedAt: from } of executions) {
-    const inPeriod = executions.filter(({ startedAt }) => startedAt >= from && startedAt < from + perMs);
-    expect(inPeriod.length, `starts within ${perMs} ms from ${from}`).toBeLessThanOrEqual(limit);
+    const inPeriod = executions.filter(({ startedAt }) => startedAt >= from && startedAt < from + interval);
+    expect(inPeriod.length, `starts within ${interval} ms from ${from}`).toBeLessThanOrEqual(limit);
   }
 }
 
@@ -95,13 +95,13 @@ function expectOneOutcomePerTask(trace: Trace, seen: ClientTrace): void {
 
 /** A task fails with its last attempt, and only a task that has lost its worker runs more often than it has to. */
 function expectAttempts(trace: Trace, { client, failed }: ClientTrace): void {
-  const { retries = 0, maxAttempts = 3 } = client;
+  const { retries = 0, maxCrashes = 3 } = client;
   for (const job of withDescendants(client.jobs)) {
     const { id, failures = 0, retryAfter } = job;
     const error = failed.find((failure) => failure.id === id)?.error;
     if (error instanceof WorkerLostError) {
       expect(hasCrashes(trace), `${id} is blamed for a crash`).toBe(true);
-      expect(error.attempts, `attempts of ${id}`).toBeGreaterThanOrEqual(maxAttempts);
+      expect(error.attempts, `attempts of ${id}`).toBeGreaterThanOrEqual(maxCrashes);
     } else if (error) {
       expect(failures, `${id}: ${error.message}`).toBeGreaterThan(retries);
       if (!hasCrashes(trace)) expect(error.attempts, `attempts of ${id}`).toBe(retries + 1);

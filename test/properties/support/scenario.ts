@@ -1,9 +1,9 @@
 import fc from 'fast-check';
-import type { OpenPoolOptions } from 'rearguard';
+import type { CreatePoolOptions } from 'rearguard';
 import type { LinkFault } from 'rearguard/testing';
 
-export type Rate = NonNullable<OpenPoolOptions['rate']>;
-type PerKey = NonNullable<OpenPoolOptions['perKey']>;
+export type Rate = NonNullable<CreatePoolOptions['rate']>;
+type PerKey = NonNullable<CreatePoolOptions['perKey']>;
 
 /** A task that tells the solver what to do. */
 export interface Job {
@@ -42,7 +42,7 @@ export interface Client {
   readonly retries?: number;
   readonly retryDelay?: number;
   readonly timeout?: number | undefined;
-  readonly maxAttempts?: number;
+  readonly maxCrashes?: number;
 }
 
 export type Action = { readonly at: number } & (
@@ -55,7 +55,7 @@ export type Action = { readonly at: number } & (
 export type Size = number | { readonly min: number; readonly max: number };
 
 export interface Scenario {
-  readonly pool: OpenPoolOptions & { readonly size: Size; readonly concurrency: number };
+  readonly pool: CreatePoolOptions & { readonly size: Size; readonly concurrency: number };
   readonly clients: readonly Client[];
   readonly actions: readonly Action[];
   readonly faults: readonly LinkFault[];
@@ -88,7 +88,7 @@ const few = <T>(item: fc.Arbitrary<T> | undefined): fc.Arbitrary<readonly T[]> =
 
 export const moments = fc.oneof(fc.nat(20), fc.nat(400));
 export const sizes = oneOf(1, 2, 3, { min: 0, max: 2 }, { min: 1, max: 4 });
-export const rates = record<Rate>({ limit: upTo(4), perMs: oneOf(7, 50) });
+export const rates = record<Rate>({ limit: upTo(4), interval: oneOf(7, 50) });
 export const keyLimits = record<PerKey>({
   concurrency: oneOf(1, 2, Number.POSITIVE_INFINITY),
   rate: mostly(undefined, rates),

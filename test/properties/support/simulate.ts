@@ -1,4 +1,4 @@
-import { openPool, type Pool, type PoolStatus } from 'rearguard';
+import { createPool, type Pool, type PoolStatus } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { firstValueFrom } from 'rxjs';
 import { vi } from 'vitest';
@@ -28,7 +28,7 @@ export function simulate(scenario: Scenario): Promise<Trace> {
     const executions: Execution[] = [];
     const statuses: PoolStatus[] = [];
     const worker = inlineWorker<Job, string>(recordingSolver(executions), {}, { faults: scenario.faults });
-    const pool = openPool(worker, scenario.pool);
+    const pool = createPool(worker, scenario.pool);
     const subscription = pool.status$.subscribe((status) => statuses.push(status));
     // The solver of an inline worker cannot be stopped, so its executions are ended here.
     subscription.add(

@@ -1,9 +1,9 @@
-import type { OpenPoolOptions, Pool, PoolOptions, Scheduler, SolveOptions, WorkerPool } from 'rearguard';
-import { openPool, workerPool } from 'rearguard';
+import type { CreatePoolOptions, Pool, PoolObservable, PoolOptions, Scheduler, SolveOptions } from 'rearguard';
+import { createPool, workerPool } from 'rearguard';
 import { afterEach, describe } from 'vitest';
 import { entries, note, numbersOf, once, openLedger } from '../../fixtures/contract-ledger.mjs';
 import { expectNothingLeftBehind } from '../footprint.js';
-import { expectConservation, expectEnd, fixture } from '../mission.js';
+import { expectConservation, expectEnd, fixture } from '../pools.js';
 
 /** A task for `fixtures/contract.worker.mjs`. */
 export interface Job {
@@ -23,11 +23,11 @@ export interface Job {
   readonly report?: string;
 }
 
-type OfWorkers = 'size' | 'concurrency' | 'env' | 'resourceLimits' | 'recycle' | 'startTimeout' | 'setupData' | 'logs';
-type OfBoth = 'queueCapacity' | 'batch' | 'rate' | 'grace' | 'stopTimeout';
+type OfWorkers = 'size' | 'concurrency' | 'env' | 'resourceLimits' | 'recycle' | 'startTimeout' | 'workerData' | 'logs';
+type OfBoth = 'queueCapacity' | 'batch' | 'rate' | 'gracePeriod' | 'stopTimeout';
 type CrewOptions = Pick<PoolOptions, OfWorkers> & { readonly worker: URL };
 export type MissionOptions = Pick<PoolOptions, OfBoth> & SolveOptions<Job, unknown> & { logs?: 'capture' };
-type CallsOptions = Pick<OpenPoolOptions, OfBoth | 'maxQueue' | 'perKey'>;
+type CallsOptions = Pick<CreatePoolOptions, OfBoth | 'maxQueue' | 'perKey'>;
 type Event = 'setup' | 'teardown' | 'start' | 'end' | 'abort' | 'yield';
 
 /** `onTestFinished` would come after the check that nothing is left behind. */
@@ -36,12 +36,12 @@ const cleanUps: (() => Promise<void>)[] = [];
 /** Workers (one by default), the pools on them, and what they have done. After the test, the books must be closed. */
 function crewOf(options: Partial<CrewOptions> = {}) {
   const ledger = openLedger();
-  const { worker, ...crew } = { worker: fixture('contract.worker.mjs'), size: 1, setupData: ledger, ...options };
+  const { worker, ...crew } = { worker: fixture('contract.worker.mjs'), size: 1, workerData: ledger, ...options };
   const all = (event: Event): number[] => numbersOf(ledger, event);
   return {
     mission: (scheduler: Scheduler<Job>, options?: MissionOptions) =>
       audited(workerPool<Job, unknown>({ ...crew, ...options, worker, scheduler })),
-    open: (options?: CallsOptions) => audited(openPool<Job, unknown>(worker, { ...crew, ...options })),
+    open: (options?: CallsOptions) => audited(createPool<Job, unknown>(worker, { ...crew, ...options })),
     openGate: (gate: number): void => note(ledger, 'open', gate),
     /** The tasks that this has happened to, in order. */
     all,
@@ -55,7 +55,7 @@ function crewOf(options: Partial<CrewOptions> = {}) {
   };
 }
 
-function audited<P extends WorkerPool<unknown> | Pool<Job, unknown>>(pool: P): P {
+function audited<P extends PoolObservable<unknown> | Pool<Job, unknown>>(pool: P): P {
   const watching = pool.status$.subscribe(expectConservation);
   cleanUps.push(async () => {
     await pool.terminate();

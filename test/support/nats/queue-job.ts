@@ -1,7 +1,7 @@
 import { workerPool } from 'rearguard';
 import { type NatsQueueOptions, openNatsQueue } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
-import { all } from '../mission.js';
+import { all } from '../pools.js';
 
 /** Adds the tasks to a queue, and consumes it with a worker that returns each task unchanged. */
 export async function echoThroughQueue(options: NatsQueueOptions<number>, tasks: number[] = []): Promise<number[]> {

@@ -2,9 +2,9 @@ import { Readable } from 'node:stream';
 import { inlineWorker } from 'rearguard/testing';
 import { concat, defer, lastValueFrom, type Observable, of, range, Subject, startWith, tap } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { Scheduler } from '../../../src/base/contract/scheduler.js';
+import type { Scheduler } from '../../../src/base/types/scheduler.js';
 import { fromDemand, fromThread } from '../../../src/index.js';
-import { openPool } from '../../../src/pool/api/open-pool.js';
+import { createPool } from '../../../src/pool/api/create-pool.js';
 import { solveWith } from '../../../src/pool/api/solve-with.js';
 import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { browserObservable } from '../../support/foreign.js';
@@ -44,8 +44,8 @@ const ENTRIES: [string, (scheduler: Scheduler<number>, signal: AbortSignal) => P
   ['workerPool', (scheduler, signal) => lastValueFrom(workerPool({ scheduler, worker, size: 1, signal }))],
 ];
 
-async function onPool<V>(work: (pool: ReturnType<typeof openPool<number, number>>) => Promise<V>): Promise<V> {
-  const pool = openPool(worker, { size: 1 });
+async function onPool<V>(work: (pool: ReturnType<typeof createPool<number, number>>) => Promise<V>): Promise<V> {
+  const pool = createPool(worker, { size: 1 });
   try {
     return await work(pool);
   } finally {
@@ -131,7 +131,7 @@ describe('with a signal that is aborted already', () => {
         return 1;
       },
     };
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker((given: object) => given),
       { size: 1 },
     );
@@ -141,7 +141,7 @@ describe('with a signal that is aborted already', () => {
   });
 
   it('a pool that is closed says that it is closed, to streams', async () => {
-    const pool = openPool(worker, { size: 1 });
+    const pool = createPool(worker, { size: 1 });
     await pool.close();
     expect(await why(lastValueFrom(pool.solve([1], { signal })))).toMatchObject({ name: 'PoolClosedError' });
   });

@@ -2,7 +2,7 @@ import { Duplex, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
-import { OptionError, openPool, type Pool, PoolClosedError } from '../../../src/index.js';
+import { createPool, OptionError, type Pool, PoolClosedError } from '../../../src/index.js';
 import type { Solve } from '../../../src/worker.js';
 import { settled } from '../scheduler/settled.js';
 
@@ -10,7 +10,7 @@ const pools: Pool<never, unknown>[] = [];
 
 /** Creates a pool whose worker runs on this thread. */
 function pool<T, R>(solve: (task: T, context: { enqueue(task: T): void }) => R, options = {}): Pool<T, Awaited<R>> {
-  const opened = openPool<T, Awaited<R>>((async (task, context) => solve(task, context)) as Solve<T, Awaited<R>>, {
+  const opened = createPool<T, Awaited<R>>((async (task, context) => solve(task, context)) as Solve<T, Awaited<R>>, {
     size: 2,
     ...options,
   });

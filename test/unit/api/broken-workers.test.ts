@@ -1,4 +1,4 @@
-import { type DeadLetter, openPool, type Pool, type PoolOptions, type SolveOptions } from 'rearguard';
+import { createPool, type DeadLetter, type Pool, type PoolOptions, type SolveOptions } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { lastValueFrom, toArray } from 'rxjs';
@@ -38,7 +38,7 @@ afterEach(async () => {
 function open(solve: Solver, options: PoolOptions, setup: () => unknown = () => undefined): Pool<number, unknown> {
   const hooks = { setup: () => ++started && setup() };
   const worker = inlineWorker(solve, hooks);
-  pools.push(openPool(worker, options));
+  pools.push(createPool(worker, options));
   return pools.at(-1) as Pool<number, unknown>;
 }
 
@@ -66,7 +66,7 @@ describe('a broken worker', () => {
   it.each<(typeof SHAPES)[number]>([
     ...SHAPES,
     ['a delay', {}, { retry: { ...retry, delay: 5_000 } }],
-    ['a rate for each key', {}, { key: (task) => task % 9, perKey: { rate: { limit: 1, perMs: 30 } } }],
+    ['a rate for each key', {}, { key: (task) => task % 9, perKey: { rate: { limit: 1, interval: 30 } } }],
   ])('fails no task: %s', async (_, ofPool, ofStream) => {
     const pool = open(firstIsBroken(10), { size: 4, ...ofPool });
     expect((await solveAll(pool, 60, { retry, ...ofStream })).failed).toEqual([]);
@@ -248,7 +248,7 @@ describe('a spoiled worker', () => {
 
   it('does not repeat a task beside the trap that must not run twice', async () => {
     const pool = open(spoiledBy(trap), { size: 1, concurrency: 2 });
-    expect((await solveAll(pool, 14, { maxAttempts: 1 })).failed).toEqual([10, 11]);
+    expect((await solveAll(pool, 14, { maxCrashes: 1 })).failed).toEqual([10, 11]);
   });
 
   class LibraryError extends Error {}

@@ -1,15 +1,15 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { type Outcome, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { createPool, type Outcome, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { concat, from, lastValueFrom, map, NEVER, Observable, range, Subject, toArray } from 'rxjs';
 import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
-import { latest } from '../../support/mission.js';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
+import { latest } from '../../support/pools.js';
 import { runs, runsMs } from '../../support/property-runs.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
@@ -238,7 +238,7 @@ describe('onOutcome', () => {
   it('runs in the context of the subscriber, and its error after the end is a warning', async () => {
     const storage = new AsyncLocalStorage<string>();
     const contexts = new Set<unknown>();
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker((n: number) => wait(n)),
       { size: 1 },
     );
@@ -265,7 +265,7 @@ describe('onOutcome', () => {
     async function* popped() {
       for (;;) yield await wait(10).then(() => taken.push(taken.length) - 1);
     }
-    const pool = openPool(echo, { size: 1 });
+    const pool = createPool(echo, { size: 1 });
     const source$ =
       where === 'at once' ? pullFrom(popped) : pullFrom(popped, { onDropped: (n) => heard.push(n) }).pipe(map(Number));
     collect(source$.pipe(solveWith(pool, { onOutcome: ({ task }) => heard.push(task) })));
@@ -335,7 +335,7 @@ it('a dead letter without an order does not wait for processResult', async () =>
 });
 
 it('ordered outcomes have failed tasks in their turn', async () => {
-  const pool = openPool(
+  const pool = createPool(
     inlineWorker((n: number) => (n === 0 ? wait(50) : Promise.reject(NO))),
     { size: 2, batch: 1 },
   );

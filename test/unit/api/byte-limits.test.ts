@@ -1,8 +1,8 @@
-import { mapAsync, openPool, type Pool } from 'rearguard';
+import { createPool, mapAsync, type Pool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { Observable } from 'rxjs';
 import { describe, expect, test } from 'vitest';
-import { all } from '../../support/mission.js';
+import { all } from '../../support/pools.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 const BYTES = 32 * 1024;
@@ -40,7 +40,7 @@ const peakOfTasks = (consume: Consume, task: (id: number) => Upload, queueBytes:
         yield task(id);
       }
     }
-    const pool = openPool(worker, { size: 2, queueBytes, queueCapacity: 1_000 });
+    const pool = createPool(worker, { size: 2, queueBytes, queueCapacity: 1_000 });
     await all(consume(pool, tasks(), () => wait(5).then(() => void saved++)));
     await pool.close();
     expect(saved).toBe(count);
@@ -93,7 +93,7 @@ describe.each(['returned', 'yielded'] as const)('resultBytes counts a %s result'
       function* yielded() {
         for (let part = 0; part < COUNT / 2; part++) yield returned();
       }
-      const pool = openPool(inlineWorker<number, unknown>({ returned, yielded }[solver]), { size: 2 });
+      const pool = createPool(inlineWorker<number, unknown>({ returned, yielded }[solver]), { size: 2 });
       for await (const _ of pool.iterate(Array(solver === 'returned' ? COUNT : 2).keys(), { resultBytes: LIMIT })) {
         await wait(5);
         expect(held--).toBeLessThanOrEqual(MAX_HELD);

@@ -1,11 +1,11 @@
-import { type OpenPoolOptions, openPool, QueueFullError } from 'rearguard';
+import { type CreatePoolOptions, createPool, QueueFullError } from 'rearguard';
 import { afterEach, describe, expect, test } from 'vitest';
 import { settled } from '../scheduler/settled.js';
 
 /** A pool on this thread whose tasks run until `finish` is called. */
-function held(options: OpenPoolOptions) {
+function held(options: CreatePoolOptions) {
   const running: (() => void)[] = [];
-  const pool = openPool<number, number>((n) => new Promise((resolve) => running.push(() => resolve(n))), options);
+  const pool = createPool<number, number>((n) => new Promise((resolve) => running.push(() => resolve(n))), options);
   const finish = async (count = running.length): Promise<void> => {
     for (const end of running.splice(0, count)) end();
     await settled();

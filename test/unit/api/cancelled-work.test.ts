@@ -1,8 +1,8 @@
-import { mapAsync, type OpenPoolOptions, openPool, type Pool } from 'rearguard';
+import { type CreatePoolOptions, createPool, mapAsync, type Pool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { firstValueFrom, lastValueFrom, noop, switchMap, take, timer } from 'rxjs';
 import { describe, expect, test } from 'vitest';
-import { latest, until } from '../../support/mission.js';
+import { latest, until } from '../../support/pools.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 const FOREVER = 1_000_000;
@@ -30,30 +30,30 @@ function expectSoonAfter(time: number, earliest: number): void {
 }
 
 describe.each([true, false])('a worker that ignores a cancellation (shared memory: %s)', (hasSharedMemory) => {
-  const withPool = (options: OpenPoolOptions, use: (pool: Pool<number, number>) => Promise<void>) =>
+  const withPool = (options: CreatePoolOptions, use: (pool: Pool<number, number>) => Promise<void>) =>
     inVirtualTime(
       async () => {
-        const pool = openPool(worker, { size: 1, ...options });
+        const pool = createPool(worker, { size: 1, ...options });
         await use(pool);
         await pool.terminate();
       },
       { hasSharedMemory },
     );
 
-  test.each([undefined, 0, 2_000])('is replaced after `grace` (%s) if a call waits', (grace) =>
-    withPool({ grace }, async (pool) => {
+  test.each([undefined, 0, 2_000])('is replaced after `gracePeriod` (%s) if a call waits', (gracePeriod) =>
+    withPool({ gracePeriod }, async (pool) => {
       await runAndCancel(pool, FOREVER);
-      expectSoonAfter(await pool.run(1), CANCEL_AT + (grace ?? 250));
+      expectSoonAfter(await pool.run(1), CANCEL_AT + (gracePeriod ?? 250));
     }),
   );
 
-  test.each<OpenPoolOptions>([
+  test.each<CreatePoolOptions>([
     {},
     { size: 2 },
     { size: { min: 0, max: 2 } },
     { concurrency: 3 },
     { batch: 4 },
-    { recycle: { afterTasks: 1 } },
+    { recycle: { maxTasks: 1 } },
   ])('is replaced after switchMap, with %j', (options) =>
     withPool(options, async (pool) => {
       const results$ = timer(0, CANCEL_AT).pipe(
@@ -91,7 +91,7 @@ describe.each([true, false])('a worker that ignores a cancellation (shared memor
     }));
 
   test('is still held to the `timeout` of the task', () =>
-    withPool({ grace: 200 }, async (pool) => {
+    withPool({ gracePeriod: 200 }, async (pool) => {
       await runAndCancel(pool, FOREVER, { timeout: 500 });
       expectSoonAfter(await lossTime(pool), 500 + 200);
     }));
@@ -113,7 +113,7 @@ describe.each([true, false])('a worker that ignores a cancellation (shared memor
 test.each(['unsubscribing', 'aborting'])('%s starts no queued task of a paused stream', (how) =>
   inVirtualTime(async () => {
     let started = 0;
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker((_task: number) => ++started),
       { size: 1 },
     );

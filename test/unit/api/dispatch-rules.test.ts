@@ -1,8 +1,8 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { EMPTY, expand, mergeMap, of, range, takeUntil, timer } from 'rxjs';
 import { expect, test } from 'vitest';
-import { all, latest } from '../../support/mission.js';
+import { all, latest } from '../../support/pools.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 /** A task is its duration, and its result is the time at which it ended. */
@@ -10,7 +10,7 @@ const sleep = (ms: number) => wait(ms).then(() => Date.now());
 
 test.each([5, 6])('%i tasks start at once on two workers with three slots each', (count) =>
   inVirtualTime(async () => {
-    const pool = openPool(inlineWorker(sleep), { size: 2, concurrency: 3 });
+    const pool = createPool(inlineWorker(sleep), { size: 2, concurrency: 3 });
     await pool.ready;
     expect(Math.max(...(await pool.map(Array(count).fill(100))))).toBeLessThan(200);
     await pool.close();
@@ -19,10 +19,10 @@ test.each([5, 6])('%i tasks start at once on two workers with three slots each',
 
 test.each([
   ['their key', {}, { key: () => 'a' }],
-  ['the rate', { rate: { limit: 1, perMs: 100 } }, {}],
+  ['the rate', { rate: { limit: 1, interval: 100 } }, {}],
 ])('tasks that wait for %s start no further workers', (_, poolOptions, options) =>
   inVirtualTime(async () => {
-    const pool = openPool(inlineWorker(sleep), { size: { min: 0, max: 4 }, ...poolOptions });
+    const pool = createPool(inlineWorker(sleep), { size: { min: 0, max: 4 }, ...poolOptions });
     await pool.map([10, 10, 10, 10], options);
     expect(pool.size).toBe(1);
     await pool.close();
@@ -31,7 +31,7 @@ test.each([
 
 test('a succession of short streams does not starve a long one', () =>
   inVirtualTime(async () => {
-    const pool = openPool(inlineWorker(sleep), { size: 1 });
+    const pool = createPool(inlineWorker(sleep), { size: 1 });
     const chain$ = of(0).pipe(expand((now) => (now < 2_000 ? pool.solve([10]) : EMPTY)));
     const [ends] = await Promise.all([pool.map(Array(20).fill(10)), all(range(3).pipe(mergeMap(() => chain$)))]);
     expect(ends.at(-1)).toBeLessThan(1_200);
@@ -41,7 +41,7 @@ test('a succession of short streams does not starve a long one', () =>
 test('a task that must run alone after a crash is not starved by a busy stream', () =>
   inVirtualTime(async () => {
     const faults = [{ worker: 1, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
-    const pool = openPool(inlineWorker(sleep, {}, { faults }), { size: 1, concurrency: 3 });
+    const pool = createPool(inlineWorker(sleep, {}, { faults }), { size: 1, concurrency: 3 });
     const durations = Array.from({ length: 300 }, (_, i) => 7 + (i % 5));
     const [end] = await Promise.all([pool.run(5), pool.map(durations)]);
     expect(end).toBeLessThan(Date.now() / 2);
@@ -54,7 +54,7 @@ test('endless generators share a small result buffer, with each other and with n
     const worker = inlineWorker(function* (name: string) {
       for (;;) yield name;
     });
-    const pool = openPool(worker, { size: 3 });
+    const pool = createPool(worker, { size: 3 });
     const processResult = (name: string) => wait(10).then(() => name);
     const names = await all(
       pool.solve(['a', 'b', 'c'], { resultCapacity: 1, processResult }).pipe(takeUntil(timer(400))),
@@ -70,7 +70,7 @@ test('a call gets its own result although earlier calls have children, and cance
       await wait(10);
       return name;
     });
-    const pool = openPool(worker, { size: 1 });
+    const pool = createPool(worker, { size: 1 });
     await pool.run('parent');
     const controller = new AbortController();
     const calls = [pool.run('a'), pool.run('b', { signal: controller.signal }).catch(() => 'aborted'), pool.run('c')];
@@ -81,7 +81,7 @@ test('a call gets its own result although earlier calls have children, and cance
   }));
 
 test.each(['key', 'priority'])('a stream errors with what `%s` throws for a child task', async (option) => {
-  const pool = openPool(
+  const pool = createPool(
     inlineWorker<number, void>((depth, { enqueue }) => enqueue(depth + 1)),
     { size: 1 },
   );
@@ -106,7 +106,7 @@ test("close({ waiting: 'cancel' }) finishes running tasks, but not their retries
       enqueue('child');
       return name;
     });
-    const pool = openPool(worker, { size: 1, concurrency: 2, batch: 4 });
+    const pool = createPool(worker, { size: 1, concurrency: 2, batch: 4 });
     const results = all(pool.solve(['parent', 'fails', 'a', 'b'], { retry: 1 }));
     await wait(50);
     await pool.close({ waiting: 'cancel' });
@@ -121,7 +121,7 @@ test.each([true, false])(
     inVirtualTime(
       async () => {
         const faults = [{ worker: 1, direction: 'to-worker', frame: 1, do: 'delay', ms: 60_000 }] as const;
-        const pool = openPool(inlineWorker(sleep, {}, { faults }), { size: 1, grace: 100 });
+        const pool = createPool(inlineWorker(sleep, {}, { faults }), { size: 1, gracePeriod: 100 });
         expect(await pool.run(1, { timeout: 200, retry: 1 })).toBeLessThan(500);
         await pool.close();
       },

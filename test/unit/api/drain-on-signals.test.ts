@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { OptionError } from '../../../src/base/errors/error-classes.js';
 import { drainOn } from '../../../src/platform/node/signals/drain-on-signal.js';
 import type { Signals } from '../../../src/platform/platform-types.js';
+import { createPool } from '../../../src/pool/api/create-pool.js';
 import { drainOnSignals } from '../../../src/pool/api/drain-on-signals.js';
-import { openPool } from '../../../src/pool/api/open-pool.js';
 import { workerPool } from '../../../src/pool/api/worker-pool.js';
 
 const NUMBERS: Record<string, number> = { SIGINT: 2, SIGTERM: 15, SIGHUP: 1 };
@@ -140,7 +140,7 @@ const listeners = (): number => process.listenerCount('SIGTERM') + process.liste
 
 it('listens for a pool until that is gone, also if it ended by itself', async () => {
   const before = listeners();
-  const pool = openPool(solver, { size: 1 });
+  const pool = createPool(solver, { size: 1 });
   drainOnSignals(pool);
   expect(listeners()).toBe(before + 2);
   await pool.close();

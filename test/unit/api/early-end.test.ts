@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import {
+  createPool,
   fromDemand,
   fromThread,
   OptionError,
-  openPool,
   PoolClosedError,
   pullFrom,
   type Scheduler,
@@ -32,8 +32,8 @@ import {
 } from 'rxjs';
 import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
-import { latest } from '../../support/mission.js';
 import { collect, counted, FAIL_IF_INTERRUPTED, fakeTimeForEach, settle } from '../../support/pipes.js';
+import { latest } from '../../support/pools.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
 
@@ -156,7 +156,7 @@ describe('a drain', () => {
   });
 
   it('of an open pool lists them in the error of the stream, or completes it', async () => {
-    const pool = openPool(worker, { size: 1, queueCapacity: 8 });
+    const pool = createPool(worker, { size: 1, queueCapacity: 8 });
     const [short, long] = [
       collect(pool.solve(range(0, 50), FAIL_IF_INTERRUPTED)),
       collect(pool.solve(range(0, 2000), FAIL_IF_INTERRUPTED)),
@@ -164,7 +164,7 @@ describe('a drain', () => {
     await settle(pool.close());
     expect([short.values.length, short.ending]).toEqual([50, 'complete']);
     expect(long.ending).toBeInstanceOf(PoolClosedError);
-    expect(long.values.length + (long.ending as PoolClosedError).givenUp.length).toBe(2000);
+    expect(long.values.length + (long.ending as PoolClosedError).cancelledTasks.length).toBe(2000);
   });
 });
 
@@ -318,7 +318,7 @@ describe('a scheduler is closed', () => {
     });
 
     it('is thrown at a loop that breaks', async () => {
-      const pool = openPool(worker, { size: 1 });
+      const pool = createPool(worker, { size: 1 });
       const loop = async () => {
         for await (const _ of pool.iterate(throwing)) break;
       };
@@ -475,7 +475,7 @@ describe('a stream that reads ahead', () => {
 describe('close', () => {
   it("with waiting: 'cancel' finishes only what runs", async () => {
     const slow = inlineWorker((n: number) => wait(1000).then(() => n));
-    const pool = openPool(slow, { size: 2 });
+    const pool = createPool(slow, { size: 2 });
     const calls = Promise.allSettled([...counted(9)].map((n) => pool.run(n)));
     const { pool$, run } = mission(from(counted(9)), { worker: slow, size: 2, ...FAIL_IF_INTERRUPTED });
     await vi.advanceTimersByTimeAsync(500);
@@ -483,17 +483,17 @@ describe('close', () => {
     await settle(pool.close({ waiting: 'cancel' }));
     const ends = (await calls).map((end) => (end.status === 'fulfilled' ? end.value : end.reason.name));
     expect(ends).toEqual([0, 1, ...Array(7).fill('PoolClosedError')]);
-    expect([run.values, (run.ending as PoolClosedError).givenUp.length]).toEqual([[0, 1], 7]);
+    expect([run.values, (run.ending as PoolClosedError).cancelledTasks.length]).toEqual([[0, 1], 7]);
   });
 
   it('refuses a wrong option, and stays open', async () => {
-    const pool = openPool(worker, { size: 1 });
+    const pool = createPool(worker, { size: 1 });
     await expect(pool.close({ waiting: 'drop' as never })).rejects.toBeInstanceOf(OptionError);
     await settle(Promise.all([pool.run(1), pool.close()]));
   });
 
   it('says nothing while it makes progress, and names what it waits for once it does not', async () => {
-    const pool = openPool(worker, { size: 1 });
+    const pool = createPool(worker, { size: 1 });
     collect(pool.solve(counted(11), { processResult: (n) => (n < 10 ? wait(4000) : new Promise(() => undefined)) }));
     void pool.close();
     await vi.advanceTimersByTimeAsync(40_000);
@@ -504,7 +504,7 @@ describe('close', () => {
   });
 
   it('settles with 1,200 workers', async () => {
-    const pool = openPool(worker, { size: 1200 });
+    const pool = createPool(worker, { size: 1200 });
     await settle();
     await settle(pool.close());
     expect(pool.size).toBe(0);

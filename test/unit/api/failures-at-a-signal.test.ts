@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { type DeadLetter, drainOnSignals, openPool, PoolClosedError, workerPool } from 'rearguard';
+import { createPool, type DeadLetter, drainOnSignals, PoolClosedError, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { filter, firstValueFrom, lastValueFrom, toArray } from 'rxjs';
@@ -48,7 +48,7 @@ describe('a task that fails when a signal comes', () => {
   });
 
   it.each(['cancel', 'finish'] as const)('is cancelled if its error comes first, with waiting: %s', async (waiting) => {
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker<string, never>(() => Promise.reject(killed())),
       { size: 1 },
     );
@@ -59,13 +59,13 @@ describe('a task that fails when a signal comes', () => {
     );
     await firstValueFrom(pool.status$.pipe(filter(({ waitingRetry, failed }) => waitingRetry + failed > 0)));
     signal();
-    await expect(end).rejects.toMatchObject({ givenUp: ['a'] });
+    await expect(end).rejects.toMatchObject({ cancelledTasks: ['a'] });
     expect(outcomes).toMatchObject([{ status: 'cancelled', reason: expect.any(PoolClosedError) }]);
     await pool.close();
   });
 
   it('gives its own error to a call, whose caller decides', async () => {
-    const pool = openPool(inlineWorker<string, never>(interrupted), { size: 1 });
+    const pool = createPool(inlineWorker<string, never>(interrupted), { size: 1 });
     drainOnSignals(pool, { signals });
     await expect(pool.run('a')).rejects.toThrow('exit code 1');
     await pool.close();

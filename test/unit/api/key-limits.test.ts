@@ -1,6 +1,6 @@
-import { type OpenPoolOptions, OptionError, type SolveOptions } from 'rearguard';
+import { type CreatePoolOptions, OptionError, type SolveOptions } from 'rearguard';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { all, expectConservation, latest } from '../../support/mission.js';
+import { all, expectConservation, latest } from '../../support/pools.js';
 import { scaled } from '../../support/property-runs.js';
 import { after, finish, open } from './virtual-pool.js';
 
@@ -9,12 +9,12 @@ afterEach(() => void vi.useRealTimers());
 
 const initial = (task: string): string => task.charAt(0);
 
-const rate = { limit: 2, perMs: 5000 };
+const rate = { limit: 2, interval: 5000 };
 const fair = { fair: true, concurrency: Number.POSITIVE_INFINITY };
 
 describe.each(['a stream', 'calls'])('in %s', (way) => {
   const retry = { attempts: 2 };
-  test.each<[string, OpenPoolOptions, string, string]>([
+  test.each<[string, CreatePoolOptions, string, string]>([
     ['one task of a key runs at a time by default', { size: 3, perKey: {} }, 'a1 a2 b1', 'a1@0 b1@0 a2@1'],
     [
       'concurrency limits each key',
@@ -62,14 +62,14 @@ describe('perKey', () => {
   });
 
   test('keeps the rate of a key that has no task, without a timer', async () => {
-    const { pool, begun } = await open({ size: 1, perKey: { rate: { limit: 1, perMs: 9000 } } });
+    const { pool, begun } = await open({ size: 1, perKey: { rate: { limit: 1, interval: 9000 } } });
     await finish(pool.run('a1', { key: 0 }));
     await finish(pool.run('a2', { key: 0 }), pool.run('b1'), pool.close());
     expect(begun()).toBe('a1@0 b1@1 a2@9');
   });
 
   test('counts a task that has timed out until its worker gives it up', async () => {
-    const { pool, begun } = await open({ size: 2, grace: 9000 });
+    const { pool, begun } = await open({ size: 2, gracePeriod: 9000 });
     await finish(pool.run('a1++', { key: 'a', timeout: 500 }), pool.run('a2', { key: 'a' }));
     expect(begun()).toBe('a1++@0 a2@3');
   });
@@ -109,7 +109,7 @@ test.each<[SolveOptions<string, string>, RegExp]>([
     { key: initial, perKey: { concurrency: 0 } },
     /^perKey.concurrency must be a whole number from 1, or Infinity: got 0/,
   ],
-  [{ key: initial, perKey: { rate: { limit: 1, perMs: 0 } } }, /^perKey.rate.perMs must be/],
+  [{ key: initial, perKey: { rate: { limit: 1, interval: 0 } } }, /^perKey.rate.interval must be/],
   [{ key: initial, perKey: fair }, /^perKey.fair must be left out where results come in the order/],
   [{ id: initial }, /^id must be left out without a journal .* distinct/],
   [{ ordered: false }, /^ordered must be left out of map/],

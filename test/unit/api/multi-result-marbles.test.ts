@@ -1,9 +1,9 @@
-import { openPool, workerPool } from 'rearguard';
+import { createPool, workerPool } from 'rearguard';
 import { inlineWorker, type LinkFault } from 'rearguard/testing';
 import { concat, delay, interval, map, NEVER, of, take, throwError, timer } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it } from 'vitest';
-import { all } from '../../support/mission.js';
+import { all } from '../../support/pools.js';
 
 function marbles(test: (helpers: Parameters<Parameters<TestScheduler['run']>[0]>[0]) => void): void {
   new TestScheduler((actual, expected) => expect(actual).toEqual(expected)).run(test);
@@ -95,7 +95,7 @@ it('has room for no more results than resultCapacity, of many tasks at once', as
   let made = 0;
   let taken = 0;
   let most = 0;
-  const pool = openPool(
+  const pool = createPool(
     inlineWorker(async function* (count: number) {
       for (let n = 0; n < count; n++) {
         made++;
@@ -121,7 +121,7 @@ it('has room for no more results than resultCapacity, of many tasks at once', as
 });
 
 it('starts other tasks while endless ones wait for a slow consumer', async () => {
-  const pool = openPool(
+  const pool = createPool(
     inlineWorker((task: string) => (task === 'endless' ? interval(0).pipe(map(String)) : of(task))),
     { size: 2 },
   );

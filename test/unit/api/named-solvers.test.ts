@@ -1,10 +1,10 @@
-import { openPool, sharedPool, solveWith, workerPool } from 'rearguard';
+import { createPool, sharedPool, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { exposeSolvers } from 'rearguard/worker';
 import { of } from 'rxjs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { all, latest } from '../../support/mission.js';
+import { all, latest } from '../../support/pools.js';
 
 const solvers = {
   double: (n: number) => 2 * n,
@@ -16,7 +16,7 @@ const solvers = {
 };
 
 function open(options = {}) {
-  const pool = openPool(inlineWorker(solvers), { size: 1, ...options });
+  const pool = createPool(inlineWorker(solvers), { size: 1, ...options });
   onTestFinished(() => pool.close());
   return pool;
 }
@@ -71,9 +71,9 @@ test('the status counts and measures each solver apart', async () => {
   expect(latest(pool.status$)).toMatchObject({
     total: 4,
     solvers: {
-      double: { pulled: 3, done: 3, failed: 0, ranMs: { max: expect.any(Number) } },
+      double: { pulled: 3, done: 3, failed: 0, runTime: { max: expect.any(Number) } },
       parse: { pulled: 1, done: 0, failed: 1, retried: 1 },
-      countDown: { pulled: 0, ranMs: undefined },
+      countDown: { pulled: 0, runTime: undefined },
     },
   });
 });
@@ -99,7 +99,7 @@ test('maxQueue counts the calls of all solvers, and a signal cancels only its ow
 });
 
 test('a shared pool is replaced when one of its solvers has changed', async () => {
-  const shared = (solve: (n: number) => number) => sharedPool('named', () => openPool(inlineWorker({ solve })));
+  const shared = (solve: (n: number) => number) => sharedPool('named', () => createPool(inlineWorker({ solve })));
   const [first, same, other] = [shared(solvers.double), shared(solvers.double), shared((n) => n)];
   await Promise.all([first.close(), other.close()]);
   expect([same === first, other === first]).toEqual([true, false]);

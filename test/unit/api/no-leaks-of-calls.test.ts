@@ -2,7 +2,7 @@ import { getEventListeners } from 'node:events';
 import { setImmediate as turn } from 'node:timers/promises';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
-import { openPool } from '../../../src/pool/api/open-pool.js';
+import { createPool } from '../../../src/pool/api/create-pool.js';
 import type { Pool } from '../../../src/pool/api/pool.js';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { OldController } from '../../support/foreign.js';
@@ -213,7 +213,7 @@ describe.each(SIGNALS)('nothing stays on %s', (_, make) => {
 
   it.each(CALLS)('of a call, when %s', async (_, path) => {
     const { signal, abort, left } = make();
-    const pool = openPool(solver, { size: 1, stopTimeout: 50, grace: 1 });
+    const pool = createPool(solver, { size: 1, stopTimeout: 50, gracePeriod: 1 });
     await path({ pool, signal, abort }).catch(() => undefined);
     await turn();
     expect(left()).toBe(0);
@@ -222,7 +222,7 @@ describe.each(SIGNALS)('nothing stays on %s', (_, make) => {
 
   it.each(TRANSFORMS)('of a pair of web streams, when %s', async (_, path) => {
     const { signal, abort, left } = make();
-    const pool = openPool(solver, { size: 1, stopTimeout: 50 });
+    const pool = createPool(solver, { size: 1, stopTimeout: 50 });
     await path({ pool, signal, abort }, pool.transform({ signal })).catch(() => undefined);
     await pool.terminate();
     expect(left()).toBe(0);

@@ -4,9 +4,9 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { inlineWorker } from 'rearguard/testing';
 import { EMPTY, Observable, type Subscriber, take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import type { Scheduler } from '../../../src/base/contract/scheduler.js';
+import type { Scheduler } from '../../../src/base/types/scheduler.js';
 import { fromDemand } from '../../../src/index.js';
-import { openPool } from '../../../src/pool/api/open-pool.js';
+import { createPool } from '../../../src/pool/api/create-pool.js';
 import type { Pool } from '../../../src/pool/api/pool.js';
 import { solveWith } from '../../../src/pool/api/solve-with.js';
 import { workerPool } from '../../../src/pool/api/worker-pool.js';
@@ -431,7 +431,7 @@ function scene(make: Make): Scene {
     controller,
     signal: controller.signal,
     things,
-    pool: openPool(solver, { size: 1, stopTimeout: 50, queueCapacity: 4 }),
+    pool: createPool(solver, { size: 1, stopTimeout: 50, queueCapacity: 4 }),
     scheduler(values, behind = 'ends') {
       const thing = make(values, behind);
       things.push(thing);

@@ -1,11 +1,11 @@
-import { drainOnSignals, mapAsync, openPool, pullFrom, solveWith, type WorkerPool, workerPool } from 'rearguard';
+import { createPool, drainOnSignals, mapAsync, type PoolObservable, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { type AnyAction, applyMiddleware, legacy_createStore } from 'redux';
 import { combineEpics, createEpicMiddleware, type Epic, ofType } from 'redux-observable';
 import * as rx from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { latest } from '../../support/mission.js';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
+import { latest } from '../../support/pools.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
 
@@ -102,7 +102,7 @@ describe('a graceful shutdown', () => {
     ],
     ['a shared pool', (count) => pullFrom(rows).pipe(count, solveWith(inlineWorker(taking(3))), rx.share())],
   ])('stops %s, and flushes the buffers on both sides of the pool', async (_, head) => {
-    const pool = openPool(quick, SMALL);
+    const pool = createPool(quick, SMALL);
     const [pulled, onInterrupted] = [vi.fn(), vi.fn()];
     const run = collect(
       head(rx.tap(pulled)).pipe(batches, solveWith(pool, { onInterrupted }), batches, mapAsync(taking(1))),
@@ -111,7 +111,9 @@ describe('a graceful shutdown', () => {
     void pool.close();
     await vi.advanceTimersByTimeAsync(1000);
     expect([run.ending, run.values.length, vi.getTimerCount()]).toEqual(['complete', pulled.mock.calls.length, 0]);
-    expect(onInterrupted.mock.calls).toEqual([[expect.objectContaining({ done: run.values.length, givenUp: [] })]]);
+    expect(onInterrupted.mock.calls).toEqual([
+      [expect.objectContaining({ done: run.values.length, cancelledTasks: [] })],
+    ]);
   });
 
   const inTwo = (solve: Step) => (shared$: Numbers) =>
@@ -137,7 +139,7 @@ describe('a graceful shutdown', () => {
     ['connect', (solve) => rx.connect(inTwo(solve))],
     ['share', (solve) => rx.pipe(rx.share(), inTwo(solve))],
   ])('stops the head if the pool is used in the branches of %s', async (_, branch) => {
-    const pool = openPool(quick, SMALL);
+    const pool = createPool(quick, SMALL);
     const pulled = vi.fn();
     const solve = solveWith(pool, { onInterrupted: vi.fn() });
     const run = collect(pullFrom(rows).pipe(rx.tap(pulled), branch(solve)));
@@ -164,10 +166,10 @@ describe('a graceful shutdown', () => {
       ['mergeMap', (inner) => rx.mergeMap(inner, 4)],
       ['mapAsync', (inner) => mapAsync(inner, { concurrency: 4 })],
     ])('stops a pipeline that opens a stream for each value in %s', async (_, flatten) => {
-      const pool = openPool(quick, SMALL);
+      const pool = createPool(quick, SMALL);
       const source = counted(10_000);
       const reported: unknown[] = [];
-      const solve = solveWith(pool, { onInterrupted: ({ givenUp }) => void reported.push(...givenUp) });
+      const solve = solveWith(pool, { onInterrupted: ({ cancelledTasks }) => void reported.push(...cancelledTasks) });
       const run = collect(
         pullFrom(source).pipe(
           flatten((n) => rx.of(n).pipe(solve)),
@@ -222,7 +224,7 @@ describe('a graceful shutdown', () => {
 
   it('leaves no signal handler for the finished streams of a pipeline that is still open', async () => {
     const listeners = process.listenerCount('SIGUSR2');
-    const pool = openPool(quick, SMALL);
+    const pool = createPool(quick, SMALL);
     drainOnSignals(pool, { signals: ['SIGUSR2'] });
     const run = rx
       .concat(rx.of(1), rx.NEVER)
@@ -255,7 +257,7 @@ describe('a graceful shutdown', () => {
   });
 
   it('reports no interruption if all input had been read', async () => {
-    const pool = openPool(quick, SMALL);
+    const pool = createPool(quick, SMALL);
     const onInterrupted = vi.fn();
     const run = collect(pullFrom([1, 2]).pipe(mapAsync(taking(100)), solveWith(pool, { onInterrupted })));
     await vi.advanceTimersByTimeAsync(150);
@@ -277,7 +279,7 @@ describe('a graceful shutdown', () => {
       });
       const end = stuck<number>();
       const listeners = process.listenerCount('SIGUSR2');
-      const onStart = (pool$: WorkerPool<unknown>) => drainOnSignals(pool$, { signals: ['SIGUSR2'] });
+      const onStart = (pool$: PoolObservable<unknown>) => drainOnSignals(pool$, { signals: ['SIGUSR2'] });
       const run = collect(pullFrom([1, 2, 3]).pipe(solveWith(quick, { ...SMALL, onStart }), batches, save(end.pass)));
       await vi.advanceTimersByTimeAsync(500);
       expect(process.listenerCount('SIGUSR2')).toBe(listeners + 1);
@@ -291,7 +293,7 @@ describe('a graceful shutdown', () => {
 });
 
 it('solveWith(worker) gives each subscriber its own pool, status and quorum', async () => {
-  const pools: WorkerPool<unknown>[] = [];
+  const pools: PoolObservable<unknown>[] = [];
   let callers = 0;
   const results$ = rx
     .defer(() => rx.range(10 * callers++, 2))
@@ -319,7 +321,7 @@ describe('with redux-observable', () => {
   }
 
   it('imports finish although they dispatch progress while others wait', async () => {
-    const pool = openPool(quick, SMALL);
+    const pool = createPool(quick, SMALL);
     const importRows = () =>
       pool.solve(numbers(5)).pipe(
         rx.tap(() => void store.dispatch({ type: 'progress' })),
@@ -334,7 +336,7 @@ describe('with redux-observable', () => {
   });
 
   it('closing the pool of one epic does not stop the epic that feeds it', async () => {
-    const pool = openPool(quick, SMALL);
+    const pool = createPool(quick, SMALL);
     const store = storeWith(
       (action$) =>
         action$.pipe(
@@ -358,7 +360,7 @@ describe('with redux-observable', () => {
   });
 
   it.each(['found', 'upload'])('a busy epic does not delay a search that dispatches "%s"', async (type) => {
-    const pool = openPool(quick, SMALL);
+    const pool = createPool(quick, SMALL);
     const found = vi.fn(() => ({ type }));
     const store = storeWith(
       (action$) => action$.pipe(ofType('upload'), mapAsync(stuck<AnyAction>().pass)),
@@ -429,7 +431,7 @@ describe('like a for await loop', () => {
     ['a fast pool before mapAsync', rx.pipe(solveWith(instant, { size: 2 }), mapAsync(taking(300)))],
     [
       'a loop over iterate',
-      (tasks$) => pullFrom(openPool(instant, { size: 2 }).iterate(tasks$)).pipe(mapAsync(taking(300))),
+      (tasks$) => pullFrom(createPool(instant, { size: 2 }).iterate(tasks$)).pipe(mapAsync(taking(300))),
     ],
   ])('%s that consumes steadily does not trip an upstream timeout', async (_, consume) => {
     const error = vi.fn();

@@ -1,9 +1,9 @@
-import { openPool, type Pool, type WorkerPool, workerPool } from 'rearguard';
+import { createPool, type Pool, type PoolObservable, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { Solve } from 'rearguard/worker';
 import { NEVER } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
-import { all, expectConservation, latest, until } from '../../support/mission.js';
+import { all, expectConservation, latest, until } from '../../support/pools.js';
 import { withoutStall } from '../../support/without-stall.js';
 import { settled } from '../scheduler/settled.js';
 
@@ -20,7 +20,7 @@ function held(options = {}) {
       signal.addEventListener('abort', () => reject(signal.reason));
     });
   };
-  const pool = openPool(solve, { size: 1, ...options });
+  const pool = createPool(solve, { size: 1, ...options });
   pools.push(pool);
   /** Releases the running tasks repeatedly. */
   const letGo = async (): Promise<void> => {
@@ -123,7 +123,7 @@ describe('pause() of a mission', () => {
     begun.push(n);
     return n;
   });
-  const mission = (scheduler: () => Iterable<number>): WorkerPool<number> => {
+  const mission = (scheduler: () => Iterable<number>): PoolObservable<number> => {
     begun.length = 0;
     return workerPool({ scheduler, worker, size: 1 });
   };

@@ -1,5 +1,5 @@
 import { Builder, ByteBuffer } from 'flatbuffers';
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { expect, test } from 'vitest';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
@@ -27,7 +27,7 @@ test.each<[string, (id: number) => unknown, (payload: never) => unknown]>([
   ['an object', (id) => Object.assign(row, { id }), ({ id }: typeof row) => id],
   ['a Map', (id) => map.set('id', id), (entries: typeof map) => entries.get('id')],
 ])('payload may reuse %s', async (_, payload, decode) => {
-  const pool = openPool(
+  const pool = createPool(
     inlineWorker((value: unknown) => decode(value as never)),
     { size: 2, batch: 16 },
   );
@@ -49,7 +49,7 @@ test.each([true, false])(
           if (id % 30 === 0 && attempt === 1) throw new Error('try again');
           return id;
         });
-        const pool = openPool(worker, { size: 2, batch: 16, queueCapacity: 200 });
+        const pool = createPool(worker, { size: 2, batch: 16, queueCapacity: 200 });
         const payload = (id: number) => {
           encoded.push(id);
           return Object.assign(row, { id });
@@ -70,7 +70,7 @@ test('a payload that throws or cannot be cloned fails alone, and none in its bat
     if (id === 50) throw new Error('malformed');
     return id === 90 ? Symbol() : id;
   };
-  const pool = openPool(
+  const pool = createPool(
     inlineWorker((id: unknown) => id),
     { size: 1, batch: 16 },
   );

@@ -10,7 +10,7 @@ vi.mock('../../../src/platform/node/process-warnings.js', () => ({
     if (!warnings.some((each) => each.startsWith(code))) warnings.push(`${code}: ${message()}`);
   },
 }));
-const { mapAsync, openPool, pullFrom, solveWith } = await import('rearguard');
+const { mapAsync, createPool, pullFrom, solveWith } = await import('rearguard');
 const { inlineWorker } = await import('rearguard/testing');
 
 fakeTimeForEach();
@@ -95,7 +95,7 @@ it.each([1, Infinity])(
     for (const n of counted(6)) await settle(rx.lastValueFrom(solve(n)));
     expect(warnings).toEqual([]);
     await settle(rx.lastValueFrom(rx.range(6).pipe(rx.mergeMap(solve, limit))));
-    expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_POOL_PER_VALUE.*openPool/)]);
+    expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_POOL_PER_VALUE.*createPool/)]);
   },
 );
 
@@ -115,7 +115,7 @@ it.each<[string, () => rx.Observable<number>]>([
 });
 
 it('close() ends a pipeline that swallows completion, and says that it was cut short', async () => {
-  const pool = openPool(worker, { size: 1 });
+  const pool = createPool(worker, { size: 1 });
   const run = collect(pullFrom([1, 2]).pipe(rx.repeat({ delay: 100 }), solveWith(pool)));
   await settle(pool.close());
   expect(run.ending).toBe('complete');
@@ -152,7 +152,7 @@ it.each([
   [1, 100_000, 0],
 ])('recycling with concurrency %i behind tasks of %i ms gives %i warnings', async (concurrency, duration, count) => {
   const sleeper = inlineWorker((ms: number) => rx.firstValueFrom(rx.timer(ms)));
-  const options = { size: 1, concurrency, recycle: { afterTasks: 2, afterMs: 1000 } };
+  const options = { size: 1, concurrency, recycle: { maxTasks: 2, maxAge: 1000 } };
   const run = collect(rx.of(duration, 1, duration, 1, 1).pipe(solveWith(sleeper, options), rx.count()));
   await vi.advanceTimersByTimeAsync(300_000);
   expect(run.values).toEqual([5]);
@@ -160,7 +160,7 @@ it.each([
 });
 
 it("waits for the pool's stopTimeout when it stops a pipeline that opens a stream for each value", async () => {
-  const pool = openPool(worker, { size: 1, stopTimeout: 200 });
+  const pool = createPool(worker, { size: 1, stopTimeout: 200 });
   const source$ = new rx.Subject<number>();
   const neverCompleting$ = pullFrom(source$).pipe(rx.concatWith(rx.NEVER));
   const run = collect(neverCompleting$.pipe(mapAsync((n) => pool.solve([n]))));

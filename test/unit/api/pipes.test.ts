@@ -1,15 +1,15 @@
 import { createRequire } from 'node:module';
 import {
+  createPool,
   fromDemand,
   fromThread,
   mapAsync,
   OptionError,
-  openPool,
   type Pool,
   pullFrom,
   solveWith,
   TaskError,
-  type WorkerInput,
+  type WorkerSource,
   workerPool,
 } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
@@ -34,7 +34,7 @@ type Numbers = rx.Observable<number>;
 const pools: Pool<number, number>[] = [];
 afterEach(() => pools.length && settle(pools.pop()?.terminate()));
 function opened() {
-  const pool = openPool<number, number>(same(), { size: 2, queueCapacity: 8 });
+  const pool = createPool<number, number>(same(), { size: 2, queueCapacity: 8 });
   pools.push(pool);
   return pool;
 }
@@ -143,7 +143,7 @@ describe('a pause reaches a pool', () => {
     const built: typeof import('rearguard') = createRequire(import.meta.url)('../../../dist/commonjs/index.cjs');
     expect(built.workerPool).not.toBe(workerPool);
     const { inlineWorker } = createRequire(import.meta.url)('../../../dist/commonjs/testing.cjs');
-    const worker: WorkerInput<number, number> = inlineWorker(takeTime);
+    const worker: WorkerSource<number, number> = inlineWorker(takeTime);
     await expectBounded((scheduler, slow) =>
       later(built.workerPool({ scheduler, worker, ...SMALL })).pipe(mapAsync(slow)),
     );
@@ -163,7 +163,7 @@ describe('a pause reaches a pool', () => {
 
   it('whose outcomes are all failures', async () => {
     const source = counted(COUNT);
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker<number, number>(() => Promise.reject(new Error('no'))),
       { queueCapacity: 8, size: 2 },
     );

@@ -1,8 +1,8 @@
-import { fromDemand, type OpenPoolOptions, openPool, type SolveOptions } from 'rearguard';
+import { type CreatePoolOptions, createPool, fromDemand, type SolveOptions } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { concatAll, concatMap, take, takeWhile } from 'rxjs';
 import { describe, expect, test } from 'vitest';
-import { all } from '../../support/mission.js';
+import { all } from '../../support/pools.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 type Message = { id: number; fetchedAt: number };
@@ -13,7 +13,7 @@ interface Consumer {
   ackMs?: number;
   fetchMs?: number;
   fails?: boolean;
-  pool?: OpenPoolOptions;
+  pool?: CreatePoolOptions;
   options?: Pick<SolveOptions<Message, void>, 'ordered' | 'key' | 'processConcurrency'>;
   hook?: 'onOutcome' | 'processResult';
 }
@@ -39,7 +39,7 @@ function consume(source: string, consumer: Consumer) {
       await wait(taskMs);
       if (fails) throw new Error('invalid');
     });
-    const pool = openPool(worker, { size: 2, ...consumer.pool });
+    const pool = createPool(worker, { size: 2, ...consumer.pool });
     const pages = fromDemand((demand$) => demand$.pipe(concatMap(fetch), concatAll(), take(count)));
     const messages = source === 'fromDemand' ? pages : oneByOne();
     await all(
@@ -65,7 +65,7 @@ describe.each(['an async generator', 'fromDemand'])('messages from %s', (source)
     ['concurrent acknowledgements', { taskMs: 1, ackMs: 400, options: { processConcurrency: 8 } }, 4_000],
     ['ordered', { options: { ordered: true } }, 4_000],
     ['a single key', { options: { key: () => 'a' } }, 8_000],
-    ['a rate', { taskMs: 1, pool: { rate: { limit: 1, perMs: 100 } } }, 8_000],
+    ['a rate', { taskMs: 1, pool: { rate: { limit: 1, interval: 100 } } }, 8_000],
     ['concurrency', { taskMs: 400, pool: { concurrency: 4 } }, 4_000],
   ])('are fetched shortly before they are needed, at full throughput, with %s', async (_, consumer, idealMs) => {
     const { heldMs, totalMs } = await consume(source, consumer);
@@ -97,7 +97,7 @@ test.each([
         concatAll(),
       ),
     );
-    const pool = openPool(inlineWorker(wait), { size: 2 });
+    const pool = createPool(inlineWorker(wait), { size: 2 });
     expect(await all(pool.solve(rows, { onOutcome: () => undefined }))).toHaveLength(count);
     expect(Date.now()).toBeLessThan(2_000);
     await pool.close();

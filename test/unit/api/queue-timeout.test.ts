@@ -1,4 +1,4 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
@@ -6,7 +6,7 @@ it('drops a call that has not started within its queueTimeout, and lets the othe
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const solve = vi.fn((task: number) => new Promise((resolve) => setTimeout(resolve, 200, task)));
-  const pool = openPool(inlineWorker(solve), { size: 1 });
+  const pool = createPool(inlineWorker(solve), { size: 1 });
   const calls = [50, 100, 300].map((ms) => pool.run(ms, { queueTimeout: ms }).catch(({ name }) => name));
   void pool.close();
   await vi.advanceTimersByTimeAsync(500);

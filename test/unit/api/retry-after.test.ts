@@ -1,11 +1,11 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { type OpenPoolOptions, openPool, type Pool, type SolveOptions } from 'rearguard';
+import { type CreatePoolOptions, createPool, type Pool, type SolveOptions } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { Solve } from 'rearguard/worker';
 import { RetryAfterError } from 'rearguard/worker';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { pass, settled } from '../../support/fake-time.js';
-import { all, expectConservation, latest } from '../../support/mission.js';
+import { all, expectConservation, latest } from '../../support/pools.js';
 
 /** A service that refuses the tasks with a `!` until the time 1,000. `begun` has each task with the second of its start. */
 function service() {
@@ -18,9 +18,9 @@ function service() {
   return { begun, solve };
 }
 
-function open(solve: Solve<string, string>, options: OpenPoolOptions = {}): Pool<string, string> {
+function open(solve: Solve<string, string>, options: CreatePoolOptions = {}): Pool<string, string> {
   vi.useFakeTimers({ now: 0 });
-  const pool = openPool(inlineWorker(solve), { size: 1, ...options });
+  const pool = createPool(inlineWorker(solve), { size: 1, ...options });
   onTestFinished(async () => {
     try {
       expectConservation(latest(pool.status$));
@@ -36,12 +36,12 @@ function open(solve: Solve<string, string>, options: OpenPoolOptions = {}): Pool
 const key = (task: string) => task[0];
 
 describe('RetryAfterError', () => {
-  test.each<[string, OpenPoolOptions, SolveOptions<string, string>]>([
+  test.each<[string, CreatePoolOptions, SolveOptions<string, string>]>([
     ['that wait in the queue', { batch: 1 }, {}],
     ['that wait in its worker', { batch: 10 }, {}],
     ['for which its worker has room', { batch: 10, concurrency: 4 }, {}],
     ['with priorities', { batch: 10 }, { priority: () => 1 }],
-    ['under a rate', { rate: { limit: 100, perMs: 10 } }, {}],
+    ['under a rate', { rate: { limit: 100, interval: 10 } }, {}],
     ['of an elastic crew', { size: { min: 0, max: 1 }, idleTimeout: 10 }, {}],
   ])('costs no attempt, and rests the tasks of its stream %s, but no other stream', async (_which, ofPool, options) => {
     const { begun, solve } = service();
@@ -123,7 +123,7 @@ describe('RetryAfterError', () => {
     onTestFinished(() => void unsubscribe('rearguard:task:retry', reported));
     const [error] = await settled(open(() => Promise.reject(errors.shift())).run('a'));
     expect(error).toMatchObject({ name: 'TaskError', attempts: 1, cause: { name: 'RetryAfterError' } });
-    expect(reported.mock.calls).toMatchObject([[{ afterMs: 5, attempt: 1 }, 'rearguard:task:retry']]);
+    expect(reported.mock.calls).toMatchObject([[{ maxAge: 5, attempt: 1 }, 'rearguard:task:retry']]);
   });
 
   test('does not repeat the results that a generator has given', async () => {

@@ -5,8 +5,8 @@ import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, NEVER, Observable } from 'rxjs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { onAbort } from '../../../src/base/interop/abort-listeners.js';
+import { createPool } from '../../../src/pool/api/create-pool.js';
 import { drainOnSignals } from '../../../src/pool/api/drain-on-signals.js';
-import { openPool } from '../../../src/pool/api/open-pool.js';
 import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
@@ -43,7 +43,7 @@ const why = (ended: Promise<unknown>): Promise<unknown> =>
 it('twenty calls, streams, iterations and missions on one signal have one listener, and hear of the abort', async () => {
   const controller = new AbortController();
   const { signal } = controller;
-  const pool = openPool(abortable, { size: 1, stopTimeout: 50 });
+  const pool = createPool(abortable, { size: 1, stopTimeout: 50 });
   const ends = [
     ...many((i) => pool.run(i, { signal })),
     ...many((i) => lastValueFrom(pool.solve([i], { signal }))),
@@ -61,7 +61,7 @@ it('twenty calls, streams, iterations and missions on one signal have one listen
 it('twenty pools on one signal have one listener, and none when the last is through', async () => {
   const { signal } = new AbortController();
   const pools = many(() =>
-    openPool(
+    createPool(
       inlineWorker((task: number) => task),
       { size: 1 },
     ),
@@ -109,7 +109,7 @@ it('all who listen to a signal are told, also if one of them throws; who was tak
 
 it('twenty pools that are drained on signals have one listener for each signal, which goes with the last of them', async () => {
   const before = listening();
-  const pools = many(() => openPool(abortable, { size: 1 }));
+  const pools = many(() => createPool(abortable, { size: 1 }));
   const stops = pools.map((pool) => drainOnSignals(pool));
   expect(listening()).toBe(before + 2);
   for (const stop of stops.slice(1)) stop();
@@ -150,13 +150,13 @@ it('a channel of node:diagnostics_channel has its subscribers, and no other', as
   const phases: unknown[] = [];
   const heard = (message: unknown): void => void phases.push((message as { phase: string }).phase);
   subscribe('rearguard:pool:phase', heard);
-  const pool = openPool(
+  const pool = createPool(
     inlineWorker((task: number) => task),
     { size: 1 },
   );
   await pool.close();
   expect(unsubscribe('rearguard:pool:phase', heard)).toBe(true);
-  await openPool(
+  await createPool(
     inlineWorker((task: number) => task),
     { size: 1 },
   ).close();

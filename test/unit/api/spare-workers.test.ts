@@ -1,4 +1,4 @@
-import { type OpenPoolOptions, openPool, type Pool } from 'rearguard';
+import { type CreatePoolOptions, createPool, type Pool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { interval, take } from 'rxjs';
 import { expect, test } from 'vitest';
@@ -12,7 +12,7 @@ function* rows() {
 }
 
 /** Returns the times at which workers were started. */
-const workerStarts = (options: OpenPoolOptions, use: (pool: Pool<Task, number>) => Promise<unknown>) =>
+const workerStarts = (options: CreatePoolOptions, use: (pool: Pool<Task, number>) => Promise<unknown>) =>
   inVirtualTime(async () => {
     const starts: number[] = [];
     const worker = inlineWorker<Task, number>(
@@ -23,7 +23,7 @@ const workerStarts = (options: OpenPoolOptions, use: (pool: Pool<Task, number>) 
       },
       { setup: () => void starts.push(Date.now()) },
     );
-    const pool = openPool(worker, { size: 1, ...options });
+    const pool = createPool(worker, { size: 1, ...options });
     await use(pool);
     await pool.close();
     return starts;
@@ -69,7 +69,7 @@ test('no spare starts while another worker makes progress', async () => {
   expect(starts).toEqual([0, 0]);
 });
 
-test.each<OpenPoolOptions>([{}, { batch: 4 }, { size: { min: 0, max: 1 } }])(
+test.each<CreatePoolOptions>([{}, { batch: 4 }, { size: { min: 0, max: 1 } }])(
   'a consumer that waits for a call on the same pool gets one spare after a second, with %j',
   async (options) => {
     const starts = await workerStarts(options, async (pool) => {

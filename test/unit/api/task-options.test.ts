@@ -1,6 +1,6 @@
 import { OptionError, QueueFullError, type TaskOptions, TaskTimeoutError } from 'rearguard';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { all, expectConservation, latest } from '../../support/mission.js';
+import { all, expectConservation, latest } from '../../support/pools.js';
 import { after, finish, open } from './virtual-pool.js';
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));

@@ -1,4 +1,4 @@
-import { openPool, TaskError } from 'rearguard';
+import { createPool, TaskError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { Solve } from 'rearguard/worker';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
@@ -14,7 +14,7 @@ const flood = (report: (value: unknown) => void): void => {
 
 /** Returns the reports of a call, followed by its result or error. */
 async function seenOf(solve: Solve<number, unknown>, timeout?: number): Promise<unknown[]> {
-  const pool = openPool(inlineWorker(solve), { size: 1 });
+  const pool = createPool(inlineWorker(solve), { size: 1 });
   const seen: unknown[] = [];
   const note = (value: unknown) => seen.push(value);
   await finish(pool.run(0, { onProgress: note, timeout }).then(note, note), pool.close());
@@ -52,7 +52,7 @@ it.each([false, true])('a report that cannot be cloned fails its task (has to wa
 });
 
 it('a stream gets the last report of each tiny task, with the task', async () => {
-  const pool = openPool(
+  const pool = createPool(
     inlineWorker((_task: number, { report }) => flood(report)),
     { size: 1, batch: 10 },
   );
@@ -70,7 +70,7 @@ it('a stream gets the last report of each tiny task, with the task', async () =>
 
 it('what onProgress throws ends its call or stream, and aborts the task', async () => {
   const signals: AbortSignal[] = [];
-  const pool = openPool(
+  const pool = createPool(
     inlineWorker((_task: number, { report, signal }) => {
       signals.push(signal);
       report(1);

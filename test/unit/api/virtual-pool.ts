@@ -1,4 +1,4 @@
-import { type OpenPoolOptions, openPool } from 'rearguard';
+import { type CreatePoolOptions, createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { vi } from 'vitest';
@@ -10,7 +10,7 @@ export const after = <V>(ms: number, work: () => V) => wait(ms).then(work);
  * Opens a pool in virtual time. A task takes a second, and one more for each `+` in it. It fails once for each `!`, and
  * what follows a `>` is its child. `begun` lists the attempts as `task@second`.
  */
-export async function open(options: OpenPoolOptions) {
+export async function open(options: CreatePoolOptions) {
   const begun: string[] = [];
   const solve = async (task: string, { attempt, enqueue }: TaskContext<string>) => {
     begun.push(`${task}@${Math.round(Date.now() / 1000)}`);
@@ -19,7 +19,7 @@ export async function open(options: OpenPoolOptions) {
     for (const child of task.split('>').slice(1)) enqueue(child);
     return task.toUpperCase();
   };
-  const pool = openPool(inlineWorker<string, string>(solve), options);
+  const pool = createPool(inlineWorker<string, string>(solve), options);
   await vi.advanceTimersByTimeAsync(10);
   return { pool, begun: () => begun.join(' ') };
 }

@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
-import { mapAsync, type OpenPoolOptions, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { type CreatePoolOptions, createPool, mapAsync, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { filter, lastValueFrom, map, Subject, tap, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
-import { latest } from '../../support/mission.js';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
+import { latest } from '../../support/pools.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
 
@@ -30,7 +30,7 @@ describe('results that wait are bounded by their bytes', () => {
     function* several() {
       for (let n = 0; n < parts; n++) yield make();
     }
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker<number, string>(() => (parts > 1 ? several() : make())),
       { size: 2 },
     );
@@ -98,7 +98,7 @@ describe('results that wait are bounded by their bytes', () => {
 
 describe('a task that waits for its consumer', () => {
   type Task = { rows: number } | number;
-  function rowsPool(options: OpenPoolOptions = {}) {
+  function rowsPool(options: CreatePoolOptions = {}) {
     const running = new Map<number, number>();
     const seen = { mostInWorker: 0 };
     function* rows(count: number, workerId: number) {
@@ -110,7 +110,7 @@ describe('a task that waits for its consumer', () => {
       seen.mostInWorker = Math.max(seen.mostInWorker, (running.get(workerId) ?? 0) + 1);
       return typeof task === 'number' ? 2 * task : rows(task.rows, workerId);
     });
-    const pool = openPool(worker, { size: 2, queueCapacity: 8, ...options });
+    const pool = createPool(worker, { size: 2, queueCapacity: 8, ...options });
     const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
     onTestFinished(() => warnings.mockRestore());
     /** Begins a stream of rows, and reads only its first. */
@@ -122,9 +122,9 @@ describe('a task that waits for its consumer', () => {
     return { pool, seen, warnings, download };
   }
 
-  it.each([{}, { concurrency: 2 }, { batch: 4 }, { size: { min: 0, max: 2 } }, { recycle: { afterTasks: 50 } }])(
+  it.each([{}, { concurrency: 2 }, { batch: 4 }, { size: { min: 0, max: 2 } }, { recycle: { maxTasks: 50 } }])(
     'does not stop a later stage on the same pool, with %j',
-    async (options: OpenPoolOptions) => {
+    async (options: CreatePoolOptions) => {
       const { pool, seen, warnings } = rowsPool(options);
       let most = 0;
       const files = Array(12).fill({ rows: 60 });

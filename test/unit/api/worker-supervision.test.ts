@@ -1,4 +1,4 @@
-import { type OpenPoolOptions, openPool } from 'rearguard';
+import { type CreatePoolOptions, createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -26,9 +26,9 @@ afterEach(async () => {
 });
 
 /** Opens a pool whose tasks sleep for the given time and return the id of their worker. */
-function open(options: OpenPoolOptions, hooks: { onBroadcast?(): unknown; teardown?(): Promise<void> } = {}) {
+function open(options: CreatePoolOptions, hooks: { onBroadcast?(): unknown; teardown?(): Promise<void> } = {}) {
   const solve = (ms: number, { signal, workerId }: TaskContext<number>) => sleep(ms, signal).then(() => workerId);
-  const pool = openPool(inlineWorker(solve, { ...hooks, setup: () => void starts.push(Date.now()) }), options);
+  const pool = createPool(inlineWorker(solve, { ...hooks, setup: () => void starts.push(Date.now()) }), options);
   pools.push(pool);
   return pool;
 }
@@ -78,7 +78,7 @@ describe('an elastic pool', () => {
 });
 
 describe('endless tasks in a pool that recycles its workers', () => {
-  const recycle = { afterTasks: 1 };
+  const recycle = { maxTasks: 1 };
 
   it('do not block later tasks', async () => {
     const pool = open({ size: 1, concurrency: 2, recycle });

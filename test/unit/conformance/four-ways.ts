@@ -1,4 +1,4 @@
-import { openPool, type PoolOptions, type SolveOptions, solveWith, workerPool } from 'rearguard';
+import { createPool, type PoolOptions, type SolveOptions, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { Observable } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
@@ -19,10 +19,10 @@ export const marbles = (test: (helpers: Helpers) => void) => (): void =>
 
 /** All ways to solve the values of an Observable. */
 export const WAYS: [string, Way][] = [
-  ['solveWith(pool)', (source$, worker, crew, options) => source$.pipe(solveWith(openPool(worker, crew), options))],
+  ['solveWith(pool)', (source$, worker, crew, options) => source$.pipe(solveWith(createPool(worker, crew), options))],
   ['solveWith(worker)', (source$, worker, crew, options) => source$.pipe(solveWith(worker, { ...crew, ...options }))],
   ['workerPool()', (source$, worker, crew, options) => workerPool({ ...crew, ...options, scheduler: source$, worker })],
-  ['pool.solve()', (source$, worker, crew, options) => openPool(worker, crew).solve(source$, options)],
+  ['pool.solve()', (source$, worker, crew, options) => createPool(worker, crew).solve(source$, options)],
 ];
 
 /** Creates a solver that works like the projection of `mergeMap`: each task names the Observable of its results. */

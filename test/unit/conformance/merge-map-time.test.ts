@@ -1,7 +1,7 @@
 import { inlineWorker } from 'rearguard/testing';
 import { type Observable, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import type { Rerun } from '../../../src/base/contract/pool-options.js';
+import type { Rerun } from '../../../src/base/types/pool-options.js';
 import { error, marbles, noX, project, upper, WAYS } from './four-ways.js';
 
 /** Solves the first attempt of each task with `first` and the next one with `second`. */
@@ -164,13 +164,13 @@ describe.each(WAYS)('the time limit of %s', (_, solve) => {
   );
 
   it(
-    'of a solver that does not give up: its worker is replaced after grace, and does the next',
+    'of a solver that does not give up: its worker is replaced after gracePeriod, and does the next',
     marbles(({ hot, expectObservable }) => {
       const source = hot<string>('-(hb)--|');
       const expected = '          ---------(b|)';
       const deadLetters = new Subject<{ task: string }>();
       expectObservable(deadLetters).toBe('------l', { l: expect.objectContaining({ task: 'h' }) });
-      expectObservable(solve(source, hanging, { size: 1, grace: 3 }, { timeout: 5, deadLetters })).toBe(expected);
+      expectObservable(solve(source, hanging, { size: 1, gracePeriod: 3 }, { timeout: 5, deadLetters })).toBe(expected);
     }),
   );
 

@@ -1,8 +1,8 @@
 import { asyncScheduler, type SchedulerLike } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, test } from 'vitest';
-import type { TaskContext } from '../../../src/base/contract/solver.js';
-import { tagOf } from '../../../src/base/wire/shared-lease-state.js';
+import { tagOf } from '../../../src/base/protocol/shared-lease-state.js';
+import type { TaskContext } from '../../../src/base/types/solver.js';
 import { abort, broadcast, gate, settled, stop, tasks } from '../worker/manual-solver-runtime.js';
 import { fault, watch } from './watched-inline-link.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { TaskContext } from '../../../src/base/contract/solver.js';
-import { tagOf } from '../../../src/base/wire/shared-lease-state.js';
+import { tagOf } from '../../../src/base/protocol/shared-lease-state.js';
+import type { TaskContext } from '../../../src/base/types/solver.js';
 import { abort, broadcast, gate, settled, stop, stopNow, tasks } from '../worker/manual-solver-runtime.js';
 import { watch } from './watched-inline-link.js';
 
@@ -31,13 +31,13 @@ describe('an inline worker', () => {
     expect(link.running()).toEqual([]);
   });
 
-  test('has its own copy of `setupData`', async () => {
-    const setupData = { list: [1] };
+  test('has its own copy of `workerData`', async () => {
+    const workerData = { list: [1] };
     const seen: unknown[] = [];
-    watch(echo, { setupData, hooks: { setup: (data) => seen.push(data) } });
+    watch(echo, { workerData, hooks: { setup: (data) => seen.push(data) } });
     await settled();
-    expect(seen).toEqual([setupData]);
-    expect(seen[0]).not.toBe(setupData);
+    expect(seen).toEqual([workerData]);
+    expect(seen[0]).not.toBe(workerData);
   });
 
   test('refuses at `send` what cannot be cloned, and has got nothing', async () => {

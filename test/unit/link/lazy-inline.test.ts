@@ -1,7 +1,7 @@
 import { firstValueFrom, toArray } from 'rxjs';
 import { describe, expect, test, vi } from 'vitest';
-import type { SchedulerUpFrame } from '../../../src/base/wire/scheduler-frames.js';
-import { openPool } from '../../../src/pool/api/open-pool.js';
+import type { SchedulerUpFrame } from '../../../src/base/protocol/scheduler-frames.js';
+import { createPool } from '../../../src/pool/api/create-pool.js';
 import * as now from '../../../src/workers/link/inline/eager-inline.js';
 import * as later from '../../../src/workers/link/inline/lazy-inline.js';
 import { broadcast, stop, tasks } from '../worker/manual-solver-runtime.js';
@@ -50,7 +50,7 @@ describe('an inline worker whose runtime is not loaded yet', () => {
 });
 
 test('a pool of such workers solves what it was given before any was there', async () => {
-  const pool = openPool<number, number>({ solve: (n: number) => n * n, hooks: {}, links } as never, { size: 2 });
+  const pool = createPool<number, number>({ solve: (n: number) => n * n, hooks: {}, links } as never, { size: 2 });
   const [one, all] = await Promise.all([
     pool.run(9),
     firstValueFrom(pool.solve([1, 2, 3], { ordered: true }).pipe(toArray())),

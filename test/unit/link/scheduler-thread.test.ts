@@ -1,10 +1,10 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
+import { encodeError } from '../../../src/base/protocol/encode-error.js';
+import type { StartFrame } from '../../../src/base/protocol/handshake.js';
+import type { SchedulerDownFrame, SchedulerUpFrame } from '../../../src/base/protocol/scheduler-frames.js';
 import { unpack } from '../../../src/base/serialization/pack-values.js';
 import type { Packed } from '../../../src/base/serialization/value-format.js';
-import { encodeError } from '../../../src/base/wire/encode-error.js';
-import type { StartFrame } from '../../../src/base/wire/handshake.js';
-import type { SchedulerDownFrame, SchedulerUpFrame } from '../../../src/base/wire/scheduler-frames.js';
 import type { ThreadEvents } from '../../../src/platform/platform-types.js';
 import type { Notice } from '../../../src/platform/thread-notices.js';
 import type { SchedulerThread } from '../../../src/workers/link/scheduler-link.js';

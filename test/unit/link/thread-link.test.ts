@@ -1,13 +1,13 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
+import { encodeError } from '../../../src/base/protocol/encode-error.js';
+import type { StartFrame, WorkerInit } from '../../../src/base/protocol/handshake.js';
+import { type LeaseBlock, tagOf } from '../../../src/base/protocol/shared-lease-state.js';
+import { ThreadMemory } from '../../../src/base/protocol/shared-memory.js';
+import { TaskClaims } from '../../../src/base/protocol/task-claims.js';
+import type { DownFrame, UpFrame } from '../../../src/base/protocol/worker-frames.js';
 import { unpack } from '../../../src/base/serialization/pack-values.js';
 import type { Packed } from '../../../src/base/serialization/value-format.js';
-import { encodeError } from '../../../src/base/wire/encode-error.js';
-import type { StartFrame, WorkerInit } from '../../../src/base/wire/handshake.js';
-import { type LeaseBlock, tagOf } from '../../../src/base/wire/shared-lease-state.js';
-import { ThreadMemory } from '../../../src/base/wire/shared-memory.js';
-import { TaskClaims } from '../../../src/base/wire/task-claims.js';
-import type { DownFrame, UpFrame } from '../../../src/base/wire/worker-frames.js';
 import { NodeLingeringThreads } from '../../../src/platform/node/lingering-threads.js';
 import type { ThreadEvents } from '../../../src/platform/platform-types.js';
 import type { Notice } from '../../../src/platform/thread-notices.js';
@@ -45,7 +45,7 @@ class FakeThread {
       source: { kind: 'factory', create: () => undefined },
       thread: { name: 'test' },
       concurrency,
-      setupData: 'data',
+      workerData: 'data',
       startTimeout: 30_000,
       reportsMemory: true,
       checkClones: true,
@@ -134,7 +134,7 @@ describe('the start of a thread', () => {
   it('tells the worker where the clock of the pool began, and whether its heap is wanted', async () => {
     const { fake } = await connected();
     expect(fake.welcome).toMatchObject({ workerId: 7, clockOrigin: 1234, reportsMemory: true });
-    expect(unpack(fake.welcome?.setupData as Packed)).toBe('data');
+    expect(unpack(fake.welcome?.workerData as Packed)).toBe('data');
   });
 
   it('is a loss after startTimeout', async () => {

@@ -1,7 +1,7 @@
-import type { LinkFault } from '../../../src/base/contract/link-fault.js';
-import type { Solve, SolverHooks } from '../../../src/base/contract/solver.js';
-import type { RunningLease } from '../../../src/base/wire/shared-lease-state.js';
-import type { UpFrame } from '../../../src/base/wire/worker-frames.js';
+import type { RunningLease } from '../../../src/base/protocol/shared-lease-state.js';
+import type { UpFrame } from '../../../src/base/protocol/worker-frames.js';
+import type { LinkFault } from '../../../src/base/types/link-fault.js';
+import type { Solve, SolverHooks } from '../../../src/base/types/solver.js';
 import { type InlineLinkConfig, inlineLinks } from '../../../src/workers/link/inline/inline-link.js';
 import type { Link, Loss } from '../../../src/workers/link/link.js';
 
@@ -38,7 +38,7 @@ export function watch(
     resolve = done;
   });
   const module = { solve: solve as Solve<unknown, unknown>, hooks };
-  const link = links({ module, concurrency: 1, setupData: undefined, ...config })(worker, {
+  const link = links({ module, concurrency: 1, workerData: undefined, ...config })(worker, {
     frame: (frame) => {
       frames.push(frame);
       hear(frame.type === 'outcomes' ? `outcomes ${frame.leases}` : frame.type);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { MsgHdrs } from '@nats-io/transport-node';
-import { mapAsync, OptionError, openPool, pullFrom, workerPool } from 'rearguard';
+import { createPool, mapAsync, OptionError, pullFrom, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { type NatsQueueOptions, openNatsQueue } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
@@ -17,9 +17,9 @@ import {
   throwError,
 } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { queueCommand } from '../../../src/addons/command/queue/queue-command.js';
-import { readRunArguments } from '../../../src/addons/command/run/run-arguments.js';
-import { queueOfRun } from '../../../src/addons/command/run/run-on-queue.js';
+import { queueCommand } from '../../../src/addons/cli/queue/queue-command.js';
+import { readRunArguments } from '../../../src/addons/cli/run/run-arguments.js';
+import { queueOfRun } from '../../../src/addons/cli/run/run-on-queue.js';
 import { Money, serializer } from '../../fixtures/serializer/serializer.mjs';
 import { folder } from '../../support/journaled.js';
 import { fakeJetStream } from './fake-jetstream.js';
@@ -121,7 +121,7 @@ it('leaves no worker idle for a task that waits for its retry', async () => {
 
 it('acknowledges a task only after its result was taken', async () => {
   const { queue, counts } = await queueOf([7]);
-  const pool = openPool(sleeper(1), { size: 1 });
+  const pool = createPool(sleeper(1), { size: 1 });
   ends.push(() => pool.close());
   const { scheduler, ...hooks } = queue.consume();
   watch(pool.solve(scheduler, { ...hooks, processResult: () => new Promise((saved) => setTimeout(saved, 2_000)) }));
@@ -142,7 +142,7 @@ it.for([
   { loop: 'iterate', ordered: true },
 ])('keeps what waits for a slow loop, and gives it back at a break: %o', async ({ loop, ordered }) => {
   const { queue } = await queueOf(numbers(60), { ackWait: 500 });
-  const pool = openPool(sleeper(1), { size: 2 });
+  const pool = createPool(sleeper(1), { size: 2 });
   ends.push(() => pool.close());
   const { scheduler, ...options } = { ...queue.consume({ untilEmpty: true }), ordered };
   const results =

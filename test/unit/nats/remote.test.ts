@@ -1,4 +1,4 @@
-import { type DeadLetter, type OpenPoolOptions, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { type CreatePoolOptions, createPool, type DeadLetter, pullFrom, solveWith, workerPool } from 'rearguard';
 import { remote, type ServeOptions, serve } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
@@ -38,10 +38,10 @@ afterEach(() => void vi.useRealTimers());
 
 function machine(
   solve: (task: number, context: TaskContext) => unknown,
-  poolOptions: OpenPoolOptions = {},
+  poolOptions: CreatePoolOptions = {},
   options: Partial<ServeOptions> = {},
 ) {
-  const pool = openPool(inlineWorker(solve), { size: 1, ...poolOptions });
+  const pool = createPool(inlineWorker(solve), { size: 1, ...poolOptions });
   return { pool, serving: serve(pool, { ...WHERE, ...options }), client: newestClient() };
 }
 
@@ -126,7 +126,7 @@ describe('failures', () => {
 
   it('reports a timeout, an unknown solver and values that cannot be cloned', async () => {
     machine((n) => (n === 0 ? delayed(200, n) : new SharedArrayBuffer(1)), {}, { timeout: 50 });
-    const pool = openPool(remote(WHERE));
+    const pool = createPool(remote(WHERE));
     const calls = [pool.run(0), pool.run(1), pool.run(fail), pool.run(2, { solver: 'other' } as never)];
     const names = await settled(Promise.all(calls.map((call) => call.catch(({ cause }) => cause.name))));
     expect(names).toEqual(['TaskTimeoutError', 'DataCloneError', 'DataCloneError', 'OptionError']);
@@ -182,7 +182,7 @@ describe('shutdown', () => {
   it('aborts a cancelled task, and does not start those behind it', async () => {
     const solve = vi.fn((n: number, _: TaskContext) => delayed(200, n));
     machine(solve);
-    const pool = openPool(worker);
+    const pool = createPool(worker);
     const subscription = of(1, 2, 3).pipe(solveWith(pool)).subscribe();
     await pass(100);
     subscription.unsubscribe();
@@ -192,7 +192,7 @@ describe('shutdown', () => {
 
   it('cancels the unstarted tasks of a caller that closes', async () => {
     machine((n) => delayed(200, n));
-    const pool = openPool(worker);
+    const pool = createPool(worker);
     const calls = Promise.all(numbers(3).map((n) => pool.run(n).catch(({ name }) => name)));
     await pass(100);
     await settled(pool.close({ waiting: 'cancel' }));
@@ -219,7 +219,7 @@ it('deletes the objects of large tasks and results', async () => {
   const stored = vi.spyOn(server.objects, 'set');
   machine((task) => task);
   const task = 'x'.repeat(100_000);
-  expect(await settled(openPool(remote(WHERE)).run(task))).toBe(task);
+  expect(await settled(createPool(remote(WHERE)).run(task))).toBe(task);
   await pass(10);
   expect([stored.mock.calls.length, server.objects.size]).toEqual([2, 0]);
 });
@@ -242,13 +242,13 @@ it('fails both ends if the server has no JetStream', async () => {
 });
 
 it('rejects unsupported options by name', async () => {
-  const pool = openPool(worker);
-  expect(() => openPool(worker, { isolation: 'process' })).toThrow('isolation is not supported with remote()');
+  const pool = createPool(worker);
+  expect(() => createPool(worker, { isolation: 'process' })).toThrow('isolation is not supported with remote()');
   expect(() => of(1).pipe(solveWith(worker, { size: 2 }))).toThrow('size is not supported');
   expect(() => of(1).pipe(solveWith(pool, { onProgress() {} }))).toThrow('onProgress is not supported');
   expect(() => workerPool({ worker, scheduler: [1] }).resize(2)).toThrow('size is not supported');
   expect(() => pool.resize(2)).toThrow('size is not supported');
   expect(() => pool.broadcast(1)).toThrow('broadcast is not supported');
   await expect(pool.run(1, { timeout: 5 })).rejects.toThrow('pass it to serve()');
-  expect(() => serve(worker as never, WHERE)).toThrow('pool must be what openPool returned');
+  expect(() => serve(worker as never, WHERE)).toThrow('pool must be what createPool returned');
 });

@@ -58,12 +58,12 @@ const POOL_DEFAULTS = {
   lingerTimeout: 30_000,
   idleTimeout: 10_000,
   outageTimeout: 5_000,
-  grace: undefined,
+  gracePeriod: undefined,
   recycle: {
-    afterTasks: undefined,
-    afterMs: undefined,
-    aboveHeapMb: undefined,
-    aboveRssMb: undefined,
+    maxTasks: undefined,
+    maxAge: undefined,
+    maxHeapMb: undefined,
+    maxRssMb: undefined,
     onErrors: undefined,
   },
   resourceLimits: undefined,
@@ -74,7 +74,7 @@ const POOL_DEFAULTS = {
   logs: 'inherit',
   name: 'rearguard',
   spread: undefined,
-  setupData: undefined,
+  workerData: undefined,
   serializer: undefined,
   checkClones: expect.any(CloneWarning),
 };
@@ -85,11 +85,11 @@ const SOLVE_DEFAULTS = {
   processResult: undefined,
   resultCapacity: 1024,
   resultBytes: 64 * 2 ** 20,
-  transferTask: undefined,
+  transferList: undefined,
   overflow: { strategy: undefined, bytes: undefined, limit: undefined },
   signal: undefined,
   total: undefined,
-  maxAttempts: 3,
+  maxCrashes: 3,
   timeout: undefined,
   retry: undefined,
   ordered: false,
@@ -148,13 +148,13 @@ describe('good options', () => {
       lingerTimeout: 0,
       idleTimeout: Number.POSITIVE_INFINITY,
       outageTimeout: 1,
-      grace: 0,
-      rate: { limit: 1, perMs: 0.5 },
+      gracePeriod: 0,
+      rate: { limit: 1, interval: 0.5 },
       recycle: {
-        afterTasks: 1,
-        afterMs: 0.5,
-        aboveHeapMb: 0.5,
-        aboveRssMb: 0.5,
+        maxTasks: 1,
+        maxAge: 0.5,
+        maxHeapMb: 0.5,
+        maxRssMb: 0.5,
         onErrors: ['ExitStatus', 14],
       },
       resourceLimits: { maxOldGenerationSizeMb: 64, maxYoungGenerationSizeMb: 8, codeRangeSizeMb: 4, stackSizeMb: 1.5 },
@@ -165,12 +165,12 @@ describe('good options', () => {
       logs: 'capture',
       name: 'solvers',
       spread: true,
-      setupData: { level: 3 },
+      workerData: { level: 3 },
       serializer: { encode: String, decode: String },
       checkClones: false,
     };
     expect(pool(given)).toStrictEqual(given);
-    expect(pool(given).setupData).toBe(given.setupData);
+    expect(pool(given).workerData).toBe(given.workerData);
   });
 
   test('all options of a stream come back as given', () => {
@@ -180,11 +180,11 @@ describe('good options', () => {
       processResult: async () => {},
       resultCapacity: 1,
       resultBytes: 1,
-      transferTask: () => [],
+      transferList: () => [],
       overflow: { strategy: 'buffer', bytes: 1, limit: 0 },
       signal: AbortSignal.abort(),
       total: 12,
-      maxAttempts: 1,
+      maxCrashes: 1,
       timeout: 0.5,
       retry: { attempts: 1, delay: () => 5, when: () => true },
       ordered: true,
@@ -217,7 +217,7 @@ describe('good options', () => {
 
   test('a recycle without a limit means never', () => {
     expect(pool({ recycle: {} }).recycle).toStrictEqual(POOL_DEFAULTS.recycle);
-    expect(pool({ recycle: { afterTasks: 7 } }).recycle).toStrictEqual({ ...POOL_DEFAULTS.recycle, afterTasks: 7 });
+    expect(pool({ recycle: { maxTasks: 7 } }).recycle).toStrictEqual({ ...POOL_DEFAULTS.recycle, maxTasks: 7 });
   });
 
   test('variables that are undefined are left out of the environment', () => {
@@ -248,9 +248,9 @@ const DELAY =
   'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function that returns one: got';
 const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-oldest, buffer: got';
 const POOL_NAMES =
-  'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, outageTimeout, grace, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, spread, setupData, serializer, checkClones';
+  'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, outageTimeout, gracePeriod, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, spread, workerData, serializer, checkClones';
 const SOLVE_NAMES =
-  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferTask, overflow, signal, total, maxAttempts, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, id, onProgress, onDropped, onInterrupted, onOutcome, payload';
+  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferList, overflow, signal, total, maxCrashes, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, id, onProgress, onDropped, onInterrupted, onOutcome, payload';
 
 describe('a wrong option of a pool is refused with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([
@@ -334,40 +334,32 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
     [{ mode: 5 }, 'mode', `unknown option "mode": allowed are ${POOL_NAMES}`],
     [{ idleTimeout: 0 }, 'idleTimeout', `idleTimeout ${MS.replace(':', ', or Infinity:')} 0`],
     [{ outageTimeout: -1 }, 'outageTimeout', `outageTimeout ${MS.replace(':', ', or Infinity:')} -1`],
-    [{ grace: -1 }, 'grace', `grace ${MS_0} -1`],
-    [{ grace: Number.NaN }, 'grace', `grace ${MS_0} NaN`],
-    [{ grace: '1s' }, 'grace', `grace ${MS_0} "1s"`],
+    [{ gracePeriod: -1 }, 'gracePeriod', `gracePeriod ${MS_0} -1`],
+    [{ gracePeriod: Number.NaN }, 'gracePeriod', `gracePeriod ${MS_0} NaN`],
+    [{ gracePeriod: '1s' }, 'gracePeriod', `gracePeriod ${MS_0} "1s"`],
     [{ rate: 5 }, 'rate', 'rate must be an object: got 5'],
-    [{ rate: { limit: 0, perMs: 1 } }, 'rate.limit', 'rate.limit must be a whole number from 1: got 0'],
-    [{ rate: { limit: 1.5, perMs: 1 } }, 'rate.limit', 'rate.limit must be a whole number from 1: got 1.5'],
-    [{ rate: { limit: 3 } }, 'rate.perMs', `rate.perMs ${MS} undefined`],
-    [{ rate: { limit: 3, perMs: 0 } }, 'rate.perMs', `rate.perMs ${MS} 0`],
-    [{ rate: { limit: 3, perMs: Number.NaN } }, 'rate.perMs', `rate.perMs ${MS} NaN`],
-    [{ rate: { limit: 3, per: 1 } }, 'rate.per', 'unknown option "rate.per": allowed are limit, perMs'],
+    [{ rate: { limit: 0, interval: 1 } }, 'rate.limit', 'rate.limit must be a whole number from 1: got 0'],
+    [{ rate: { limit: 1.5, interval: 1 } }, 'rate.limit', 'rate.limit must be a whole number from 1: got 1.5'],
+    [{ rate: { limit: 3 } }, 'rate.interval', `rate.interval ${MS} undefined`],
+    [{ rate: { limit: 3, interval: 0 } }, 'rate.interval', `rate.interval ${MS} 0`],
+    [{ rate: { limit: 3, interval: Number.NaN } }, 'rate.interval', `rate.interval ${MS} NaN`],
+    [{ rate: { limit: 3, per: 1 } }, 'rate.per', 'unknown option "rate.per": allowed are limit, interval'],
     [{ recycle: true }, 'recycle', 'recycle must be an object: got true'],
     [{ recycle: null }, 'recycle', 'recycle must be an object: got null'],
-    [{ recycle: { afterTasks: 0 } }, 'recycle.afterTasks', 'recycle.afterTasks must be a whole number from 1: got 0'],
-    [
-      { recycle: { afterTasks: 1.5 } },
-      'recycle.afterTasks',
-      'recycle.afterTasks must be a whole number from 1: got 1.5',
-    ],
+    [{ recycle: { maxTasks: 0 } }, 'recycle.maxTasks', 'recycle.maxTasks must be a whole number from 1: got 0'],
+    [{ recycle: { maxTasks: 1.5 } }, 'recycle.maxTasks', 'recycle.maxTasks must be a whole number from 1: got 1.5'],
     [
       { recycle: { onErrors: 'Trap' } },
       'recycle.onErrors',
       'recycle.onErrors must be an array of names or codes of errors, such as ["ExitStatus"]: got "Trap"',
     ],
-    [{ recycle: { afterMs: 0 } }, 'recycle.afterMs', `recycle.afterMs ${MS} 0`],
-    [{ recycle: { aboveHeapMb: 0 } }, 'recycle.aboveHeapMb', 'recycle.aboveHeapMb must be a number above 0: got 0'],
-    [
-      { recycle: { aboveHeapMb: '64' } },
-      'recycle.aboveHeapMb',
-      'recycle.aboveHeapMb must be a number above 0: got "64"',
-    ],
+    [{ recycle: { maxAge: 0 } }, 'recycle.maxAge', `recycle.maxAge ${MS} 0`],
+    [{ recycle: { maxHeapMb: 0 } }, 'recycle.maxHeapMb', 'recycle.maxHeapMb must be a number above 0: got 0'],
+    [{ recycle: { maxHeapMb: '64' } }, 'recycle.maxHeapMb', 'recycle.maxHeapMb must be a number above 0: got "64"'],
     [
       { recycle: { afterTask: 5 } },
       'recycle.afterTask',
-      'unknown option "recycle.afterTask": did you mean "recycle.afterTasks"?',
+      'unknown option "recycle.afterTask": did you mean "recycle.maxTasks"?',
     ],
     [JSON.parse('{ "__proto__": 1 }'), '__proto__', `unknown option "__proto__": allowed are ${POOL_NAMES}`],
     [{ constructor: 1 }, 'constructor', `unknown option "constructor": allowed are ${POOL_NAMES}`],
@@ -409,10 +401,10 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
       'deadLetters must be a function, or an observer with a next function: got { error: a function }',
     ],
     [{ processResult: true }, 'processResult', 'processResult must be a function: got true'],
-    [{ transferTask: [] }, 'transferTask', 'transferTask must be a function: got []'],
+    [{ transferList: [] }, 'transferList', 'transferList must be a function: got []'],
     [{ resultCapacity: 0 }, 'resultCapacity', 'resultCapacity must be a whole number from 1: got 0'],
-    [{ maxAttempts: 0 }, 'maxAttempts', 'maxAttempts must be a whole number from 1: got 0'],
-    [{ maxAttempts: 10n }, 'maxAttempts', 'maxAttempts must be a whole number from 1: got 10n'],
+    [{ maxCrashes: 0 }, 'maxCrashes', 'maxCrashes must be a whole number from 1: got 0'],
+    [{ maxCrashes: 10n }, 'maxCrashes', 'maxCrashes must be a whole number from 1: got 10n'],
     [{ overflow: 'buffer' }, 'overflow', 'overflow must be an object: got "buffer"'],
     [
       { overflow: { bytes: 0 } },
@@ -441,7 +433,7 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
       'signal must be an AbortSignal (give its "signal"): got an instance of AbortController',
     ],
     [{ signal: { aborted: false } }, 'signal', 'signal must be an AbortSignal: got { aborted: false }'],
-    [{ maxAtempts: 2 }, 'maxAtempts', 'unknown option "maxAtempts": did you mean "maxAttempts"?'],
+    [{ maxAtempts: 2 }, 'maxAtempts', 'unknown option "maxAtempts": did you mean "maxCrashes"?'],
     [{ colour: 2 }, 'colour', `unknown option "colour": allowed are ${SOLVE_NAMES}`],
     [{ timeout: 0 }, 'timeout', `timeout ${MS} 0`],
     [{ timeout: Number.POSITIVE_INFINITY }, 'timeout', `timeout ${MS} Infinity`],
@@ -479,11 +471,11 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
 describe('the options of a stream of outcomes', () => {
   test('are those of a stream', () => {
     expect(outcomes(undefined)).toStrictEqual(SOLVE_DEFAULTS);
-    expect(outcomes({ maxAttempts: 1, deadLetters: undefined, processResult: undefined })).toStrictEqual({
+    expect(outcomes({ maxCrashes: 1, deadLetters: undefined, processResult: undefined })).toStrictEqual({
       ...SOLVE_DEFAULTS,
-      maxAttempts: 1,
+      maxCrashes: 1,
     });
-    expect(refused(() => outcomes({ maxAttempts: 0 })).option).toBe('maxAttempts');
+    expect(refused(() => outcomes({ maxCrashes: 0 })).option).toBe('maxCrashes');
   });
 
   test('are refused where outcomes have no use for them, with what to use instead', () => {
@@ -529,7 +521,7 @@ describe('the options of one task', () => {
     [
       { colour: 2 },
       'colour',
-      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, priority, delay, queueTimeout, maxAttempts, onProgress',
+      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, priority, delay, queueTimeout, maxCrashes, onProgress',
     ],
     [null, 'options', 'options must be an object: got null'],
   ])('are refused when wrong: %o', (options, option, message) => {
@@ -540,7 +532,7 @@ describe('the options of one task', () => {
 describe('an object of a class in place of the options', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
   const TASK =
-    'options must be an object with any of solver, signal, timeout, retry, transfer, key, priority, delay, queueTimeout, maxAttempts, onProgress: got an instance of';
+    'options must be an object with any of solver, signal, timeout, retry, transfer, key, priority, delay, queueTimeout, maxCrashes, onProgress: got an instance of';
 
   test('is refused if it has none of them', () => {
     expect(refused(() => task(AbortSignal.abort())).message).toBe(`${TASK} AbortSignal`);
@@ -577,12 +569,12 @@ describe('the options of a mission', () => {
 
   test('are those of pool and stream, with scheduler and worker', () => {
     const scheduler = [1, 2, 3];
-    const checked = mission({ scheduler, worker: url, size: 2, maxAttempts: 1 });
+    const checked = mission({ scheduler, worker: url, size: 2, maxCrashes: 1 });
     expect(checked).toStrictEqual({
       ...POOL_DEFAULTS,
       ...SOLVE_DEFAULTS,
       size: { min: 2, max: 2 },
-      maxAttempts: 1,
+      maxCrashes: 1,
       scheduler,
       worker: { kind: 'url', url },
     });
@@ -610,9 +602,9 @@ describe('the options of a mission', () => {
     ],
     [{ worker: url, scheduler: [], size: 0 }, 'size', `${SIZE} 0`],
     [
-      { worker: url, scheduler: [], maxAttempts: 0.5 },
-      'maxAttempts',
-      'maxAttempts must be a whole number from 1: got 0.5',
+      { worker: url, scheduler: [], maxCrashes: 0.5 },
+      'maxCrashes',
+      'maxCrashes must be a whole number from 1: got 0.5',
     ],
     [
       { worker: new URL('ftp://host/solve.js'), scheduler: [] },

@@ -1,8 +1,8 @@
 import { Worker } from 'node:worker_threads';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, test } from 'vitest';
-import type { SolverModule } from '../../../src/base/contract/solver.js';
 import { OptionError } from '../../../src/base/errors/error-classes.js';
+import type { SolverModule } from '../../../src/base/types/solver.js';
 import { checkWorker } from '../../../src/pool/options/check-options.js';
 import { inlineLinks } from '../../../src/workers/link/inline/inline-link.js';
 

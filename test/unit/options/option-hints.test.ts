@@ -1,55 +1,54 @@
-import { openPool, workerPool } from 'rearguard';
+import { createPool, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { afterAll, expect, test } from 'vitest';
 import { optionHint } from '../../../src/pool/options/option-hints.js';
 
 const worker = inlineWorker((n: number) => n);
-const pool = openPool(worker, { size: 1 });
+const pool = createPool(worker, { size: 1 });
 afterAll(() => pool.close());
 
-const POOLS = 'openPool, workerPool and solveWith(worker)';
+const POOLS = 'createPool, workerPool and solveWith(worker)';
 const STREAMS = 'solve, outcomes, iterate, transform, solveWith and workerPool';
 const as = (options: object): never => options as never;
 
 const places: Record<string, (options: object) => unknown> = {
-  openPool: (options) => openPool(worker, as(options)),
+  createPool: (options) => createPool(worker, as(options)),
   solve: (options) => pool.solve([], as(options)),
   run: (options) => pool.run(1, as(options)),
   workerPool: (options) => workerPool({ scheduler: [], worker, ...options } as never),
 };
 
 test.each([
-  ['openPool', 'timeout', `it is an option of ${STREAMS}, and of run`],
-  ['openPool', 'retry', `it is an option of ${STREAMS}, and of run`],
+  ['createPool', 'timeout', `it is an option of ${STREAMS}, and of run`],
+  ['createPool', 'retry', `it is an option of ${STREAMS}, and of run`],
   ['solve', 'size', `it is an option of ${POOLS}`],
   ['run', 'concurrency', `it is an option of ${POOLS}`],
   ['workerPool', 'transfer', 'it is an option of run'],
-  ['workerPool', 'maxQueue', 'it is an option of openPool'],
-  ['openPool', 'priority', `it is an option of ${STREAMS}, and of run`],
-  ['openPool', 'maxThreads', 'use size, a number or { min, max }'],
-  ['openPool', 'numThreads', 'use size, a number or { min, max }'],
+  ['workerPool', 'maxQueue', 'it is an option of createPool'],
+  ['createPool', 'priority', `it is an option of ${STREAMS}, and of run`],
+  ['createPool', 'maxThreads', 'use size, a number or { min, max }'],
+  ['createPool', 'numThreads', 'use size, a number or { min, max }'],
   ['workerPool', 'maxWorkers', 'use size, a number or { min, max }'],
   ['solve', 'maxWorkers', `use size, a number or { min, max }; an option of ${POOLS}`],
-  ['openPool', 'maxExecutionTime', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
+  ['createPool', 'maxExecutionTime', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
   ['run', 'taskTimeout', 'use timeout, in milliseconds'],
-  ['openPool', 'taskTimeout', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
-  ['openPool', 'jobTimeout', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
-  ['openPool', 'timeoutMs', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
+  ['createPool', 'taskTimeout', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
+  ['createPool', 'jobTimeout', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
+  ['createPool', 'timeoutMs', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
   ['run', 'timeoutMs', 'did you mean "timeout"?'],
-  ['openPool', 'spawnTimeout', 'use startTimeout, in milliseconds'],
-  ['openPool', 'workerData', 'use setupData, which setup of the worker file is given'],
-  ['openPool', 'isolateWorkers', 'use recycle: { afterTasks: 1 }'],
+  ['createPool', 'spawnTimeout', 'use startTimeout, in milliseconds'],
+  ['createPool', 'isolateWorkers', 'use recycle: { maxTasks: 1 }'],
   [
-    'openPool',
+    'createPool',
     'filename',
-    'the worker is an argument of openPool and solveWith, and the option worker of workerPool: a URL',
+    'the worker is an argument of createPool and solveWith, and the option worker of workerPool: a URL',
   ],
   [
-    'openPool',
+    'createPool',
     'teardown',
     'setup, teardown and onBroadcast are hooks: the second argument of exposeSolver in the worker file',
   ],
-  ['openPool', 'argv', 'give a function that makes the worker with it: () => new Worker(url, { … })'],
+  ['createPool', 'argv', 'give a function that makes the worker with it: () => new Worker(url, { … })'],
 ])('%s answers %s with what is meant', async (place, name, advice) => {
   const given = new Promise((resolve) => resolve(places[place]?.({ [name]: 1 })));
   await expect(given).rejects.toMatchObject({

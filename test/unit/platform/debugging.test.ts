@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { debugging, takeDebugPort } from '../../../src/platform/node/inspector/debugging.js';
 import { hasClient } from '../../../src/platform/node/inspector/has-client.js';
 import { toFlags } from '../../../src/platform/node/start/flag-paths.js';
-import { closed, open } from '../../support/mission.js';
+import { closed, open } from '../../support/pools.js';
 
 afterEach(() => {
   vi.unstubAllEnvs();
@@ -84,7 +84,7 @@ it('keeps them in production, and says that a debugger may be the reason', async
   vi.stubEnv('NODE_ENV', 'production');
   await (await openPort())();
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  const pool = open({ size: 1, grace: 0 });
+  const pool = open({ size: 1, gracePeriod: 0 });
   await expect(pool.run({ do: 'spin' }, { timeout: 20 })).rejects.toMatchObject({ name: 'TaskTimeoutError' });
   await closed(pool);
   expect(warn.mock.calls.map(([text]) => text)).toEqual([

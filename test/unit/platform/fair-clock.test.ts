@@ -1,6 +1,6 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import { FairClock } from '../../../src/platform/fair-clock.js';
+import { FairClock } from '../../../src/platform/lag-compensated-clock.js';
 
 /** Creates a clock in virtual time that the test can stop. */
 function fairly(): { clock: VirtualTimeScheduler; fair: FairClock; pass(ms: number): void; stand(ms: number): void } {

@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import fc from 'fast-check';
 import { expect, it, test } from 'vitest';
-import { MessageReader, toBytes } from '../../../src/platform/node/process/frame-bytes.js';
+import { MessageReader, toBytes } from '../../../src/platform/node/process/framing.js';
 import { runs } from '../../support/property-runs.js';
 
 /** Sends messages through bytes that arrive in pieces of the given sizes. */

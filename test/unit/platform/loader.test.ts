@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { compileFunction } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
-import type { TaskContext } from '../../../src/base/contract/solver.js';
-import { type Foreign, foreignSolver } from '../../../src/base/interop/foreign-solver.js';
-import { unwrapTransfer } from '../../../src/base/interop/moved-value.js';
+import { type Foreign, foreignSolver } from '../../../src/base/interop/plain-function-solver.js';
+import { unwrapTransfer } from '../../../src/base/interop/transfer-descriptor.js';
+import type { TaskContext } from '../../../src/base/types/solver.js';
 import {
   callsExpose,
   callsExposeSolver,

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { noticeWorkers } from '../../../src/platform/browser/notice-workers.js';
+import { noticeWorkers } from '../../../src/platform/browser/observe-new-workers.js';
 
 it('in a page, tells once of a worker that a function listens to, and leaves the class as it was', () => {
   class Worker extends EventTarget {}

@@ -1,7 +1,7 @@
 import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads';
 import { gzipSync } from 'node:zlib';
 import { afterEach, expect, it, vi } from 'vitest';
-import { toMove } from '../../../src/base/interop/moved-value.js';
+import { toMove } from '../../../src/base/interop/transfer-descriptor.js';
 import { postWithTransfer, type TransferPort } from '../../../src/platform/post-with-transfer.js';
 
 /** The types of Node do not have it. */

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { encodeError } from '../../../src/base/wire/encode-error.js';
+import { encodeError } from '../../../src/base/protocol/encode-error.js';
 import { startThread } from '../../../src/platform/browser/web-worker.js';
 import type { RawThread } from '../../../src/platform/platform-types.js';
 import type { Notice } from '../../../src/platform/thread-notices.js';

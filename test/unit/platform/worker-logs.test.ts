@@ -1,10 +1,10 @@
 import { PassThrough } from 'node:stream';
 import { Subject } from 'rxjs';
 import { expect, it } from 'vitest';
-import type { LogLine } from '../../../src/base/contract/log-line.js';
-import type { FailedAttempt } from '../../../src/base/contract/outcome.js';
-import type { Observer } from '../../../src/base/contract/pool-observer.js';
-import type { Task } from '../../../src/base/contract/task.js';
+import type { LogLine } from '../../../src/base/types/log-line.js';
+import type { FailedAttempt } from '../../../src/base/types/outcome.js';
+import type { Observer } from '../../../src/base/types/pool-observer.js';
+import type { Task } from '../../../src/base/types/task.js';
 import type { PrintedMessage } from '../../../src/platform/node/logs/printed-text.js';
 import { openLogs } from '../../../src/platform/node/logs/worker-logs.js';
 
@@ -32,7 +32,7 @@ const attempt = (number: number, workerId = WORKER): FailedAttempt => ({
   attempt: number,
   error: new Error('no'),
   workerId,
-  ranMs: 1,
+  runTime: 1,
 });
 const task = (id: number, ...history: FailedAttempt[]): Task => ({ id, history }) as Partial<Task> as Task;
 const logged = ({ history }: Task) => history?.map(({ logs }) => logs?.map(({ text }) => text));

@@ -54,7 +54,7 @@ it('counts every task of a batch, though only eight are looked at', () => {
 
 it('counts attempts that failed among those that ran', () => {
   const times = new TaskDurations();
-  times.failed(task(1), { ranMs: 7 });
-  times.retried(task(2), { ranMs: 7 });
+  times.failed(task(1), { runTime: 7 });
+  times.retried(task(2), { runTime: 7 });
   expect(times.ran.read()?.p50).toBeCloseTo(7, 5);
 });

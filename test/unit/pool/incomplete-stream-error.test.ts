@@ -1,4 +1,12 @@
-import { fromDemand, type Outcome, openPool, PoolClosedError, type Scheduler, solveWith, workerPool } from 'rearguard';
+import {
+  createPool,
+  fromDemand,
+  type Outcome,
+  PoolClosedError,
+  type Scheduler,
+  solveWith,
+  workerPool,
+} from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { asyncScheduler, concat, NEVER, type Observable, of, range, Subject } from 'rxjs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -7,7 +15,7 @@ import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
 import { withoutStall } from '../../support/without-stall.js';
 
 const twice = inlineWorker((n: number) => n * 2);
-const pool = (options = {}) => openPool(twice, { size: 2, queueCapacity: 20, ...options });
+const pool = (options = {}) => createPool(twice, { size: 2, queueCapacity: 20, ...options });
 type Doubles = ReturnType<typeof pool>;
 
 interface Report {
@@ -72,13 +80,13 @@ describe('a pool that is closed while a stream is on', () => {
       const { results, error } = await run(own, () => ends[end]?.(own));
       await own.close();
       expect(error).toBeInstanceOf(PoolClosedError);
-      const { pulled, done, failed, cancelled, enqueued, givenUp, message } = error as PoolClosedError;
-      expect({ done, failed, cancelled, enqueued, givenUp }).toEqual({
+      const { pulled, done, failed, cancelled, enqueued, cancelledTasks, message } = error as PoolClosedError;
+      expect({ done, failed, cancelled, enqueued, cancelledTasks }).toEqual({
         done: pulled,
         failed: 0,
         cancelled: 0,
         enqueued: 0,
-        givenUp: [],
+        cancelledTasks: [],
       });
       expect(results).toHaveLength(pulled);
       // This also holds if unread results fill the buffer.
@@ -90,7 +98,7 @@ describe('a pool that is closed while a stream is on', () => {
   }
 
   test('counts child tasks and failures', async () => {
-    const own = openPool(
+    const own = createPool(
       inlineWorker<number, number>((n: number, { enqueue }) => {
         if (n % 2 === 0) throw new Error('even');
         if (n < 100) enqueue(n + 100);
@@ -180,7 +188,7 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
       let ms = Date.now();
       const clock = vi.spyOn(asyncScheduler, 'now').mockImplementation(() => (ms += 5));
       onTestFinished(() => clock.mockRestore());
-      const own = openPool(
+      const own = createPool(
         inlineWorker((text: string) => text[0]),
         { size: 1 },
       );
@@ -238,7 +246,7 @@ describe('a pool that a signal ends', () => {
     const gate = new Promise<void>((resolve) => {
       open = resolve;
     });
-    const own = openPool(
+    const own = createPool(
       inlineWorker<number, number>(async (n: number) => {
         begun.push(n);
         await gate;
@@ -262,7 +270,7 @@ describe('a pool that a signal ends', () => {
       name: 'PoolClosedError',
       message:
         'SIGUSR2 ended the pool before all tasks of this stream were done: of 3 tasks pulled, 1 done, 0 failed, 2 given up',
-      givenUp: [2, 3],
+      cancelledTasks: [2, 3],
     });
     const told = (results as Outcome<number, number>[]).map(({ status, task }) => `${status} ${task}`);
     expect(told.sort()).toEqual(['cancelled 2', 'cancelled 3', 'done 1']);

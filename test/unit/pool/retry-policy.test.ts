@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import type { Task } from '../../../src/base/contract/task.js';
-import { NO_KEY } from '../../../src/base/task-marks.js';
+import { NO_KEY } from '../../../src/base/task-attributes.js';
+import type { Task } from '../../../src/base/types/task.js';
 import { retryAfter } from '../../../src/dispatch/retry-policy.js';
 
 const task = (attempts: number, losses = 0): Task => ({
@@ -14,7 +14,7 @@ const task = (attempts: number, losses = 0): Task => ({
   timeout: undefined,
   transferList: undefined,
   payload: undefined,
-  maxAttempts: 3,
+  maxCrashes: 3,
   queuedAt: 0,
   leasedAt: 0,
   worker: -1,

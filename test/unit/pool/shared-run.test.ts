@@ -1,8 +1,8 @@
-import { type WorkerPool, workerPool } from 'rearguard';
+import { type PoolObservable, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, NEVER, Observable, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { expectConservation, latest } from '../../support/mission.js';
+import { expectConservation, latest } from '../../support/pools.js';
 import { waitUntil } from '../../support/wait-for.js';
 
 const double = inlineWorker((n: number) => n * 2);
@@ -92,12 +92,12 @@ it('drain() from the first next ends an endless mission', async () => {
 });
 
 describe('a scheduler that ends its run while it is being subscribed to', () => {
-  function resultsAfter(end: (pool$: WorkerPool<number>) => unknown): Promise<number[]> {
+  function resultsAfter(end: (pool$: PoolObservable<number>) => unknown): Promise<number[]> {
     const scheduler = new Observable<number>((subscriber) => {
       subscriber.next(1);
       end(pool$);
     });
-    const pool$: WorkerPool<number> = workerPool({ scheduler, worker: double, size: 1 });
+    const pool$: PoolObservable<number> = workerPool({ scheduler, worker: double, size: 1 });
     return lastValueFrom(pool$.pipe(toArray()));
   }
 

@@ -1,9 +1,9 @@
-import { openPool, workerPool } from 'rearguard';
+import { createPool, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { firstValueFrom, noop, Observable, Subject } from 'rxjs';
 import { expect, it, vi } from 'vitest';
-import { latest } from '../../support/mission.js';
 import { collect, fakeTimeForEach, settle } from '../../support/pipes.js';
+import { latest } from '../../support/pools.js';
 
 fakeTimeForEach();
 
@@ -33,13 +33,13 @@ it.each([
 });
 
 it('a pool without workers closes', async () => {
-  const pool = openPool(inlineWorker(echo), { size: { min: 0, max: 1 } });
+  const pool = createPool(inlineWorker(echo), { size: { min: 0, max: 1 } });
   await pool.close();
   expect(latest(pool.status$)).toMatchObject({ phase: 'stopped', workers: [] });
 });
 
 it('a scheduler that closes an idle pool while it is being subscribed to still gets its tasks solved', async () => {
-  const pool = openPool(inlineWorker(echo), { size: 1 });
+  const pool = createPool(inlineWorker(echo), { size: 1 });
   await settle(pool.ready);
   const tasks$ = new Observable<number>((subscriber) => {
     subscriber.next(1);

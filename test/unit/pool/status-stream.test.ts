@@ -1,6 +1,6 @@
 import { NEVER, Subject, VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import type { Phase, PoolStatus } from '../../../src/base/contract/pool-status.js';
+import type { Phase, PoolStatus } from '../../../src/base/types/pool-status.js';
 import { INITIAL_STATUS, statusStream } from '../../../src/pool/status.js';
 
 /** Creates a pool whose status the test sets, and watches it in virtual time. */

@@ -2,12 +2,12 @@ import type { PoolStatus } from 'rearguard';
 import { expect, test } from 'vitest';
 import { INITIAL_STATUS, statusText, withText } from '../../../src/pool/status.js';
 
-const worker = (state: 'busy' | 'idle' | 'lost', busyShare: number) => ({
+const worker = (state: 'busy' | 'idle' | 'lost', utilization: number) => ({
   id: 1,
   state,
   tasks: 1,
-  busyMs: 1,
-  busyShare,
+  busyTime: 1,
+  utilization,
 });
 const text = (status: Partial<PoolStatus>): string => statusText({ ...INITIAL_STATUS, phase: 'running', ...status });
 
@@ -22,7 +22,7 @@ test.each<[string, Partial<PoolStatus>]>([
       total: 5_000,
       queued: 64,
       rate: 310,
-      etaMs: 185_000,
+      remainingTime: 185_000,
       utilization: 0.75,
       workers: [worker('busy', 1), worker('idle', 0.5)],
     },

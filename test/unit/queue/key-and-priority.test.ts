@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { markTasks, NO_KEY } from '../../../src/base/task-marks.js';
+import { markTasks, NO_KEY } from '../../../src/base/task-attributes.js';
 
 test('nobody is asked where there is neither key nor priority', () => {
   expect(markTasks({})).toBeUndefined();

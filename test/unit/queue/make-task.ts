@@ -1,5 +1,5 @@
-import type { Task } from '../../../src/base/contract/task.js';
-import { NO_KEY } from '../../../src/base/task-marks.js';
+import { NO_KEY } from '../../../src/base/task-attributes.js';
+import type { Task } from '../../../src/base/types/task.js';
 
 /** Creates a waiting task. By default it was queued at once as number `id` of its feed. */
 export const taskOf = ({ id, ...more }: Partial<Task> & Pick<Task, 'id'>): Task => ({
@@ -13,7 +13,7 @@ export const taskOf = ({ id, ...more }: Partial<Task> & Pick<Task, 'id'>): Task 
   timeout: undefined,
   transferList: undefined,
   payload: undefined,
-  maxAttempts: 3,
+  maxCrashes: 3,
   queuedAt: 0,
   leasedAt: 0,
   worker: -1,

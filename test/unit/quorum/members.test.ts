@@ -1,6 +1,6 @@
 import { BehaviorSubject, type Observable } from 'rxjs';
 import { expect, it } from 'vitest';
-import type { Member, MemberState } from '../../../src/base/contract/quorum.js';
+import type { Member, MemberState } from '../../../src/base/types/quorum.js';
 import { Members, quorumOf } from '../../../src/quorum/members.js';
 
 function join(members: Members, kind: Member['kind'], id: number, state: MemberState) {

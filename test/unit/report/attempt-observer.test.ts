@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type Attempt, AttemptObserver, type RunEvents } from '../../../src/addons/monitor/report/attempt-observer.js';
-import type { FailedAttempt } from '../../../src/base/contract/outcome.js';
-import type { Task } from '../../../src/base/contract/task.js';
+import type { FailedAttempt } from '../../../src/base/types/outcome.js';
+import type { Task } from '../../../src/base/types/task.js';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
 afterEach(() => void vi.useRealTimers());
@@ -69,7 +69,7 @@ describe('when attempts have run', () => {
     pass(7);
     observer.workerLost(1, loss);
     observer.workerLost(2, loss);
-    observer.failed({} as Task, { workerId: 1, ranMs: 4 } as FailedAttempt);
+    observer.failed({} as Task, { workerId: 1, runTime: 4 } as FailedAttempt);
     observer.workerReady(3);
     pass(10);
     observer.done(3, tasks(performance.now() - 5, 1), 5, performance.now());

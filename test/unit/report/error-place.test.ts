@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
-import { errorPlace, withPlace } from '../../../src/addons/monitor/report/error-place.js';
+import { errorPlace, withPlace } from '../../../src/addons/monitor/report/error-location.js';
 import { TaskError } from '../../../src/base/errors/error-classes.js';
 
 const thrownAt = (frames: readonly string[], message = 'no', cause?: unknown): Error =>

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { Attempt } from '../../../src/addons/monitor/report/attempt-observer.js';
 import { type RunRecord, RunRecorder } from '../../../src/addons/monitor/report/run-recorder.js';
 import { TimeSeries } from '../../../src/addons/monitor/report/time-series.js';
-import type { FailedAttempt } from '../../../src/base/contract/outcome.js';
-import type { Task } from '../../../src/base/contract/task.js';
+import type { FailedAttempt } from '../../../src/base/types/outcome.js';
+import type { Task } from '../../../src/base/types/task.js';
 
 const taskOf = (value: unknown): Task => ({ value }) as Task;
 const attempt = (from: number, ms: number, rest: Partial<Attempt> = {}): Attempt => ({
@@ -28,7 +28,7 @@ const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b
 
 describe('what is kept of a run', () => {
   it('is everything, if there is little', () => {
-    const failure = { attempt: 2, error: new Error('no'), ranMs: 3, workerId: 1, logs: [{ text: 'last words' }] };
+    const failure = { attempt: 2, error: new Error('no'), runTime: 3, workerId: 1, logs: [{ text: 'last words' }] };
     const { bars, failures, slowest, done, failed, lanes } = recordOf(
       [
         attempt(0, 10),
@@ -50,7 +50,7 @@ describe('what is kept of a run', () => {
         const isSlow = n % 100 === 0;
         yield attempt(n, isSlow ? 5 + n / 1_000 : 0.5, { lane: n % 4, task: taskOf('task '.repeat(1_000)) });
         if (n % 10 === 0) {
-          const failure = { attempt: 1, error, ranMs: 1, workerId: 1 };
+          const failure = { attempt: 1, error, runTime: 1, workerId: 1 };
           yield attempt(n, 0.1, { end: 'failed', failure });
         }
       }

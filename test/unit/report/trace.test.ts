@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { AttemptObserver } from '../../../src/addons/monitor/report/attempt-observer.js';
 import { TraceWriter } from '../../../src/addons/monitor/report/trace.js';
-import type { Task } from '../../../src/base/contract/task.js';
+import type { Task } from '../../../src/base/types/task.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 interface Event {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { RangeSet } from '../../../src/base/collections/range-set.js';
-import type { Task } from '../../../src/base/contract/task.js';
+import type { Task } from '../../../src/base/types/task.js';
 import { OrderedSink } from '../../../src/results/ordered-sink.js';
 import { runs } from '../../support/property-runs.js';
 import { failed, give, Heard, recordingSink, tasks } from './sink-recorder.js';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Task } from '../../../src/base/contract/task.js';
+import type { Task } from '../../../src/base/types/task.js';
 import { Outlet } from '../../../src/pipeline/outlet.js';
 import { type ProcessingOptions, ProcessingSink } from '../../../src/results/processing-sink.js';
 import { PushBuffer } from '../../../src/results/result-buffer.js';

@@ -1,5 +1,5 @@
-import type { FailedAttempt } from '../../../src/base/contract/outcome.js';
-import type { Task } from '../../../src/base/contract/task.js';
+import type { FailedAttempt } from '../../../src/base/types/outcome.js';
+import type { Task } from '../../../src/base/types/task.js';
 import type { ResultSink, SinkEvents } from '../../../src/results/result-sink.js';
 import { taskOf } from '../queue/make-task.js';
 
@@ -33,7 +33,7 @@ export class Heard implements SinkEvents {
 
 export const NO = new Error('no');
 
-export const failed = (): FailedAttempt => ({ attempt: 1, error: NO, workerId: 1, ranMs: 1 });
+export const failed = (): FailedAttempt => ({ attempt: 1, error: NO, workerId: 1, runTime: 1 });
 
 export const tasks = (...seqs: number[]): Task[] => seqs.map((seq) => taskOf({ id: seq }));
 

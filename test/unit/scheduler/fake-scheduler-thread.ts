@@ -1,5 +1,5 @@
-import type { MemberState } from '../../../src/base/contract/quorum.js';
-import { encodeError } from '../../../src/base/wire/encode-error.js';
+import { encodeError } from '../../../src/base/protocol/encode-error.js';
+import type { MemberState } from '../../../src/base/types/quorum.js';
 import type { StartScheduler } from '../../../src/scheduler/adapters/from-thread.js';
 import type { SchedulerThreadEvents } from '../../../src/workers/link/scheduler-link.js';
 

@@ -3,9 +3,9 @@ import { Readable } from 'node:stream';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { Scheduler } from '../../../src/base/contract/scheduler.js';
+import type { Scheduler } from '../../../src/base/types/scheduler.js';
 import type { SolveOptions } from '../../../src/index.js';
-import { openPool } from '../../../src/pool/api/open-pool.js';
+import { createPool } from '../../../src/pool/api/create-pool.js';
 import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { sourceOf } from '../../../src/scheduler/open-scheduler.js';
 import {
@@ -119,7 +119,7 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
 
   it('is unsubscribed from when its task is cancelled', async () => {
     const observable = make([1], 'stays');
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker<unknown, unknown>(() => observable as unknown as Iterable<unknown>),
       { size: 1 },
     );
@@ -175,7 +175,7 @@ describe('refuses, and says what to do,', () => {
     ['a promise', Promise.resolve(), 'signal must be an AbortSignal: got an instance of Promise'],
     ['null', null, 'signal must be an AbortSignal: got null'],
   ])('%s as signal', async (_, signal, text) => {
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker((n: number) => n),
       { size: 1 },
     );
@@ -335,7 +335,7 @@ describe('a thenable', () => {
 
 describe('a signal without a reason', () => {
   it('gives an AbortError: to streams, calls and missions, aborted before and during', async () => {
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker(() => new Promise(() => undefined)),
       { size: 1, stopTimeout: 1 },
     );
@@ -367,7 +367,7 @@ describe('a signal without a reason', () => {
   });
 
   it('keeps a reason that is null, or false', async () => {
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker((n: number) => n),
       { size: 1 },
     );

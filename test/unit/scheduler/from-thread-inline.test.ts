@@ -1,10 +1,10 @@
-import { fromThread, openPool, workerPool } from 'rearguard';
+import { createPool, fromThread, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeScheduler } from 'rearguard/worker';
 import { lastValueFrom, take, timer, toArray } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it } from 'vitest';
-import { latest } from '../../support/mission.js';
+import { latest } from '../../support/pools.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const double = inlineWorker((n: number) => n * 2);
@@ -114,7 +114,7 @@ describe('what exposeScheduler returned, given to fromThread', () => {
         log.push('released');
       }
     });
-    const pool = openPool(double, { size: 1 });
+    const pool = createPool(double, { size: 1 });
     expect(await lastValueFrom(pool.solve(fromThread(module)).pipe(take(2), toArray()))).toEqual([0, 2]);
     await pool.close();
     log.push('closed');

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { OpenSource } from '../../../src/base/contract/source.js';
 import { OptionError, SourceError } from '../../../src/base/errors/error-classes.js';
+import type { OpenSource } from '../../../src/base/types/source.js';
 import { fromThread, openThread } from '../../../src/scheduler/adapters/from-thread.js';
 import { sourceOf } from '../../../src/scheduler/open-scheduler.js';
 import { exposeScheduler } from '../../../src/worker/expose/expose-scheduler.js';

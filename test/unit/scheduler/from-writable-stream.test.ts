@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Source } from '../../../src/base/contract/source.js';
+import type { Source } from '../../../src/base/types/source.js';
 import { fromWritableStream } from '../../../src/scheduler/adapters/from-writable-stream.js';
 import { settled } from './settled.js';
 

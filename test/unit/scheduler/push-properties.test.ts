@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { Observable, Subject } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Overflow } from '../../../src/base/contract/source.js';
 import { OverflowError } from '../../../src/base/errors/error-classes.js';
+import type { Overflow } from '../../../src/base/types/source.js';
 import { fromDemand, openDemand } from '../../../src/scheduler/adapters/from-demand.js';
 import { fromObservable } from '../../../src/scheduler/adapters/from-observable.js';
 import { runs } from '../../support/property-runs.js';

@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { BehaviorSubject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { PoolStatus } from '../../../src/base/contract/pool-status.js';
+import type { PoolStatus } from '../../../src/base/types/pool-status.js';
 import { INITIAL_STATUS } from '../../../src/pool/status.js';
 import { type ProgressOptions, type ProgressScreen, showProgress } from '../../../src/terminal.js';
 
@@ -15,11 +15,11 @@ const RUNNING: PoolStatus = {
   failed: 4,
   total: 3_000,
   rate: 617,
-  etaMs: 2_862,
-  ranMs: { p50: 0.31, p90: 1.2, p99: 4.2, max: 17 },
+  remainingTime: 2_862,
+  runTime: { p50: 0.31, p90: 1.2, p99: 4.2, max: 17 },
   workers: [
-    { id: 1, state: 'busy', tasks: 615, busyMs: 900, busyShare: 0.95 },
-    { id: 2, state: 'idle', tasks: 619, busyMs: 800, busyShare: 0 },
+    { id: 1, state: 'busy', tasks: 615, busyTime: 900, utilization: 0.95 },
+    { id: 2, state: 'idle', tasks: 619, busyTime: 800, utilization: 0 },
   ],
 };
 const STOPPED: PoolStatus = { ...RUNNING, phase: 'stopped', done: 2_996, total: 3_000, queued: 0, inFlight: 0 };
@@ -106,7 +106,7 @@ describe('the display', () => {
 
   it('counts where the end is not known, and says what is not to be expected', () => {
     const to = terminal(80);
-    const { status$, progress } = shown(to, {}, { ...RUNNING, total: undefined, etaMs: undefined, failed: 0 });
+    const { status$, progress } = shown(to, {}, { ...RUNNING, total: undefined, remainingTime: undefined, failed: 0 });
     vi.advanceTimersByTime(80);
     expect(to.text()).toMatch(/^⠋ {2}1,230 tasks {2}617\/s {2}80ms\n/);
     status$.next({ ...RUNNING, paused: true });

@@ -41,7 +41,7 @@ it(
     const letters: DeadLetter<string>[] = [];
     const hangs = inlineWorker((name: string) => (name === 'slow' ? new Promise<string>(() => {}) : read(name)));
     const names = cold<string>('(ab|)', { a: 'slow', b: 'quick' });
-    // Three attempts of 1,000 ms, pauses of 200 and 400 ms, then 1,000 ms of `grace` for the worker to return.
+    // Three attempts of 1,000 ms, pauses of 200 and 400 ms, then 1,000 ms of `gracePeriod` for the worker to return.
     const pages$ = readPages(names, (letter) => letters.push(letter), hangs);
     expectObservable(pages$).toBe('x 4599ms |', { x: 'text of quick' });
     flush();

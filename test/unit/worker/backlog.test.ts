@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { TasksFrame } from '../../../src/base/wire/worker-frames.js';
+import type { TasksFrame } from '../../../src/base/protocol/worker-frames.js';
 import { Backlog } from '../../../src/worker/backlog.js';
 import { tasks } from './manual-solver-runtime.js';
 

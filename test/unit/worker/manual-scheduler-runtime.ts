@@ -1,7 +1,7 @@
-import type { MakeTasks } from '../../../src/base/contract/thread-scheduler.js';
+import { decodeError } from '../../../src/base/protocol/decode-error.js';
+import { readSchedulerFrame, type SchedulerUpFrame } from '../../../src/base/protocol/scheduler-frames.js';
 import { detach } from '../../../src/base/serialization/detach.js';
-import { decodeError } from '../../../src/base/wire/decode-error.js';
-import { readSchedulerFrame, type SchedulerUpFrame } from '../../../src/base/wire/scheduler-frames.js';
+import type { TaskFactory } from '../../../src/base/types/thread-scheduler.js';
 import { SchedulerRuntime } from '../../../src/worker/scheduler/scheduler-runtime.js';
 
 /** A scheduler's thread whose clock and event loop the test controls. */
@@ -14,7 +14,7 @@ export class SchedulerByHand {
   private readonly turns: (() => void)[] = [];
   private readonly runtime: SchedulerRuntime;
 
-  constructor(tasks: MakeTasks<unknown, never>, data?: unknown) {
+  constructor(tasks: TaskFactory<unknown, never>, data?: unknown) {
     this.runtime = new SchedulerRuntime(tasks, data, {
       post: (message, transfer) => void this.said.push(inShort(readSchedulerFrame(detach(message, transfer)))),
       checkClones: true,

@@ -1,10 +1,16 @@
-import type { Solve, SolverHooks } from '../../../src/base/contract/solver.js';
+import type { WorkerInit } from '../../../src/base/protocol/handshake.js';
+import { AnswerReader } from '../../../src/base/protocol/outbox-reader.js';
+import { createLeaseBlock } from '../../../src/base/protocol/shared-lease-state.js';
+import { createSharedBuffer } from '../../../src/base/protocol/shared-memory.js';
+import type {
+  DownFrame,
+  MemoryUse,
+  OutcomesFrame,
+  TasksFrame,
+  UpFrame,
+} from '../../../src/base/protocol/worker-frames.js';
 import { isPacked } from '../../../src/base/serialization/value-format.js';
-import type { WorkerInit } from '../../../src/base/wire/handshake.js';
-import { AnswerReader } from '../../../src/base/wire/outbox-reader.js';
-import { createLeaseBlock } from '../../../src/base/wire/shared-lease-state.js';
-import { createSharedBuffer } from '../../../src/base/wire/shared-memory.js';
-import type { DownFrame, MemoryUse, OutcomesFrame, TasksFrame, UpFrame } from '../../../src/base/wire/worker-frames.js';
+import type { Solve, SolverHooks } from '../../../src/base/types/solver.js';
 import type { MicrotaskGate } from '../../../src/worker/microtask-gate.js';
 import { SolverRuntime } from '../../../src/worker/solver-runtime.js';
 
@@ -38,7 +44,7 @@ export class WorkerByHand {
       {
         workerId: 7,
         concurrency,
-        setupData: undefined,
+        workerData: undefined,
         block: this.block,
         shared: createSharedBuffer(),
         clockOrigin: 0,

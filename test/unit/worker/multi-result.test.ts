@@ -4,8 +4,8 @@ import { createInterface } from 'node:readline';
 import { PassThrough, Readable } from 'node:stream';
 import { concat, EMPTY, finalize, interval, NEVER, Observable, of, range, Subject, tap, throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { decodeError } from '../../../src/base/wire/decode-error.js';
-import { runningLeases } from '../../../src/base/wire/shared-lease-state.js';
+import { decodeError } from '../../../src/base/protocol/decode-error.js';
+import { runningLeases } from '../../../src/base/protocol/shared-lease-state.js';
 import { transfer } from '../../../src/worker/transfer.js';
 import { abort, credit, settled, stopNow, task, tasks, WorkerByHand } from './manual-solver-runtime.js';
 

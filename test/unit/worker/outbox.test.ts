@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { decodeError } from '../../../src/base/protocol/decode-error.js';
+import { encodeError } from '../../../src/base/protocol/encode-error.js';
+import type { WorkerInit } from '../../../src/base/protocol/handshake.js';
+import { BufferedOutbox } from '../../../src/base/protocol/outbox.js';
+import { AnswerReader } from '../../../src/base/protocol/outbox-reader.js';
+import { createSharedBuffer, ThreadMemory } from '../../../src/base/protocol/shared-memory.js';
+import type { EncodedError, UpFrame } from '../../../src/base/protocol/worker-frames.js';
 import type { PackedMessage } from '../../../src/base/serialization/value-format.js';
-import { decodeError } from '../../../src/base/wire/decode-error.js';
-import { encodeError } from '../../../src/base/wire/encode-error.js';
-import type { WorkerInit } from '../../../src/base/wire/handshake.js';
-import { BufferedOutbox } from '../../../src/base/wire/outbox.js';
-import { AnswerReader } from '../../../src/base/wire/outbox-reader.js';
-import { createSharedBuffer, ThreadMemory } from '../../../src/base/wire/shared-memory.js';
-import type { EncodedError, UpFrame } from '../../../src/base/wire/worker-frames.js';
 import { runs } from '../../support/property-runs.js';
 
 /** An outbox, its reader, and the messages between them. */
@@ -56,11 +56,11 @@ class Line {
 }
 
 /** Returns the frame that an outbox sends after results with these run times. Only `timed` results report theirs. */
-function sent(...results: readonly [ranMs: number, timed: boolean][]): UpFrame | undefined {
+function sent(...results: readonly [runTime: number, timed: boolean][]): UpFrame | undefined {
   const line = new Line();
-  for (const [lease, [ranMs, timed]] of results.entries()) {
+  for (const [lease, [runTime, timed]] of results.entries()) {
     const task = line.attempt(lease, timed);
-    line.now += ranMs;
+    line.now += runTime;
     line.outbox.result(task, 'result', true);
   }
   line.outbox.flush();
@@ -69,16 +69,16 @@ function sent(...results: readonly [ranMs: number, timed: boolean][]): UpFrame |
 }
 
 test('tells only how long all of them took where no time is wanted', () => {
-  expect(sent([3, false], [5, false])).toMatchObject({ ranMs: 8, times: undefined });
+  expect(sent([3, false], [5, false])).toMatchObject({ runTime: 8, times: undefined });
 });
 
 test('has a time for each result once one is wanted, whatever the order of streams that want none', () => {
-  expect(sent([3, true], [5, false], [7, true])).toMatchObject({ ranMs: 15, times: [3, 5, 7] });
-  expect(sent([3, false], [5, false], [7, true], [1, false])).toMatchObject({ ranMs: 16, times: [4, 4, 7, 1] });
+  expect(sent([3, true], [5, false], [7, true])).toMatchObject({ runTime: 15, times: [3, 5, 7] });
+  expect(sent([3, false], [5, false], [7, true], [1, false])).toMatchObject({ runTime: 16, times: [4, 4, 7, 1] });
 });
 
 test('counts the time of a long task that follows tiny ones, which are timed in groups', () => {
-  expect(sent([0, false], [0, false], [0, false], [9, false])).toMatchObject({ ranMs: 9 });
+  expect(sent([0, false], [0, false], [0, false], [9, false])).toMatchObject({ runTime: 9 });
 });
 
 test('results that travel alone, but arrive together, make one frame', () => {

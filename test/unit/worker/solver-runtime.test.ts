@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { decodeError } from '../../../src/base/wire/decode-error.js';
-import { runningLeases } from '../../../src/base/wire/shared-lease-state.js';
+import { decodeError } from '../../../src/base/protocol/decode-error.js';
+import { runningLeases } from '../../../src/base/protocol/shared-lease-state.js';
 import { abort, broadcast, gate, settled, stop, stopNow, tasks, WorkerByHand } from './manual-solver-runtime.js';
 
 /** Creates a worker that records the messages it gets. The test decides when messages in `slow` are received. */

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import type { Solve, TaskContext } from '../../../src/base/contract/solver.js';
-import { encodeError } from '../../../src/base/wire/encode-error.js';
-import { markAborted, runningLeases, tagOf } from '../../../src/base/wire/shared-lease-state.js';
-import { createSharedBuffer, ThreadMemory } from '../../../src/base/wire/shared-memory.js';
-import { RevocableTasks } from '../../../src/base/wire/task-claims.js';
-import type { TasksFrame } from '../../../src/base/wire/worker-frames.js';
+import { encodeError } from '../../../src/base/protocol/encode-error.js';
+import { markAborted, runningLeases, tagOf } from '../../../src/base/protocol/shared-lease-state.js';
+import { createSharedBuffer, ThreadMemory } from '../../../src/base/protocol/shared-memory.js';
+import { RevocableTasks } from '../../../src/base/protocol/task-claims.js';
+import type { TasksFrame } from '../../../src/base/protocol/worker-frames.js';
+import type { Solve, TaskContext } from '../../../src/base/types/solver.js';
 import { MicrotaskGate } from '../../../src/worker/microtask-gate.js';
 import { abort, gate, settled, stopNow, tasks, WorkerByHand } from './manual-solver-runtime.js';
 

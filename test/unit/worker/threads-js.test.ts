@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import type { Foreign } from '../../../src/base/interop/foreign-solver.js';
-import { movedArguments } from '../../../src/base/interop/moved-value.js';
+import type { Foreign } from '../../../src/base/interop/plain-function-solver.js';
 import { addSerializer, registeredSerializers } from '../../../src/base/interop/threads-js-serializers.js';
+import { movedArguments } from '../../../src/base/interop/transfer-descriptor.js';
 import { removeThreadsJsListeners } from '../../../src/platform/node/loader/threads-js-listeners.js';
 import { watchExpose } from '../../../src/platform/node/loader/watch-expose.js';
 

@@ -27,7 +27,7 @@ export interface Suspect {
   /** How often that has happened. */
   readonly ends: number;
   /** How long the task ran in its last trial, and how long that trial lasted with its wait, in ms. 0 before the first. */
-  readonly ranMs: number;
+  readonly runTime: number;
   readonly lifeMs: number;
   /** The chance that kills from outside would have fitted all its trials as well. */
   readonly chance: number;
@@ -66,19 +66,19 @@ export function afterCrash(last: Evidence, beatAt: number): Evidence {
   const { suspect } = last;
   if (alone === undefined) return { ...next, suspect };
   if (alone !== suspect?.name) {
-    const fresh = { name: alone, ends: 1, ranMs: 0, lifeMs: 0, chance: 1 };
+    const fresh = { name: alone, ends: 1, runTime: 0, lifeMs: 0, chance: 1 };
     return { ...next, alarms: alarms + (suspect ? 1 : 0), suspect: fresh };
   }
   const ends = suspect.ends + 1;
   // Without beats, nobody knows when the process ended.
   if (trialAt === undefined || !(beatAt > trialAt)) return { ...next, suspect: { ...suspect, ends } };
-  const ranMs = Math.max(0, beatAt - leasedAt);
-  const lifeMs = leasedAt + ranMs - trialAt;
+  const runTime = Math.max(0, beatAt - leasedAt);
+  const lifeMs = leasedAt + runTime - trialAt;
   // The share of this life in which a kill would have been as close to the running time of the last trial.
-  const fit = Math.min(1, (2 * Math.abs(ranMs - suspect.ranMs) + BEAT_MS) / lifeMs);
+  const fit = Math.min(1, (2 * Math.abs(runTime - suspect.runTime) + BEAT_MS) / lifeMs);
   const chance = suspect.chance * fit;
   if (chance <= DOUBT / (1 + alarms) ** 2) return { ...next, guilty: { ...guilty, [alone]: ends } };
-  return { ...next, suspect: { name: alone, ends, ranMs, lifeMs, chance } };
+  return { ...next, suspect: { name: alone, ends, runTime, lifeMs, chance } };
 }
 
 /** The suspect has not killed the process: something else has. */

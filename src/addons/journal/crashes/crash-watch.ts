@@ -1,5 +1,5 @@
 import { warn } from '#platform';
-import type { Task } from '../../../base/contract/task.js';
+import type { Task } from '../../../base/types/task.js';
 import { LONGEST_MS } from '../../../platform/option-rules.js';
 import type { DispatchGate, StreamControl } from '../../../pool/extension.js';
 import { BEAT_MS, type Evidence, falseAlarm, waitOf } from './crash-evidence.js';

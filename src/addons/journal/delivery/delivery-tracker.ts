@@ -1,7 +1,7 @@
-import type { FailedAttempt } from '../../../base/contract/outcome.js';
-import type { Ticket } from '../../../base/contract/pipeline.js';
 import { Claim } from '../../../base/interop/claim.js';
 import { Held } from '../../../base/interop/held.js';
+import type { FailedAttempt } from '../../../base/types/outcome.js';
+import type { Ticket } from '../../../base/types/pipeline.js';
 import type { Meta } from '../storage/schema.js';
 
 /** The delivery of one outcome. It is acknowledged once the consumer has finished with all of its receipts. */

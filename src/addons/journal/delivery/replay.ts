@@ -1,5 +1,5 @@
-import type { FailedAttempt } from '../../../base/contract/outcome.js';
-import type { Restored } from '../../../base/contract/source.js';
+import type { FailedAttempt } from '../../../base/types/outcome.js';
+import type { Restored } from '../../../base/types/source.js';
 import type { JournalRun } from '../journal-run.js';
 import type { OutcomeRow } from '../storage/schema.js';
 import { decodeHistory, decodeResults, decodeValue } from '../values/outcome-codec.js';
@@ -81,7 +81,7 @@ export class Replay {
   reject(task: unknown, error: FailedAttempt['error']): Restored {
     const { tracker } = this.run;
     tracker.replayedFailures.set(error, tracker.replay(error, { seq: undefined, openReceipts: 0 }, 0));
-    return { values: [task], results: [], times: [0], history: [{ attempt: 1, workerId: 0, ranMs: 0, error }] };
+    return { values: [task], results: [], times: [0], history: [{ attempt: 1, workerId: 0, runTime: 0, error }] };
   }
 
   private *read(seqs: readonly number[]): Generator<OutcomeRow, undefined> {

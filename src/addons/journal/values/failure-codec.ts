@@ -1,9 +1,9 @@
-import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import { TaskError, TaskTimeoutError, WorkerLostError } from '../../../base/errors/error-classes.js';
+import { decodeError } from '../../../base/protocol/decode-error.js';
+import { encodeError } from '../../../base/protocol/encode-error.js';
+import type { EncodedError } from '../../../base/protocol/worker-frames.js';
 import { snapshot } from '../../../base/serialization/pack-values.js';
-import { decodeError } from '../../../base/wire/decode-error.js';
-import { encodeError } from '../../../base/wire/encode-error.js';
-import type { EncodedError } from '../../../base/wire/worker-frames.js';
+import type { FailedAttempt } from '../../../base/types/outcome.js';
 
 /** A task that has failed and is not retried. */
 export interface Failure {
@@ -23,7 +23,7 @@ export interface Failure {
 export interface FailureAttempt extends Omit<Failure, 'task' | 'history' | 'attempts'> {
   readonly attempt: number;
   readonly workerId: number;
-  readonly ranMs: number;
+  readonly runTime: number;
   readonly logs: FailedAttempt['logs'];
 }
 
@@ -48,10 +48,10 @@ function encodeTaskError(error: Error): ErrorFields {
 
 /** Converts a failed task and its attempts into a form that can be sent. */
 export function encodeFailure(task: unknown, last: FailedAttempt, history: readonly FailedAttempt[]): Failure {
-  const attempt = ({ error, attempt, workerId, ranMs, logs }: FailedAttempt): FailureAttempt => ({
+  const attempt = ({ error, attempt, workerId, runTime, logs }: FailedAttempt): FailureAttempt => ({
     attempt,
     workerId,
-    ranMs,
+    runTime,
     logs,
     ...encodeTaskError(error),
   });
@@ -75,7 +75,7 @@ export function decodeFailure({ task, history, ...last }: Failure): readonly Fai
   return history.map((each, i) => ({
     attempt: each.attempt,
     workerId: each.workerId,
-    ranMs: each.ranMs,
+    runTime: each.runTime,
     ...(each.logs && { logs: each.logs }),
     error: decodeTaskError(i === history.length - 1 ? last : each, task, each.attempt),
   }));

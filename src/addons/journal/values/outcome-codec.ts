@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
-import type { FailedAttempt } from '../../../base/contract/outcome.js';
 import { cloneError } from '../../../base/serialization/clone-error.js';
 import type { Serializer } from '../../../base/serialization/serializer.js';
+import type { FailedAttempt } from '../../../base/types/outcome.js';
 import type { OutcomeTexts } from '../storage/journal-writer.js';
 import type { OutcomeRow } from '../storage/schema.js';
 import { decodeFailure, encodeFailure, type Failure } from './failure-codec.js';

@@ -1,14 +1,14 @@
 import type { Meter, Tracer } from '@opentelemetry/api';
 import type { Observable } from 'rxjs';
 import { metrics, trace } from '#opentelemetry';
-import type { Observer } from '../../../base/contract/pool-observer.js';
-import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import { OptionError } from '../../../base/errors/error-classes.js';
+import type { Observer } from '../../../base/types/pool-observer.js';
+import type { PoolStatus } from '../../../base/types/pool-status.js';
 import { checkAll, need, or, type Rule, type Rules } from '../../../platform/option-rules.js';
 import { meters } from './metrics.js';
 import { Spans } from './spans.js';
 
-/** What can be instrumented: what `openPool` or `workerPool` returned. */
+/** What can be instrumented: what `createPool` or `workerPool` returned. */
 export interface Instrumentable {
   readonly status$: Observable<PoolStatus>;
 }
@@ -37,7 +37,7 @@ export interface InstrumentOptions {
  *
  * This takes time for every task, so do not use it for millions of tasks per second.
  *
- * @param pool - what `openPool` or `workerPool` returned.
+ * @param pool - what `createPool` or `workerPool` returned.
  * @param options - what to report, and where.
  * @returns a function that stops the reporting.
  * @throws OptionError: an option is unknown or invalid.
@@ -61,7 +61,7 @@ export function instrument(pool: Instrumentable, options?: InstrumentOptions): (
 function observeMethodOf(pool: Instrumentable): (observer: Observer) => () => void {
   const { observe } = pool as { observe?(observer: Observer): () => void };
   if (typeof observe === 'function') return observe.bind(pool);
-  throw new OptionError('pool', pool, 'pool must be what openPool or workerPool returned');
+  throw new OptionError('pool', pool, 'pool must be what createPool or workerPool returned');
 }
 
 function statusNow(pool: Instrumentable): PoolStatus {

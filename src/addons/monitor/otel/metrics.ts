@@ -1,7 +1,7 @@
 import type { Meter, ObservableResult } from '@opentelemetry/api';
-import type { Observer } from '../../../base/contract/pool-observer.js';
-import type { PoolStatus, SolverStatus } from '../../../base/contract/pool-status.js';
-import type { StreamId, Task } from '../../../base/contract/task.js';
+import type { Observer } from '../../../base/types/pool-observer.js';
+import type { PoolStatus, SolverStatus } from '../../../base/types/pool-status.js';
+import type { StreamId, Task } from '../../../base/types/task.js';
 
 const SECOND_MS = 1000;
 
@@ -79,15 +79,15 @@ export function meters(meter: Meter, pool: string, status: () => PoolStatus): { 
       for (const i of tasks.keys())
         runDurations.record((typeof times === 'number' ? times : (times[i] as number)) / SECOND_MS, own);
     },
-    failed(task, { ranMs, error }) {
+    failed(task, { runTime, error }) {
       const own = attributesOf(task);
       outcomes.add(1, { ...own, 'rearguard.outcome': 'failed', 'error.type': error.name });
-      runDurations.record(ranMs / SECOND_MS, { ...own, 'error.type': error.name });
+      runDurations.record(runTime / SECOND_MS, { ...own, 'error.type': error.name });
     },
-    retried(task, { ranMs, error }) {
+    retried(task, { runTime, error }) {
       const own = attributesOf(task);
       retries.add(1, { ...own, 'error.type': error.name });
-      runDurations.record(ranMs / SECOND_MS, { ...own, 'error.type': error.name });
+      runDurations.record(runTime / SECOND_MS, { ...own, 'error.type': error.name });
     },
     cancelled(tasks) {
       const own = attributesOf(tasks[0]);

@@ -1,8 +1,8 @@
 import type { Attributes, Context, Span, Tracer } from '@opentelemetry/api';
 import { context, propagation, ROOT_CONTEXT, SpanStatusCode, trace } from '#opentelemetry';
-import type { FailedAttempt } from '../../../base/contract/outcome.js';
-import type { Observer } from '../../../base/contract/pool-observer.js';
-import type { StreamId, Task } from '../../../base/contract/task.js';
+import type { FailedAttempt } from '../../../base/types/outcome.js';
+import type { Observer } from '../../../base/types/pool-observer.js';
+import type { StreamId, Task } from '../../../base/types/task.js';
 
 /** An open span, the number of tasks that it is still open for, and the context that their solvers receive. */
 interface Open {

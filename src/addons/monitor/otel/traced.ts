@@ -1,8 +1,8 @@
 import type { Context } from '@opentelemetry/api';
 import { isObservable, Observable } from 'rxjs';
 import { context, propagation, ROOT_CONTEXT } from '#opentelemetry';
-import type { Solve, Solved, TaskContext } from '../../../base/contract/solver.js';
 import { asyncIteratorOf, isAsyncIterable } from '../../../base/interop/iterator-protocol.js';
+import type { Solve, SolverResult, TaskContext } from '../../../base/types/solver.js';
 
 /**
  * Runs a solver in the trace of the code that gave the task: spans that the solver creates are children of the task's
@@ -32,7 +32,7 @@ export function traced<T, R>(solve: Solve<T, R>): Solve<T, R> {
 }
 
 /** Makes code that runs later, such as the steps of a generator, run in the same context. */
-function bound<R>(active: Context, result: Solved<R>): Solved<R> {
+function bound<R>(active: Context, result: SolverResult<R>): SolverResult<R> {
   if (isObservable(result)) {
     return new Observable<R>((subscriber) =>
       context.with(active, () => (result as Observable<R>).subscribe(subscriber)),

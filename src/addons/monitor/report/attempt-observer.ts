@@ -1,7 +1,7 @@
-import type { FailedAttempt } from '../../../base/contract/outcome.js';
-import type { ObservedLoss, Observer } from '../../../base/contract/pool-observer.js';
-import type { Phase } from '../../../base/contract/pool-status.js';
-import type { Task, WorkerId } from '../../../base/contract/task.js';
+import type { FailedAttempt } from '../../../base/types/outcome.js';
+import type { ObservedLoss, Observer } from '../../../base/types/pool-observer.js';
+import type { Phase } from '../../../base/types/pool-status.js';
+import type { Task, WorkerId } from '../../../base/types/task.js';
 import { Lanes } from './lanes.js';
 
 /** How an attempt has ended: `retried` means that it failed and the task had another one. */
@@ -151,7 +151,7 @@ export class AttemptObserver implements Observer {
     const { attempt } = this.run();
     const lane = this.lanes.of(failure.workerId);
     const to = this.now();
-    attempt({ lane, from: Math.max(0, to - failure.ranMs), to, end, task, failure });
+    attempt({ lane, from: Math.max(0, to - failure.runTime), to, end, task, failure });
     this.settled(lane, [task]);
   }
 

@@ -1,4 +1,4 @@
-import type { WorkerId } from '../../../base/contract/task.js';
+import type { WorkerId } from '../../../base/types/task.js';
 
 /** Workers that are gone but still known, because their last attempts are reported afterwards. */
 const MOST_GONE = 256;

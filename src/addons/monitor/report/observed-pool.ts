@@ -1,11 +1,11 @@
 import { closeSync } from 'node:fs';
 import type { Observable } from 'rxjs';
-import type { Observer } from '../../../base/contract/pool-observer.js';
-import type { PoolStatus } from '../../../base/contract/pool-status.js';
 import { OptionError } from '../../../base/errors/error-classes.js';
+import type { Observer } from '../../../base/types/pool-observer.js';
+import type { PoolStatus } from '../../../base/types/pool-status.js';
 import { openOutput } from './open-output.js';
 
-/** What can be reported on: what `openPool` or `workerPool` returned. */
+/** What can be reported on: what `createPool` or `workerPool` returned. */
 export interface Reportable {
   readonly status$: Observable<PoolStatus>;
 }
@@ -18,7 +18,7 @@ export interface Reportable {
 export function observeInto(file: string | URL, pool: Reportable, observer: Observer): () => void {
   const { observe } = Object(pool) as { observe?(observer: Observer): () => void };
   if (typeof observe !== 'function') {
-    throw new OptionError('pool', pool, 'pool must be what openPool or workerPool returned');
+    throw new OptionError('pool', pool, 'pool must be what createPool or workerPool returned');
   }
   closeSync(openOutput(file));
   return observe.call(pool, observer);

@@ -39,7 +39,7 @@ const RULES: Rules<Required<ReportOptions>> = {
  *
  * Call `report` before the run begins: what happened before is missing.
  *
- * @param pool - what `openPool` or `workerPool` returned.
+ * @param pool - what `createPool` or `workerPool` returned.
  * @param file - path of the page. An existing file is replaced.
  * @param options - what the page says about the job.
  * @returns a function that writes the page at once and ends the report, for a pool that stays open.

@@ -1,12 +1,12 @@
 import { Heap } from '../../../base/collections/heap.js';
-import type { FailedAttempt } from '../../../base/contract/outcome.js';
-import type { Phase } from '../../../base/contract/pool-status.js';
-import type { Task } from '../../../base/contract/task.js';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { originalError } from '../../../base/errors/original-error.js';
+import type { FailedAttempt } from '../../../base/types/outcome.js';
+import type { Phase } from '../../../base/types/pool-status.js';
+import type { Task } from '../../../base/types/task.js';
 import type { Attempt, AttemptEnd, RunEvents } from './attempt-observer.js';
-import { errorPlace } from './error-place.js';
-import { taskText, truncated } from './task-text.js';
+import { errorPlace } from './error-location.js';
+import { taskText, truncated } from './task-preview.js';
 import { TimeSeries } from './time-series.js';
 
 /** Attempts that the timeline shows one by one: the longest. */
@@ -169,7 +169,7 @@ export class RunRecorder implements RunEvents {
       error: truncated(describeThrown(originalError(failure?.error))),
       place: errorPlace(failure?.error),
       attempts: failure?.attempt ?? 1,
-      ms: failure?.ranMs ?? 0,
+      ms: failure?.runTime ?? 0,
       printed: (failure?.logs ?? []).map(({ text }) => truncated(text)),
     });
   }

@@ -1,11 +1,11 @@
 import { closeSync, writeSync } from 'node:fs';
-import type { Phase } from '../../../base/contract/pool-status.js';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { originalError } from '../../../base/errors/original-error.js';
+import type { Phase } from '../../../base/types/pool-status.js';
 import { type Attempt, AttemptObserver, type RunEvents } from './attempt-observer.js';
 import { observeInto, type Reportable } from './observed-pool.js';
 import { openOutput } from './open-output.js';
-import { taskText } from './task-text.js';
+import { taskText } from './task-preview.js';
 
 /** Attempts that get an event of their own. Viewers become slow with more. */
 const MOST_SINGLE = 500_000;
@@ -30,7 +30,7 @@ const MOST_ROWS = 1_000;
  *
  * Call `trace` before the run begins: what happened before is missing.
  *
- * @param pool - what `openPool` or `workerPool` returned.
+ * @param pool - what `createPool` or `workerPool` returned.
  * @param file - path of the file. An existing file is replaced. Each run of a mission replaces that of the run before.
  * @returns a function that ends the trace, for a pool that stays open.
  * @throws OptionError: `pool` is not a pool, or the file cannot be written.

@@ -1,5 +1,5 @@
 import type { Colors } from 'picocolors/types.js';
-import type { PoolStatus, WorkerStatus } from '../../../base/contract/pool-status.js';
+import type { PoolStatus, WorkerStatus } from '../../../base/types/pool-status.js';
 import { fitted, type Piece } from './fit-line.js';
 import { about, count, duration, number, percent, perSecond, span } from './format-numbers.js';
 import { finishedOf, isPresent, type Scene, settledOf, troubles } from './progress-lines.js';
@@ -18,7 +18,7 @@ export function displayLines(status: PoolStatus, scene: Scene): string[] {
 
 function progress(status: PoolStatus, { unit, elapsedMs, columns, colors }: Scene): string {
   const settled = settledOf(status);
-  const { total, etaMs, rate, phase } = status;
+  const { total, remainingTime, rate, phase } = status;
   const speed: Piece = { text: perSecond(rate), rank: 3 };
   const elapsed: Piece = { text: duration(elapsedMs), paint: colors.dim, rank: 5 };
   if (total === undefined || total === 0) {
@@ -36,7 +36,7 @@ function progress(status: PoolStatus, { unit, elapsedMs, columns, colors }: Scen
   };
   const done: Piece = { text: percent(settled, total).padStart(4), paint: colors.bold };
   const remaining: Piece | undefined =
-    etaMs === undefined || settled >= total ? undefined : { text: `${about(etaMs)} left`, rank: 2 };
+    remainingTime === undefined || settled >= total ? undefined : { text: `${about(remainingTime)} left`, rank: 2 };
   const position: Piece = { text: `${number(settled)} of ${count(total, unit)}`, rank: 4 };
   return fitted([bar, done, state(status, colors), remaining, position, speed, elapsed], columns);
 }
@@ -48,7 +48,7 @@ function state({ phase, closing, paused }: PoolStatus, colors: Colors): Piece | 
   return paused ? { text: 'paused', paint: colors.yellow } : undefined;
 }
 
-function crew({ workers, inFlight, queued, ranMs }: PoolStatus, { columns, colors }: Scene): string {
+function crew({ workers, inFlight, queued, runTime }: PoolStatus, { columns, colors }: Scene): string {
   const shown = workers.slice(0, MOST_WORKERS);
   const bars: Piece = {
     text: shown.map(level).join('') + (workers.length > MOST_WORKERS ? '…' : ''),
@@ -64,16 +64,20 @@ function crew({ workers, inFlight, queued, ranMs }: PoolStatus, { columns, color
         text: workers.length > 0 ? `${count(here.length, WORKERS)}: ${states(workers)}` : 'no workers',
       },
       { text: `${number(inFlight)} in flight, ${number(queued)} queued`, paint: colors.dim, rank: 1 },
-      ranMs && { text: `a task takes ${span(ranMs.p50)}, 1 in 100 ${span(ranMs.p99)}`, paint: colors.dim, rank: 2 },
+      runTime && {
+        text: `a task takes ${span(runTime.p50)}, 1 in 100 ${span(runTime.p99)}`,
+        paint: colors.dim,
+        rank: 2,
+      },
     ],
     columns,
   );
 }
 
-const level = ({ state, busyShare }: WorkerStatus): string => {
+const level = ({ state, utilization }: WorkerStatus): string => {
   if (state === 'lost') return '✖';
   if (state === 'stopped' || state === 'starting') return '·';
-  return LEVELS[Math.min(Math.floor(busyShare * LEVELS.length), LEVELS.length - 1)] as string;
+  return LEVELS[Math.min(Math.floor(utilization * LEVELS.length), LEVELS.length - 1)] as string;
 };
 
 function paintOf({ state }: WorkerStatus, colors: Colors): (text: string) => string {

@@ -1,5 +1,5 @@
 import type { Colors } from 'picocolors/types.js';
-import type { PoolStatus, WorkerStatus } from '../../../base/contract/pool-status.js';
+import type { PoolStatus, WorkerStatus } from '../../../base/types/pool-status.js';
 import { fitted } from './fit-line.js';
 import { about, count, duration, number, percent, perSecond, type Unit } from './format-numbers.js';
 
@@ -38,12 +38,13 @@ export function troubles(status: PoolStatus): { readonly text: string; readonly 
 /** Returns the progress as one plain line, for logs. */
 export function logLine(status: PoolStatus, { unit, elapsedMs, details }: Scene): string {
   const settled = settledOf(status);
-  const { total, etaMs, rate } = status;
+  const { total, remainingTime, rate } = status;
   const position =
     total === undefined || total === 0
       ? count(finishedOf(status), unit)
       : `${number(settled)} of ${count(total, unit)} (${percent(settled, total)})`;
-  const remaining = etaMs === undefined || total === undefined || settled >= total ? undefined : `${about(etaMs)} left`;
+  const remaining =
+    remainingTime === undefined || total === undefined || settled >= total ? undefined : `${about(remainingTime)} left`;
   const words = [
     status.closing ? 'draining' : status.paused ? 'paused' : undefined,
     position,

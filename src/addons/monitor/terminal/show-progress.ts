@@ -1,13 +1,13 @@
 import picocolors from 'picocolors';
 import type { Observable } from 'rxjs';
-import type { PoolStatus } from '../../../base/contract/pool-status.js';
+import type { PoolStatus } from '../../../base/types/pool-status.js';
 import { callable, checkAll, need, or, type Rules } from '../../../platform/option-rules.js';
 import type { Unit } from './format-numbers.js';
 import { displayLines } from './progress-display.js';
 import { lastLine, logLine, type Scene } from './progress-lines.js';
 import { type ProgressScreen, surfaceOf } from './screen.js';
 
-/** What progress can be shown of: what `openPool` or `workerPool` returned. */
+/** What progress can be shown of: what `createPool` or `workerPool` returned. */
 export interface Watched {
   readonly status$: Observable<PoolStatus>;
 }
@@ -44,7 +44,7 @@ const LINES_MS = 5_000;
  * Ctrl-C, and does not keep the process alive. `showProgress` subscribes to `status$`, which starts nothing: a mission
  * is shown once it has started.
  *
- * @param pool - what `openPool` or `workerPool` returned.
+ * @param pool - what `createPool` or `workerPool` returned.
  * @param options - where and how the progress is shown.
  * @returns an object that writes lines above the display and can stop it. The display stops by itself when the pool
  * has stopped or failed.

@@ -1,7 +1,7 @@
 import type { MsgHdrs } from '@nats-io/transport-node';
-import type { Outcome } from '../../../base/contract/outcome.js';
-import type { ConsumerFailure } from '../../../base/contract/pipeline.js';
 import { Claim } from '../../../base/interop/claim.js';
+import type { Outcome } from '../../../base/types/outcome.js';
+import type { ConsumerFailure } from '../../../base/types/pipeline.js';
 import type { Lease } from '../lease.js';
 import type { QueueStore, TaskHistory } from './store.js';
 import type { QueueDeadLetter, QueueMessage } from './types.js';

@@ -1,7 +1,7 @@
-import type { OpenSource } from '../../../base/contract/source.js';
 import { describeValue } from '../../../base/errors/describe-value.js';
 import { OptionError } from '../../../base/errors/error-classes.js';
 import { keptBytes } from '../../../base/serialization/serializer.js';
+import type { OpenSource } from '../../../base/types/source.js';
 import { SOURCE, type StreamInfo, type StreamOptions } from '../../../pool/extension.js';
 import { unlessAborted } from '../connection.js';
 import { ConnectionError } from '../errors.js';

@@ -1,6 +1,6 @@
-import type { OpenSource } from '../../../base/contract/source.js';
 import { dropHeld, emitHeld, Held } from '../../../base/interop/held.js';
 import { isThenable } from '../../../base/interop/is-thenable.js';
+import type { OpenSource } from '../../../base/types/source.js';
 import type { MiddlewareSession, ResultConsumer, StreamOptions } from '../../../pool/extension.js';
 import { Message } from './delivery.js';
 

@@ -1,10 +1,10 @@
 import { warn } from '#platform';
-import type { Outcome } from '../../../base/contract/outcome.js';
-import type { ConsumerFailure, Producer, Ticket } from '../../../base/contract/pipeline.js';
-import type { Broker, Source, SourceSink, SourceStartOptions, Stage } from '../../../base/contract/source.js';
 import { RearguardError } from '../../../base/errors/error-classes.js';
 import { originalError } from '../../../base/errors/original-error.js';
 import { isAbortError } from '../../../base/interop/abort-listeners.js';
+import type { Outcome } from '../../../base/types/outcome.js';
+import type { ConsumerFailure, Producer, Ticket } from '../../../base/types/pipeline.js';
+import type { Broker, Source, SourceSink, SourceStartOptions, Stage } from '../../../base/types/source.js';
 import type { StreamOptions } from '../../../pool/extension.js';
 import { FetchLoop, PACE_WINDOW_MS } from '../fetch-loop.js';
 import type { Lease } from '../lease.js';
@@ -154,7 +154,7 @@ export class QueueSource implements Source, Broker {
   onOutcome(delivery: Delivery, outcome: Outcome<unknown, unknown>): Promise<void> | undefined {
     this.isOnOutcomeChecked = true;
     if (!this.solving.has(delivery)) return undefined;
-    this.lastRunTime = outcome.ranMs;
+    this.lastRunTime = outcome.runTime;
     if (outcome.status === 'failed') return this.onFailed(delivery, originalError(outcome.error));
     if (outcome.status === 'cancelled' && delivery === this.isolated && this.isCallbackError(outcome.reason))
       return this.reject(delivery, toLetterError(outcome.reason));

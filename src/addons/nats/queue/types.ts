@@ -1,7 +1,7 @@
 import type { MsgHdrs } from '@nats-io/transport-node';
 import type { Observable } from 'rxjs';
-import type { Outcome } from '../../../base/contract/outcome.js';
-import type { Scheduler } from '../../../base/contract/scheduler.js';
+import type { Outcome } from '../../../base/types/outcome.js';
+import type { Scheduler } from '../../../base/types/scheduler.js';
 import type { NatsOptions } from '../options.js';
 
 /** How a task becomes the body of a message, and back. Both functions are synchronous. A `Packr` of msgpackr fits. */

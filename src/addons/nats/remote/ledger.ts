@@ -1,5 +1,5 @@
 import { WorkerLostError } from '../../../base/errors/error-classes.js';
-import { serializedBytes } from '../../../base/wire/frame-codec.js';
+import { serializedBytes } from '../../../base/protocol/frame-codec.js';
 import type { Fleet } from './fleet.js';
 import { packError, type Reply, type Report, type WireFailure, type WireResult, type WireTask } from './protocol.js';
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { filter, firstValueFrom, interval, noop, type Observable, Subject, Subscription, startWith } from 'rxjs';
 import { warn, warnOnce } from '#platform';
-import type { PoolStatus } from '../../../base/contract/pool-status.js';
+import type { PoolStatus } from '../../../base/types/pool-status.js';
 import type { FetchLoop } from '../fetch-loop.js';
 import type { Broker, Delivery } from './broker.js';
 import { HeldChunk, type Host } from './held-chunk.js';

@@ -7,12 +7,12 @@
 // JetStream shares the chunks out, and redelivers those of a dead machine. The caller alone knows which tasks are still
 // wanted. So a chunk that is delivered again, was cancelled or has outlived its caller starts nothing that it should not.
 
+import { encodeError } from '../../../base/protocol/encode-error.js';
+import type { EncodedError } from '../../../base/protocol/worker-frames.js';
 import { cloneError } from '../../../base/serialization/clone-error.js';
 import { detach } from '../../../base/serialization/detach.js';
 import { pack, snapshot } from '../../../base/serialization/pack-values.js';
 import type { CloneRules, Packed } from '../../../base/serialization/value-format.js';
-import { encodeError } from '../../../base/wire/encode-error.js';
-import type { EncodedError } from '../../../base/wire/worker-frames.js';
 
 /** How often a machine announces itself and reports on each chunk, and how often a caller checks its chunks. */
 export const HEARTBEAT_MS = 1_000;

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { exhaustMap, interval, noop, Subscription, timer } from 'rxjs';
 import { warn } from '#platform';
-import type { WorkerId } from '../../../base/contract/task.js';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
+import { serializedBytes } from '../../../base/protocol/frame-codec.js';
+import type { DownFrame, EncodedError, TasksFrame } from '../../../base/protocol/worker-frames.js';
 import { unpack } from '../../../base/serialization/pack-values.js';
 import type { CloneRules } from '../../../base/serialization/value-format.js';
-import { serializedBytes } from '../../../base/wire/frame-codec.js';
-import type { DownFrame, EncodedError, TasksFrame } from '../../../base/wire/worker-frames.js';
+import type { WorkerId } from '../../../base/types/task.js';
 import type { Link, LinkEvents } from '../../../pool/extension.js';
 import type { Broker } from './broker.js';
 import { Fleet } from './fleet.js';
@@ -157,7 +157,7 @@ export class RemoteLink implements Link {
       values: outcomes.map(({ value }) => value),
       failed: [...outcomes.keys()].filter((index) => outcomes[index]?.isFailure),
       times: outcomes.map(({ runTime }) => runTime),
-      ranMs: outcomes.reduce((sum, { runTime }) => sum + runTime, 0),
+      runTime: outcomes.reduce((sum, { runTime }) => sum + runTime, 0),
       bytes: outcomes.reduce((sum, { bytes }) => sum + bytes, 0),
       children: undefined,
       memory: undefined,

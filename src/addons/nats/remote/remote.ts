@@ -1,6 +1,6 @@
-import type { WorkerOf } from '../../../base/contract/worker-input.js';
 import { OptionError } from '../../../base/errors/error-classes.js';
-import { optionOf } from '../../../base/interop/pollution.js';
+import { optionOf } from '../../../base/interop/prototype-pollution.js';
+import type { WorkerOf } from '../../../base/types/worker-source.js';
 import { checkAll } from '../../../platform/option-rules.js';
 import type { ExternalWorker } from '../../../pool/extension.js';
 import { type NatsOptions, natsRules } from '../options.js';
@@ -9,7 +9,7 @@ import { RemoteLink } from './remote-link.js';
 
 /**
  * Returns a worker that stands for all machines that `serve` the same `name`. Pass it to `solveWith`, `workerPool` or
- * `openPool` in place of a worker file. `ordered`, `key`, `retry`, `deadLetters` and `journal` work as they do with
+ * `createPool` in place of a worker file. `ordered`, `key`, `retry`, `deadLetters` and `journal` work as they do with
  * threads. Options that configure workers belong on the machines, and are rejected with an `OptionError`.
  *
  * **Guarantees** Each task runs at least once and has exactly one outcome, so solvers should be idempotent. A failed task
@@ -56,24 +56,24 @@ const UNSUPPORTED: readonly (readonly [advice: string, options: readonly string[
       'execArgv',
       'cwd',
       'logs',
-      'setupData',
+      'workerData',
       'spread',
-      'grace',
+      'gracePeriod',
       'startTimeout',
       'idleTimeout',
       'outageTimeout',
       'lingerTimeout',
     ],
   ],
-  ['pass it to serve() on each machine', ['timeout', 'maxAttempts']],
+  ['pass it to serve() on each machine', ['timeout', 'maxCrashes']],
   ['cancel the call with its signal instead', ['queueTimeout']],
   ['call it on the pool of each machine', ['broadcast']],
-  ['values are always cloned, so send plain data', ['serializer', 'transfer', 'transferTask']],
+  ['values are always cloned, so send plain data', ['serializer', 'transfer', 'transferList']],
   ['a remote task sends one result and nothing else', ['onProgress', 'rerun']],
 ];
 
 /** These values change nothing. The options of a stream arrive with their defaults filled in. */
-const NEUTRAL: Readonly<Record<string, unknown>> = { size: 1, maxAttempts: 3, rerun: 'skip' };
+const NEUTRAL: Readonly<Record<string, unknown>> = { size: 1, maxCrashes: 3, rerun: 'skip' };
 
 function checkOptions(options: object): void {
   for (const [advice, names] of UNSUPPORTED) {

@@ -1,6 +1,6 @@
-import type { TaskOptions } from '../../../base/contract/pool-options.js';
 import { OptionError, QueueFullError, TaskError } from '../../../base/errors/error-classes.js';
 import { unpack } from '../../../base/serialization/pack-values.js';
+import type { TaskOptions } from '../../../base/types/pool-options.js';
 import { packError, packValue, type WireFailure, type WireResult, type WireTask } from './protocol.js';
 
 /** Target running time of a chunk: long enough to amortize its messages. */

@@ -15,7 +15,7 @@ export interface ServeOptions extends NatsOptions {
   /** Maximum running time of a task in milliseconds, above 0, as for `Pool.run`. Default: no limit. */
   readonly timeout?: number | undefined;
   /** Number of workers that one task may crash on this machine, a positive integer, as for `Pool.run`. Default 3. */
-  readonly maxAttempts?: number | undefined;
+  readonly maxCrashes?: number | undefined;
 }
 
 /** A pool that is serving remote callers. */
@@ -44,21 +44,21 @@ export interface PoolServer {
  * @typeParam T - task.
  * @typeParam R - result.
  * @typeParam S - the named solvers.
- * @param pool - what `openPool` returned.
+ * @param pool - what `createPool` returned.
  * @param options - where the tasks come from.
  * @returns the running server.
  * @throws OptionError: `pool` is not an open pool, or an option is unknown or invalid.
  */
 export function serve<T, R, S>(pool: Pool<T, R, S>, options: ServeOptions): PoolServer {
-  if (typeof pool?.run !== 'function' || !pool.status$) throw refusal('pool', pool, 'what openPool returned');
-  const { ackWait, timeout, maxAttempts, ...where } = checkAll(options, {
+  if (typeof pool?.run !== 'function' || !pool.status$) throw refusal('pool', pool, 'what createPool returned');
+  const { ackWait, timeout, maxCrashes, ...where } = checkAll(options, {
     ...natsRules(),
     ackWait: or(ackWaitRule),
     timeout: or(milliseconds),
-    maxAttempts: or(whole(1)),
+    maxCrashes: or(whole(1)),
   });
   const runner = new Runner((task, { solver, signal, queueTimeout }) =>
-    pool.run(task as never, { solver, signal, queueTimeout, timeout, maxAttempts } as never),
+    pool.run(task as never, { solver, signal, queueTimeout, timeout, maxCrashes } as never),
   );
   const machine = new Machine(new Broker(where), runner, pool.status$, ackWait);
   // A promise of its own, so that a fatal error is an unhandled rejection unless the user observes it.

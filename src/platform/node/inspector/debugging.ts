@@ -1,6 +1,6 @@
 import { warnOnce } from '../process-warnings.js';
 import { attempt, type Flag, nameOf, parseFlags, toFlags } from '../start/flag-paths.js';
-import type { Surroundings } from '../start/surroundings.js';
+import type { Surroundings } from '../start/worker-environment.js';
 import { hasClient } from './has-client.js';
 
 /** Whether `NODE_ENV` is not `production`. If the process may not read it, as in Deno without `--allow-env`, it counts as not set. */
@@ -98,4 +98,4 @@ export const debugging: Debugging = {
 };
 
 const FORCED =
-  'A worker was ended by force, perhaps at a breakpoint: it was told to give up a task or to stop, and did not. See stopTimeout and grace.';
+  'A worker was ended by force, perhaps at a breakpoint: it was told to give up a task or to stop, and did not. See stopTimeout and gracePeriod.';

@@ -1,4 +1,4 @@
-import type { Foreign } from '../../../base/interop/foreign-solver.js';
+import type { Foreign } from '../../../base/interop/plain-function-solver.js';
 import type { Loader } from './loader-mark.js';
 
 /** Exports may be the helpers of a file whose call of `exposeSolver` is under way. It gets so many ms. */

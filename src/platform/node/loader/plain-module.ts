@@ -1,9 +1,9 @@
-import type { SolverHooks } from '../../../base/contract/solver.js';
-import type { TransferList } from '../../../base/contract/transfer-list.js';
-import type { Foreign, ForeignCall } from '../../../base/interop/foreign-solver.js';
 import { isThenable } from '../../../base/interop/is-thenable.js';
-import { unwrapMove } from '../../../base/interop/moved-value.js';
+import type { Foreign, ForeignCall } from '../../../base/interop/plain-function-solver.js';
+import { unwrapMove } from '../../../base/interop/transfer-descriptor.js';
 import { isSerializer, type Serializer } from '../../../base/serialization/serializer.js';
+import type { SolverHooks } from '../../../base/types/solver.js';
+import type { TransferList } from '../../../base/types/transfer-list.js';
 
 type Exports = Readonly<Record<string, unknown>>;
 type Handler = (...args: readonly unknown[]) => unknown;

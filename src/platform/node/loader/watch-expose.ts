@@ -1,8 +1,8 @@
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { type ThreadsJsCalls, threadsJsCalls } from '../../../base/interop/threads-js-calls.js';
 import { isExposeMessage, type ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
+import type { TransferList } from '../../../base/types/transfer-list.js';
 import type { Watcher } from './find-kind.js';
 
 type Listener = (message: unknown) => void;

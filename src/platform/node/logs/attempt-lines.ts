@@ -1,6 +1,6 @@
-import type { LogLine } from '../../../base/contract/log-line.js';
-import type { Observer } from '../../../base/contract/pool-observer.js';
-import type { Task, WorkerId } from '../../../base/contract/task.js';
+import type { LogLine } from '../../../base/types/log-line.js';
+import type { Observer } from '../../../base/types/pool-observer.js';
+import type { Task, WorkerId } from '../../../base/types/task.js';
 
 /** Number of lines that are kept of each attempt, for its dead letter. */
 const LAST_LINES = 20;

@@ -4,8 +4,8 @@ import { Console } from 'node:console';
 import { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import { isMainThread } from 'node:worker_threads';
-import type { PoolOptions } from '../../../base/contract/pool-options.js';
-import type { SolverHooks, SolverModule, TaskContext } from '../../../base/contract/solver.js';
+import type { PoolOptions } from '../../../base/types/pool-options.js';
+import type { SolverHooks, SolverModule, TaskContext } from '../../../base/types/solver.js';
 import { forwardOutput } from './inherited-output.js';
 import type { PrintedText } from './printed-text.js';
 

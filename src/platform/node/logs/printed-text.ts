@@ -1,4 +1,4 @@
-import type { LogLine } from '../../../base/contract/log-line.js';
+import type { LogLine } from '../../../base/types/log-line.js';
 
 /** Text that a worker printed, and who did it. It may hold any number of lines, or a part of one. */
 export interface PrintedText extends Omit<LogLine, 'workerId'> {

@@ -1,9 +1,9 @@
 import type { Readable } from 'node:stream';
-import type { LogLine } from '../../../base/contract/log-line.js';
-import type { FailedAttempt } from '../../../base/contract/outcome.js';
-import type { Observer } from '../../../base/contract/pool-observer.js';
-import type { PoolOptions } from '../../../base/contract/pool-options.js';
-import type { Task, WorkerId } from '../../../base/contract/task.js';
+import type { LogLine } from '../../../base/types/log-line.js';
+import type { FailedAttempt } from '../../../base/types/outcome.js';
+import type { Observer } from '../../../base/types/pool-observer.js';
+import type { PoolOptions } from '../../../base/types/pool-options.js';
+import type { Task, WorkerId } from '../../../base/types/task.js';
 import type { RawThread, WorkerLogs } from '../../platform-types.js';
 import { AttemptLines } from './attempt-lines.js';
 import { LineSplitter } from './line-splitter.js';

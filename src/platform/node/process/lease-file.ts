@@ -7,7 +7,7 @@ import {
   lengthOfBlock,
   type RunningLease,
   runningLeases,
-} from '../../../base/wire/shared-lease-state.js';
+} from '../../../base/protocol/shared-lease-state.js';
 import {
   OUTBOX_BYTES,
   OUTBOX_STATE,
@@ -15,7 +15,7 @@ import {
   REVOCATIONS,
   SHARED_CELLS,
   type SharedMemory,
-} from '../../../base/wire/shared-memory.js';
+} from '../../../base/protocol/shared-memory.js';
 import { openUnnamedFile } from './open-unnamed-file.js';
 
 /** Time between two looks at the marks of the link, in ms: a look takes a microsecond. */

@@ -1,10 +1,10 @@
 import { Buffer } from 'node:buffer';
 import { writeSync } from 'node:fs';
 import { Socket, type SocketConstructorOpts } from 'node:net';
-import { encodeError } from '../../../base/wire/encode-error.js';
-import type { WorkerInit } from '../../../base/wire/handshake.js';
-import type { DownFrame } from '../../../base/wire/worker-frames.js';
-import { MessageReader, toBytes } from './frame-bytes.js';
+import { encodeError } from '../../../base/protocol/encode-error.js';
+import type { WorkerInit } from '../../../base/protocol/handshake.js';
+import type { DownFrame } from '../../../base/protocol/worker-frames.js';
+import { MessageReader, toBytes } from './framing.js';
 import { WorkerLeaseFile } from './lease-file.js';
 import { DOWN, LEASES, UP, workerProcess } from './pipe-descriptors.js';
 

@@ -1,4 +1,4 @@
-import { EMPTY_HEADER } from './frame-bytes.js';
+import { EMPTY_HEADER } from './framing.js';
 import { LIFELINE, MARK, UP } from './pipe-descriptors.js';
 
 /** Time that a worker process has to run its teardown after the process of its pool is gone, in ms. */

@@ -4,10 +4,10 @@ import { existsSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
-import type { ResourceLimits } from '../../../base/contract/pool-options.js';
-import { asGiven } from '../../../base/interop/pollution.js';
+import { asGiven } from '../../../base/interop/prototype-pollution.js';
 import { clearTimeout, setTimeout } from '../../../base/interop/real-timers.js';
-import { decodeError } from '../../../base/wire/decode-error.js';
+import { decodeError } from '../../../base/protocol/decode-error.js';
+import type { ResourceLimits } from '../../../base/types/pool-options.js';
 import type {
   Killed,
   RawThread,
@@ -20,9 +20,9 @@ import { noticeOf } from '../../thread-notices.js';
 import { compiledFile } from '../compiled-file.js';
 import { type DebugPort, takeDebugPort } from '../inspector/debugging.js';
 import { loaderFor, warnOfUnknownKind } from '../loader/choose-loader.js';
-import { isOwnEntry, refuseEndlessNesting } from '../start/endless-nesting.js';
-import { type Surroundings, surroundingsOf } from '../start/surroundings.js';
-import { MessageReader, toBytes } from './frame-bytes.js';
+import { isOwnEntry, refuseEndlessNesting } from '../start/recursion-guard.js';
+import { type Surroundings, surroundingsOf } from '../start/worker-environment.js';
+import { MessageReader, toBytes } from './framing.js';
 import { LinkLeaseFile } from './lease-file.js';
 import { DOWN, LIFELINE, UP, workerProcess } from './pipe-descriptors.js';
 import { HAS_GROUP, preloadFlags } from './preload.js';

@@ -1,7 +1,7 @@
 import { asyncScheduler, type Observable, type SchedulerLike, type Subscription } from 'rxjs';
-import type { Observer } from '../../../base/contract/pool-observer.js';
+import type { Observer } from '../../../base/types/pool-observer.js';
 import type { Signals } from '../../platform-types.js';
-import { FailuresInDoubt } from './failures-in-doubt.js';
+import { FailuresInDoubt } from './deferred-failures.js';
 
 /** Time in which a repeated signal is ignored. One Ctrl-C may arrive twice: from the terminal, and from `npm`, which forwards it. */
 const ECHO_MS = 100;

@@ -1,6 +1,6 @@
-import type { SolverModule } from '../../../base/contract/solver.js';
 import { isThenable } from '../../../base/interop/is-thenable.js';
 import { terminateStrayWorker } from '../../../base/interop/terminate-stray-worker.js';
+import type { SolverModule } from '../../../base/types/solver.js';
 import { callHook, serializerOf } from '../../../worker/hooks.js';
 
 type Module = SolverModule<unknown, unknown>;

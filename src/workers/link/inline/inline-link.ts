@@ -9,15 +9,9 @@ import {
   ThreadMemory,
 } from '#codec';
 import { captureContext } from '#platform';
-import type { LinkFault } from '../../../base/contract/link-fault.js';
-import type { SolverModule } from '../../../base/contract/solver.js';
-import type { LeaseId } from '../../../base/contract/task.js';
-import type { TransferList } from '../../../base/contract/transfer-list.js';
-import type { CloneCheck } from '../../../base/serialization/clone-warning.js';
-import { detach } from '../../../base/serialization/detach.js';
-import type { OutboxReader, PoolCodec } from '../../../base/wire/codec-types.js';
-import { decodeError } from '../../../base/wire/decode-error.js';
-import type { WorkerInit } from '../../../base/wire/handshake.js';
+import type { OutboxReader, PoolCodec } from '../../../base/protocol/codec-types.js';
+import { decodeError } from '../../../base/protocol/decode-error.js';
+import type { WorkerInit } from '../../../base/protocol/handshake.js';
 import {
   createLeaseBlock,
   type LeaseBlock,
@@ -25,9 +19,15 @@ import {
   type RunningLease,
   runningLeases,
   tagOf,
-} from '../../../base/wire/shared-lease-state.js';
-import { RevocableTasks } from '../../../base/wire/task-claims.js';
-import type { DownFrame, UpFrame } from '../../../base/wire/worker-frames.js';
+} from '../../../base/protocol/shared-lease-state.js';
+import { RevocableTasks } from '../../../base/protocol/task-claims.js';
+import type { DownFrame, UpFrame } from '../../../base/protocol/worker-frames.js';
+import type { CloneCheck } from '../../../base/serialization/clone-warning.js';
+import { detach } from '../../../base/serialization/detach.js';
+import type { LinkFault } from '../../../base/types/link-fault.js';
+import type { SolverModule } from '../../../base/types/solver.js';
+import type { LeaseId } from '../../../base/types/task.js';
+import type { TransferList } from '../../../base/types/transfer-list.js';
 import { MicrotaskGate } from '../../../worker/microtask-gate.js';
 import { SolverRuntime } from '../../../worker/solver-runtime.js';
 import type { Link, LinkEvents, Loss, OpenLink } from '../link.js';
@@ -37,7 +37,7 @@ import { SimulatedChannel, soon } from './simulated-channel.js';
 export interface InlineLinkConfig {
   readonly module: SolverModule<unknown, unknown>;
   readonly concurrency: number;
-  readonly setupData: unknown;
+  readonly workerData: unknown;
   /** The pool's clock. Frames take no time unless a fault delays them. Default `asyncScheduler`. */
   readonly clock?: SchedulerLike | undefined;
   /** Faults to inject, for all workers. Default: none. */
@@ -94,7 +94,7 @@ class InlineLink implements Link {
   private readonly events: LinkEvents;
 
   constructor(id: number, events: LinkEvents, config: InlineLinkConfig, gate: MicrotaskGate) {
-    const { module, concurrency, setupData, clock = asyncScheduler, faults = [] } = config;
+    const { module, concurrency, workerData, clock = asyncScheduler, faults = [] } = config;
     const { reportsMemory = false, checkClones = false } = config;
     this.id = id;
     this.events = events;
@@ -119,7 +119,7 @@ class InlineLink implements Link {
       {
         workerId: id,
         concurrency,
-        setupData: snapshot('setupData', setupData, {}),
+        workerData: snapshot('workerData', workerData, {}),
         block: this.block,
         shared,
         clockOrigin: 0,

@@ -1,18 +1,18 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
 import { snapshot } from '#codec';
 import { captureContext } from '#platform';
-import type { MakeTasks } from '../../../base/contract/thread-scheduler.js';
+import { readSchedulerFrame, type SchedulerDownFrame } from '../../../base/protocol/scheduler-frames.js';
 import type { CloneCheck } from '../../../base/serialization/clone-warning.js';
 import { detach } from '../../../base/serialization/detach.js';
 import type { Serializer } from '../../../base/serialization/serializer.js';
-import { readSchedulerFrame, type SchedulerDownFrame } from '../../../base/wire/scheduler-frames.js';
-import { warnOfStuckScheduler } from '../../../platform/stuck-scheduler.js';
+import type { TaskFactory } from '../../../base/types/thread-scheduler.js';
+import { warnOfStuckScheduler } from '../../../platform/scheduler-timeout-warning.js';
 import { SchedulerRuntime } from '../../../worker/scheduler/scheduler-runtime.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
 import { soon } from './simulated-channel.js';
 
 export interface InlineSchedulerConfig {
-  readonly tasks: MakeTasks<unknown, never>;
+  readonly tasks: TaskFactory<unknown, never>;
   /** That of the scheduler, not of the pool. */
   readonly serializer?: Serializer | undefined;
   readonly data: unknown;

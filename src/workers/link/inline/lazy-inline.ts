@@ -1,7 +1,7 @@
-import type { LeaseId } from '../../../base/contract/task.js';
-import type { TransferList } from '../../../base/contract/transfer-list.js';
-import type { RunningLease } from '../../../base/wire/shared-lease-state.js';
-import type { DownFrame } from '../../../base/wire/worker-frames.js';
+import type { RunningLease } from '../../../base/protocol/shared-lease-state.js';
+import type { DownFrame } from '../../../base/protocol/worker-frames.js';
+import type { LeaseId } from '../../../base/types/task.js';
+import type { TransferList } from '../../../base/types/transfer-list.js';
 import type { Link, LinkEvents, OpenLink } from '../link.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
 import type { registeredSerializer as eagerSerializer } from './eager-inline.js';

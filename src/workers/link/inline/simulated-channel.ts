@@ -1,5 +1,5 @@
 import { asapScheduler, type SchedulerLike } from 'rxjs';
-import type { LinkFault } from '../../../base/contract/link-fault.js';
+import type { LinkFault } from '../../../base/types/link-fault.js';
 
 /** What happens to one frame. */
 export interface FaultEffect {

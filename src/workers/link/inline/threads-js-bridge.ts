@@ -1,13 +1,13 @@
 import { createFrameReader, discard } from '#codec';
 import { afterPendingEvents, now, warnOnce } from '#platform';
-import type { LeaseId } from '../../../base/contract/task.js';
-import type { TransferList } from '../../../base/contract/transfer-list.js';
-import { foreignSolver } from '../../../base/interop/foreign-solver.js';
-import { toMove } from '../../../base/interop/moved-value.js';
+import { foreignSolver } from '../../../base/interop/plain-function-solver.js';
 import { queueMicrotask } from '../../../base/interop/real-timers.js';
 import { threadsJsCalls } from '../../../base/interop/threads-js-calls.js';
 import type { ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
-import type { StartFrame, WorkerInit } from '../../../base/wire/handshake.js';
+import { toMove } from '../../../base/interop/transfer-descriptor.js';
+import type { StartFrame, WorkerInit } from '../../../base/protocol/handshake.js';
+import type { LeaseId } from '../../../base/types/task.js';
+import type { TransferList } from '../../../base/types/transfer-list.js';
 import type { RawThread } from '../../../platform/platform-types.js';
 import { postWithTransfer, type TransferPort } from '../../../platform/post-with-transfer.js';
 import type { Connection } from '../../../platform/threads-js/spawn-thread.js';

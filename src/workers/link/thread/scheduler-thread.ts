@@ -1,14 +1,14 @@
 import type { SchedulerLike, Subscription } from 'rxjs';
 import { pack } from '#codec';
-import type { SourceStartOptions } from '../../../base/contract/source.js';
-import { type CloneLossFrame, warningOf } from '../../../base/serialization/clone-warning.js';
 import {
   readSchedulerFrame,
   type SchedulerDownFrame,
   type SchedulerUpFrame,
-} from '../../../base/wire/scheduler-frames.js';
+} from '../../../base/protocol/scheduler-frames.js';
+import { type CloneLossFrame, warningOf } from '../../../base/serialization/clone-warning.js';
+import type { SourceStartOptions } from '../../../base/types/source.js';
 import type { WorkerSource } from '../../../platform/platform-types.js';
-import { warnOfStuckScheduler } from '../../../platform/stuck-scheduler.js';
+import { warnOfStuckScheduler } from '../../../platform/scheduler-timeout-warning.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
 import { reasonOf } from './thread-failure.js';
 import { ThreadHandle } from './thread-handle.js';

@@ -1,7 +1,7 @@
 import { loadHints } from '#platform';
-import type { LeaseId } from '../../../base/contract/task.js';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
-import { UNREADABLE_FRAME } from '../../../base/wire/handshake.js';
+import { UNREADABLE_FRAME } from '../../../base/protocol/handshake.js';
+import type { LeaseId } from '../../../base/types/task.js';
 import type { Killed, LateStart } from '../../../platform/platform-types.js';
 import type { Loss } from '../link.js';
 

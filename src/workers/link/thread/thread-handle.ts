@@ -9,11 +9,11 @@ import {
   timer,
 } from 'rxjs';
 import { afterPendingEvents, debugging, startDeadline, warnOfLowerLimit } from '#platform';
-import type { LeaseId } from '../../../base/contract/task.js';
-import type { TransferList } from '../../../base/contract/transfer-list.js';
 import { captureZone, outsideZone } from '../../../base/interop/zones.js';
-import { decodeError } from '../../../base/wire/decode-error.js';
-import type { StartFrame } from '../../../base/wire/handshake.js';
+import { decodeError } from '../../../base/protocol/decode-error.js';
+import type { StartFrame } from '../../../base/protocol/handshake.js';
+import type { LeaseId } from '../../../base/types/task.js';
+import type { TransferList } from '../../../base/types/transfer-list.js';
 import type {
   Killed,
   RawThread,

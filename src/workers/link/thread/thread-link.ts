@@ -9,11 +9,9 @@ import {
   ThreadMemory,
 } from '#codec';
 import { clockOrigin, compileRecord } from '#platform';
-import type { TransferList } from '../../../base/contract/transfer-list.js';
-import { type CloneLossFrame, type CloneWarning, warningOf } from '../../../base/serialization/clone-warning.js';
-import type { OutboxReader, PoolCodec } from '../../../base/wire/codec-types.js';
-import { decodeError } from '../../../base/wire/decode-error.js';
-import type { WorkerInit } from '../../../base/wire/handshake.js';
+import type { OutboxReader, PoolCodec } from '../../../base/protocol/codec-types.js';
+import { decodeError } from '../../../base/protocol/decode-error.js';
+import type { WorkerInit } from '../../../base/protocol/handshake.js';
 import {
   createLeaseBlock,
   type LeaseBlock,
@@ -22,9 +20,11 @@ import {
   type RunningLease,
   runningLeases,
   tagOf,
-} from '../../../base/wire/shared-lease-state.js';
-import { RevocableTasks, type Revoked } from '../../../base/wire/task-claims.js';
-import type { DownFrame, UpFrame } from '../../../base/wire/worker-frames.js';
+} from '../../../base/protocol/shared-lease-state.js';
+import { RevocableTasks, type Revoked } from '../../../base/protocol/task-claims.js';
+import type { DownFrame, UpFrame } from '../../../base/protocol/worker-frames.js';
+import { type CloneLossFrame, type CloneWarning, warningOf } from '../../../base/serialization/clone-warning.js';
+import type { TransferList } from '../../../base/types/transfer-list.js';
 import type {
   LingeringThreads,
   LinkLeaseFile,
@@ -51,7 +51,7 @@ export interface ThreadLinkConfig extends Instructions {
 
 /** Creates links to real threads. */
 export function threadLinks(config: ThreadLinkConfig): OpenLink {
-  const packed = { ...config, setupData: pack(config.setupData) };
+  const packed = { ...config, workerData: pack(config.workerData) };
   const codec = createPoolCodec(config, compileRecord);
   return (id, events) => new ThreadLink(id, events, packed, codec);
 }

@@ -1,4 +1,4 @@
-import { openPool, type PoolOptions, type SolveOptions, workerPool } from 'rearguard';
+import { createPool, type PoolOptions, type SolveOptions, workerPool } from 'rearguard';
 import { firstValueFrom, lastValueFrom, toArray } from 'rxjs';
 import { anyWorker, closesAtStart, echoes, missing, type Task, throwsAtStart } from './workers.js';
 
@@ -17,7 +17,7 @@ async function mixed(bad: Task[], more: SolveOptions<Task, number> & PoolOptions
     scheduler: tasks,
     worker,
     size: 2,
-    maxAttempts: 1,
+    maxCrashes: 1,
     deadLetters: { next: ({ error }) => failures.push(told(error)) },
     ...more,
   });
@@ -34,7 +34,7 @@ export const solverThrows = () => mixed([{ do: 'throw', message: 'no' }]);
 export const throwsOutside = () => mixed([{ do: 'throw-outside' }]);
 export const rejectsOutside = () => mixed([{ do: 'reject-outside' }]);
 export const closes = () => mixed([{ do: 'close' }]);
-export const closesThrice = () => mixed([{ do: 'close' }], { maxAttempts: 3 });
+export const closesThrice = () => mixed([{ do: 'close' }], { maxCrashes: 3 });
 export const vanishes = () =>
   mixed([{ do: 'vanish' }], {}, () => {
     const worker = anyWorker();
@@ -44,8 +44,8 @@ export const vanishes = () =>
 export const givesFunction = () => mixed([{ do: 'give-function' }]);
 
 /** One worker, and a task that needs it after one that does not let it go. */
-async function overdue(task: Task, timeout: number, grace: number) {
-  await using pool = openPool<Task, unknown>(anyWorker, { size: 1, grace });
+async function overdue(task: Task, timeout: number, gracePeriod: number) {
+  await using pool = createPool<Task, unknown>(anyWorker, { size: 1, gracePeriod });
   const error = await pool.run(task, { timeout }).catch(told);
   const next = await pool.run({ do: 'echo', value: 'next' });
   const { lostWorkers } = await firstValueFrom(pool.status$);
@@ -81,7 +81,7 @@ export async function unsubscribes() {
 }
 
 export async function cancelsCall() {
-  await using pool = openPool<Task, unknown>(anyWorker, { size: 1 });
+  await using pool = createPool<Task, unknown>(anyWorker, { size: 1 });
   const leaving = new AbortController();
   const call = pool.run({ do: 'wait' }, { signal: leaving.signal });
   leaving.abort(new Error('changed my mind'));
@@ -90,7 +90,7 @@ export async function cancelsCall() {
 }
 
 export async function terminates() {
-  const pool = openPool<Task, unknown>(anyWorker, { size: 2, stopTimeout: 100 });
+  const pool = createPool<Task, unknown>(anyWorker, { size: 2, stopTimeout: 100 });
   const calls = [pool.run({ do: 'loop' }), pool.run({ do: 'wait' })].map((call) => call.catch(told));
   await pool.terminate(new Error('enough'));
   return Promise.all(calls);
@@ -108,7 +108,7 @@ async function reported(tasks: (Task & { do: 'report' })[], options: SolveOption
     scheduler: tasks,
     worker: anyWorker,
     size: 1,
-    maxAttempts: 1,
+    maxCrashes: 1,
     deadLetters: { next: ({ error }) => failures.push(told(error)) },
     ...options,
   });
@@ -135,14 +135,14 @@ export function terminatedInBatch() {
   const tasks = reports(20);
   tasks[0] = { do: 'report', n: 0, spinMs: 2_500 };
   // On a busy machine, even a task that does nothing may take long, most of all the first one of a worker.
-  return reported(tasks, { batch: 20, timeout: (task) => (task === tasks[0] ? 1_000 : 50_000), grace: 50 });
+  return reported(tasks, { batch: 20, timeout: (task) => (task === tasks[0] ? 1_000 : 50_000), gracePeriod: 50 });
 }
 
 /** Outcomes that were sent before the end count, though a browser reports ends by another way. */
 export async function closesAfterWork() {
   let answered = 0;
   for (let round = 0; round < 5; round++) {
-    const pool = openPool<Task, number>(anyWorker, { size: 1, batch: 1, concurrency: 2 });
+    const pool = createPool<Task, number>(anyWorker, { size: 1, batch: 1, concurrency: 2 });
     const bad = pool.run({ do: 'close' }).catch(() => undefined);
     await pool.run({ do: 'echo', value: 1 }).then(() => answered++);
     await bad;

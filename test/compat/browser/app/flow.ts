@@ -1,4 +1,4 @@
-import { fromThread, openPool, type Quorum, workerPool } from 'rearguard';
+import { createPool, fromThread, type Quorum, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 import { anyWorker, echo, echoes, numbers, type Task } from './workers.js';
 
@@ -61,7 +61,7 @@ export async function scheduler() {
 }
 
 export async function webStreams() {
-  await using pool = openPool<Task, number>(anyWorker, { size: 2 });
+  await using pool = createPool<Task, number>(anyWorker, { size: 2 });
   const source = new ReadableStream<Task>({
     start(controller) {
       for (const task of echoes(1_000)) controller.enqueue(task);
@@ -82,7 +82,7 @@ export async function webStreams() {
 }
 
 export async function transferred() {
-  await using pool = openPool<Task, ArrayBuffer>(anyWorker, { size: 1 });
+  await using pool = createPool<Task, ArrayBuffer>(anyWorker, { size: 1 });
   const buffer = new ArrayBuffer(1 << 20);
   const filled = await pool.run({ do: 'fill', buffer }, { transfer: [buffer] });
   return { left: buffer.byteLength, came: filled.byteLength, byte: new Uint8Array(filled)[1_000] };

@@ -1,11 +1,11 @@
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { whatTravels } from './travellers.js';
 
 const namedWorker: WorkerOf<typeof import('./workers/named.worker.js')> = () =>
   new Worker(new URL('./workers/named.worker.ts', import.meta.url), { type: 'module' });
 
 export async function namedSolvers(): Promise<unknown[]> {
-  const named = openPool(namedWorker, { size: 1 });
+  const named = createPool(namedWorker, { size: 1 });
   const results = await Promise.all([named.call.double(2), named.call.negate(2)]);
   await named.close();
   return results;
@@ -13,7 +13,7 @@ export async function namedSolvers(): Promise<unknown[]> {
 
 const anyWorker: WorkerOf<typeof import('./workers/any.worker.js')> = () =>
   new Worker(new URL('./workers/any.worker.ts', import.meta.url), { type: 'module' });
-const openAny = (size: number) => openPool(anyWorker, { size, checkClones: true });
+const openAny = (size: number) => createPool(anyWorker, { size, checkClones: true });
 
 export async function travels(): Promise<Record<string, string>> {
   const pool = openAny(1);

@@ -1,4 +1,4 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { registerSerializer, Transfer } from 'rearguard/threads';
 import { Money, serializer } from '../../../../test/fixtures/threads-js/money.mjs';
 import url from './calls.worker.js?worker&url';
@@ -6,9 +6,9 @@ import url from './calls.worker.js?worker&url';
 registerSerializer(serializer);
 
 async function tryAll(worker) {
-  const pool = openPool(worker, { size: 1, spread: true });
+  const pool = createPool(worker, { size: 1, spread: true });
   const run = (solver, ...args) => pool.run(args, { solver });
-  const fault = (solver, options) => pool.run([], { solver, maxAttempts: 1, ...options }).catch(String);
+  const fault = (solver, options) => pool.run([], { solver, maxCrashes: 1, ...options }).catch(String);
   const buffer = new ArrayBuffer(2 ** 18);
   const values = [];
   for await (const value of pool.solve([[[0, false, '', null]]], { solver: 'values' })) values.push(value);

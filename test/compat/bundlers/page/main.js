@@ -1,6 +1,6 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 
-const pool = openPool(() => new Worker(new URL('./square.worker.js', import.meta.url), { type: 'module' }));
+const pool = createPool(() => new Worker(new URL('./square.worker.js', import.meta.url), { type: 'module' }));
 
 Promise.all([2, 3].map((number) => pool.run(number))).then((squares) => {
   document.body.textContent = squares.join(' ');

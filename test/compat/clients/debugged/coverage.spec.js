@@ -1,4 +1,4 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import double from './plain.js';
 
@@ -6,7 +6,7 @@ it.each([
   ['thread', new URL('./plain.js', import.meta.url)],
   ['inline', inlineWorker(double)],
 ])('%s', async (_, worker) => {
-  const pool = openPool(worker, { size: 1 });
+  const pool = createPool(worker, { size: 1 });
   expect(await pool.run(21)).toBe(42);
   await pool.close();
 });

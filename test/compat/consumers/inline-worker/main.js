@@ -1,6 +1,6 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 
-const pool = openPool(new URL('./where.worker.js', import.meta.url), { size: 1 });
+const pool = createPool(new URL('./where.worker.js', import.meta.url), { size: 1 });
 
 const found = await pool.run('task');
 const { cause } = await pool.run('fail').catch((error) => error);

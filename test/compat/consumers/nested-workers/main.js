@@ -1,6 +1,6 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 
-const pool = openPool(new URL('./outer.worker.js', import.meta.url), { size: 1 });
+const pool = createPool(new URL('./outer.worker.js', import.meta.url), { size: 1 });
 
 pool
   .run('worker')

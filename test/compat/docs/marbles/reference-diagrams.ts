@@ -1,6 +1,6 @@
 // The diagrams that only doc comments show.
 import { join } from 'node:path';
-import { drainOnSignals, fromThread, openPool, solveWith, workerPool } from 'rearguard';
+import { createPool, drainOnSignals, fromThread, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { Pool, spawn, type Worker } from 'rearguard/threads';
 import { exposeScheduler, RetryAfterError } from 'rearguard/worker';
@@ -52,7 +52,7 @@ function withCrash(film: Film, title: string, only: number | undefined): Promise
   const faults = [{ worker: only, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
   let attempts = 0;
   const worker = film.workers(2, { a: 5 }, () => only === undefined || ++attempts === 1, { faults });
-  watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE, maxAttempts: 2 })));
+  watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE, maxCrashes: 2 })));
   return film.develop(title, 40);
 }
 
@@ -75,7 +75,7 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
   'open-pool': (film) => {
     const run = film.marbles('run()');
     const close = film.marbles('close()');
-    const pool = openPool(film.workers(2, { a: 5, b: 2, c: 4 }), { size: 2, batch: 1 });
+    const pool = createPool(film.workers(2, { a: 5, b: 2, c: 4 }), { size: 2, batch: 1 });
     const result = film.marbles('results');
     for (const [task, frame] of Object.entries({ a: 0, b: 1, c: 10 })) {
       at(frame, () => {
@@ -120,7 +120,7 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
     const hashes = film.marbles('call.hash');
     const counts = film.marbles('call.count');
     const solve = solverIn(film, 'worker 1', 3);
-    const pool = openPool(inlineWorker({ hash: solve, count: solve }), ONE);
+    const pool = createPool(inlineWorker({ hash: solve, count: solve }), ONE);
     const result = film.marbles('results');
     for (const [frame, task] of [...'abcxy'].entries()) {
       at(frame, () => {
@@ -142,13 +142,13 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
     const scheduler = pulled('abcdefgh', film.marbles('scheduler'));
     const signal = film.marbles('signal');
     const worker = film.workers(1, { a: 4, b: 6 });
-    const givenUp = film.marbles('givenUp');
+    const cancelledTasks = film.marbles('cancelledTasks');
     const pool$ = workerPool({
       scheduler,
       worker,
       ...ONE,
       queueCapacity: 1,
-      onInterrupted: (reason) => (reason.givenUp as string[]).forEach(givenUp),
+      onInterrupted: (reason) => (reason.cancelledTasks as string[]).forEach(cancelledTasks),
     });
     // The test runner has its own handlers for the usual signals.
     drainOnSignals(pool$, { signals: ['SIGHUP'] });
@@ -192,7 +192,7 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
 
   'crash-fault': (film) => withCrash(film, 'faults: worker 1 crashes, and a runs again', 1),
 
-  'worker-lost': (film) => withCrash(film, 'maxAttempts 2: a ends two workers', undefined),
+  'worker-lost': (film) => withCrash(film, 'maxCrashes 2: a ends two workers', undefined),
 
   'task-error': (film) => {
     const scheduler = film.show('scheduler', letters('abc', 3));
@@ -221,7 +221,7 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
 
   'queue-full': (film) => {
     const tasks$ = film.show('run()', letters('abcd', 2));
-    const pool = openPool(film.workers(1, { a: 5, b: 4, d: 4 }), { ...ONE, maxQueue: 1 });
+    const pool = createPool(film.workers(1, { a: 5, b: 4, d: 4 }), { ...ONE, maxQueue: 1 });
     const rejected = film.marbles('rejected');
     const result = film.marbles('results');
     tasks$.subscribe((task) => void pool.run(task).then(result, () => rejected(task)));

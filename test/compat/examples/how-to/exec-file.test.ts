@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { expect, it, onTestFinished } from 'vitest';
 
 const worker = new URL('../../../../build/docs/snippets/guides/exec-file.worker.js', import.meta.url);
@@ -9,7 +9,7 @@ it('cancelling a task kills the program that its worker runs', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
-  const pool = openPool(worker, { size: 1 });
+  const pool = createPool(worker, { size: 1 });
   onTestFinished(() => pool.terminate());
 
   // The program stays connected for as long as it runs.

@@ -73,7 +73,7 @@ describe('the service in a pod', () => {
     const number = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1]?.replace('_', ''));
     const within = number(read('service.ts'), /within: ([\d_]+)/);
     const stopTimeout = number(read('service.ts'), /stopTimeout: ([\d_]+)/);
-    const grace = number(read('deployment.yaml'), /terminationGracePeriodSeconds: (\d+)/);
-    expect(within + stopTimeout).toBeLessThan(grace * 1_000);
+    const gracePeriod = number(read('deployment.yaml'), /terminationGracePeriodSeconds: (\d+)/);
+    expect(within + stopTimeout).toBeLessThan(gracePeriod * 1_000);
   });
 });

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { openPool, type WorkerInput } from 'rearguard';
+import { createPool, type WorkerSource } from 'rearguard';
 import { expect, onTestFinished, test } from 'vitest';
 import { withCommand } from '../../../support/command.js';
 import { newProject, ROOT, runExample, start } from '../../../support/programs.js';
@@ -22,10 +22,10 @@ test('the program with BullMQ and the one with rearguard print the same', async 
 
 test('a Map arrives as it is', async () => {
   const data = { ages: new Map([['Ada', 36]]) };
-  const file: WorkerInput<typeof data, typeof data> = new URL(
+  const file: WorkerSource<typeof data, typeof data> = new URL(
     '../../../fixtures/moving-over/echo.worker.mjs',
     import.meta.url,
   );
-  await using pool = openPool(file, { size: 1 });
+  await using pool = createPool(file, { size: 1 });
   expect(await pool.run(data)).toEqual(data);
 });

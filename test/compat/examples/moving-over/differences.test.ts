@@ -1,17 +1,17 @@
 // What docs/start/moving-over says of rearguard.
-import { type OpenPoolOptions, openPool, type Pool, QueueFullError, TaskError, type WorkerInput } from 'rearguard';
+import { type CreatePoolOptions, createPool, type Pool, QueueFullError, TaskError, type WorkerSource } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { gate } from '../../../support/gate.js';
 
-const WORKER: WorkerInput<object, unknown> = new URL(
+const WORKER: WorkerSource<object, unknown> = new URL(
   '../../../fixtures/moving-over/rearguard.worker.mjs',
   import.meta.url,
 );
 
 /** A pool with one worker. */
-function rearguard(options?: OpenPoolOptions): Pool<object, unknown> {
-  const pool = openPool(WORKER, { size: 1, ...options });
+function rearguard(options?: CreatePoolOptions): Pool<object, unknown> {
+  const pool = createPool(WORKER, { size: 1, ...options });
   onTestFinished(() => pool.close());
   return pool;
 }
@@ -25,7 +25,7 @@ describe('a task ends its worker', () => {
 
   test('rearguard lets the next call wait for the new worker', async () => {
     const pool = rearguard();
-    await expect(lastValueFrom(pool.solve([task()], { maxAttempts: 1 }))).rejects.toMatchObject({
+    await expect(lastValueFrom(pool.solve([task()], { maxCrashes: 1 }))).rejects.toMatchObject({
       name: 'WorkerLostError',
     });
     expect(await pool.run({ do: 'thread' })).toBeTypeOf('number');

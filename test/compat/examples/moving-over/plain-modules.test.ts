@@ -1,10 +1,10 @@
 // What the pages for piscina and tinypool say of their worker files, with the real packages.
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { expect, onTestFinished, test } from 'vitest';
 import { gate } from '../../../support/gate.js';
 
 function poolOf(file: string, options = {}) {
-  const pool = openPool<unknown, unknown>(new URL(file, import.meta.url), { size: 1, ...options });
+  const pool = createPool<unknown, unknown>(new URL(file, import.meta.url), { size: 1, ...options });
   onTestFinished(() => pool.close());
   return pool;
 }
@@ -21,7 +21,7 @@ test('an abort ends the thread, and the call rejects with its reason', async () 
 });
 
 test.each(['piscina', 'tinypool'])('a worker may import %s to move its result', async (solver) => {
-  const pool = poolOf('./moves.worker.mjs', { setupData: 2 ** 20 });
+  const pool = poolOf('./moves.worker.mjs', { workerData: 2 ** 20 });
   expect(await pool.run(undefined, { solver })).toHaveLength(2 ** 20);
   expect(await pool.run(undefined, { solver: 'bytesLeft' })).toBe(0);
 });

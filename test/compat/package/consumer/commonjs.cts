@@ -1,10 +1,10 @@
-import { type OptionError, openPool, type WorkerOf, workerPool } from 'rearguard';
+import { createPool, type OptionError, type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 
 declare const __filename: string;
 
 const worker: WorkerOf<typeof import('./commonjs.worker.cjs')> = new URL('commonjs.worker.cjs', `file://${__filename}`);
-const pool = openPool(worker, { size: 1 });
+const pool = createPool(worker, { size: 1 });
 const doubled$ = workerPool({
   scheduler: [2, 3],
   worker,

@@ -1,8 +1,8 @@
 import {
+  createPool,
   type DeadLetter,
   fromDemand,
   type Outcome,
-  openPool,
   type PoolOptions,
   type PoolStatus,
   type Quorum,
@@ -27,7 +27,7 @@ const mission$: Observable<number> = workerPool({
 });
 void mission$;
 
-const pool = openPool(worker, poolOptions);
+const pool = createPool(worker, poolOptions);
 const status$: Observable<PoolStatus> = pool.status$;
 const quorum$: Observable<Quorum> = pool.quorum$;
 void [status$, quorum$];

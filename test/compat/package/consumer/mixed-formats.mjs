@@ -2,9 +2,9 @@
 import { createRequire } from 'node:module';
 
 const [how, worker] = process.argv.slice(2);
-const { openPool } = how === 'require' ? createRequire(import.meta.url)('rearguard') : await import('rearguard');
+const { createPool } = how === 'require' ? createRequire(import.meta.url)('rearguard') : await import('rearguard');
 for (const isolation of ['thread', 'process']) {
-  const pool = openPool(new URL(worker, import.meta.url), { size: 1, isolation });
+  const pool = createPool(new URL(worker, import.meta.url), { size: 1, isolation });
   console.log(await pool.run(3));
   await pool.close();
 }

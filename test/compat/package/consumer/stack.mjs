@@ -1,11 +1,11 @@
 // Prints the stack of an error that the package throws: `node stack.mjs import|require`.
 import { createRequire } from 'node:module';
 
-const { openPool } =
+const { createPool } =
   process.argv[2] === 'require' ? createRequire(import.meta.url)('rearguard') : await import('rearguard');
 Error.stackTraceLimit = 50;
 try {
-  openPool(new URL('./solve.worker.mjs', import.meta.url), { size: -1 });
+  createPool(new URL('./solve.worker.mjs', import.meta.url), { size: -1 });
 } catch (error) {
   console.log(error.stack);
 }

@@ -7,7 +7,7 @@ export const ALSO_FOR_PROCESSES = {
   'values.mjs': {
     'shared memory stays shared': 'processes share no memory: see processes.mjs',
     'a buffer is moved to the worker and back, and is empty on the side that gave it': 'a process gets a copy',
-    'transferTask moves the buffers of a stream': 'a process gets a copy',
+    'transferList moves the buffers of a stream': 'a process gets a copy',
   },
   'workers.mjs': {
     'a worker is started by a function that makes it': 'the function makes a thread',

@@ -1,10 +1,10 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 
 /** Uses a pool for the time of a block, and returns it afterwards. */
 export async function useInBlock(worker) {
   let used;
   {
-    await using pool = openPool(worker, { size: 1 });
+    await using pool = createPool(worker, { size: 1 });
     await pool.run({ do: 'double', value: 1 });
     used = pool;
   }

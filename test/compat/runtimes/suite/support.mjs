@@ -1,4 +1,4 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import { filter, firstValueFrom, lastValueFrom, toArray } from 'rxjs';
 import { countUp, openCells, read, waitWhile } from '../../../fixtures/shared-cells.mjs';
 
@@ -12,7 +12,7 @@ let shared;
 
 /** Lends the pool of two workers that the harmless promises of a file share, because starting a worker takes long. */
 export async function withSharedPool(use) {
-  shared ??= openPool(deeds, { size: 2, isolation });
+  shared ??= createPool(deeds, { size: 2, isolation });
   return use(shared);
 }
 
@@ -20,7 +20,7 @@ export const closeSharedPool = () => shared?.terminate();
 
 /** Opens a pool for the time of `use`. */
 export async function withPool(options, use, worker = deeds) {
-  const pool = openPool(worker, { size: 1, isolation, ...options });
+  const pool = createPool(worker, { size: 1, isolation, ...options });
   try {
     return await use(pool);
   } finally {

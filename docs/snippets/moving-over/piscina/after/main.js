@@ -1,6 +1,6 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 
-const pool = openPool(new URL('../gzip.worker.js', import.meta.url));
+const pool = createPool(new URL('../gzip.worker.js', import.meta.url));
 
 const files = ['README.md', 'LICENSE', 'package.json'];
 const sizes = await Promise.all(files.map((file) => pool.run(file)));

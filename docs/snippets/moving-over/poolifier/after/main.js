@@ -1,6 +1,6 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 
-const pool = openPool(new URL('./fibonacci.worker.js', import.meta.url));
+const pool = createPool(new URL('./fibonacci.worker.js', import.meta.url));
 
 console.log(await Promise.all([10, 20, 30].map((n) => pool.run(n))));
 

@@ -1,4 +1,4 @@
-import { openPool, type PoolOptions, solveWith } from 'rearguard';
+import { createPool, type PoolOptions, solveWith } from 'rearguard';
 import { firstValueFrom, from, map, of, Subject, startWith, switchMap, takeUntil } from 'rxjs';
 
 /** With this `stopTimeout`, only the grace period can end a blocked worker. */
@@ -21,7 +21,7 @@ class WatchedWorker extends Worker {
 const worker = (): Worker => new WatchedWorker();
 
 export async function switchesQuery(options: PoolOptions, tasksPerQuery: number): Promise<string> {
-  const pool = openPool<string, string>(worker, { ...OPTIONS, ...options });
+  const pool = createPool<string, string>(worker, { ...OPTIONS, ...options });
   const results$ = blocking$.pipe(
     map(() => 'newest'),
     startWith('endless'),
@@ -31,7 +31,7 @@ export async function switchesQuery(options: PoolOptions, tasksPerQuery: number)
 }
 
 export async function abortsCall(): Promise<string> {
-  const pool = openPool<string, string>(worker, OPTIONS);
+  const pool = createPool<string, string>(worker, OPTIONS);
   const controller = new AbortController();
   pool.run('endless', { signal: controller.signal }).catch(() => undefined);
   await firstValueFrom(blocking$);
@@ -46,7 +46,7 @@ export async function unsubscribesFromOwnPool(): Promise<string> {
 }
 
 export async function locksOfRunningPool(): Promise<LockManagerSnapshot> {
-  const pool = openPool<string, string>(worker, OPTIONS);
+  const pool = createPool<string, string>(worker, OPTIONS);
   await pool.run('first');
   return navigator.locks.query().finally(() => pool.close());
 }

@@ -1,4 +1,4 @@
-import { fromThread, mapAsync, openPool } from 'rearguard';
+import { createPool, fromThread, mapAsync } from 'rearguard';
 import { firstValueFrom, lastValueFrom, map, range, take, toArray } from 'rxjs';
 import { copies, create, instancesIn, isOpen, MIB, openBitmaps, transferListOf } from './media.js';
 
@@ -8,7 +8,7 @@ function startWorker() {
   return worker;
 }
 
-const pool = openPool(startWorker, { size: 1, batch: 8 });
+const pool = createPool(startWorker, { size: 1, batch: 8 });
 const run = (solver, task, options) => pool.run(task, { solver, ...options });
 const firstThree = (results$) => lastValueFrom(results$.pipe(take(3), toArray()));
 const never = () => new Promise(() => undefined);
@@ -102,7 +102,7 @@ export const cloneErrorMessage = () => run('echo', { list: [() => 1] }).catch(({
 /** Sends and receives a deeply nested value. Returns the result of a later task. */
 export async function afterDeepValues(depth) {
   const chain = Array.from({ length: depth }).reduce((next) => ({ next }), null);
-  const options = { maxAttempts: 1 };
+  const options = { maxCrashes: 1 };
   await Promise.allSettled([run('cancelledStreams', chain, options), run('nest', depth, options)]);
   return run('echo', 'next');
 }

@@ -1,8 +1,8 @@
-import { mapAsync, openPool, solveWith, type WorkerOf } from 'rearguard';
+import { createPool, mapAsync, solveWith, type WorkerOf } from 'rearguard';
 import { filter, firstValueFrom, lastValueFrom, noop } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./rows.worker.js')> = () => new Worker('/rows.worker.js', { type: 'module' });
-const pool = openPool(worker, { size: 1, batch: 300 });
+const pool = createPool(worker, { size: 1, batch: 300 });
 const rows = Array.from({ length: 300 }, (_, row) => row);
 const solver = 'echo';
 

@@ -1,4 +1,4 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 
 const workers = {
   factory: () => new Worker('/plain.worker.js', { type: 'module' }),
@@ -6,4 +6,4 @@ const workers = {
 };
 
 export const run = (form: keyof typeof workers) =>
-  openPool(workers[form], { size: 1, startTimeout: 3_600_000 }).run(21);
+  createPool(workers[form], { size: 1, startTimeout: 3_600_000 }).run(21);

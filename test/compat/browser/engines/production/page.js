@@ -1,6 +1,6 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 
-const poolOf = (name) => openPool(() => new Worker(`/${name}.worker.js`, { type: 'module' }), { size: 1 });
+const poolOf = (name) => createPool(() => new Worker(`/${name}.worker.js`, { type: 'module' }), { size: 1 });
 
 export const solve = (worker, task) => poolOf(worker).map([task]);
 

@@ -1,11 +1,11 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 import DoubleWorker from './double.worker.js?worker';
 import workerUrl from './double.worker.js?worker&url';
 
 const factory = () => new Worker(new URL('./double.worker.js', import.meta.url), { type: 'module' });
 
 async function run(worker) {
-  const pool = openPool(worker, { size: 1, startTimeout: 3_600_000 });
+  const pool = createPool(worker, { size: 1, startTimeout: 3_600_000 });
   const result = await pool.run(21);
   await pool.close();
   return result;

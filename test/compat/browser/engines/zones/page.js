@@ -1,7 +1,7 @@
 import 'zone.js';
 import 'zone.js/plugins/fake-async-test';
 import 'zone.js/plugins/zone-patch-message-port';
-import { mapAsync, openPool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { createPool, mapAsync, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, noop, tap } from 'rxjs';
 
@@ -31,7 +31,7 @@ export async function callbacksByZone() {
     onOutcome: note('onOutcome'),
     deadLetters: { next: note('deadLetters') },
   };
-  const pool = inZone('owner', () => openPool(() => note('factory')(worker()), { size: 1 }));
+  const pool = inZone('owner', () => createPool(() => note('factory')(worker()), { size: 1 }));
   const shared$ = workerPool({ scheduler: [1, 2], worker, size: 1 });
   void inZone('status', () => observe(pool.status$));
   inZone('quorum', () => pool.quorum$.subscribe(note('next')));
@@ -57,7 +57,7 @@ export async function callbacksByZone() {
       for await (const _ of pool.iterate([1, 2])) note('body')();
     }),
   ]);
-  await inZone('crash', () => observe(pool.solve(['crash'], { maxAttempts: 2 })));
+  await inZone('crash', () => observe(pool.solve(['crash'], { maxCrashes: 2 })));
   await pool.close();
   return seen;
 }
@@ -73,7 +73,7 @@ export async function tasksInZone() {
     },
   });
   await zone.run(async () => {
-    const pool = openPool(worker, { size: { min: 0, max: 1 }, grace: 1 });
+    const pool = createPool(worker, { size: { min: 0, max: 1 }, gracePeriod: 1 });
     pool.status$.subscribe();
     await pool.run('fail', { retry: { attempts: 2, delay: 1 } }).catch(noop);
     await pool.run('hang', { timeout: 10 }).catch(noop);
@@ -97,7 +97,7 @@ export async function entriesOfOwner() {
       return delegate.invokeTask(...call);
     },
   });
-  const pool = zone.run(() => openPool(worker, { size: 1 }));
+  const pool = zone.run(() => createPool(worker, { size: 1 }));
   await pool.ready;
   entries = 0;
   await pool.map([1, 2, 'report']);
@@ -110,7 +110,7 @@ export function resultsInFakeAsync() {
   const time = new Zone.FakeAsyncTestZoneSpec('test');
   return Zone.root.fork(time).run(() => {
     let result = 'pending';
-    const pool = openPool(
+    const pool = createPool(
       inlineWorker((task) => task),
       { size: 1 },
     );

@@ -1,11 +1,11 @@
 // Takes the place of jest-worker, as far as terser-webpack-plugin uses it: `node --require ./jest-worker.cjs …`.
 const { pathToFileURL } = require('node:url');
-const { openPool } = require('rearguard');
+const { createPool } = require('rearguard');
 
 class Worker {
   constructor(file, { numWorkers, enableWorkerThreads }) {
     const isolation = enableWorkerThreads ? 'thread' : 'process';
-    this.pool = openPool(pathToFileURL(file), { size: numWorkers, isolation, spread: true });
+    this.pool = createPool(pathToFileURL(file), { size: numWorkers, isolation, spread: true });
   }
   transform(...args) {
     return this.pool.call.transform(args).catch((error) => Promise.reject(error.cause ?? error));

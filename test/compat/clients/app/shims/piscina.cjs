@@ -1,10 +1,10 @@
 // Takes the place of piscina, as far as @swc/cli uses it: `node --require ./piscina.cjs …`.
 const { pathToFileURL } = require('node:url');
-const { openPool } = require('rearguard');
+const { createPool } = require('rearguard');
 
 class Piscina {
   constructor({ filename, maxThreads, concurrentTasksPerWorker }) {
-    this.pool = openPool(pathToFileURL(filename), { size: maxThreads, concurrency: concurrentTasksPerWorker });
+    this.pool = createPool(pathToFileURL(filename), { size: maxThreads, concurrency: concurrentTasksPerWorker });
   }
   run(task) {
     return this.pool.run(task).catch((error) => Promise.reject(error.cause ?? error));

@@ -4,7 +4,7 @@ const { pathToFileURL } = require('node:url');
 
 function pool(file, { maxWorkers }) {
   const options = { size: maxWorkers, isolation: 'process', checkClones: false };
-  const own = require('rearguard').openPool(pathToFileURL(file), options);
+  const own = require('rearguard').createPool(pathToFileURL(file), options);
   return {
     exec: (solver, args) => own.run(args, { solver }).catch((error) => Promise.reject(error.cause ?? error)),
     terminate: (force) => (force ? own.terminate() : own.close({ waiting: 'cancel' })),

@@ -1,6 +1,6 @@
 import { DestroyRef, Injectable, inject } from '@angular/core';
 import { toSignal } from '@angular/core/rxjs-interop';
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import type { Observable } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./primes.worker')> = () =>
@@ -8,7 +8,7 @@ const worker: WorkerOf<typeof import('./primes.worker')> = () =>
 
 @Injectable({ providedIn: 'root' })
 export class PrimePool {
-  private readonly pool = openPool(worker);
+  private readonly pool = createPool(worker);
 
   readonly status = toSignal(this.pool.status$, { requireSync: true });
 

@@ -4,7 +4,7 @@ import {
   type OnApplicationBootstrap,
   type OnApplicationShutdown,
 } from '@nestjs/common';
-import { drainOnSignals, openPool, type WorkerOf } from 'rearguard';
+import { createPool, drainOnSignals, type WorkerOf } from 'rearguard';
 
 /** Simulates a queue of jobs that is never empty. */
 async function* jobs() {
@@ -19,7 +19,7 @@ const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
 @Injectable()
 export class PrimeJobs implements OnApplicationBootstrap, OnApplicationShutdown {
   private readonly logger = new Logger(PrimeJobs.name);
-  private readonly pool = openPool(worker, { size: 1, queueCapacity: 8 });
+  private readonly pool = createPool(worker, { size: 1, queueCapacity: 8 });
   private done = 0;
 
   onApplicationBootstrap() {

@@ -1,5 +1,5 @@
 import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
-import { openPool, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import type { Observable } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
@@ -9,7 +9,7 @@ const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
 
 @Injectable()
 export class PrimePool implements OnApplicationShutdown {
-  private readonly pool = openPool(worker);
+  private readonly pool = createPool(worker);
 
   countBelow(limit: number): Promise<number> {
     return this.pool.run(limit);

@@ -1,5 +1,5 @@
-import { openPool } from 'rearguard';
+import { createPool } from 'rearguard';
 
-const pool = openPool(new URL('./square.worker.js', import.meta.url));
+const pool = createPool(new URL('./square.worker.js', import.meta.url));
 
 export const handler = async ({ numbers }) => Promise.all(numbers.map((number) => pool.run(number)));

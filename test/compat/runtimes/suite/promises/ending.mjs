@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { drainOnSignals, openPool, PoolClosedError, workerPool } from 'rearguard';
+import { createPool, drainOnSignals, PoolClosedError, workerPool } from 'rearguard';
 import { deeds, errorOf, gate, status, withPool } from '../support.mjs';
 
 const echo = (value) => ({ do: 'echo', value });
@@ -70,17 +70,17 @@ export const promises = {
   'await using closes a pool at the end of its block, where the language has it': async (ability) => {
     const module = await import('../await-using.mjs').catch((error) => error);
     if (module instanceof SyntaxError) {
-      const pool = openPool(deeds, { size: 1 });
+      const pool = createPool(deeds, { size: 1 });
       await pool[Symbol.asyncDispose]();
       assert.equal((await status(pool)).phase, 'stopped');
     } else {
       assert.equal((await status(await module.useInBlock(deeds))).phase, 'stopped');
     }
-    ability('`await using pool = openPool(…)`', module instanceof SyntaxError ? 'no: call `close()`' : 'yes');
+    ability('`await using pool = createPool(…)`', module instanceof SyntaxError ? 'no: call `close()`' : 'yes');
   },
 
   'drainOnSignals finishes the running task when the process is told to end': async () => {
-    const pool = openPool(deeds, { size: 1, batch: 1 });
+    const pool = createPool(deeds, { size: 1, batch: 1 });
     const running = gate();
     drainOnSignals(pool);
     const begun = pool.run({ do: 'hold', gate: running.cells, value: 'finished' });
@@ -97,7 +97,7 @@ export const promises = {
   },
 
   'an idle pool that nobody closes does not keep the process alive': async () => {
-    const pool = openPool(deeds, { size: 1 });
+    const pool = createPool(deeds, { size: 1 });
     assert.equal(await pool.run(echo(1)), 1);
     // The end of this process shows the rest.
   },

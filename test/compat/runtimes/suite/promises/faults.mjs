@@ -20,7 +20,7 @@ const harmless = Array.from({ length: 20 }, (_, n) => echo(n));
 async function lostWith(task) {
   const letters = collector();
   const results = await withPool({}, (pool) =>
-    all(pool.solve([...harmless, task, ...harmless], { maxAttempts: 1, deadLetters: letters })),
+    all(pool.solve([...harmless, task, ...harmless], { maxCrashes: 1, deadLetters: letters })),
   );
   assert.equal(results.length, 40);
   assert.equal(letters.values.length, 1);
@@ -115,7 +115,7 @@ export const promises = {
   'a task that ends every worker fails with a WorkerLostError, and the others go on': async () => {
     const letters = collector();
     const results = await withPool({}, (pool) =>
-      all(pool.solve([...harmless, { do: 'exit', code: 7 }, ...harmless], { maxAttempts: 2, deadLetters: letters })),
+      all(pool.solve([...harmless, { do: 'exit', code: 7 }, ...harmless], { maxCrashes: 2, deadLetters: letters })),
     );
     assert.equal(results.length, 40);
     const [{ error, history }] = letters.values;

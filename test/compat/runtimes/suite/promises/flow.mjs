@@ -51,7 +51,7 @@ export const promises = {
     }),
 
   'with rate, no more attempts start in any period than the limit': () =>
-    withPool({ size: 2, rate: { limit: 2, perMs: 50 }, name: 'rate' }, async (pool) => {
+    withPool({ size: 2, rate: { limit: 2, interval: 50 }, name: 'rate' }, async (pool) => {
       const starts = [];
       const heard = ({ pool: name }) => {
         if (name === 'rate') starts.push(performance.now());
@@ -64,7 +64,7 @@ export const promises = {
     }),
 
   'with recycle, a worker is replaced after its tasks, and none is lost': () =>
-    withPool({ recycle: { afterTasks: 5 } }, async (pool) => {
+    withPool({ recycle: { maxTasks: 5 } }, async (pool) => {
       const outcomes = await all(pool.outcomes(Array.from({ length: 12 }, (_, n) => echo(n))));
       assert.deepEqual(
         outcomes.map(({ status, value }) => [status, value]),

@@ -20,7 +20,7 @@ export const promises = {
     }),
 
   'a loop that checks aborted ends at its time limit, and keeps its worker': () =>
-    withPool({ grace: 60_000 }, async (pool) => {
+    withPool({ gracePeriod: 60_000 }, async (pool) => {
       const error = await errorOf(pool.run({ do: 'loopUntilAborted' }, { timeout: 300 }));
       assert.ok(error instanceof TaskTimeoutError);
       assert.equal(await pool.run(echo(1)), 1);
@@ -28,7 +28,7 @@ export const promises = {
     }),
 
   'a generator ends between two steps at its time limit, and keeps its worker': () =>
-    withPool({ grace: 60_000 }, async (pool) => {
+    withPool({ gracePeriod: 60_000 }, async (pool) => {
       const letters = collector();
       await all(pool.solve([{ do: 'plod', ms: 150 }], { timeout: 500, deadLetters: letters }));
       assert.ok(letters.values[0].error instanceof TaskTimeoutError);

@@ -16,8 +16,8 @@ function printedBy(program, ...flags) {
 }
 
 export const promises = {
-  'a worker over its aboveHeapMb is replaced, and no task is lost': () =>
-    withPool({ recycle: { aboveHeapMb: 1 } }, async (pool) => {
+  'a worker over its maxHeapMb is replaced, and no task is lost': () =>
+    withPool({ recycle: { maxHeapMb: 1 } }, async (pool) => {
       const first = await pool.run({ do: 'facts' });
       // More than the heap of any worker at its start, so the first answers lead to a replacement.
       await status(pool, ({ workers }) => workers.every(({ id }) => id > first.workerId));
@@ -29,13 +29,13 @@ export const promises = {
     ability('`resourceLimits`', isNode ? 'yes' : '`OptionError`');
     if (!isNode) {
       const error = await errorOf(withPool({ resourceLimits }, (pool) => pool.run(echo(1))));
-      assert.match(String(error), /^OptionError: resourceLimits .*: use recycle: \{ aboveHeapMb \}/);
+      assert.match(String(error), /^OptionError: resourceLimits .*: use recycle: \{ maxHeapMb \}/);
       return;
     }
     const letters = collector();
     const tasks = [echo(1), { do: 'outgrow', by: 'a map' }, echo(2), { do: 'outgrow', by: 'lists' }, echo(3)];
     const results = await withPool({ resourceLimits }, (pool) =>
-      all(pool.solve(tasks, { maxAttempts: 1, deadLetters: letters })),
+      all(pool.solve(tasks, { maxCrashes: 1, deadLetters: letters })),
     );
     assert.deepEqual(results.sort(), [1, 2, 3]);
     assert.equal(letters.values.length, 2);

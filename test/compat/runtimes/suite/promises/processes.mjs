@@ -30,7 +30,7 @@ export const promises = {
     withPool({ isolation }, async (pool) => {
       const tasks = Array.from({ length: 20 }, (_, n) => echo(n));
       const crash = { do: 'kill', signal: 'SIGKILL' };
-      const outcomes = await all(pool.outcomes([...tasks, crash, ...tasks], { maxAttempts: 2 }));
+      const outcomes = await all(pool.outcomes([...tasks, crash, ...tasks], { maxCrashes: 2 }));
       const [{ error, attempts }, ...others] = outcomes.sort((a, b) => b.attempts - a.attempts);
       assert.ok(error instanceof WorkerLostError, String(error));
       assert.deepEqual([error.task.do, error.signal, error.exitCode, attempts], ['kill', 'SIGKILL', undefined, 2]);

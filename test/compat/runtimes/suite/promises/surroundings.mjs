@@ -10,8 +10,8 @@ const echo = (value) => ({ do: 'echo', value });
 
 export const promises = {
   "the package works with CommonJS: require('rearguard')": async () => {
-    const { openPool } = require('rearguard');
-    const pool = openPool(deeds, { size: 1 });
+    const { createPool } = require('rearguard');
+    const pool = createPool(deeds, { size: 1 });
     assert.equal(await pool.run({ do: 'double', value: 21 }), 42);
     await pool.close();
     assert.equal(typeof require('rearguard/worker').exposeSolver, 'function');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Duplex, Readable } from 'node:stream';
 import { threadId } from 'node:worker_threads';
-import { OptionError, openPool, PoolClosedError, QueueFullError, solveWith, workerPool } from 'rearguard';
+import { createPool, OptionError, PoolClosedError, QueueFullError, solveWith, workerPool } from 'rearguard';
 import { filter, firstValueFrom, from, lastValueFrom, toArray } from 'rxjs';
 import { all, deeds, errorOf, gate, isolation, status, withPool, withSharedPool } from '../support.mjs';
 
@@ -106,10 +106,10 @@ export const promises = {
           ['done', 'b', undefined],
         ],
       );
-      for (const { attempts, workerId, ranMs, queuedMs } of outcomes) {
+      for (const { attempts, workerId, runTime, waitTime } of outcomes) {
         assert.equal(attempts, 1);
         assert.ok(workerId > 0, `worker ${workerId}`);
-        assert.ok(ranMs >= 0 && queuedMs >= 0, `ran ${ranMs} ms, queued ${queuedMs} ms`);
+        assert.ok(runTime >= 0 && waitTime >= 0, `ran ${runTime} ms, queued ${waitTime} ms`);
       }
     }),
 
@@ -205,10 +205,10 @@ export const promises = {
       [{ size: 0 }, 'size'],
       [{ concurrency: 1.5 }, 'concurrency'],
       [{ sizes: 2 }, 'sizes'],
-      [{ recycle: { afterTasks: -1 } }, 'recycle.afterTasks'],
+      [{ recycle: { maxTasks: -1 } }, 'recycle.maxTasks'],
     ]) {
       assert.throws(
-        () => openPool(deeds, options),
+        () => createPool(deeds, options),
         (error) => {
           assert.ok(error instanceof OptionError);
           assert.equal(error.option, option);

@@ -46,10 +46,10 @@ export const promises = {
       assert.equal(bytes.length, 0);
     }),
 
-  'transferTask moves the buffers of a stream': () =>
+  'transferList moves the buffers of a stream': () =>
     withSharedPool(async (pool) => {
       const tasks = [1, 2, 3].map((n) => ({ do: 'invert', bytes: new Uint8Array(LARGE).fill(n) }));
-      const results$ = pool.solve(tasks, { ordered: true, transferTask: ({ bytes }) => [bytes.buffer] });
+      const results$ = pool.solve(tasks, { ordered: true, transferList: ({ bytes }) => [bytes.buffer] });
       assert.deepEqual(
         (await all(results$)).map(([n]) => n),
         [254, 253, 252],

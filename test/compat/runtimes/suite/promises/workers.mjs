@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { Worker } from 'node:worker_threads';
-import { OptionError, openPool, SpawnError, workerPool } from 'rearguard';
+import { createPool, OptionError, SpawnError, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { take, toArray } from 'rxjs';
 import { read } from '../../../../fixtures/shared-cells.mjs';
@@ -74,7 +74,7 @@ export const promises = {
   },
 
   'a path is no worker, and is refused at once': () => {
-    assert.throws(() => openPool('./compiled.js'), OptionError);
+    assert.throws(() => createPool('./compiled.js'), OptionError);
   },
 
   'a function that makes something else than a worker of node:worker_threads is refused': async (ability) => {
@@ -112,25 +112,25 @@ export const promises = {
   'setup runs before the first task, and teardown once before the end': async () => {
     const calls = sharedCells(2);
     const scheduler = ['lantern', 'vanguard'];
-    const setupData = { calls, words: ['lantern'] };
-    const known$ = workerPool({ scheduler, worker: file('hooks.mjs'), size: 1, ordered: true, setupData, isolation });
+    const workerData = { calls, words: ['lantern'] };
+    const known$ = workerPool({ scheduler, worker: file('hooks.mjs'), size: 1, ordered: true, workerData, isolation });
     assert.deepEqual(await all(known$), [true, false]);
     assert.deepEqual([read(calls, 0), read(calls, 1)], [1, 1]);
   },
 
   'if setup keeps failing, a call rejects with its error': async () => {
     const calls = sharedCells(2);
-    const error = await startError(file('hooks.mjs'), { setupData: { calls, words: [], failing: 'setup' } });
+    const error = await startError(file('hooks.mjs'), { workerData: { calls, words: [], failing: 'setup' } });
     assert.ok(error instanceof SpawnError);
     assert.deepEqual([error.cause?.name, error.cause?.message], ['RangeError', 'no dictionary']);
     assert.ok(read(calls, 0) >= 3);
   },
 
   'if teardown fails, close says so': async () => {
-    const pool = openPool(file('hooks.mjs'), {
+    const pool = createPool(file('hooks.mjs'), {
       size: 1,
       isolation,
-      setupData: { calls: sharedCells(2), words: ['fail'] },
+      workerData: { calls: sharedCells(2), words: ['fail'] },
     });
     assert.equal(await pool.run('fail'), true);
     const error = await errorOf(pool.close());
@@ -139,7 +139,7 @@ export const promises = {
 
   'a broadcast reaches every worker before its next task, and workers that start later': () =>
     withPool(
-      { size: { min: 1, max: 2 }, setupData: { calls: sharedCells(2), words: [] } },
+      { size: { min: 1, max: 2 }, workerData: { calls: sharedCells(2), words: [] } },
       async (pool) => {
         assert.equal(await pool.run('lantern'), false);
         pool.broadcast(['lantern']);

@@ -1,0 +1,68 @@
+import { readFileSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
+import type { Rate } from '../../base/types/pool-options.js';
+
+/** The command line is wrong. */
+export class UsageError extends Error {}
+
+/** Turns the text after the flag `name` into its value. @throws UsageError */
+export type Read<V> = (text: string, name: string) => V;
+
+const refusal = (name: string, wanted: string, text: string): UsageError =>
+  new UsageError(`--${name} must be ${wanted}: got ${JSON.stringify(text)}`);
+
+export const asText: Read<string> = (text) => text;
+
+export function wholeNumber(text: string, name: string): number {
+  if (/^\d+$/.test(text) && Number(text) >= 1 && Number.isSafeInteger(Number(text))) return Number(text);
+  throw refusal(name, 'a whole number from 1', text);
+}
+
+export const oneOf =
+  <W extends string>(...words: W[]): Read<W> =>
+  (text, name) => {
+    if (words.includes(text as W)) return text as W;
+    throw refusal(name, words.length > 2 ? `one of ${words.join(', ')}` : words.join(' or '), text);
+  };
+
+/** A path or a `file:` URL as a URL. */
+export const fileUrl = (file: string): URL => (file.startsWith('file:') ? new URL(file) : pathToFileURL(file));
+
+/** The version of this package. */
+export function packageVersion(): string {
+  const { version } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8')) as {
+    version: string;
+  };
+  return version;
+}
+
+/** Milliseconds in each unit of time. */
+const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+
+/** `10s`, `1.5m`. A number without a unit is in seconds, as in `timeout` and `sleep`. */
+export function duration(text: string, name: string): number {
+  const [, amount, unit = 's'] = /^(\d+(?:\.\d+)?)(ms|s|m|h)?$/.exec(text) ?? [];
+  const ms = Number(amount) * (UNITS[unit] as number);
+  if (ms > 0) return ms;
+  throw refusal(name, 'a time above 0, such as 500ms, 10s or 5m', text);
+}
+
+/** `100/s`, `20/m`. */
+export function rateOf(text: string, name: string): Rate {
+  const [, limit, unit] = /^(\d+)\/(s|m|h)$/.exec(text) ?? [];
+  if (unit !== undefined && Number(limit) > 0) return { limit: Number(limit), interval: UNITS[unit] as number };
+  throw refusal(name, 'a number per s, m or h, such as 100/s', text);
+}
+
+/** Where a server listens. */
+export interface ListenAddress {
+  readonly address: string;
+  readonly port: number;
+}
+
+/** `:8080`, `8080`, `0.0.0.0:8080`, `[::]:8080`. Without an address, only this machine can connect. */
+export function listenAddress(text: string, name: string): ListenAddress {
+  const [, v6, host, port] = /^(?:(?:\[([^\]]+)\]|([\w.-]+))?:)?(\d+)$/.exec(text) ?? [];
+  if (Number(port) <= 65_535) return { address: v6 ?? host ?? '127.0.0.1', port: Number(port) };
+  throw refusal(name, ':PORT or ADDRESS:PORT, with a port from 0 to 65535', text);
+}

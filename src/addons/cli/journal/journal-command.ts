@@ -1,0 +1,113 @@
+import { Buffer } from 'node:buffer';
+import { pipeline } from 'node:stream/promises';
+import { describeThrown } from '../../../base/errors/describe-thrown.js';
+import { originalError } from '../../../base/errors/original-error.js';
+import { type JournalContent, readFailed, readJournal } from '../../journal/read-journal.js';
+import { withPlace } from '../../monitor/report/error-location.js';
+import { count, duration, number, span } from '../../monitor/terminal/format-numbers.js';
+import { UsageError } from '../command-line.js';
+import { helpOf, parseCommandLine, toggle } from '../flags.js';
+import { printFailure } from '../print-failure.js';
+import { jsonLine, plainLine, taskLine } from '../run/json-line.js';
+
+const FLAGS = {
+  results: toggle('print all results, one a line'),
+  failed: toggle('print the tasks that failed, one a line, for another run'),
+  lines: toggle('print text without quotes, as rearguard run --lines does'),
+  help: toggle(),
+};
+
+const HELP = `rearguard journal FILE  tells what a journal of rearguard run holds
+
+${helpOf(FLAGS, 13)}`;
+
+type Line = string | Uint8Array;
+
+const MOST_NAMED = 10;
+const CHUNK = 64 * 1024;
+
+/** `rearguard journal`: tells what a journal holds. */
+export async function journalCommand(args: readonly string[]): Promise<void> {
+  try {
+    const { given, others } = parseCommandLine(args, FLAGS, true);
+    const [file] = others;
+    const textOf = given.lines ? plainLine : jsonLine;
+    if (given.help) await print([HELP]);
+    else if (file === undefined || others.length > 1) throw new UsageError('one FILE is needed: a journal');
+    else if (given.results && given.failed) throw new UsageError('--results and --failed exclude each other');
+    else if (given.results) await print(results(readJournal(file), textOf));
+    else if (given.failed) await print(failedTasks(readJournal(file), textOf));
+    else await print(await summary(file));
+  } catch (error) {
+    // Nobody reads the rest.
+    if ((error as NodeJS.ErrnoException).code === 'EPIPE') return;
+    process.exitCode = printFailure('rearguard journal', error);
+  }
+}
+
+/** Writes lines, as fast as they are read. */
+async function print(lines: Iterable<Line> | AsyncIterable<Line>): Promise<void> {
+  await pipeline(
+    async function* () {
+      let text = '';
+      for await (const line of lines) {
+        if (typeof line === 'string') text += `${line}\n`;
+        else {
+          yield Buffer.concat([Buffer.from(text), line]);
+          text = '\n';
+        }
+        if (text.length < CHUNK) continue;
+        yield text;
+        text = '';
+      }
+      yield text;
+    },
+    process.stdout,
+    { end: false },
+  );
+}
+
+async function* results(journal: JournalContent, textOf: (result: unknown) => Line): AsyncGenerator<Line> {
+  for await (const { task, results } of journal) for (const result of results) yield* lineOf(result, task, textOf);
+}
+
+async function* failedTasks(journal: JournalContent, textOf: (task: unknown) => Line): AsyncGenerator<Line> {
+  for await (const { status, task } of journal) if (status === 'failed') yield* lineOf(task, task, textOf);
+}
+
+/** A value that has no form in JSON is named, and does not hide those after it. */
+function lineOf(value: unknown, task: unknown, textOf: (value: unknown) => Line): Line[] {
+  try {
+    return [textOf(value)];
+  } catch (error) {
+    process.stderr.write(`rearguard journal: ${taskLine(task).slice(0, 100)}: no JSON: ${(error as Error).message}\n`);
+    process.exitCode = 1;
+    return [];
+  }
+}
+
+async function summary(file: string): Promise<string[]> {
+  const { job, startedAt, lastAt, runs, done, failed, runTime, busyTime } = await readJournal(file).summary();
+  const time = (at: number): string => new Date(at).toLocaleString('sv');
+  const lines = [
+    `${number(done)} done, ${number(failed)} failed, in ${count(runs, { one: 'run', many: 'runs' })}`,
+    `began ${time(startedAt)}${lastAt === undefined ? '' : `, last outcome ${time(lastAt)}`}`,
+    `job: ${job}`,
+  ];
+  if (runTime) {
+    const { p50, p90, p99, max } = runTime;
+    lines.push(
+      `${duration(busyTime)} of work: half of the tasks took up to ${span(p50)}, 90 % ${span(p90)}, 99 % ${span(p99)}, the longest ${span(max)}`,
+    );
+  }
+  if (failed === 0) return lines;
+  lines.push('', 'failed:');
+  for await (const { task, history, attempts } of readFailed(file)) {
+    const error = history.at(-1)?.error;
+    const tried = count(attempts, { one: 'attempt', many: 'attempts' });
+    lines.push(`  ${taskLine(task)}: ${withPlace(`${describeThrown(originalError(error))} (${tried})`, error)}`);
+    if (lines.length === 6 + MOST_NAMED) break;
+  }
+  if (failed > MOST_NAMED) lines.push(`  and ${number(failed - MOST_NAMED)} more: see --failed`);
+  return lines;
+}

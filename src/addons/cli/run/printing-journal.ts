@@ -1,0 +1,86 @@
+import type { Journal } from '../../../base/types/journal.js';
+import type { Task, WorkerId } from '../../../base/types/task.js';
+import type { MakeSink, ResultSink, SinkEvents, StreamMiddleware } from '../../../pool/extension.js';
+import { OrderedSink } from '../../../pool/internals.js';
+import { checkLine, noJsonError } from './json-line.js';
+import type { RunArguments } from './run-arguments.js';
+
+/** Keeps a journal and the output consistent. A result that cannot be printed fails its task before it is stored. */
+export function printingJournal(journal: Journal, given: RunArguments): Journal & StreamMiddleware {
+  return {
+    ...journal,
+    wrapStream(stream) {
+      const createSession = (journal as Journal & StreamMiddleware).wrapStream(stream);
+      return (control) => {
+        const session = createSession(control);
+        return {
+          open: session.open,
+          sink: (make, target, events) => session.sink(printingSink(make, given), target, events),
+        };
+      };
+    },
+  };
+}
+
+const printingSink =
+  (make: MakeSink, { outcomes, output }: RunArguments): MakeSink =>
+  (target, options, events) => {
+    let sink = make(target, options, events);
+    if (output !== undefined) {
+      sink = wholeTasks(sink, events);
+      // Results that wait for their turn must go on counting against the capacity.
+      if (options.ordered) sink = new OrderedSink(sink, events, true);
+    }
+    sink.check = ({ value: task }, result) => {
+      try {
+        checkLine(outcomes ? { task, result } : result);
+      } catch (error) {
+        throw noJsonError(error as Error);
+      }
+    };
+    return sink;
+  };
+
+/**
+ * Passes on the results of a task together when it is done, and none if it fails: as a journal gives them again. Until
+ * then they count as taken, because the task could not end otherwise.
+ */
+function wholeTasks(inner: ResultSink, events: SinkEvents): ResultSink {
+  const held = new Map<Task, { readonly worker: WorkerId; readonly values: unknown[] }>();
+  const release = (task: Task): void => {
+    const parts = held.get(task);
+    if (!parts) return;
+    held.delete(task);
+    events.consumed(inner.parts(parts.worker, task, parts.values) - parts.values.length);
+  };
+  return {
+    timed: inner.timed,
+    finish: (done) => inner.finish(done),
+    mute: (reason, keepsEarlier) => inner.mute(reason, keepsEarlier),
+    drop: (values, reason) => inner.drop?.(values, reason),
+    stopWaiting: (reason) => inner.stopWaiting?.(reason),
+    parts(worker, task, values) {
+      const parts = held.get(task) ?? { worker, values: [] };
+      held.set(task, parts);
+      for (const value of values) parts.values.push(value);
+      return values.length;
+    },
+    ended(task) {
+      release(task);
+      inner.ended(task);
+    },
+    deliver(worker, tasks, values, times) {
+      // An earlier attempt may have given several results.
+      if (held.size > 0) tasks.forEach(release);
+      return inner.deliver(worker, tasks, values, times);
+    },
+    fail(task, last, taken) {
+      held.delete(task);
+      inner.fail(task, last, taken);
+    },
+    cancel(tasks, reason) {
+      for (const task of tasks) held.delete(task);
+      inner.cancel(tasks, reason);
+    },
+  };
+}

@@ -1,0 +1,180 @@
+import type { PoolOptions, SolveOptions, TaskOptions } from '../../../base/types/pool-options.js';
+import type { FileJournalOptions } from '../../journal/file-journal.js';
+import { asText, duration, fileUrl, oneOf, rateOf, UsageError, wholeNumber } from '../command-line.js';
+import { flag, type Given, helpOf, parseCommandLine, toggle } from '../flags.js';
+import { CONNECTION_FLAGS, type ConnectionFlags } from '../queue/connection-flags.js';
+
+const FLAGS = {
+  size: { ...flag(wholeNumber, 'N', 'number of workers (default: number of processors)'), short: 'j' },
+  lines: toggle('tasks and text results are plain lines instead of JSON'),
+  outcomes: toggle('print each task with its outcome (--dead FILE: failed tasks)'),
+  ordered: { ...toggle('print the results in the order of the tasks'), short: 'k' },
+  dead: flag(asText),
+  solver: flag(asText, 'NAME', 'a named solver (--spread arguments)'),
+  concurrency: flag(wholeNumber, 'N', 'tasks for each worker (--recycle N, --isolation process)'),
+  isolation: flag(oneOf('thread', 'process')),
+  recycle: flag((text, name) => ({ maxTasks: wholeNumber(text, name) })),
+  spread: toggle(),
+  retry: flag(
+    (text, name) => ({ attempts: wholeNumber(text, name) }),
+    'N',
+    'attempts of a task that fails (default 1)',
+  ),
+  timeout: flag(duration, 'TIME', 'longest time of an attempt: 500ms, 10s, 5m'),
+  rate: flag(rateOf, 'N/UNIT', 'begin at most so many attempts: 100/s, 20/m'),
+  key: flag(asText, 'FIELD', 'one task at a time for each value (--priority FIELD)'),
+  priority: flag(asText),
+  journal: flag(asText, 'FILE', 'lets a killed run go on (--output FILE: each result once)'),
+  resume: toggle('go on (--retry-failed: redo failures; --force: another job)'),
+  'retry-failed': toggle(),
+  force: toggle(),
+  output: flag(asText),
+  id: flag(asText, 'FIELD', 'names a task in the journal (--repeated-ids error or skip)'),
+  'repeated-ids': flag(oneOf('error', 'skip')),
+  progress: flag(oneOf('auto', 'always', 'never'), 'WHEN', 'auto, always, never'),
+  report: flag(asText, 'FILE', 'write a page about the run (--trace FILE: for Perfetto)'),
+  trace: flag(asText),
+  nats: flag(asText),
+  queue: flag(asText),
+  serve: flag(asText),
+  replicas: flag(wholeNumber),
+  'until-empty': toggle(),
+  help: toggle(),
+};
+
+const NATS_FLAGS = ['nats', 'replicas', ...Object.keys(CONNECTION_FLAGS)];
+/** The flags that configure a serving machine. Everything else is up to the caller. */
+const SERVE_FLAGS = ['size', 'concurrency', 'isolation', 'recycle', 'spread', 'timeout', 'rate', 'progress'];
+
+export const RUN_HELP: string = `rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
+rearguard run WORKER --nats URL --queue NAME [--until-empty]  consumes a queue
+rearguard run WORKER --nats URL --serve NAME [--replicas N]   serves remote()
+${helpOf(FLAGS)}
+Exit code: 0 all done, 1 some tasks failed, 2 wrong usage, 130 interrupted.`;
+
+/** A name on a NATS server, and how to reach it. */
+export interface NatsAddress {
+  readonly servers: string;
+  readonly name: string;
+  readonly login: ConnectionFlags;
+  readonly replicas: number | undefined;
+}
+
+export interface QueueAddress extends NatsAddress {
+  readonly untilEmpty: boolean;
+}
+
+/** What `rearguard run` has to do. */
+export interface RunArguments {
+  /** The worker file. */
+  readonly worker: URL;
+  /** Where the tasks come from, if not from files. */
+  readonly queue?: QueueAddress | undefined;
+  /** The name under which to serve `remote` callers. */
+  readonly serve?: NatsAddress | undefined;
+  /** Files with tasks; `-` is standard input. */
+  readonly files: readonly string[];
+  /** Whether tasks are lines of text instead of JSON, and results that are text are printed as they are. */
+  readonly lines: boolean;
+  readonly outcomes: boolean;
+  readonly key: string | undefined;
+  readonly priority: string | undefined;
+  /** The field that names a task in the journal. */
+  readonly id: string | undefined;
+  readonly journal: ({ readonly file: string; readonly resume: boolean } & FileJournalOptions) | undefined;
+  /** The file that holds each result once, instead of standard output. Only with a journal. */
+  readonly output: string | undefined;
+  readonly dead: string | undefined;
+  readonly progress: 'auto' | 'always' | 'never';
+  readonly report: string | undefined;
+  readonly trace: string | undefined;
+  readonly options: PoolOptions &
+    Pick<SolveOptions<unknown, unknown>, 'solver' | 'ordered' | 'retry'> &
+    Pick<TaskOptions, 'timeout'>;
+}
+
+/**
+ * Converts the command line. Returns undefined for `--help`.
+ *
+ * @throws UsageError: an argument is missing, unknown or wrong.
+ */
+export function readRunArguments(args: readonly string[]): RunArguments | undefined {
+  const { given, others } = parseCommandLine(args, { ...FLAGS, ...CONNECTION_FLAGS }, true);
+  if (given.help) return undefined;
+  const serve = serveOf(given);
+  const queue = queueOf(given);
+  const worker = workerOf(given, others[0]);
+  const files = others.slice(1);
+  if (queue && files.length > 0) throw new UsageError(`--queue takes no FILE: fill it with rearguard queue add`);
+  if (serve && files.length > 0) throw new UsageError('--serve takes no FILE: its tasks come from remote() callers');
+  if (given.lines && (given.key ?? given.priority ?? given.id) !== undefined) {
+    throw new UsageError('--key, --priority and --id name fields of JSON tasks: they cannot be used with --lines');
+  }
+  return {
+    worker,
+    queue,
+    serve,
+    files: files.length > 0 || queue ? files : ['-'],
+    lines: given.lines ?? false,
+    outcomes: given.outcomes ?? false,
+    key: given.key,
+    priority: given.priority,
+    id: given.id,
+    journal: journalOf(given),
+    output: given.output,
+    dead: given.dead,
+    progress: given.progress ?? 'auto',
+    report: given.report,
+    trace: given.trace,
+    options: poolOptions(given),
+  };
+}
+
+type GivenFlags = Given<typeof FLAGS> & ConnectionFlags;
+
+function addressOf(given: GivenFlags, option: string, name: string): NatsAddress {
+  if (given.nats === undefined) throw new UsageError(`--${option} needs --nats URL`);
+  return { servers: given.nats, name, login: given, replicas: given.replicas };
+}
+
+function serveOf(given: GivenFlags): NatsAddress | undefined {
+  if (given.serve === undefined) return undefined;
+  const unsupported = Object.keys(given).find((option) => !['serve', ...SERVE_FLAGS, ...NATS_FLAGS].includes(option));
+  if (unsupported) {
+    throw new UsageError(`--${unsupported} cannot be used with --serve, which accepts --${SERVE_FLAGS.join(', --')}`);
+  }
+  return addressOf(given, 'serve', given.serve);
+}
+
+function queueOf(given: GivenFlags): QueueAddress | undefined {
+  const { queue: name, 'until-empty': untilEmpty = false } = given;
+  if (name === undefined && untilEmpty) throw new UsageError('--until-empty needs --queue NAME');
+  if (name === undefined) return undefined;
+  const needless = ['journal', 'dead'].find((option) => option in given);
+  if (needless) throw new UsageError(`--${needless} is for files: a queue keeps its tasks and dead letters itself`);
+  return { ...addressOf(given, 'queue', name), untilEmpty };
+}
+
+function workerOf(given: Given<typeof FLAGS>, file: string | undefined): URL {
+  const useless = (given.queue ?? given.serve) === undefined && NATS_FLAGS.find((option) => option in given);
+  if (useless) throw new UsageError(`--${useless} needs --queue NAME or --serve NAME`);
+  if (file === undefined) throw new UsageError('WORKER is missing: the file that solves the tasks');
+  return fileUrl(file);
+}
+
+function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {
+  const { journal: file, resume = false, 'retry-failed': retryFailed = false, 'repeated-ids': repeatedIds } = given;
+  const job = given.id === undefined ? undefined : `--id ${given.id}`;
+  if (file !== undefined)
+    return { file, resume: resume || retryFailed, retryFailed, repeatedIds, job, force: given.force };
+  const useless = (['resume', 'retry-failed', 'force', 'id', 'repeated-ids', 'output'] as const).find(
+    (option) => given[option] !== undefined,
+  );
+  if (useless) throw new UsageError(`--${useless} needs --journal FILE`);
+  return undefined;
+}
+
+function poolOptions(given: Given<typeof FLAGS>): RunArguments['options'] {
+  const { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, rate } = given;
+  return { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, rate, spread: given.spread };
+}

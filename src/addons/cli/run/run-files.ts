@@ -1,0 +1,107 @@
+import { type BigIntStats, fstatSync, lstatSync, readlinkSync, realpathSync, rmSync, statSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { UsageError } from '../command-line.js';
+import { STDIN } from './input-files.js';
+import { AppendedFile, type Note, type OutputFile, ReplayedFile } from './output-files.js';
+import { stdinFd } from './redirect-stdio.js';
+import type { RunArguments } from './run-arguments.js';
+
+/** A file of a run, and what a message calls it. */
+interface Use {
+  readonly name: string;
+  readonly file: string | number;
+  readonly kind: 'tasks' | 'worker' | 'stream' | 'option';
+}
+
+const ADVICE = { tasks: 'the tasks come from this file', worker: 'this is the worker file' };
+
+/**
+ * Checks that no file that the run writes has a second use, under whatever name.
+ *
+ * @throws UsageError
+ */
+export function checkDistinct({ files, worker, journal, output, dead, report, trace }: RunArguments): void {
+  const uses = files.map(
+    (file): Use =>
+      file === STDIN ? { name: 'standard input', file: stdinFd(), kind: 'tasks' } : { name: file, file, kind: 'tasks' },
+  );
+  uses.push({ name: fileURLToPath(worker), file: fileURLToPath(worker), kind: 'worker' });
+  const firstWritten = uses.length;
+  uses.push(
+    { name: 'standard output', file: process.stdout.fd, kind: 'stream' },
+    { name: 'standard error', file: 2, kind: 'stream' },
+  );
+  for (const [option, file] of Object.entries({ journal: journal?.file, output, dead, report, trace })) {
+    if (file !== undefined) uses.push({ name: `--${option} ${file}`, file, kind: 'option' });
+  }
+  for (const ending of journal ? ['-wal', '-shm', '.lock', '.running', '.writing-results', '.writing-dead'] : []) {
+    uses.push({ name: `the journal's own ${ending} file`, file: `${journal?.file}${ending}`, kind: 'option' });
+  }
+  const identities = uses.map(({ file }) => identityOf(file));
+  for (const [at, { name, kind }] of uses.entries()) {
+    const identity = identities[at];
+    const other = uses[identities.indexOf(identity)] as Use;
+    if (at < firstWritten || identity === undefined || other === uses[at]) continue;
+    const isRead = other.kind === 'tasks' || other.kind === 'worker';
+    // Several may write to one pipe. After `2>&1`, the two streams share their place in the file.
+    if (!isRead && (identity.startsWith('pipe') || kind === 'stream')) continue;
+    const why = isRead ? ADVICE[other.kind] : 'one would overwrite the other';
+    throw new UsageError(`${name} and ${other.name} are the same file: ${why}. Write to another one`);
+  }
+}
+
+/** The same text for all names of a file, also if it does not exist yet. Undefined for terminals and other devices. */
+function identityOf(file: string | number): string | undefined {
+  try {
+    const stats: BigIntStats | undefined =
+      typeof file === 'number'
+        ? fstatSync(file, { bigint: true })
+        : statSync(file, { bigint: true, throwIfNoEntry: false });
+    if (!stats) return `new ${futurePath(file as string)}`;
+    // Some file systems have no numbers for their files.
+    if (stats.ino === 0n || !(stats.isFile() || stats.isFIFO())) return undefined;
+    return `${stats.isFile() ? 'file' : 'pipe'} ${stats.dev} ${stats.ino}`;
+  } catch {
+    // The one who opens it says what is wrong.
+    return undefined;
+  }
+}
+
+/** Returns where a missing file would be created. Its name may be a dangling symbolic link. */
+function futurePath(path: string): string {
+  const directory = realpathSync(dirname(path));
+  const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink();
+  return isLink ? futurePath(resolve(directory, readlinkSync(path))) : join(directory, basename(path));
+}
+
+/** Whether there is a file with something in it. */
+export const hasContent = (file: string): boolean => (statSync(file, { throwIfNoEntry: false })?.size ?? 0) > 0;
+
+export const noteOf = ({ journal }: RunArguments, what: 'results' | 'dead'): Note | undefined =>
+  journal && { path: `${journal.file}.writing-${what}`, isResumed: hasContent(journal.file) };
+
+/** Once a run is complete, what a killed one has noted is of no use. */
+export function removeNotes({ journal }: RunArguments): void {
+  for (const what of journal ? ['results', 'dead'] : []) rmSync(`${journal?.file}.writing-${what}`, { force: true });
+}
+
+/**
+ * Opens the file of the results: that of `--output`, or standard output. Returns undefined if that is no file.
+ *
+ * @throws UsageError
+ */
+export function openResults(given: RunArguments, tell: (message: string) => void): OutputFile | undefined {
+  const { output, journal } = given;
+  const { fd } = process.stdout;
+  if (output === undefined) return fstatSync(fd).isFile() ? new AppendedFile(fd, noteOf(given, 'results')) : undefined;
+  try {
+    if (journal && !hasContent(journal.file) && hasContent(output) && statSync(output).isFile()) {
+      throw new Error(`it is not empty, and the journal ${journal.file} is new. Remove it, or name another file`);
+    }
+    const why = given.options.ordered ? '. With --ordered, that is normal if an earlier run left a task out' : '';
+    return new ReplayedFile(output, (message) => tell(message + why));
+  } catch (error) {
+    throw new UsageError(`--output: cannot write ${output}: ${(error as Error).message}`);
+  }
+}

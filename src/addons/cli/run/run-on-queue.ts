@@ -1,0 +1,54 @@
+import type { WorkerPoolOptions } from '../../../base/types/pool-options.js';
+import { openNatsQueue } from '../../nats/queue/open-nats-queue.js';
+import type { QueueMessage } from '../../nats/queue/types.js';
+import { connectionOptions } from '../queue/connection-options.js';
+import type { Failures } from './failures.js';
+import { checkLine, jsonLine, noJsonError, rawText } from './json-line.js';
+import type { QueueAddress, RunArguments } from './run-arguments.js';
+import { parseTask } from './task-reader.js';
+
+type Options = Omit<WorkerPoolOptions<unknown, unknown, void>, 'worker'>;
+
+const dataOf = (message: unknown): unknown => (message as QueueMessage<unknown>).data;
+
+/** Opens the queue of `rearguard run --queue`. `consume` turns options that take tasks into those of its consumer. */
+export function queueOfRun(
+  { servers, name, login, replicas, untilEmpty }: QueueAddress,
+  given: RunArguments,
+  failures: Failures,
+): { consume(options: Options): Options; close(): Promise<void> } {
+  const utf8 = new TextDecoder('utf-8', { fatal: true });
+  const decode = (body: Uint8Array): unknown => (given.lines ? utf8.decode(body) : parseTask(utf8.decode(body), given));
+  const connection = connectionOptions(servers, login, process.env);
+  const queue = openNatsQueue({ connection, name, replicas, codec: { encode: jsonLine, decode } });
+  const consumer = queue.consume({
+    untilEmpty,
+    onRejected({ bytes, error, deliveries }) {
+      failures.task({ task: rawText(bytes), error: Object.assign(new Error(), error), attempts: deliveries });
+    },
+  });
+  /** A result that cannot be printed makes its task a dead letter. */
+  const unprinted = new WeakMap<object, Error>();
+  const consume = ({ key, priority, deadLetters, processResult, ...options }: Options): Options =>
+    ({
+      ...options,
+      ...consumer,
+      key: key && ((message: unknown) => key(dataOf(message))),
+      priority: priority && ((message: unknown) => priority(dataOf(message))),
+      deadLetters: (letter: { task: unknown }) =>
+        (deadLetters as (letter: object) => unknown)({ ...letter, task: dataOf(letter.task) }),
+      processResult(result: unknown, message: object) {
+        try {
+          checkLine(result);
+        } catch (error) {
+          unprinted.set(message, noJsonError(error as Error));
+        }
+        return processResult?.(result, dataOf(message));
+      },
+      onOutcome(outcome: Parameters<typeof consumer.onOutcome>[0]) {
+        const error = outcome.status === 'done' && unprinted.get(outcome.task);
+        return consumer.onOutcome(error ? { ...outcome, status: 'failed', error: error as never } : outcome);
+      },
+    }) as Options;
+  return { consume, close: () => queue.close() };
+}

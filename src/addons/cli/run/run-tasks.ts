@@ -1,0 +1,170 @@
+import { firstValueFrom, lastValueFrom } from 'rxjs';
+import { OptionError, PoolClosedError } from '../../../base/errors/error-classes.js';
+import type { SolveOptions, WorkerPoolOptions } from '../../../base/types/pool-options.js';
+import type { PoolStatus } from '../../../base/types/pool-status.js';
+import { LONGEST_MS } from '../../../platform/option-rules.js';
+import { drainOnSignals, type PoolObservable, workerPool } from '../../../pool/extension.js';
+import { fileJournal } from '../../journal/file-journal.js';
+import { UsageError } from '../command-line.js';
+import { type Earlier, leftOf, tellEarlier } from './earlier-runs.js';
+import { Failures } from './failures.js';
+import { checkInputs, checkWorkerFile, countLines } from './input-files.js';
+import { jsonLine, plainLine } from './json-line.js';
+import { printingJournal } from './printing-journal.js';
+import type { RunArguments } from './run-arguments.js';
+import { checkDistinct, hasContent, openResults, removeNotes } from './run-files.js';
+import { RunScreen } from './run-screen.js';
+import { titleOf } from './run-title.js';
+import { taskIdentity } from './task-identity.js';
+import { fieldOf, TaskReader } from './task-reader.js';
+
+/** Exit code of programs that SIGPIPE has ended: nobody reads what they write. */
+const OUTPUT_CLOSED = 141;
+/** Time for a clean end, in ms, when nobody wants the results any more. */
+const FAREWELL_MS = 1_000;
+/** Results that are being written at the same time. */
+const MOST_PROCESSING = 1_024;
+
+/** Solves the tasks. Sets the exit code, except where it throws. */
+export async function runTasks(given: RunArguments): Promise<void> {
+  const { files, outcomes, worker, options } = given;
+  checkWorkerFile(worker);
+  checkInputs(files);
+  checkDistinct(given);
+  const journaled = journalOptions(given);
+  const file = openResults(given, (message) => screen.messages.line(`rearguard run: ${message}`));
+  const screen: RunScreen = new RunScreen(given.progress, file);
+  const failures = new Failures(screen, given);
+  const closed = new AbortController();
+  process.stdout.on('error', (error) => closed.abort(error));
+  // Without stderr there is nobody to tell.
+  process.stderr.on('error', () => undefined);
+  const earlier = tellEarlier(given, screen);
+
+  const textOf = (task: unknown, result: unknown): string | Uint8Array => {
+    if (outcomes) return jsonLine({ task, result });
+    return given.lines ? plainLine(result) : jsonLine(result);
+  };
+  const room = (): Promise<void> | undefined => screen.results.room() ?? screen.messages.room();
+  // A journal and a queue take a task as done when its result is, so they wait until it is printed.
+  const awaitsPrint = (given.journal ?? given.queue) !== undefined;
+  const queue = given.queue && (await import('./run-on-queue.js')).queueOfRun(given.queue, given, failures);
+  const all: Omit<WorkerPoolOptions<unknown, unknown, void>, 'worker'> = {
+    ...options,
+    ...fieldOptions(given),
+    ...journaled,
+    scheduler: () =>
+      new TaskReader(files, given, { begun: () => failures.begin(), broken: (line) => failures.line(line), room }),
+    // With --output, what earlier runs have done is delivered again.
+    total:
+      screen.showsProgress && !queue
+        ? leftOf(countLines(files), given.output === undefined ? earlier : undefined)
+        : undefined,
+    // What workers print must not come between the results.
+    logs: 'capture',
+    signal: closed.signal,
+    onInterrupted(reason) {
+      throw reason;
+    },
+    // As for a result, only a journal waits until a failure is printed.
+    deadLetters: (letter) => (given.journal ? failures.task(letter) : void failures.task(letter)),
+    processResult(result, task) {
+      let text: string | Uint8Array;
+      try {
+        text = textOf(task, result);
+      } catch (error) {
+        return failures.unwritable(task, error as Error);
+      }
+      const written = screen.results.line(text);
+      // To wait for each result costs a fifth of the speed of tiny tasks.
+      return awaitsPrint ? written : room();
+    },
+    // Many results are written together.
+    processConcurrency: awaitsPrint ? MOST_PROCESSING : 1,
+  };
+  const pool$ = workerPool({ ...(queue?.consume(all) ?? all), worker });
+  drainOnSignals(pool$, { within: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
+  pool$.logs$.subscribe(({ text }) => screen.messages.line(text));
+  await writeAbout(pool$, given, earlier);
+  screen.watch(pool$);
+  const hint = screen.announceInterrupt(pool$);
+  try {
+    await lastValueFrom(pool$, { defaultValue: undefined }).finally(() => hint.unsubscribe());
+    file?.finish?.();
+    failures.finish();
+    removeNotes(given);
+    if (failures.count > 0 || hasOldFailures(screen, earlier)) process.exitCode ??= 1;
+  } catch (error) {
+    onEarlyEnd(error, await firstValueFrom(pool$.status$), screen, failures);
+  } finally {
+    await queue?.close();
+    screen.end();
+    failures.close();
+    file?.close();
+  }
+}
+
+/** @throws UsageError: a file cannot be written */
+async function writeAbout(pool: PoolObservable<unknown>, given: RunArguments, earlier?: Earlier): Promise<void> {
+  const { report, trace } = given;
+  const about = { ...titleOf(given), earlier };
+  let option = 'report';
+  try {
+    if (report !== undefined) (await import('../../monitor/report/report.js')).report(pool, report, about);
+    option = 'trace';
+    if (trace !== undefined) (await import('../../monitor/report/trace.js')).trace(pool, trace);
+  } catch (error) {
+    throw new UsageError(`--${option}: ${(error as Error).message}`);
+  }
+}
+
+const fieldOptions = ({ key, priority }: RunArguments): Pick<SolveOptions<unknown, unknown>, 'key' | 'priority'> => ({
+  ...(key !== undefined && { key: (task) => keyOf(fieldOf(task, key)) }),
+  ...(priority !== undefined && { priority: (task) => Number(fieldOf(task, priority)) }),
+});
+
+function journalOptions(given: RunArguments): Pick<SolveOptions<unknown, unknown>, 'journal' | 'id'> {
+  const { journal, id, output } = given;
+  if (!journal) return {};
+  const { file, resume, ...options } = journal;
+  if (!resume && hasContent(file)) {
+    throw new UsageError(`${file} has the outcomes of an earlier run: add --resume to go on with it, or remove it`);
+  }
+  // The file of the results is checked against all that the journal has.
+  if (output !== undefined) Object.assign(options, { replay: 'results' });
+  return { journal: printingJournal(fileJournal(file, options), given), id: taskIdentity(id) };
+}
+
+/** Whether tasks have failed before a resumed run, which has not solved them again. */
+function hasOldFailures(screen: RunScreen, earlier: Earlier | undefined): boolean {
+  const failed = earlier?.failed ?? 0;
+  if (failed === 0) return false;
+  const tasks = `${failed.toLocaleString('en-US')} ${failed === 1 ? 'task' : 'tasks'}`;
+  screen.messages.line(`rearguard run: ${tasks} failed in earlier runs: --retry-failed solves them again`);
+  return true;
+}
+
+/** Objects and arrays are the same key if they hold the same. */
+const keyOf = (value: unknown): unknown =>
+  typeof value === 'object' || typeof value === 'bigint' ? jsonLine(value) : value;
+
+/** Handles the end by a signal, or because nobody reads the results. Throws all other errors. */
+function onEarlyEnd(error: unknown, status: PoolStatus, screen: RunScreen, failures: Failures): void {
+  const isUnread = error === screen.results.failure && (error as NodeJS.ErrnoException).code === 'EPIPE';
+  if (isUnread) process.exitCode ??= OUTPUT_CLOSED;
+  else if (error instanceof PoolClosedError || (error as Error).name === 'AbortError') {
+    if (error instanceof PoolClosedError) failures.cancelledTasks(error.cancelledTasks, error.cause as Error);
+    // An incomplete run never exits with 0.
+    process.exitCode ??= 1;
+    const [done, failed, cancelled] = [status.done, status.failed, status.cancelled].map((n) =>
+      n.toLocaleString('en-US'),
+    );
+    screen.messages.line(`rearguard run: ${done} done, ${failed} failed, ${cancelled} read but not done`);
+  } else if (error instanceof OptionError && error.option === 'serializer') {
+    throw new UsageError(
+      'the worker names a serializer, and this command has none: leave it out of the worker file, or call workerPool({ serializer }) in a program',
+    );
+  } else throw error;
+  // Results that nobody reads, or a worker that does not stop, must not hold the process.
+  if (!(error instanceof PoolClosedError)) setTimeout(() => process.exit(), FAREWELL_MS).unref();
+}

@@ -1,0 +1,41 @@
+import { PoolClosedError } from '../../../base/errors/error-classes.js';
+import { LONGEST_MS } from '../../../platform/option-rules.js';
+import { createPool, drainOnSignals } from '../../../pool/extension.js';
+import { serve } from '../../nats/remote/serve.js';
+import { connectionOptions } from '../queue/connection-options.js';
+import { checkWorkerFile } from './input-files.js';
+import type { NatsAddress, RunArguments } from './run-arguments.js';
+import { RunScreen } from './run-screen.js';
+
+/** `rearguard run --serve`: solves the tasks of `remote` callers until a signal arrives, which sets the exit code. */
+export async function serveCallers(
+  { servers, name, login, replicas }: NatsAddress,
+  given: RunArguments,
+): Promise<void> {
+  checkWorkerFile(given.worker);
+  const connection = connectionOptions(servers, login, process.env);
+  const { size, concurrency, isolation, recycle, rate, spread, timeout } = given.options;
+  const pool = createPool(given.worker, { size, concurrency, isolation, recycle, rate, spread, logs: 'capture' });
+  drainOnSignals(pool, { within: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
+
+  const screen = new RunScreen(given.progress);
+  const log = (text: string): void => void screen.messages.line(`rearguard run: ${text}`);
+  // A closed log must not stop the machine from serving.
+  process.stderr.on('error', () => undefined);
+  pool.logs$.subscribe(({ text }) => screen.messages.line(text));
+  screen.announceInterrupt(pool);
+  try {
+    // A machine whose worker file does not load must not take any tasks.
+    await pool.ready;
+    const server = serve(pool, { connection, name, replicas, timeout });
+    await Promise.race([server.ready, server.closed]);
+    if (pool.isOpen) log(`serving ${name} with ${pool.size} ${pool.size === 1 ? 'worker' : 'workers'}`);
+    screen.watch(pool);
+    await server.closed;
+  } catch (error) {
+    const isInterrupt = error instanceof PoolClosedError || (error as Error).name === 'AbortError';
+    if (!isInterrupt) throw error;
+  } finally {
+    await pool.close().finally(() => screen.end());
+  }
+}

@@ -1,0 +1,73 @@
+import type { TransferList } from '../types/transfer-list.js';
+
+// These pools register their symbols, so neither has to be installed.
+const PISCINA = /* @__PURE__ */ Symbol.for('Piscina.transferable');
+const TINYPOOL = /* @__PURE__ */ Symbol.for('Tinypool.transferable');
+
+/** Marks what `transfer` returns. It is the same symbol in each copy of this library, because a worker file may load another one than the pool. */
+const TRANSFER = Symbol.for('rearguard.transfer');
+
+/** The wrapper that `transfer` returns. */
+export const withTransfer = (value: unknown, list: TransferList): object => ({ value, list, [TRANSFER]: true });
+
+/** What `transfer` returns. */
+export interface Wrapped {
+  readonly value: unknown;
+  readonly list: TransferList;
+  /** The value has been through the serializer, if there is one. */
+  readonly isEncoded?: true;
+}
+
+/** The wrapper made by `transfer`; undefined for any other value. */
+export function unwrapTransfer(result: unknown): Wrapped | undefined {
+  return (result as { [TRANSFER]?: true } | null | undefined)?.[TRANSFER] ? (result as Wrapped) : undefined;
+}
+
+/** A smaller buffer is copied faster than a message travels. */
+const MIN_MOVED_BYTES = 128 * 1024;
+
+/** Returns the objects of a transfer list that are worth moving, or that cannot be copied. Undefined if there are none. */
+export function toMove(list: TransferList | undefined): TransferList | undefined {
+  const moved = list?.filter((item) => {
+    const tag = (item as ArrayBufferLike | undefined)?.[Symbol.toStringTag];
+    if (tag === 'ArrayBuffer') return (item as ArrayBuffer).byteLength >= MIN_MOVED_BYTES;
+    return tag !== 'SharedArrayBuffer';
+  });
+  return moved?.length ? [...new Set(moved)] : undefined;
+}
+
+/** Unwraps what `Piscina.move`, `Tinypool.move` or `Transfer` of threads.js has returned. Undefined for any other value. */
+export function unwrapMove(given: unknown): { readonly value: unknown; readonly list: TransferList } | undefined {
+  if (typeof given !== 'object' || given === null) return undefined;
+  try {
+    // Each task comes here. V8 answers at once if a line always asks for the same symbol.
+    const pool = PISCINA in given ? 'Piscina' : TINYPOOL in given && 'Tinypool';
+    if (!pool) return 'transferables' in given ? unwrapThreadsJs(given) : undefined;
+    const read = (name: string) => Reflect.get(given, Symbol.for(`${pool}.${name}`));
+    return { value: read('valueOf'), list: [read('transferable')].flat() };
+  } catch {
+    // It is a proxy that throws. Cloning it will report that.
+    return undefined;
+  }
+}
+
+/** Its symbol is private, so it is known by its description. */
+function unwrapThreadsJs(given: object): ReturnType<typeof unwrapMove> {
+  const { send, transferables } = given as { send: unknown; transferables: TransferList };
+  const isMarked = Object.getOwnPropertySymbols(given).some(({ description }) => description === 'thread.transferable');
+  return isMarked ? { value: send, list: transferables } : undefined;
+}
+
+/** A longer array is data, not a list of arguments. */
+export const MAX_ARGUMENTS = 32;
+
+/** Returns what the arguments in a task ask to move, each with a `Transfer` of its own. Undefined if there is none. */
+export function movedArguments(task: unknown): TransferList | undefined {
+  try {
+    if (!Array.isArray(task) || task.length > MAX_ARGUMENTS || !task.some(unwrapMove)) return undefined;
+    return task.flatMap((argument) => unwrapThreadsJs(Object(argument))?.list ?? []);
+  } catch {
+    // A proxy or a getter throws. Cloning it will report that.
+    return undefined;
+  }
+}

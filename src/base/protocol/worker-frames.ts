@@ -1,0 +1,148 @@
+import type { SolverOffer } from '../types/solver.js';
+import type { LeaseId } from '../types/task.js';
+
+/** A known value as a serializer has encoded it. Undefined stands for no serializer. */
+export type Sample = object | undefined;
+
+/** One error or value, encoded to be sent to another thread. */
+export type EncodedPart = {
+  /** Set in the first part if another task had spoiled the worker, so that the failure costs no attempt. */
+  isExcused?: true;
+} & (
+  | { readonly kind: 'value'; readonly value: unknown }
+  | {
+      readonly kind: 'error';
+      /** Its `name`, followed by its classes, the most specific first. */
+      readonly names: readonly string[];
+      readonly message: string;
+      readonly stack: string;
+      readonly fields: ReadonlyMap<string, unknown>;
+      /** Properties that refer to other parts by position: `cause`, `errors` … */
+      readonly links: ReadonlyMap<string, number | readonly number[]>;
+    }
+);
+
+/** A thrown value, followed by the errors that it refers to. The list is flat, so depth and cycles do not matter. */
+export type EncodedError = readonly EncodedPart[];
+
+/** A batch of tasks. Task `i` has the lease `first + i`. */
+export interface TasksFrame {
+  readonly type: 'tasks';
+  readonly first: LeaseId;
+  readonly values: unknown[];
+  /** The task ids: the first one if they are consecutive, or else one for each task. */
+  readonly ids: number | number[];
+  /** The attempt of each task; undefined if all are 1. */
+  readonly attempts: number[] | undefined;
+  /** Whether the running time of each task is needed, not only that of the batch. */
+  readonly timed: boolean;
+  /** Number of results that each task may send before it gets more credit; 0 if a task may have only one result. */
+  readonly credit: number;
+  /** Number of results of each task that earlier attempts have delivered, and that must not be sent again; undefined if there are none. */
+  readonly skips?: number[] | undefined;
+  /** Stands for the one task, which cannot be sent. It fails with this error in its turn, not before the tasks ahead of it. */
+  readonly refusal?: EncodedError | undefined;
+  /** Set by the link: objects were moved with the task, so it cannot be taken back. */
+  readonly isMoved?: boolean | undefined;
+  /** The values that an observer of the pool attaches to the tasks. */
+  readonly carried?: readonly unknown[] | undefined;
+  /** Name of the solver of these tasks, if the worker has named solvers. */
+  solver?: string | undefined;
+}
+
+/** A frame from the main thread to a worker. */
+export type DownFrame =
+  | TasksFrame
+  /** Aborts leases: running tasks are aborted, waiting tasks are not begun. Each lease still gets an answer. */
+  | { readonly type: 'abort'; readonly leases: LeaseId[]; readonly reason: EncodedError }
+  /** Raises the credit of an attempt: it may send `until` results in total. */
+  | { readonly type: 'credit'; readonly lease: LeaseId; readonly until: number }
+  /** Asks for up to `count` tasks that were not begun. The worker answers with `returned`. Used only if memory is not shared. */
+  | { readonly type: 'return'; readonly count: number }
+  /** Answers `paused`: the worker may begin tasks again. */
+  | { readonly type: 'resume' }
+  /** Stops the worker once its tasks are done: it runs `teardown` and reports `stopped`. With `abort`, its tasks are aborted first. */
+  | { readonly type: 'stop'; readonly abort: EncodedError | undefined }
+  /** Passes a message to the `onBroadcast` hook. */
+  | { readonly type: 'broadcast'; readonly message: unknown }
+  /** Ends the worker at once, without `teardown`. A worker that can receive this ends more cleanly than by force. */
+  | { readonly type: 'exit' };
+
+/** Consecutive results of one attempt: its lease, the index of the first result among those that it sent (from 0), and the results. */
+export type PartsRun = [lease: LeaseId, from: number, values: unknown[]];
+
+/** Results of tasks that give several. The outcomes of these tasks follow later in the same channel. */
+export interface PartsFrame {
+  readonly type: 'parts';
+  readonly runs: PartsRun[];
+  /** The serialized size of the values, including transferred buffers but not shared memory. */
+  readonly bytes: number;
+}
+
+/** What a running task has reported. Its outcome follows later in the same channel. */
+export interface ProgressFrame {
+  readonly type: 'progress';
+  readonly lease: LeaseId;
+  readonly value: unknown;
+}
+
+/** Memory that a worker uses, in MiB. */
+export interface MemoryUse {
+  readonly heapMb: number;
+  /** Only of a process: threads share it. */
+  readonly rssMb?: number;
+}
+
+/** Outcomes of attempts, with their results and child tasks, so that all of it arrives together or not at all. */
+export interface OutcomesFrame {
+  readonly type: 'outcomes';
+  /** The first lease if they are consecutive, or else one for each value. */
+  readonly leases: LeaseId | LeaseId[];
+  /** The results. Positions listed in `failed` hold an `EncodedError`. */
+  readonly values: unknown[];
+  /** The serialized size of the values, including transferred buffers but not shared memory. */
+  readonly bytes: number;
+  readonly failed: number[] | undefined;
+  /** Positions of tasks that gave several results, or none. Their results were sent before. */
+  readonly ended?: number[] | undefined;
+  /** Child tasks of successful attempts: the position of the parent and its children. */
+  readonly children: [number, unknown[]][] | undefined;
+  /** Total running time of all tasks, in ms. */
+  readonly runTime: number;
+  /** Running time of each task in ms, if the batch was `timed`. */
+  readonly times: number[] | undefined;
+  /** What the worker uses, if it is needed and was read for this frame. */
+  readonly memory: MemoryUse | undefined;
+}
+
+/** A frame from a worker to the main thread. */
+export type UpFrame =
+  /** `setup` succeeded. The worker is idle and waits for tasks. */
+  /** `memory`: what the fresh worker uses, if `reportsMemory` is set. `ignoresAbort`: its functions cannot see one. */
+  | {
+      readonly type: 'ready';
+      readonly offer?: SolverOffer;
+      /** Only of an `ExternalWorker`: it checks the name of the solver with each task. */
+      readonly hasUnknownSolvers?: true;
+      readonly memory?: MemoryUse;
+      readonly ignoresAbort?: true;
+      readonly isThreadsJs?: true;
+      readonly sample?: Sample | null;
+    }
+  /** Only of a worker that `ignoresAbort`: this task gives several results, so the worker can close it. */
+  | { readonly type: 'emits'; readonly lease: LeaseId }
+  /** Only of an `ExternalWorker`: the number of tasks that it wants to hold from now on, at least 1. */
+  | { readonly type: 'capacity'; readonly concurrency: number }
+  /** `setup` or `onBroadcast` failed. */
+  | { readonly type: 'failed'; readonly error: EncodedError }
+  /** The worker gives these leases back, or has found them revoked. They were not begun and never will be. With `isPart`, more may follow. */
+  | { readonly type: 'returned'; readonly leases: LeaseId[]; readonly isPart?: true }
+  /** A task has thrown a `RetryAfterError`. No task begins until `resume`, so that those that wait can be taken back. */
+  | { readonly type: 'paused' }
+  /** The worker begins no further task, and gives back all that it gets. `isBroken`: an error is the reason. It may come again. */
+  | { readonly type: 'spoiled'; readonly isBroken: boolean }
+  | ProgressFrame
+  | PartsFrame
+  | OutcomesFrame
+  /** `teardown` has ended, or failed with `error`. The thread then ends by itself. */
+  | { readonly type: 'stopped'; readonly error: EncodedError | undefined };

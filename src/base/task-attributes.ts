@@ -1,0 +1,50 @@
+import { describeValue } from './errors/describe-value.js';
+import { OptionError } from './errors/error-classes.js';
+import type { Marks } from './types/task.js';
+import type { TransferList } from './types/transfer-list.js';
+
+/** The key of a task whose stream has no `key` option. */
+export const NO_KEY: unique symbol = Symbol('no key');
+
+/** Milliseconds of waiting that make up for one level of priority. */
+export const LEVEL_MS = 1000;
+
+/** The options that are read once for each task, when it is queued. */
+export interface MarkOptions<T> {
+  readonly key?: ((task: T) => unknown) | undefined;
+  readonly priority?: ((task: T) => number) | undefined;
+  readonly timeout?: ((task: T) => number | undefined) | undefined;
+  readonly transferList?: ((task: T) => TransferList) | undefined;
+}
+
+/**
+ * Returns the function that reads the marks of each task; undefined if none of the options is set.
+ *
+ * That function throws what the options throw, and an OptionError if `priority` returns no finite number or
+ * `transferList` no array.
+ */
+export function markTasks<T>({
+  key,
+  priority,
+  timeout,
+  transferList,
+}: MarkOptions<T>): ((tasks: readonly T[]) => Marks[]) | undefined {
+  if (!key && !priority && !timeout && !transferList) return undefined;
+  return (tasks) =>
+    tasks.map((task) => ({
+      key: key ? key(task) : NO_KEY,
+      priority: priority ? finite(priority(task)) : 0,
+      timeout: timeout?.(task),
+      transfer: transferList && list(transferList(task)),
+    }));
+}
+
+function list(transfer: TransferList): TransferList {
+  if (Array.isArray(transfer)) return transfer;
+  throw new OptionError('transferList', transfer, `transferList must return an array: got ${describeValue(transfer)}`);
+}
+
+function finite(priority: number): number {
+  if (Number.isFinite(priority)) return priority;
+  throw new OptionError('priority', priority, `priority must return a finite number: got ${describeValue(priority)}`);
+}

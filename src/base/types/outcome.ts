@@ -1,0 +1,55 @@
+import type { TaskError, TaskTimeoutError, WorkerLostError } from '../errors/error-classes.js';
+import type { LogLine } from './log-line.js';
+
+// No interface, so that the declarations of a user's code can spell it out.
+/** Facts about a settled task. */
+type OutcomeFacts<T> = {
+  readonly task: T;
+  /** Position in which the task was pulled from its scheduler, from 0. A child task has the index of its parent. -1: it was dropped before it entered the queue. */
+  readonly index: number;
+  /** Number of attempts that have ended. An attempt that was cancelled while in flight is not counted. */
+  readonly attempts: number;
+  /** Id of the worker that ran the last attempt; `undefined` if the task was cancelled. */
+  readonly workerId: number | undefined;
+  /** Milliseconds from when the task was pulled until it was handed to its last worker. */
+  readonly waitTime: number;
+  /** Running time of the last attempt in milliseconds, measured in the worker; 0 if the task was cancelled. */
+  readonly runTime: number;
+};
+
+/** The final outcome of a task. Check `status`, not `value`: any value is a valid result, including `undefined`. */
+export type Outcome<T, R> =
+  | (OutcomeFacts<T> & { readonly status: 'done'; readonly value: R })
+  | (OutcomeFacts<T> & {
+      readonly status: 'failed';
+      readonly error: TaskError<T> | TaskTimeoutError<T> | WorkerLostError<T>;
+    })
+  | (OutcomeFacts<T> & { readonly status: 'cancelled'; readonly reason: unknown });
+
+/** One failed attempt of a task. */
+export interface FailedAttempt {
+  /** Number of the attempt, from 1. */
+  readonly attempt: number;
+  /** The error of this attempt: a `TaskError` or one of its subclasses, `TaskTimeoutError` and `WorkerLostError`. */
+  readonly error: Error;
+  readonly workerId: number;
+  /** Running time in milliseconds. If the worker was lost, the time since the task was handed to it. */
+  readonly runTime: number;
+  /**
+   * The last lines that this attempt printed, at most 20. Undefined without the option `logs: 'capture'`.
+   */
+  readonly logs?: readonly LogLine[] | undefined;
+}
+
+/** A task that failed for good, with its error and the history of its attempts. */
+export interface DeadLetter<T> {
+  readonly task: T;
+  /** Position in which the task was pulled from its scheduler, from 0. A child task has the index of its parent. */
+  readonly index: number;
+  /** Error of the last attempt. */
+  readonly error: Error;
+  /** Number of attempts that the task had. */
+  readonly attempts: number;
+  /** All failed attempts, oldest first. */
+  readonly history: readonly FailedAttempt[];
+}

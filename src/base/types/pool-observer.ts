@@ -1,0 +1,45 @@
+import type { FailedAttempt } from './outcome.js';
+import type { Phase } from './pool-status.js';
+import type { StreamId, Task, WorkerId } from './task.js';
+
+/** Why a worker was lost, as reported to observers. */
+export interface ObservedLoss {
+  readonly reason: string;
+  readonly exitCode: number | undefined;
+  readonly cause: unknown;
+}
+
+/**
+ * Watches a pool. Task events are reported once per batch, just before the pool acts on them. Methods must not throw.
+ */
+export interface Observer {
+  /** Whether `done` needs the running time of each task instead of the mean of its batch. Read for every batch. */
+  readonly wantsTimes?: boolean;
+  /** Called first, with the name of the solver of each open stream that has one. The pool keeps the map up to date. */
+  attached?(solvers: ReadonlyMap<StreamId, string>): void;
+  /** A stream was opened, for a scheduler or for `run()` calls. Called in the async context of the code that opened it. */
+  opened?(stream: StreamId, isOfCalls?: boolean): void;
+  /** `run()` was called; its task gets number `index` in the stream. Called in the async context of the caller. */
+  called?(stream: StreamId, index: number): void;
+  /** Returns one value per task to send along with it. Solvers find the value in their context. */
+  carried?(tasks: readonly Task[]): readonly unknown[] | undefined;
+  /** The tasks are handed to a worker. `at` is the time on the pool's clock in ms, here and below. */
+  started?(worker: WorkerId, tasks: readonly Task[], at: number): void;
+  /** The tasks are done. `times` is the running time of each task in ms, or one number if only the mean is known. */
+  done?(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number): void;
+  /**
+   * Is asked before a task fails for good in a stream that keeps its failures. It must call `end`, at once or later: with
+   * a reason to cancel the task instead, or without one.
+   */
+  readonly doubt?: (error: Error, end: (reason?: Error) => void) => void;
+  failed?(task: Task, last: FailedAttempt, at: number): void;
+  /** An attempt failed or threw a `RetryAfterError`, and the task is retried after `delay`. */
+  retried?(task: Task, last: FailedAttempt, delay: number, at: number): void;
+  cancelled?(tasks: readonly Task[], reason: unknown, at: number): void;
+  over?(stream: StreamId): void;
+  workerReady?(worker: WorkerId): void;
+  workerLost?(worker: WorkerId, loss: ObservedLoss): void;
+  /** The worker stopped because the pool told it to. */
+  workerStopped?(worker: WorkerId): void;
+  phase?(phase: Phase): void;
+}

@@ -1,0 +1,733 @@
+import type { NextObserver } from 'rxjs';
+import type { PoolClosedError } from '../errors/error-classes.js';
+import type { Serializer } from '../serialization/serializer.js';
+import type { Journal } from './journal.js';
+import type { Choice, Given, Named, ResultFor, Scheduled, TaskFor } from './named-solvers.js';
+import type { DeadLetter, Outcome } from './outcome.js';
+import type { Scheduler } from './scheduler.js';
+import type { Overflow } from './source.js';
+import type { TransferList } from './transfer-list.js';
+import type { WorkerSource } from './worker-source.js';
+
+/**
+ * Limits of each worker, in MiB. Node only: Bun and Deno refuse them with an `OptionError`, and browsers ignore them. For
+ * worker processes they become flags of V8, which ends a process over its limit with `SIGABRT`.
+ */
+export interface ResourceLimits {
+  /**
+   * How much heap a worker may use, not counting garbage. A worker that uses more is lost: it ran out of memory. The
+   * pool itself checks this ten times a second, even during a synchronous task, so the worker can use more for a moment.
+   * Buffers are outside of the heap and do not count. Default: the limit of the process.
+   */
+  readonly maxOldGenerationSizeMb?: number | undefined;
+  /** Size of the part of the heap for new objects. Default: that of V8. */
+  readonly maxYoungGenerationSizeMb?: number | undefined;
+  /** Size of the memory for compiled code. Default: that of V8. */
+  readonly codeRangeSizeMb?: number | undefined;
+  /** Size of the stack in MiB, from 0.5. Default 4. */
+  readonly stackSizeMb?: number | undefined;
+}
+
+/**
+ * When a worker is replaced by a new one: as soon as it reaches one of the limits `maxTasks`, `maxAge`,
+ * `maxHeapMb` and `maxRssMb`. If `size` allows several workers, each is replaced up to a fifth before its limits, so
+ * that they do not all start anew at the same moment. A limit of memory that a fresh worker exceeds causes a warning.
+ *
+ * The old worker gets no new tasks, finishes the tasks that it has, runs `teardown` and stops. Then its replacement
+ * starts, so `setup` can acquire what `teardown` has released, such as a lock or a port. In the meantime, tasks go to
+ * the other workers or wait in the queue.
+ *
+ * There is one exception, so that an endless task cannot block the pool. With `concurrency` above 1, the replacement
+ * waits at most two minutes for the old worker, if `spareWorkers` allows another worker.
+ */
+export interface Recycle {
+  /**
+   * Maximum number of tasks that a worker runs, a whole number from 1. Every attempt counts, whatever its outcome. With
+   * 1, every task gets a worker of its own. Default: no limit.
+   */
+  readonly maxTasks?: number | undefined;
+  /** Maximum age of a worker in milliseconds, above 0, counted from when it was ready. Default: no limit. */
+  readonly maxAge?: number | undefined;
+  /**
+   * Maximum heap in use in MiB (2²⁰ bytes), above 0. Garbage that has not been collected yet counts. The heap is
+   * measured when the worker sends results, at most ten times per second. Not in browsers. Default: no limit.
+   */
+  readonly maxHeapMb?: number | undefined;
+  /**
+   * Maximum memory of a worker process in MiB, above 0: its resident set size, with buffers and native memory. It is
+   * measured like `maxHeapMb`. Only with `isolation: 'process'`, because all threads share the memory of one process.
+   * Default: no limit.
+   */
+  readonly maxRssMb?: number | undefined;
+  /**
+   * Errors that spoil a worker, each by its `name`, the name of one of its classes, or its `code`, such as
+   * `['ExitStatus', 'ERR_DLOPEN_FAILED']`. They also count as a `cause` or among `errors`. A `WebAssembly.RuntimeError`
+   * always does; to keep the worker, catch it and throw something else. Default: no others.
+   *
+   * The task fails as usual. Its worker begins no further task and is replaced, and a failure of its `teardown` is
+   * ignored. Tasks that wait in it go to other workers. Tasks that run beside it go on, and run again if they fail,
+   * unless they cannot or `maxCrashes` is 1. None of them loses an attempt.
+   */
+  readonly onErrors?: readonly (string | number)[] | undefined;
+}
+
+/**
+ * Whether and how failed tasks are retried. Attempts that fail because their worker was lost are not counted here:
+ * `SolveOptions.maxCrashes` limits them.
+ *
+ * A retry prefers a worker on which the task has not failed. It waits for one while other tasks go on, until those
+ * workers have finished no task for 2 s plus the time of two average tasks. If the task has failed twice on a worker
+ * that is still failing, the 2 s become 10 s for each task that has failed there in a row, up to 5 minutes. The full
+ * 5 minutes apply if the other worker runs a task of the same stream. If there is no other worker, the retry does not wait.
+ *
+ * @typeParam T - task.
+ */
+export interface Retry<T> {
+  /**
+   * Maximum number of attempts that may end in an error or a timeout, a whole number from 1. With 1, a failed task is
+   * not retried.
+   */
+  readonly attempts: number;
+  /**
+   * Milliseconds to wait before the next attempt, from 0, or a function that returns them. The function receives the
+   * number of the failed attempt, from 1, and its error. A waiting task counts as unsettled but occupies no worker.
+   * Default 0.
+   */
+  readonly delay?: number | ((attempt: number, error: unknown) => number) | undefined;
+  /**
+   * Returns whether the task should be retried. `error` is what the solver threw, or a `TaskTimeoutError` after a
+   * timeout. Default: always retry.
+   */
+  readonly when?: ((error: unknown, task: T) => boolean) | undefined;
+}
+
+/** Limits how fast attempts are handed to workers: at most `limit` of them in any period of `interval` milliseconds. */
+export interface Rate {
+  /** Maximum number of attempts per period, a whole number from 1. */
+  readonly limit: number;
+  /** Length of the period in milliseconds, above 0. */
+  readonly interval: number;
+}
+
+/**
+ * Limits for each key, such as a tenant or a domain. They count within one stream, or among the calls of one solver.
+ *
+ * **Backpressure** Tasks that wait for their key stay in the queue and count against `queueCapacity` or `maxQueue`. They
+ * occupy no worker.
+ *
+ * **Cancellation** A running task that is cancelled or times out counts until its worker has given it up.
+ *
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/tenants.ts}
+ */
+export interface PerKey {
+  /**
+   * Maximum number of tasks of one key at a time, a whole number from 1, or `Infinity`. A task counts from when it is
+   * handed to a worker until it has its outcome, also while it waits for a retry. Default 1.
+   */
+  readonly concurrency?: number | undefined;
+  /**
+   * Limits how fast attempts of one key are handed out, retries included. Works like `PoolOptions.rate`. A key is
+   * remembered for `interval` after its last attempt began. Default: no limit.
+   */
+  readonly rate?: Rate | undefined;
+  /**
+   * Whether keys take turns, one task each (round-robin), so that a key with many tasks does not hold up the others. Only
+   * tasks in the queue take part: for a stream, `queueCapacity` says how many. Cannot be combined with `ordered`. Default
+   * false: tasks are handed out in the order in which they came.
+   */
+  readonly fair?: boolean | undefined;
+}
+
+/** Options of a pool. An option that is `undefined` has its default. */
+export interface PoolOptions {
+  /**
+   * Number of workers, a whole number from 1, or a range `{ min, max }`.
+   *
+   * With a range, `min` workers (from 0) start at once. More are started, up to `max`, while there are more tasks than
+   * the running workers can take. A worker above `min` stops after it has been idle for `idleTimeout`.
+   *
+   * With `size: 1` and the default `concurrency`, tasks run one at a time. A spare worker starts beyond `size` only when
+   * the pool would otherwise deadlock, which only tasks that stream their results can cause. A consumer that reads
+   * nothing for a second, while another task needs its worker, counts as a deadlock: see `spareWorkers`.
+   *
+   * Default: one for each processor. That is `os.availableParallelism()`, or the CPU limit of the
+   * container, rounded up, if that is lower. In browsers: `navigator.hardwareConcurrency`.
+   */
+  readonly size?: number | { readonly min: number; readonly max: number } | undefined;
+  /**
+   * Maximum number of workers that are started beyond `size`, a whole number from 0.
+   *
+   * A task that streams its results keeps its worker while it waits for its consumer. The pool deadlocks if all workers
+   * wait like that and the consumers need another task first, as with two stages on one pool. It presumes a deadlock
+   * when a task needs a worker and none of those consumers has taken a result for one second, or at once if that task
+   * is the first of an `ordered` stream. If only some consumers have stalled, it waits ten seconds. It then starts one
+   * spare worker, like Java's `ForkJoinPool`.
+   *
+   * A spare worker runs `setup` like any other. New tasks start only while fewer than `size` workers are computing, and
+   * the extra worker stops after `idleTimeout` without work (10 s if that is `Infinity`). At the limit, a process
+   * warning names the streams that hold the workers. Set 0 if a second worker must never exist. Default 16.
+   */
+  readonly spareWorkers?: number | undefined;
+  /**
+   * Maximum number of tasks that one worker runs at the same time, a whole number from 1. Values above 1 help only
+   * solvers that wait for I/O. Default 1.
+   */
+  readonly concurrency?: number | undefined;
+  /**
+   * Number of tasks that are pulled ahead of the workers, a whole number from 1. At most
+   * `queueCapacity + size × concurrency` tasks of a scheduler are pulled and unsettled at any time.
+   *
+   * Default 1,024. With `onOutcome` or `payload`, the default follows the rate of completion, so that a broker's leases
+   * do not expire in the queue: the pool holds about half a second of work, and at least one task for each slot.
+   *
+   * ```marbles
+   * A task is taken when there is room for it
+   *
+   * scheduler  (ab)---c---d---e---f---|
+   * worker 1   a======b===c===d===e===f===----
+   * pool$      -------A---B---C---D---E---(F|)
+   * ```
+   */
+  readonly queueCapacity?: number | undefined;
+  /**
+   * Number of bytes that the tasks of one scheduler may take while they wait: a whole number from 1, or `Infinity`.
+   * `queueCapacity` applies as well. However large tasks are, each worker gets its own, and one more may wait.
+   *
+   * A task counts until the pool releases it. With `processResult`, `onOutcome`, `ordered` or `outcomes()`, that is when
+   * its result is consumed. Sizes are moving estimates from the serialized size of recent tasks and from samples of the
+   * queued ones, so this is not an exact bound. With `payload`, only the payload counts. Shared memory and blobs do not
+   * count. Child tasks and `run()` calls are not limited; for results see `resultBytes`.
+   *
+   * Default: adaptive. Tasks above 2 kB are pulled when the workers need them within a few milliseconds, or while less
+   * than 2 MiB of them wait. Tasks that wait for their `key`, their `priority` or a retry may take 64 MiB, and so may
+   * those of an Observable that cannot be paused. `fromDemand` is limited only if you set this option.
+   */
+  readonly queueBytes?: number | undefined;
+  /**
+   * Number of tasks in one message to a worker, a whole number from 1. With `'auto'`, a message holds about 8 ms of
+   * work, or 16 ms while one stream has the pool to itself. Apart from speed, no program can tell that from tasks that
+   * travel alone. Default `'auto'`.
+   */
+  readonly batch?: 'auto' | number | undefined;
+  /**
+   * Limits how fast the pool hands attempts to workers, for example because the workers call a service with a rate
+   * limit. In any period of `interval` milliseconds, at most `limit` attempts are handed out, retries included, across all
+   * streams and `run()` calls. An attempt is handed out only when a worker can start it at once. All other tasks wait
+   * in the queue. Default: no limit.
+   *
+   * ```marbles
+   * rate: no more than 2 in any 8
+   *
+   * scheduler  abcd(e|)
+   * worker 1   a=---------c=------e=----
+   * worker 2   -b=---------d=-----------
+   * pool$      --AB---------CD------(E|)
+   * ```
+   */
+  readonly rate?: Rate | undefined;
+  /**
+   * Milliseconds that a worker may take to start and run `setup`, above 0. After that it has failed, and another worker
+   * is tried. Default 30,000. It does not apply while Node is open for a debugger, unless `NODE_ENV` is `production`.
+   * If Node's thread pool is too busy to load the file, the worker gets this time again, up to ten times in all.
+   */
+  readonly startTimeout?: number | undefined;
+  /**
+   * Milliseconds that a worker may take to abort its tasks and run `teardown` once it was told to stop, above 0. After
+   * that it is terminated. A stream that ends early waits as long for its scheduler and for the functions that take its outcomes. Default 5,000.
+   */
+  readonly stopTimeout?: number | undefined;
+  /**
+   * Milliseconds that a worker may go on with a native call after the pool has given it up, from 0. Ending a thread in
+   * the middle of such a call aborts the whole process with many native add-ons. So the pool replaces the worker at
+   * once, sends it nothing more, ignores what it says, and lets it end by itself. After this time it is terminated. `0`
+   * terminates it without waiting. Only for threads in Node. Default 30,000.
+   */
+  readonly lingerTimeout?: number | undefined;
+  /** Milliseconds that a worker above `size.min` may be idle, above 0, or `Infinity`. After that it stops. Default 10,000. */
+  readonly idleTimeout?: number | undefined;
+  /**
+   * Milliseconds that an outage may last before it ends the streams whose tasks wait, and `pool.ready`, with a
+   * `SpawnError`: above 0, or `Infinity`. It is checked four times a second. Default 5,000.
+   *
+   * A worker that fails by itself, in `setup` or while it is idle, is replaced. After three failures in a row, the pool
+   * warns and tries one worker at a time, after waits that double from 0.1 s to 5 s, less a jitter of up to half. When
+   * one is ready, the others start too. Failures expire with an answer, or after an idle second.
+   *
+   * An outage is a time in which this has happened to all workers. `run()` calls then reject within a quarter of a
+   * second, with a `SpawnError` that has the cause. The pool stays open and heals by itself.
+   *
+   * Only before any worker has been ready does a pool give up for good: if the worker file cannot be loaded, and in
+   * `workerPool` also if `setup` fails.
+   */
+  readonly outageTimeout?: number | undefined;
+  /**
+   * Milliseconds that a solver has to stop an aborted task, from 0. After that its worker is terminated and replaced.
+   *
+   * It applies after a `timeout`, and after a cancellation while the cancelled task blocks its worker and other work is
+   * waiting, or the pool is stopping in a page without cross-origin isolation.
+   * Otherwise a cancelled task has `stopTimeout`, within its own `timeout`.
+   *
+   * Default: 1,000 after a timeout, and 250 after a cancellation. With `concurrency`, it is 1,000 if a task that has
+   * started later may be the one that blocks.
+   */
+  readonly gracePeriod?: number | undefined;
+  /**
+   * Whether each worker is a thread or a process. A process costs more memory and a longer start, and everything that
+   * is sent to it is copied. In return, whatever happens in it cannot end your application: a crash of a native add-on,
+   * a full heap, `process.abort()`. It has its own `process`, so it may call `process.chdir()`. Worker processes end
+   * when the process of the pool ends, even if that is killed, and the commands that they have started end with them.
+   * Browsers ignore this. Default `thread`.
+   */
+  readonly isolation?: 'thread' | 'process' | undefined;
+  /** When workers are replaced by new ones, for solvers that leak memory. Default: never. */
+  readonly recycle?: Recycle | undefined;
+  /** Memory limits of each worker thread. Node only. Default: those of the process. */
+  readonly resourceLimits?: ResourceLimits | undefined;
+  /**
+   * Environment variables of the workers, as properties: a `Map` is refused. Node only. Default: a copy of `process.env`. It is
+   * taken when the first worker starts.
+   */
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined;
+  /**
+   * Node command-line options of the workers. An example is `['--import', new URL('./register.mjs', import.meta.url).href]`.
+   * Node only: Bun and Deno refuse them with an `OptionError`. Default: the options of the process. If the process has
+   * the flag `--permission`, they must repeat it, with all its `--allow-…` flags.
+   *
+   * A relative path, here or in `NODE_OPTIONS`, is looked for in `cwd`, then in the folder in which the pool was opened. One
+   * that is inherited from the process starts where the process did, even after `process.chdir()`.
+   *
+   * `['--import', 'tsx']` has no effect in a worker of Node 20. For what works there, see "Worker files in TypeScript"
+   * in the guide to workers.
+   */
+  readonly execArgv?: readonly string[] | undefined;
+  /**
+   * Working directory of the workers: a path, absolute or relative to that of the process. Only with `isolation:
+   * 'process'`, because threads share it. Default: that of the process when the pool was opened.
+   */
+  readonly cwd?: string | undefined;
+  /**
+   * What happens to the text that workers print, with `console` or to `process.stdout` and `process.stderr`:
+   * - `inherit`: it appears where the process prints. What a task has printed is written before its result or error is
+   *   delivered. A worker that prints faster than the output is read is blocked until there is room.
+   * - `capture`: it does not. `logs$` emits it line by line, with the task that printed it, and the last 20 lines of each
+   *   failed attempt are in `DeadLetter.history`, even if the attempt has killed its worker.
+   * - `ignore`: it is dropped.
+   *
+   * Native code, child processes and loggers that write to the files 1 and 2 themselves, such as pino, go past this if
+   * the workers are threads. If they are processes, such lines are captured without their task.
+   *
+   * Node and Bun only: Deno refuses `capture` and `ignore` with an `OptionError`, and browsers ignore them. A solver that
+   * runs on your own thread prints as usual. Default `inherit`.
+   */
+  readonly logs?: 'inherit' | 'capture' | 'ignore' | undefined;
+  /**
+   * Whether each task is an array of arguments, as in `[2, 3]` for `add(a, b)`. It is for functions that get no context:
+   * those of a plain module or of `expose`, and one that runs on this thread. A task that is no array fails with a
+   * `TaskError`. A `workerData` that is an array is spread too, like `setupArgs` of jest-worker. A worker that calls
+   * `exposeSolver` refuses the option. Default `false`: the task is the only argument.
+   */
+  readonly spread?: boolean | undefined;
+  /** Name of the worker threads, shown by debuggers. Default `rearguard`. */
+  readonly name?: string | undefined;
+  /** Passed to `setup` in every worker. Any value that can be cloned. It is copied when the pool is opened. Default: none. */
+  readonly workerData?: unknown;
+  /**
+   * Encodes and decodes values in place of the structured clone, like `new Packr()` of msgpackr. Use it for instances of
+   * classes, or for large trees of small objects. The idea is that of `registerSerializer` of threads.js.
+   *
+   * The worker file names the same one: `exposeSolver(solve, { serializer })`, or the export `serializer` of a plain
+   * module. So does `exposeScheduler`. When a worker starts, each side decodes a sample of the other. If one has no
+   * serializer, another one, or one that keeps state between values, the pool fails with an `OptionError`. Classes that
+   * only one side has registered are not noticed, so import it from one module.
+   *
+   * It gets each task, result, child task, report and broadcast by itself, and `workerData`. A journal stores with it
+   * what JSON cannot hold. It does not get thrown values or the data of `fromThread`. Dead
+   * letters have the task as it was given. A buffer that it writes into its bytes is copied, even if it is moved.
+   *
+   * **Errors** If it throws at a task or a result, on either side, only that task fails, with the error as `cause`.
+   * `enqueue`, `report` and `broadcast` throw at the call. Default: none.
+   */
+  readonly serializer?: Serializer | undefined;
+  /**
+   * Whether to reject values that cloning would silently change. These are:
+   * - objects that arrive empty: `Headers`, `AbortSignal`, `URL` on Node 20, and instances of classes that keep all
+   *   their data in private fields;
+   * - maps, sets and dates with properties of their own;
+   * - errors that lose their `code`, `errors` or `name`.
+   *
+   * The check is a heuristic: it cannot tell an instance with private fields from one with no data, such as an empty
+   * protobuf message. So only `true` rejects a value, with a `DataCloneError` that names its path. `false` turns it off.
+   *
+   * Tasks, results, child tasks, progress, broadcasts and `workerData` are checked. Getters are not called. At most
+   * 10,000 values of each task or result are checked. An array of more than 64 elements is skipped if its first, middle
+   * and last element are primitive.
+   *
+   * Default: warn once per pool. The value is still sent. In Node, the default is `false` if `NODE_ENV` is
+   * `production`. In browsers, the check exists only under the `development` export condition, whatever this option says.
+   */
+  readonly checkClones?: boolean | undefined;
+}
+
+/** Options of `createPool`. */
+export interface CreatePoolOptions extends PoolOptions {
+  /**
+   * Maximum number of `run()` calls that wait for a worker, a whole number from 0. At most `size × concurrency +
+   * maxQueue` calls are unsettled at any time; `run` rejects further ones with a `QueueFullError`. To wait instead, use
+   * `await pool.room` before the call. Streams of tasks do not count: `queueCapacity` limits them. Default: no limit.
+   */
+  readonly maxQueue?: number | undefined;
+  /** Limits for `run()` calls that have a `key`. Streams have an option of their own. Default: one call of a key at a time. */
+  readonly perKey?: PerKey | undefined;
+}
+
+/** What happens when a task has to run again after it has delivered some of its results. See `SolveOptions.rerun`. */
+export type Rerun = 'skip' | 'repeat' | 'fail';
+
+/**
+ * Options of one stream of tasks. An option that is `undefined` has its default.
+ *
+ * @typeParam T - task.
+ * @typeParam R - result.
+ * @typeParam P - what `processResult` returns.
+ * @typeParam U - what `payload` returns.
+ */
+export interface SolveOptions<T, R, P = R, U = T> {
+  /**
+   * Name of the solver of these tasks and their child tasks. Required if the worker has only named solvers, refused
+   * if it has none. If it is missing or unknown, no task runs, and the stream errors with an `OptionError`: at once, or when
+   * the first worker has started. Default: none.
+   */
+  readonly solver?: string | undefined;
+  /**
+   * A function, or an observer such as a `Subject`, that receives each task that failed for good; the stream then
+   * continues without it. If the function or `next` returns a promise, it is awaited like that of `processResult`. What
+   * it throws errors the stream. Default: none. The first failed task then errors the stream, unless there is `onOutcome`.
+   */
+  readonly deadLetters?: ((letter: DeadLetter<T>) => unknown) | NextObserver<DeadLetter<T>> | undefined;
+  /**
+   * Processes each result before it is emitted, for example to save it. The return value is emitted in place of the
+   * result; a promise is awaited first. If a task has several results, each of them is processed. What it throws errors
+   * the stream. Default: none.
+   */
+  processResult?(result: R, task: T): P | PromiseLike<P>;
+  /**
+   * Is called exactly once for each task that was taken from the scheduler, and for each child task: the place to
+   * acknowledge a message, give it back or commit an offset. It comes after `processResult` or `deadLetters`, and before
+   * the result is emitted. A failed task does not end the stream. What it throws errors the stream. The idea is the
+   * acknowledger of Broadway. Beside a `journal` it also hears of tasks that were done before.
+   * Default: none.
+   *
+   * With `ordered`, it is called for one task at a time, in their order, and all tasks behind a cancelled one are
+   * cancelled as well. A task may give several results only if there is `processResult`. Its `value` is then `undefined`.
+   *
+   * **Backpressure** A promise is awaited. Results that wait count against `resultCapacity`, and other outcomes against
+   * `queueCapacity`.
+   *
+   * **Cancellation** However the stream ends, even by unsubscribing, the tasks that are left are reported as `cancelled`,
+   * also those whose result was not processed. Those that never entered the queue have the `index` -1, and wait for no
+   * other call. A cancelled stream waits for these calls at most `stopTimeout`, and then makes the remaining ones at once.
+   * Values that still wait inside a stream or an earlier stage of a pipe were not taken: see the guide on schedulers.
+   */
+  onOutcome?(outcome: Outcome<T, R>): unknown;
+  /**
+   * Returns the part of a task that travels to the worker, such as `(message) => message.data`. The task itself stays on
+   * this thread with its methods, and all other options get it.
+   *
+   * It is called once per attempt, just before the task is sent, and cannot be async. Its value is copied immediately, so
+   * it may reuse a buffer. If it throws, that task fails without a retry. A solver that enqueues child tasks errors the
+   * stream. Default: the whole task is sent.
+   */
+  payload?(task: T): U;
+  /**
+   * Maximum number of calls of `processResult` that run at the same time, a whole number from 1. It applies likewise to
+   * `deadLetters`, and to `onOutcome` unless `ordered` is set. Calls start in the order in which the outcomes arrive. Results are emitted as
+   * the calls finish, or in task order with `ordered`. Default 1.
+   */
+  readonly processConcurrency?: number | undefined;
+  /**
+   * Whether results are emitted in the order of their tasks. Default false: results are emitted as tasks finish.
+   *
+   * A result that is ready early waits for the results before it and counts against `resultCapacity`. This limits how
+   * far the workers run ahead of a slow task; beyond that, the scheduler has to wait. Cannot be combined with
+   * `priority`.
+   *
+   * - If a task has several results, all of them are emitted before those of the next task. If later tasks hold all
+   *   workers while an earlier one has to run again, it gets one of the `spareWorkers`. If none can be started, a later
+   *   task runs to its end, and its results are buffered beyond `resultCapacity` and `resultBytes`. If they also
+   *   exceed 256 MiB, the stream errors.
+   * - Failed and cancelled tasks are reported in their turn, too. Only a failure that ends the stream does so at once.
+   * - Child tasks come after the tasks that were pulled before their parent was done.
+   *
+   * ```marbles
+   * ordered: in the order of their tasks
+   *
+   * scheduler  a-b-c-(d|)
+   * worker 1   a=========-----------
+   * worker 2   --b=c=d==========----
+   * pool$      ----------(ABC)--(D|)
+   * ```
+   */
+  readonly ordered?: boolean | undefined;
+  /**
+   * Returns the key of a task. Tasks with the same key run one at a time, in the order in which they came. The next one
+   * starts when the previous one is done, failed or cancelled, after all its retries and the delays between them.
+   *
+   * A running task that times out or is cancelled is reported at once, but keeps its key until the worker has given it
+   * up or was terminated after `gracePeriod` or `stopTimeout`. Only then does its next attempt, or the next task with the
+   * same key, start.
+   *
+   * Keys are compared as in a `Map`, and a key that is not in use takes no memory. The function is called when a task
+   * is queued; what it throws errors the stream. Tasks that wait for their key stay in the queue. Default: no keys.
+   *
+   * ```marbles
+   * key: a, b and c one at a time
+   *
+   * scheduler  abx(c|)
+   * worker 1   a======b==c====----
+   * worker 2   --x=======---------
+   * pool$      -------A--(XB)-(C|)
+   * ```
+   */
+  key?(task: T): unknown;
+  /** How many tasks of one `key` run at a time, how fast, and whether keys take turns. Needs `key`. Default: one at a time. */
+  readonly perKey?: PerKey | undefined;
+  /**
+   * Returns the priority of a task, a finite number. Tasks with a higher priority run first. One level is worth one
+   * second of waiting: a task that has waited n seconds longer runs before a newer task that is n levels higher, so no
+   * task starves.
+   *
+   * The function is called when a task is queued; what it throws errors the stream. Only tasks in the queue are sorted.
+   * Default: all tasks have the same priority.
+   */
+  priority?(task: T): number;
+  /**
+   * Maximum number of tasks in flight plus results that the consumer has not taken yet, a whole number from 1. At the
+   * limit, no more tasks are handed to workers. Results wait for a later stage of the pipe, for `processResult`, for
+   * the reader of `iterate()` or `transform()`, or for their turn with `ordered`. Default 1,024.
+   */
+  readonly resultCapacity?: number | undefined;
+  /**
+   * Number of bytes that waiting results may take, those of generators included: a whole number from 1, or `Infinity`.
+   * At the limit no task starts, and generators wait. `resultCapacity` applies as well.
+   *
+   * The serialized size of recent results stands for all, so this is not an exact bound. Results that are under
+   * way come on top: about half the limit, and at least two for each task that can run. Default 64 MiB. No limit for `map()`.
+   */
+  readonly resultBytes?: number | undefined;
+  /**
+   * Returns the objects of a task that are moved to the worker instead of being copied. Do not use them
+   * afterwards. Moving is a wish: buffers below 128 KiB are copied, and worker processes get copies. A task that
+   * has moved something has one attempt, whatever `retry` and `maxCrashes` say. It is called once, when the task is
+   * queued. If it throws, the stream ends with that error. Default: all is copied.
+   */
+  transferList?(task: T): TransferList;
+  /**
+   * What to do when an Observable emits faster than the pool takes tasks. Default: it is paused or buffered.
+   *
+   * ```marbles
+   * overflow: 'drop-oldest', limit 1
+   *
+   * scheduler  abcdefg(h|)
+   * worker 1   a====e=======h====----
+   * pool$      -----A-------E----(H|)
+   * ```
+   */
+  readonly overflow?: Overflow | undefined;
+  /**
+   * Maximum running time of one attempt in milliseconds, above 0. The time in the queue does not count. Default: no
+   * limit. It does not apply while Node is open for a debugger, unless `NODE_ENV` is `production`.
+   *
+   * When the time has passed, the attempt fails with a `TaskTimeoutError`, and `context.signal` is aborted. If the
+   * solver does not give up within `PoolOptions.gracePeriod`, its worker is terminated and replaced, even if the solver
+   * blocks its thread. Other tasks in that worker are run again, which does not count as an attempt.
+   *
+   * If memory can be shared with the workers, the time that a task with several results waits for its consumer does not
+   * count.
+   *
+   * A function returns the limit of each task, child tasks included, or `undefined` for none. It is called once, when the
+   * task is queued. If it throws or returns anything else, the stream errors.
+   */
+  readonly timeout?: number | { limit(task: T): number | undefined }['limit'] | undefined;
+  /**
+   * Receives what running tasks pass to `TaskContext.report`, with the task. What it throws errors the stream. Default:
+   * reports are dropped.
+   */
+  onProgress?(value: unknown, task: T): void;
+  /**
+   * Receives each task that was taken from the scheduler but never entered the queue, so that you can put it back: those
+   * that `overflow` drops, and those that are left when the stream ends early. `PoolStatus.dropped` counts them. It may be
+   * called after the end, if a read of the scheduler takes that long. What it throws errors the stream, or becomes a
+   * warning once that has ended. Default: a drain that leaves such tasks warns.
+   */
+  onDropped?(task: T): void;
+  /**
+   * Called if a graceful shutdown has cut the stream short: after its last result, and before it ends. `reason` has the
+   * task counts, and lists the cancelled tasks in `cancelledTasks`. Default: a warning, unless you called `drain()` and no task
+   * was cancelled.
+   *
+   * An Observable then completes, so that operators such as `bufferCount` flush. If partial results are useless, throw
+   * `reason`: what this function throws errors the stream. `map`, `iterate` and `transform` always error.
+   */
+  onInterrupted?(reason: PoolClosedError): void;
+  /**
+   * Whether and how failed tasks are retried. A whole number from 0 counts retries, as in `retry(3)` of RxJS: 3 is short
+   * for `{ attempts: 4 }`, and 0 means none. What `delay` or `when` throws errors the stream. A `RetryAfterError` does not
+   * count, and needs no `retry`. Default: failed tasks are not retried.
+   *
+   * ```marbles
+   * retry: b fails twice, and waits without a worker
+   *
+   * scheduler  a-b-(c|)
+   * worker 1   a=b=(!c)==b=!-----b=----
+   * pool$      --A-------C---------(B|)
+   * ```
+   */
+  readonly retry?: number | Retry<T> | undefined;
+  /** Cancels this stream when it is aborted. The stream then errors with the reason of the signal. Default: none. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * What happens when a task has to run again, after a lost worker or for a retry, and has already delivered some of
+   * its results:
+   * - `skip`: the new attempt skips as many results as were already delivered. Right for a solver that gives the same
+   *   results each time.
+   * - `repeat`: all results are delivered again.
+   * - `fail`: the task fails instead of running again.
+   *
+   * Default `skip`.
+   */
+  readonly rerun?: Rerun | undefined;
+  /**
+   * Number of workers that may be lost while they run the same task, a whole number from 1. After that the task fails
+   * with a `WorkerLostError`; until then it is run again, alone in its worker. With 1, it is not run again. Default 3.
+   */
+  readonly maxCrashes?: number | undefined;
+  /**
+   * Number of tasks that you expect from the scheduler, a whole number from 0. Used only by `status$`, to estimate the
+   * remaining time. Default: unknown until the scheduler has finished.
+   */
+  readonly total?: number | undefined;
+  /**
+   * Keeps the outcome of each task, so that the work goes on where it was after the process was killed. Give
+   * `fileJournal(path)` of `rearguard/journal`. Save results in `processResult`, `mapAsync` or a loop: one that is saved
+   * in `concatMap`, for example, can be lost when the process is killed. Default: nothing is kept.
+   */
+  readonly journal?: Journal | undefined;
+  /**
+   * Returns the name by which the `journal` identifies a task, such as its path or its key in a database. Requires
+   * `journal`. Two tasks of one stream may not have the same name, except with `onOutcome` or `payload`: a message that
+   * a broker delivers again then gets the stored outcome of its first delivery.
+   *
+   * A task for which the function throws or returns no string fails, in every run. If it returns a number or the like
+   * before any string, the stream errors.
+   *
+   * Default: the journal identifies tasks by their number, and `scheduler` must be a function `(from) => …` that makes
+   * the tasks from that number on.
+   */
+  id?(task: T): string;
+}
+
+/** `SolveOptions` for the solver that the option `solver` names. The type parameters are those of `Pool.solve`. */
+export type StreamOptions<T, R, S, N, P, M, K extends PropertyKey, A = false> = SolveOptions<
+  Scheduled<M, TaskFor<T, S, N, A>, K>,
+  ResultFor<R, S, N>,
+  P,
+  TaskFor<T, S, N, A>
+> &
+  Choice<S, N> &
+  Given<K> &
+  Named<SolveOptions<unknown, unknown>>;
+
+/** Options of `workerPool`: where the tasks come from, what solves them, and how. */
+export interface WorkerPoolOptions<T, R, P = R, U = T, W = WorkerSource<U, R>>
+  extends PoolOptions,
+    SolveOptions<T, R, P, U> {
+  /**
+   * Where the tasks come from: an iterable, an async iterable, a web or Node stream, an Observable, `fromDemand(…)`,
+   * `fromThread(…)`, or a function that makes one of these for each run.
+   */
+  readonly scheduler: Scheduler<T>;
+  /**
+   * The URL of a worker file; those that call `expose` of threads.js run as they are, and in Node so do plain modules.
+   * Others call `exposeSolver`. For factories, and for solvers without a thread, see `WorkerSource`.
+   */
+  readonly worker: W;
+}
+
+/**
+ * Options of one task.
+ *
+ * @typeParam T - task.
+ */
+export interface TaskOptions<T = unknown> {
+  /**
+   * Name of the solver. Required if the worker has only named solvers, refused if it has none. If it is missing or
+   * unknown, `run` rejects with an `OptionError`: at once, or when the first worker has started. Default: none.
+   */
+  readonly solver?: string | undefined;
+  /** Cancels the task when it is aborted: `run` rejects with the reason of the signal. Default: none. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Objects of the task that are moved to the worker instead of being copied. Buffers below 128 KiB are copied all the
+   * same. A task that has moved something has one attempt: see `SolveOptions.transferList`. Default: all is copied.
+   */
+  readonly transfer?: TransferList | undefined;
+  /**
+   * Maximum running time of an attempt in milliseconds, above 0. After that it fails with a `TaskTimeoutError`. The
+   * time in the queue does not count. Works like `SolveOptions.timeout`. Default: no limit.
+   */
+  readonly timeout?: number | undefined;
+  /**
+   * Whether and how the task is retried if it fails. `run` rejects with the error of the last attempt, or with what
+   * `delay` or `when` throws. Works like `SolveOptions.retry`: 3 means three retries, so four attempts. Default: it is
+   * not retried.
+   */
+  readonly retry?: number | Retry<T> | undefined;
+  /**
+   * Number of workers that may be lost while they run the task or one of its child tasks, a whole number from 1. Works
+   * like `SolveOptions.maxCrashes`: with 1, the task is not run again after a loss. Default 3.
+   */
+  readonly maxCrashes?: number | undefined;
+  /**
+   * Calls of one solver with the same key start in order, within the limits of `CreatePoolOptions.perKey`: by default one at
+   * a time. Any value but a function, compared as in a `Map`. Tasks of streams and child tasks do not count. Default: no limit.
+   */
+  readonly key?: unknown;
+  /**
+   * Of the waiting calls of a solver, those with a higher priority, a finite number, run first. One level is worth one
+   * second of waiting, as with `SolveOptions.priority`. Calls with the same `key` keep their order. Default 0.
+   */
+  readonly priority?: number | undefined;
+  /**
+   * Milliseconds before the task may start, from 0. Meanwhile it counts as queued and against `maxQueue`, and `close`
+   * waits for it. Its `key` and `priority` apply once the delay is over. Default 0.
+   *
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/urgent-and-later.ts}
+   */
+  readonly delay?: number | undefined;
+  /**
+   * Milliseconds from the call within which the task should start, above 0. If it is in the queue after that, it is
+   * dropped, and `run` rejects with a `DOMException` named `TimeoutError`. Running tasks and retries are not affected.
+   * It is checked every 25 ms. Default: no limit.
+   */
+  readonly queueTimeout?: number | undefined;
+  /**
+   * Receives what the task passes to `TaskContext.report`. If it throws, the call is cancelled with that error.
+   * Default: reports are dropped.
+   */
+  readonly onProgress?: { receive(value: unknown): void }['receive'] | undefined;
+}
+
+/** Options of `Pool.close` and `PoolObservable.drain`. */
+export interface CloseOptions {
+  /**
+   * What happens to tasks that were accepted but have not started:
+   * - `finish`: they are solved as well.
+   * - `cancel`: they are cancelled. Their calls reject with `PoolClosedError`, and their streams report them to
+   *   `onInterrupted`.
+   *
+   * Default `finish`.
+   */
+  readonly waiting?: 'cancel' | 'finish' | undefined;
+}

@@ -1,0 +1,121 @@
+import type { MemberState } from './quorum.js';
+
+/**
+ * Phase in the life of a pool: `new` (not started), `running`, `draining` (takes no more tasks), then `stopped` or
+ * `failed`. A pool never returns to an earlier phase, but each run of a `workerPool` starts anew.
+ */
+export type Phase = 'new' | 'running' | 'draining' | 'stopped' | 'failed';
+
+/** `T` without its name, which `rearguard` does not export. So the declarations of a user's code can spell it out. */
+type Simplify<T> = T extends unknown ? { readonly [N in keyof T]: T[N] } : never;
+
+/** Status of one worker. */
+export interface WorkerStatus {
+  readonly id: number;
+  readonly state: MemberState;
+  /** Number of attempts that have ended, including those of tasks that were cancelled in the meantime. */
+  readonly tasks: number;
+  /** Milliseconds that the worker has spent running tasks. */
+  readonly busyTime: number;
+  /**
+   * Share of time that the worker recently spent running tasks, from 0 to 1. Measured over about three seconds, or
+   * longer if few tasks finish.
+   */
+  readonly utilization: number;
+}
+
+/**
+ * Percentiles of a duration in milliseconds: 50, 90 and 99 % of the tasks took at most `p50`, `p90` and `p99`. These
+ * are up to 5 % too high. `max` is the longest duration.
+ */
+export interface Percentiles {
+  readonly p50: number;
+  readonly p90: number;
+  readonly p99: number;
+  readonly max: number;
+}
+
+/**
+ * The state of a pool at one moment, in plain numbers. `pulled + enqueued = queued + inFlight + waitingRetry + done +
+ * failed + cancelled` always holds.
+ */
+export interface PoolStatus {
+  readonly phase: Phase;
+  /**
+   * Whether the pool was told to end: by `close()`, `drain()`, `terminate()`, or a signal that `drainOnSignals`
+   * handles. False if a mission ends because its scheduler has finished.
+   */
+  readonly closing: boolean;
+  /** Whether the pool is paused and hands no new tasks to workers; see `pause()`. */
+  readonly paused: boolean;
+  /** Maximum number of tasks that the pool runs at a time, in all workers together; 0 before it has started. */
+  readonly concurrency: number;
+  /** Number of tasks taken from schedulers or given to `run()`. */
+  readonly pulled: number;
+  /** Number of child tasks. */
+  readonly enqueued: number;
+  readonly queued: number;
+  /** Number of tasks that workers have and that are not settled. */
+  readonly inFlight: number;
+  /** Number of tasks that wait for the delay of `retry`, or for the time of a `RetryAfterError`. */
+  readonly waitingRetry: number;
+  readonly done: number;
+  readonly failed: number;
+  readonly cancelled: number;
+  /** Number of attempts that failed or lost their worker, and that were or will be followed by another attempt. */
+  readonly retried: number;
+  /**
+   * Number of tasks that were taken from a scheduler but never entered the queue: the `overflow` policy dropped them, or
+   * their stream ended early. They do not count as pulled. `onDropped` receives them.
+   */
+  readonly dropped: number;
+  /** Number of workers that stopped unexpectedly or were terminated because of a task. */
+  readonly lostWorkers: number;
+  /** Number of workers that the pool has given up and that still run a native call: see `PoolOptions.lingerTimeout`. */
+  readonly lingering: number;
+  /**
+   * Expected number of tasks in total, including the child tasks found so far. For each stream, this is the number of
+   * pulled tasks once its scheduler has finished, and `SolveOptions.total` before. `undefined` while the number is
+   * unknown for any open stream.
+   */
+  readonly total: number | undefined;
+  /**
+   * Number of tasks settled per second. Measured over about three seconds, or longer if few tasks finish. The first
+   * status that is read covers the time since the start.
+   */
+  readonly rate: number;
+  /** Estimated milliseconds until all tasks of `total` are settled at the current `rate`; `undefined` if unknown. */
+  readonly remainingTime: number | undefined;
+  /**
+   * How long tasks waited until they were handed to a worker. Measured while `status$` has subscribers, and `undefined`
+   * before. Of a large batch, eight tasks are measured.
+   */
+  readonly waitTime: Simplify<Percentiles> | undefined;
+  /** How long attempts ran. Measured like `waitTime`. Of a batch, only the mean may be known. */
+  readonly runTime: Simplify<Percentiles> | undefined;
+  readonly workers: readonly WorkerStatus[];
+  /**
+   * The share of each named solver that was given a call or a stream, by its name. Absent if there is none.
+   */
+  readonly solvers?: Readonly<Record<string, Simplify<SolverStatus>>>;
+  /** Mean `utilization` of the workers that have not stopped, from 0 to 1. */
+  readonly utilization: number;
+  /** Sums the status up in one line, for logs: `String(status)`. A copy of the status does not have this text. */
+  toString(): string;
+}
+
+/** The counts and durations of one named solver. They mean the same as those of the whole pool. */
+export type SolverStatus = Pick<
+  PoolStatus,
+  | 'pulled'
+  | 'enqueued'
+  | 'queued'
+  | 'inFlight'
+  | 'waitingRetry'
+  | 'done'
+  | 'failed'
+  | 'cancelled'
+  | 'retried'
+  | 'waitTime'
+  | 'runTime'
+>;

@@ -1,0 +1,131 @@
+import type { InteropObservable, Observable } from 'rxjs';
+import type { Serializer } from '../serialization/serializer.js';
+
+/** A generator, or any other iterator that is itself iterable. */
+export interface Steps<R> {
+  /** Returns the next result. */
+  next(): IteratorResult<R, unknown>;
+  /** Returns the iterator itself. */
+  [Symbol.iterator](): unknown;
+}
+
+/**
+ * Gives several results for one task: a generator, an async generator or any other async iterable, or an Observable.
+ * The return value of a generator is not a result.
+ *
+ * Every other value is a single result, including strings, bytes, arrays, maps and sets. A stream that is also
+ * writable, such as a socket or a transform stream, is neither, and fails the task.
+ */
+export type ResultStream<R> = Steps<R> | AsyncIterable<R> | Observable<R> | InteropObservable<R>;
+
+/** What a solver may return: one result, a `ResultStream` for many results, or a promise of either. */
+export type SolverResult<R> = R | ResultStream<R> | PromiseLike<R | ResultStream<R>>;
+
+/** Describes the current task to its solver, and lets the solver add child tasks. */
+export interface TaskContext<T = unknown> {
+  /**
+   * Aborted when the solver should give up the task: the task was cancelled, its `timeout` has passed, or the pool is
+   * terminated. `signal.reason` tells the reason.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * Whether the solver should give up the task. It is cheap to read, and up to date even in a loop that never awaits,
+   * because it is read from memory that the worker shares with the pool.
+   *
+   * Without shared memory, in a browser without cross-origin isolation, it changes only when the solver returns to the
+   * event loop. The same is true for `signal` everywhere.
+   */
+  readonly aborted: boolean;
+  /** Number of this attempt, from 1. */
+  readonly attempt: number;
+  /** Id of the task, unique in the pool and the same for every attempt. */
+  readonly taskId: number;
+  /** Id of the worker, unique in the pool. The replacement of a lost worker has a new id. */
+  readonly workerId: number;
+  /**
+   * Adds a child task to the stream of this task. It is queued once this attempt succeeds, and discarded if the attempt
+   * fails or its worker is lost. Child tasks are counted before their parent is settled, so the run cannot end without
+   * them. `queueCapacity` does not limit them. The child is copied at once.
+   *
+   * @throws Error: the task is already settled. DOMException: `DataCloneError`, if the child cannot be cloned.
+   */
+  enqueue(task: T): void;
+  /**
+   * Reports progress: any value that can be cloned, which is copied at once. It reaches `onProgress` of the call or the stream, before the outcome
+   * of this attempt. It does nothing once the task is settled or given up.
+   *
+   * **Backpressure** Up to 10 reports in a row are sent at once, then one every 50 ms, even from a loop that never
+   * awaits. A report that has to wait is replaced by the next one. The last one is always sent. It does not wait for a
+   * computation that follows it, unless it is larger than 4 kB or the page is not cross-origin isolated.
+   *
+   * @throws DOMException: `DataCloneError`, if the value cannot be cloned.
+   * @example
+   * {@includeCode ../../../docs/snippets/guides/task-progress.ts}
+   */
+  report(value: unknown): void;
+  /**
+   * Asks for a fresh worker, for example because a library is in a bad state. This worker begins no further task, runs
+   * `teardown` and is replaced. The current task goes on, and its outcome counts as usual. `Recycle.onErrors` says what
+   * becomes of the other tasks of the worker.
+   */
+  recycleWorker(): void;
+}
+
+/**
+ * Solves one task: returns its result, several results, or a promise of them.
+ *
+ * **Backpressure** A solver that gives several results is asked for the next one only while the consumer keeps up.
+ * Until then the task keeps its place in the worker. An Observable cannot be asked to wait: up to 256 MiB of its results
+ * are buffered, then the attempt fails.
+ *
+ * **Cancellation** When the task is to be given up, its generator is closed with `return()`, or its Observable is
+ * unsubscribed, exactly once.
+ */
+export type Solve<T, R> = (task: T, context: TaskContext<T>) => SolverResult<R>;
+
+/** Hooks that a worker calls before, between and after its tasks, and its serializer. */
+export interface SolverHooks {
+  /**
+   * Called once before the first task, with a copy of the pool's `workerData`. May be async. If it fails or takes longer
+   * than `startTimeout`, another worker is tried. For what follows, see `PoolOptions.outageTimeout`. Default: none.
+   */
+  setup?(data: unknown): unknown;
+  /**
+   * Called once before the worker stops. May be async. Not called if the worker is lost or terminated. A failure is
+   * reported as a `TeardownError`. Default: none.
+   */
+  teardown?(): unknown;
+  /**
+   * Receives each message of `Pool.broadcast`, in order. It is called after `setup`, and before any task that was
+   * handed out after the message. A worker that starts later receives all earlier messages before its first task.
+   *
+   * May be async. Tasks wait until it is finished; if one of them waits longer than its `timeout`, the worker is
+   * replaced. If the hook fails, the worker is lost. Default: none.
+   */
+  onBroadcast?(message: unknown): unknown;
+  /** The same as `PoolOptions.serializer`. If only one side has it, the pool fails with an `OptionError`. Default: none. */
+  readonly serializer?: Serializer | undefined;
+}
+
+/** The names of a worker's solvers. `''` stands for a solver without a name. */
+export type SolverOffer = readonly string[];
+
+declare const types: unique symbol;
+
+/** A solver with its hooks, as `exposeSolver` returns it. It carries the types of task and result. */
+export interface SolverModule<T, R> {
+  readonly solve: Solve<T, R>;
+  readonly hooks: SolverHooks;
+  /** @internal */
+  readonly offer?: SolverOffer | undefined;
+  /** @internal Its functions get no context, so they cannot see an abort. */
+  readonly isForeign?: true | undefined;
+  /** @internal Its values need the serializers of threads.js on the main thread. */
+  readonly isThreadsJs?: true | undefined;
+  /**
+   * Exists only as a type.
+   *
+   * @hidden
+   */
+  readonly [types]?: (task: T) => R;
+}

@@ -1,0 +1,41 @@
+import { Worker, type WorkerOptions } from 'node:worker_threads';
+import type { ThreadOptions } from '../../platform-types.js';
+import { type Flag, nameOf, parseFlags, printFlags } from './flag-paths.js';
+import { inheritedFlags, type Surroundings, surroundingsOf } from './worker-environment.js';
+
+/** Starts a thread as the first one of its pool was started. What Node would pass on unchanged is left to it. */
+export function newThread(url: URL, options: ThreadOptions): Worker {
+  const { name, resourceLimits } = options;
+  // Node reads inherited options too.
+  const create = (env: object | undefined, execArgv: readonly string[] | undefined): Worker =>
+    new Worker(url, { __proto__: null, name, resourceLimits, env, execArgv } as WorkerOptions);
+  if (process.versions.bun || process.versions.deno) return create(options.env, undefined);
+
+  const surroundings = surroundingsOf(options, false);
+  const { env } = surroundings;
+  // Node adds it to the `env` of a process, but not to that of a thread.
+  if (options.env && process.env.NODE_V8_COVERAGE) env.NODE_V8_COVERAGE ??= process.env.NODE_V8_COVERAGE;
+  let { flags } = surroundings;
+  const passesEnv = options.env || !isPresentEnv(env);
+  const passesFlags = options.execArgv || printFlags(flags) !== printFlags(inheritedFlags(process.execArgv));
+  for (;;) {
+    try {
+      return create(passesEnv ? env : undefined, passesFlags ? flags.flat() : undefined);
+    } catch (error) {
+      // Flags of the whole process hold for a thread anyway, but it may not be given them. Only this error says which they are.
+      const { code, message } = error as NodeJS.ErrnoException;
+      if (code !== 'ERR_WORKER_INVALID_EXEC_ARGV') throw error;
+      const isAllowed = (flag: Flag): boolean => !message.split(/[ ,=]/).includes(nameOf(flag));
+      const isInEnv = message.includes('NODE_OPTIONS');
+      const tried = isInEnv ? parseFlags(env.NODE_OPTIONS) : flags;
+      if ((isInEnv ? options.env : options.execArgv) || tried.every(isAllowed)) throw error;
+      if (isInEnv) env.NODE_OPTIONS = printFlags(tried.filter(isAllowed));
+      else flags = tried.filter(isAllowed);
+    }
+  }
+}
+
+function isPresentEnv(env: Surroundings['env']): boolean {
+  const present = Object.entries(process.env);
+  return present.length === Object.keys(env).length && present.every(([name, value]) => env[name] === value);
+}

@@ -1,0 +1,81 @@
+import { defaultSize, workerProtocols } from '#platform';
+import type { DefaultTask, Named, Openable, OpenSolvers } from '../../base/types/named-solvers.js';
+import type { CreatePoolOptions } from '../../base/types/pool-options.js';
+import type { WorkerSource } from '../../base/types/worker-source.js';
+import { clockOf, openLinks } from '../link-factory.js';
+import {
+  adaptToWorker,
+  type CheckedPoolOptions,
+  type CheckedWorker,
+  checkCreatePoolOptions,
+  checkWorker,
+} from '../options/check-options.js';
+import { PoolEngine } from '../pool-engine.js';
+import { Pool } from './pool.js';
+
+/**
+ * Opens a pool that lives as long as the application. Use `Pool.run` for single tasks and `Pool.solve` for streams
+ * of tasks, as many at the same time as you like.
+ *
+ * ```marbles
+ * The workers stay until close()
+ *
+ * run()     ab--------c-------
+ * close()   ------------!-----
+ * worker 1  a====-----c===----
+ * worker 2  -b=---------------
+ * results   ---B-A--------(C|)
+ * ```
+ *
+ * A worker file needs no change for this pool. One that calls `expose` of threads.js runs as it is, and in Node so does a
+ * plain module that exports functions. With `exposeSolver`, a solver also gets hooks and a `TaskContext`.
+ *
+ * **Lifetime** The workers start at once. While they are ready and idle, they do not keep the process alive. A program that forgets
+ * to call `close` therefore still ends, but its `teardown` hooks do not run.
+ *
+ * @typeParam T - task. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
+ * @typeParam R - result.
+ * @typeParam S - the named solvers of the worker.
+ * @typeParam A - the option `spread`.
+ * @param worker - what solves the tasks: a URL, a factory or a solver; see `WorkerSource`.
+ * @param options - options of the pool.
+ * @returns the pool. It accepts tasks at once, before its workers are ready.
+ * @throws OptionError: an option is unknown or invalid. No worker was started. While no worker can be started, the
+ * calls reject with `SpawnError`.
+ * @example
+ * The file `words.worker.ts`:
+ * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
+ * The main file:
+ * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
+ */
+export function createPool<T, R, S = unknown, A extends boolean | undefined = boolean>(
+  worker: unknown extends Openable<S, A> ? WorkerSource<T, R, S> : Openable<S, A>,
+  options?: CreatePoolOptions & {
+    readonly spread?: A | undefined;
+  } & Named<CreatePoolOptions>,
+): Pool<DefaultTask<T, S, A>, R, OpenSolvers<S, A>> {
+  return openAny(worker, options);
+}
+
+function openAny<T, R, S>(worker: unknown, given: CreatePoolOptions | undefined): Pool<T, R, S> {
+  const checked = checkWorker(worker, workerProtocols);
+  const options = adaptToWorker(checked, checkCreatePoolOptions(given, { size: defaultSize() }), given);
+  const open = (): Pool<T, R, S> => {
+    const links = openLinks(checked, options);
+    const engine = new PoolEngine({ options, links, clock: clockOf(checked), isOneOff: false });
+    return new Pool(engine, { ...options, worker: checked });
+  };
+  return reuse.pool?.({ worker: checked, options }, open) ?? open();
+}
+
+/** What a pool is opened with. */
+export interface Recipe {
+  readonly worker: CheckedWorker<never, unknown>;
+  readonly options: CheckedPoolOptions;
+}
+
+/**
+ * Set while `sharedPool` runs its function: returns the pool that `createPool` then returns. It is a variable, so that
+ * pages without shared pools do not load their code.
+ */
+export const reuse: { pool?: (<T, R, S>(recipe: Recipe, open: () => Pool<T, R, S>) => Pool<T, R, S>) | undefined } = {};

@@ -1,0 +1,116 @@
+import type { SchedulerLike } from 'rxjs';
+import { DEVELOPMENT } from '#development';
+import { inlineLinks } from '#inline';
+import {
+  afterPendingEvents,
+  background,
+  captureContext,
+  carriers,
+  lingeringThreads,
+  noteOrigin,
+  openLogs,
+  WORKER_EXAMPLE,
+  warn,
+  warnOnce,
+} from '#platform';
+import { argumentsOf } from '../base/interop/plain-function-solver.js';
+import { cloneOption } from '../base/protocol/clone-option.js';
+import { sampleOf } from '../base/protocol/serializer-sample.js';
+import type { CloneRules } from '../base/serialization/value-format.js';
+import { fairClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
+import { DEFAULT_GRACE_MS } from '../platform/default-timeouts.js';
+import { FairClock } from '../platform/lag-compensated-clock.js';
+import { refusal } from '../platform/option-rules.js';
+import { timerScheduler } from '../platform/timer-scheduler.js';
+import type { OpenLink } from '../workers/link/link.js';
+import { threadLinks } from '../workers/link/thread/thread-link.js';
+import { Supervisor, type SupervisorConfig } from '../workers/supervisor.js';
+import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
+
+export const cloneRulesOf = ({ checkClones, isolation }: CheckedPoolOptions): CloneRules => ({
+  checkClones,
+  remote: isolation === 'process' ? 'another process' : undefined,
+});
+
+/**
+ * Returns the function that starts the workers of a pool. Each pool needs its own.
+ *
+ * @throws OptionError: `workerData` cannot be cloned, so no worker could receive it.
+ */
+export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
+  const { concurrency, startTimeout, recycle, spread, serializer } = options;
+  const reportsMemory = (recycle.maxHeapMb ?? recycle.maxRssMb) !== undefined;
+  const rules = cloneRulesOf(options);
+  if (worker.kind === 'external') return worker.links(rules);
+  const sample = sampleOf(serializer, 'pool');
+  const workerData = cloneOption('workerData', options.workerData, rules, serializer);
+  const linkConfig = { concurrency, workerData, sample, reportsMemory, recycleOn: recycle.onErrors?.slice(), ...rules };
+  if (worker.kind === 'inline') {
+    if (DEVELOPMENT && worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);
+    const { faults, links = inlineLinks } = worker;
+    // A bare function has no place to name the serializer.
+    const hooks = worker.isBare ? { serializer } : worker.hooks;
+    const module = { ...worker, hooks, solve: spread ? spreading(worker) : worker.solve };
+    const open = links({ ...linkConfig, module: module as never, faults, clock: clockOf(worker) });
+    return Object.assign(open, { logs: undefined });
+  }
+  const logs = openLogs?.(options.logs);
+  const lingering = lingeringThreads?.(options, wallClock);
+  const open = threadLinks({
+    ...linkConfig,
+    spread,
+    abortTimeoutMs: Math.min(options.gracePeriod ?? DEFAULT_GRACE_MS, options.stopTimeout),
+    source: worker,
+    thread: { ...options, logs, origin: noteOrigin?.(options.isolation) },
+    startTimeout,
+    clock: fairClock,
+    lingering,
+    openCarrier: carriers?.(worker, options),
+    logs: options.logs,
+  });
+  return Object.assign(open, { lingering, logs });
+}
+
+/** @throws OptionError: the worker is what `exposeSolver` or the like has returned */
+function spreading<T, R>({ solve, isBare, links, offer }: CheckedWorker<T, R> & { kind: 'inline' }) {
+  if (offer || !(isBare || links))
+    throw refusal('spread', true, 'left out, because the worker calls exposeSolver: write ([a, b]) => … there');
+  return (task: unknown): unknown => Reflect.apply(solve, undefined, argumentsOf(task));
+}
+
+const INLINE_WARNING =
+  'The worker is a function with parameters, so it runs on this thread. For threads, give a worker file: ' +
+  `${WORKER_EXAMPLE}. In tests, use inlineWorker of rearguard/testing.`;
+
+/** Returns the clock of a pool with such workers. Without threads, it is one that can be virtual. */
+export const clockOf = ({ kind }: Pick<CheckedWorker, 'kind'>): SchedulerLike =>
+  kind === 'inline' ? rxjsClock : wallClock;
+
+/** Creates the supervisor of a pool. It starts all workers, including later ones, in the current async context. */
+export function createSupervisor(
+  options: CheckedPoolOptions,
+  open: OpenLink,
+  clock: SchedulerLike,
+  isOneOff = false,
+): Supervisor {
+  const inContext = captureContext();
+  return new Supervisor({
+    ...options,
+    ...timingOf(clock),
+    clock,
+    isOneOff,
+    warn,
+    open: (id, events) => inContext(() => open(id, events)),
+  });
+}
+
+function timingOf(clock: SchedulerLike): Pick<SupervisorConfig, 'backgroundClock' | 'timeoutClock' | 'seed'> {
+  if (clock === wallClock) {
+    const backgroundClock = timerScheduler(clock.now, (work, ms) => ({ unsubscribe: background(work, ms) }));
+    return { backgroundClock, timeoutClock: new FairClock(backgroundClock, afterPendingEvents), seed: Math.random() };
+  }
+  const backgroundClock =
+    clock === rxjsClock ? timerScheduler(clock.now, (work, ms) => rxjsTimer(work, ms, false)) : clock;
+  // Without a thread, only the timeout keeps the process alive while a worker stops. The fixed seed makes tests repeatable.
+  return { backgroundClock, timeoutClock: clock, seed: 0 };
+}

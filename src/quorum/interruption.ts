@@ -1,0 +1,49 @@
+import { PoolClosedError, type StreamCounts } from '../base/errors/error-classes.js';
+import type { EarlyEnd } from '../base/types/pipeline.js';
+
+export type { EarlyEnd };
+
+export const CLOSED: EarlyEnd = { why: 'the pool was closed' };
+
+export const DRAIN_CALLED: EarlyEnd = { why: 'drain() was called', isWanted: true };
+
+/** The same request, with the error for tasks that are given up. */
+export const withCause = ({ why }: Pick<EarlyEnd, 'why'>): Required<Pick<EarlyEnd, 'why' | 'cause'>> => ({
+  why,
+  cause: new PoolClosedError(`${why} before this task was begun`),
+});
+
+/** How far a stream has come, and what is missing from it. */
+export interface Shortfall {
+  readonly counts: StreamCounts;
+  /** Whether the scheduler has ended. */
+  readonly isAtEnd: boolean;
+  readonly cancelledTasks: readonly unknown[];
+}
+
+/** Returns the error of a stream that was ended early, or undefined if the stream is complete. */
+export function incompleteError(
+  { why, cause }: EarlyEnd,
+  { counts, isAtEnd, cancelledTasks }: Shortfall,
+): PoolClosedError | undefined {
+  const { pulled, enqueued, done, failed, cancelled } = counts;
+  if (isAtEnd && cancelled === 0) return undefined;
+  const before = isAtEnd
+    ? 'before all tasks of this stream were done'
+    : 'before the scheduler of this stream was at its end';
+  const of = `${formatTasks(pulled)} pulled${enqueued > 0 ? ` and ${formatTasks(enqueued)} enqueued` : ''}`;
+  return new PoolClosedError(
+    `${why} ${before}: of ${of}, ${formatCount(done)} done, ${formatCount(failed)} failed, ${formatCount(cancelled)} given up`,
+    {
+      counts,
+      cancelledTasks,
+      ...(cause && { cause }),
+    },
+  );
+}
+
+export const interruptionWarning = ({ message }: PoolClosedError): string =>
+  `${message}. To handle this, set the onInterrupted option.`;
+
+const formatCount = (count: number): string => count.toLocaleString('en-US');
+const formatTasks = (count: number): string => `${formatCount(count)} ${count === 1 ? 'task' : 'tasks'}`;

@@ -1,0 +1,43 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { packDown, unpackDown } from '../../../src/base/protocol/frame-codec.js';
+import type { DownFrame, TasksFrame } from '../../../src/base/protocol/worker-frames.js';
+import { ValueWriter } from '../../../src/base/serialization/value-writer.js';
+import { runs } from '../../support/property-runs.js';
+
+const number = fc.maxSafeNat();
+const maybe = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> =>
+  fc.option(arbitrary, { nil: undefined, freq: 2 });
+
+const tasksFrame: fc.Arbitrary<TasksFrame> = fc.record({
+  type: fc.constant('tasks' as const),
+  first: number,
+  values: fc.array(fc.oneof(fc.constant(undefined), fc.jsonValue())),
+  ids: fc.oneof(number, fc.array(number)),
+  credit: number,
+  attempts: maybe(fc.array(number)),
+  timed: fc.boolean(),
+  skips: maybe(fc.array(number)),
+  solver: maybe(fc.string()),
+});
+
+const writer = new ValueWriter({});
+const arrive = (frame: DownFrame): DownFrame => unpackDown(structuredClone(packDown(frame, writer)));
+
+test('a frame with tasks arrives as it was, also after one that could not be sent', () => {
+  fc.assert(
+    fc.property(tasksFrame, (frame) => {
+      expect(() => arrive({ ...frame, values: [...frame.values, Symbol('a')] })).toThrow('a symbol');
+      expect(arrive(frame)).toEqual({ ...frame, isMoved: false });
+    }),
+    runs(100),
+  );
+});
+
+test.each<DownFrame>([
+  { type: 'abort', leases: [1], reason: [] },
+  { type: 'stop', abort: undefined },
+  { type: 'broadcast', message: [Buffer.from('a')] },
+])('so does a frame of another kind: $type', (frame) => {
+  expect(arrive(frame)).toStrictEqual(frame);
+});
