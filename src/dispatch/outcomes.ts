@@ -138,6 +138,7 @@ function accept(
     return (runTime) => retryOrFail(state, task, taskError(task, cause), cause, runTime);
   }
   try {
+    if (children) handlers.checkChildren?.(task);
     handlers.check?.(task, values[at], children, false);
   } catch (cause) {
     return (runTime) => failWithoutRetry(state, task, cause, runTime);

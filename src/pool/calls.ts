@@ -31,7 +31,11 @@ const DEFAULT_MAX_ATTEMPTS = 3;
 const REJECTIONS_PER_TURN = 2000;
 const QUEUE_CHECK_MS = 25;
 
+/** An option of `run()` for add-ons: a task that enqueues child tasks fails, with this message. */
+export const CHILD_TASK_ERROR: unique symbol = Symbol('child task error');
+
 interface Call extends Caller {
+  readonly childTaskError: string | undefined;
   readonly options: CheckedTaskOptions;
   /** The caller's async context. It is captured only if an option has a callback. */
   readonly inContext: (<R>(work: () => R) => R) | undefined;
@@ -77,12 +81,17 @@ export class Calls {
   }
 
   /** `origin` holds the caller's stack, if that was recorded. */
-  run(value: unknown, options: CheckedTaskOptions, origin: Error | undefined): Promise<unknown> {
+  run(
+    value: unknown,
+    options: CheckedTaskOptions,
+    origin: Error | undefined,
+    childTaskError?: string,
+  ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const { pool } = this;
       const { solver, signal, key } = options;
       const inContext = (options.retry ?? options.onProgress) && captureContext();
-      const call: Call = { resolve, reject, origin, signal, options, inContext };
+      const call: Call = { resolve, reject, origin, signal, options, inContext, childTaskError };
       const rejection = abortedBy(signal) ?? pool.rejection() ?? pool.checkSolver(solver) ?? this.checkCapacity();
       if (rejection) return rejectCaller(call, rejection.error);
 
@@ -232,6 +241,11 @@ class CallStream implements StreamHandlers {
   onQueued(task: Task): void {
     this.reuse?.handed(task.value);
     this.reuse?.queued(task);
+  }
+
+  checkChildren({ index }: Task): void {
+    const message = this.calls.get(index)?.childTaskError;
+    if (message) throw new TypeError(message);
   }
 
   deliver(_worker: WorkerId, tasks: readonly Task[], values: readonly unknown[]): number {

@@ -27,3 +27,6 @@ export { serializerRule } from '../workers/check-worker.js';
 // Providing workers (`nats`, `threads`). Start with `workers/link/link.ts`.
 export type { ExternalWorker } from '../workers/external-worker.js';
 export type { Link, LinkEvents, Loss } from '../workers/link/link.js';
+
+// Running tasks for a caller in another process (`nats`).
+export { CHILD_TASK_ERROR } from './calls.js';

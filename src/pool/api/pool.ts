@@ -23,6 +23,7 @@ import { refusal } from '../../platform/option-rules.js';
 import { CLOSED, withCause } from '../../quorum/interruption.js';
 import type { ExternalWorker } from '../../workers/external-worker.js';
 import { mayRecordStack, nameCaller } from '../caller-stack.js';
+import { CHILD_TASK_ERROR } from '../calls.js';
 import {
   type CheckedTaskOptions,
   cancelsWaiting,
@@ -219,7 +220,8 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     try {
       const checked = options === undefined ? NO_OPTIONS : checkCallOptions(options);
       if (options) this.external?.checkOptions(checked);
-      return this.core.parts.calls.run(task, checked, origin) as Promise<ResultFor<R, S, N>>;
+      const childTaskError = (options as { [CHILD_TASK_ERROR]?: string } | undefined)?.[CHILD_TASK_ERROR];
+      return this.core.parts.calls.run(task, checked, origin, childTaskError) as Promise<ResultFor<R, S, N>>;
     } catch (error) {
       return Promise.reject(error);
     }

@@ -57,6 +57,17 @@ async function settled<V>(promise: Promise<V>): Promise<V> {
 const solveAll = (count: number, options: object = {}) =>
   lastValueFrom(pullFrom(numbers(count)).pipe(solveWith(worker, { ordered: true, ...options }), toArray()));
 
+it.each([
+  ['enqueues a child', (n: number, { enqueue }: TaskContext) => n || enqueue(1), /enqueue\(\).*remote\(\)/],
+  ['has several results', (n: number) => of(n, n), /return an array.*remote\(\)/],
+])('a task that %s fails on the caller', async (_, solver, message) => {
+  const solve = vi.fn<Parameters<typeof machine>[0]>(solver);
+  const { pool } = machine(solve);
+  await expect(settled(solveAll(1))).rejects.toThrow(message);
+  expect(solve).not.toHaveBeenCalledWith(1, expect.anything());
+  await settled(pool.close());
+});
+
 describe('scheduling', () => {
   it('runs each task once, and leaves no timer or chunk behind', async () => {
     const solve = vi.fn((n: number) => n);

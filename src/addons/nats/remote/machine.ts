@@ -133,10 +133,9 @@ export class Machine implements Host {
     }
   }
 
-  private onPoolStatus({ phase, paused, concurrency, enqueued }: PoolStatus): void {
+  private onPoolStatus({ phase, paused, concurrency }: PoolStatus): void {
     this.runner.slots = concurrency;
     this.isPaused = paused;
-    if (enqueued > 0) warnOnce('REARGUARD_REMOTE_CHILDREN', () => CHILD_TASK_WARNING);
     if (phase === 'failed' && !this.isClosing) void this.runner.poolError().then(this.fail);
     else if (phase !== 'running') this.close();
   }
@@ -159,6 +158,3 @@ export class Machine implements Host {
     await firstValueFrom(this.changed$.pipe(startWith(undefined), filter(condition)));
   }
 }
-
-const CHILD_TASK_WARNING =
-  'serve() does not support child tasks: they run on this machine, but their results do not reach the caller. Return them from the solver, and submit them from the caller';

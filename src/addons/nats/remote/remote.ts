@@ -15,7 +15,8 @@ import { RemoteLink } from './remote-link.js';
  * **Guarantees** Each task runs at least once and has exactly one outcome, so solvers should be idempotent. A failed task
  * is tried on up to two more machines, unless its machine solves a later task first. That does not count against
  * `retry`. A task that crashes four machines fails. What went wrong on the machine is the `cause` of the `TaskError`.
- * The solver's `context.attempt` counts only the attempts within one delivery to its machine.
+ * The solver's `context.attempt` counts only the attempts within one delivery to its machine. A task has one result:
+ * it fails if its solver is a generator, returns an Observable or calls `context.enqueue()`.
  *
  * **Backpressure** The number of tasks in flight follows the size of the fleet, up to `resultCapacity`. Set `concurrency`
  * to limit it further. `priority` and `rate` govern when tasks are sent, not when they start.

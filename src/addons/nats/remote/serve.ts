@@ -1,9 +1,12 @@
 import { checkAll, milliseconds, or, refusal, whole } from '../../../platform/option-rules.js';
-import type { Pool } from '../../../pool/extension.js';
+import { CHILD_TASK_ERROR, type Pool } from '../../../pool/extension.js';
 import { ackWaitRule, type NatsOptions, natsRules } from '../options.js';
 import { Broker } from './broker.js';
 import { Machine } from './machine.js';
 import { Runner } from './runner.js';
+
+const NO_CHILD_TASKS =
+  'context.enqueue() is not supported with remote(): return the child tasks from the solver, and submit them from the caller';
 
 /** Options of `serve`. */
 export interface ServeOptions extends NatsOptions {
@@ -58,7 +61,10 @@ export function serve<T, R, S>(pool: Pool<T, R, S>, options: ServeOptions): Pool
     maxCrashes: or(whole(1)),
   });
   const runner = new Runner((task, { solver, signal, queueTimeout }) =>
-    pool.run(task as never, { solver, signal, queueTimeout, timeout, maxCrashes } as never),
+    pool.run(
+      task as never,
+      { solver, signal, queueTimeout, timeout, maxCrashes, [CHILD_TASK_ERROR]: NO_CHILD_TASKS } as never,
+    ),
   );
   const machine = new Machine(new Broker(where), runner, pool.status$, ackWait);
   // A promise of its own, so that a fatal error is an unhandled rejection unless the user observes it.
