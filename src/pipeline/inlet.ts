@@ -107,7 +107,10 @@ export class Inlet implements Receiver {
 
   /** Returns a value that arrives, as `Held` if it has a ticket. */
   hold(value: unknown): unknown {
-    const ticket = this.holds && (emittingProducer()?.hold?.(this.carried) ?? this.carried);
+    if (!this.holds) return value;
+    const producer = emittingProducer();
+    // In a feedback loop, each ticket would wait for the next, in a chain without end.
+    const ticket = (producer?.hold && !leadsTo(this, producer) && producer.hold(this.carried)) || this.carried;
     this.carried = undefined;
     return ticket ? new Held(value, ticket) : value;
   }

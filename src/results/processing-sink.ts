@@ -150,6 +150,7 @@ export class ProcessingSink implements ResultSink, Calls<Item> {
 
   threw(item: Item, error: unknown): void {
     item.cancelled = { reason: error };
+    this.events.tickets?.drop(item.task, { error });
     // In an unordered stream, the waiting results count as earlier than the failure.
     if (item.kind === 'failure' && !this.options.ordered) this.events.failed(error);
     else this.abort(error);
@@ -169,20 +170,23 @@ export class ProcessingSink implements ResultSink, Calls<Item> {
 
   /** Passes on an item that has been through all callbacks. */
   release(item: Item): void {
+    const { tickets } = this.events;
     const isWanted = !item.cancelled && !this.muted;
     if (item.kind === 'result' || item.kind === 'part') {
       if (item.cancelled && !item.isProcessed) discard(item.value);
-      const consumed = isWanted ? this.buffer.add(item.output) : 1;
+      const consumed = isWanted ? this.buffer.add(tickets ? tickets.attach(item.task, item.output) : item.output) : 1;
       this.releasedResults += consumed;
     } else {
       this.releasedOthers++;
       if (isWanted) item.onAccepted?.();
+      if (isWanted && item.kind === 'failure') tickets?.complete(item.task);
     }
   }
 
   /** Ends the stream with the error of a callback. Returns false if an earlier error takes precedence. */
   abort(error: unknown, item?: Item): boolean {
     if (this.muted || (this.closed && item?.cancelled)) return false;
+    if (item) this.events.tickets?.drop(item.task, { error });
     this.mute(error);
     this.events.fatal(error);
     return true;

@@ -1,11 +1,11 @@
 import { discard } from '#codec';
 import { ArrayQueue } from '../base/collections/array-queue.js';
-import { dropHeld } from '../base/interop/held.js';
+import { dropHeld, emitHeld } from '../base/interop/held.js';
 import type { FailedAttempt } from '../base/types/outcome.js';
 import type { Task, WorkerId } from '../base/types/task.js';
 import { rxjsClock } from '../platform/clocks.js';
 import type { TimeSlicer } from '../platform/platform-types.js';
-import { type AnyOutcome, cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './outcomes.js';
+import { cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './outcomes.js';
 import type {
   Consumer,
   InContext,
@@ -40,17 +40,20 @@ export abstract class ResultBuffer implements ResultSink {
 
   abstract finish(done: () => void): void;
 
-  deliver(_worker: WorkerId, _tasks: readonly Task[], values: readonly unknown[], _times: RunTimes): number {
-    return this.addAll(values);
+  deliver(_worker: WorkerId, tasks: readonly Task[], values: readonly unknown[], _times: RunTimes): number {
+    const { tickets } = this.events;
+    return this.addAll(tickets ? tasks.map((task, at) => tickets.attach(task, values[at])) : values);
   }
 
-  parts(_worker: WorkerId, _task: Task, values: readonly unknown[]): number {
-    return this.addAll(values);
+  parts(_worker: WorkerId, task: Task, values: readonly unknown[]): number {
+    const { tickets } = this.events;
+    return this.addAll(tickets ? values.map((value) => tickets.attach(task, value)) : values);
   }
 
   ended(): void {}
 
-  fail(_task: Task, last: FailedAttempt): void {
+  fail(task: Task, last: FailedAttempt): void {
+    this.events.tickets?.drop(task, last);
     if (!this.isMuted) this.events.failed(last.error);
   }
 
@@ -62,8 +65,12 @@ export abstract class ResultBuffer implements ResultSink {
 
   /** Discards a value that the consumer will never get. Returns 1, because it counts as consumed. */
   protected skip(value: unknown): number {
-    if (this.ownsValues) discard(value);
+    this.dispose(this.events.tickets ? dropHeld(value) : value);
     return 1;
+  }
+
+  protected dispose(value: unknown): void {
+    if (this.ownsValues) discard(value);
   }
 
   protected addAll(values: readonly unknown[]): number {
@@ -128,7 +135,8 @@ export class PushBuffer extends ResultBuffer {
   private emit(value: unknown): void {
     const { consumer } = this;
     if (this.isDiscarding || consumer.closed) return void this.skip(value);
-    consumer.next(value);
+    if (this.events.tickets) emitHeld(value, consumer.outlet, consumer);
+    else consumer.next(value);
     consumer.outlet.emitted();
   }
 
@@ -153,11 +161,13 @@ export class OutcomeBuffer extends PushBuffer {
   override readonly timed = true;
 
   override deliver(worker: WorkerId, tasks: readonly Task[], values: readonly unknown[], times: RunTimes): number {
-    return this.addAll(tasks.map((task, at) => doneOutcome(task, values[at], worker, timeAt(times, at))));
+    const outcomes = tasks.map((task, at) => doneOutcome(task, values[at], worker, timeAt(times, at)));
+    return super.deliver(worker, tasks, outcomes, times);
   }
 
   override fail(task: Task, last: FailedAttempt): void {
-    this.addUnreserved([failedOutcome(task, last)]);
+    const outcome = failedOutcome(task, last);
+    this.addUnreserved([this.events.tickets?.attach(task, outcome) ?? outcome]);
   }
 
   override cancel(tasks: readonly Task[], reason: unknown): void {
@@ -165,12 +175,12 @@ export class OutcomeBuffer extends PushBuffer {
   }
 
   /** The task of an outcome belongs to the user. */
-  protected override skip(outcome: unknown): number {
-    return super.skip((outcome as { value?: unknown }).value);
+  protected override dispose(outcome: unknown): void {
+    super.dispose((outcome as { value?: unknown }).value);
   }
 
   /** The dispatcher counts only results. Other outcomes must occupy capacity too, or they could pile up without limit. */
-  private addUnreserved(outcomes: readonly AnyOutcome[]): void {
+  private addUnreserved(outcomes: readonly unknown[]): void {
     const buffered = outcomes.length - this.addAll(outcomes);
     if (buffered > 0) this.events.consumed(-buffered);
   }

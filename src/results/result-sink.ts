@@ -1,6 +1,7 @@
 import type { FailedAttempt, Outcome } from '../base/types/outcome.js';
 import type { Task, WorkerId } from '../base/types/task.js';
 import type { Outlet } from '../pipeline/outlet.js';
+import type { TicketRelay } from './ticket-relay.js';
 
 /** The run time of each task of a batch in milliseconds, or one number if only the mean is known. */
 export type RunTimes = readonly number[] | number;
@@ -40,6 +41,8 @@ export interface ResultSink extends TaskSink {
 
 /** What a sink reports to its stream. */
 export interface SinkEvents {
+  /** Present once an input of the stream has come with a ticket. */
+  readonly tickets?: TicketRelay | undefined;
   /** The consumer took results after their delivery, which frees result capacity. A negative count occupies it. */
   consumed(count: number): void;
   /** The number of waiting outcomes without a result has changed by `count`. They occupy queue capacity. */

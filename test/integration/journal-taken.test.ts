@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions } from 'rearguard';
+import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { bufferCount, filter, from, lastValueFrom, map, type Observable, retry, share, take, toArray } from 'rxjs';
@@ -55,6 +55,13 @@ const WAYS: Record<string, (pool: Pool<number, number>, options: Options, save: 
   mapAsync: (pool, options, save) => end(pool.solve(TASKS, options).pipe(mapAsync(save))),
   'mapAsync twice': (pool, options, save) =>
     end(pool.solve(TASKS, options).pipe(mapAsync(Number, { concurrency: 4, ordered: true }), mapAsync(save))),
+  'a second pool and mapAsync': (pool, options, save) =>
+    end(pool.solve(TASKS, options).pipe(solveWith(pool, { ordered: true }), mapAsync(save))),
+  'a second pool with processResult': (pool, options, save) =>
+    end(pool.solve(TASKS, options).pipe(solveWith(pool, { processResult: save, processConcurrency: 1 }))),
+  'a loop over a second pool': (pool, options, save) => each(pool.iterate(pool.iterate(TASKS, options)), save),
+  'a loop over a second journal': (pool, options, save) =>
+    each(pool.iterate(pool.solve(TASKS, options), job(undefined, {}, pool).options), save),
   'share and mapAsync': (pool, options, save) => end(pool.solve(TASKS, options).pipe(share(), mapAsync(save))),
   'iterate and mapAsync': (pool, options, save) => end(pullFrom(pool.iterate(TASKS, options)).pipe(mapAsync(save))),
   'a pool inside mapAsync': (pool, options, save) =>
@@ -98,6 +105,23 @@ describe.each(Object.entries(WAYS))('with %s', (_, consume) => {
     expect(sorted(await next())).toEqual(TASKS.slice(bad));
     await pool.close();
   });
+});
+
+it('a second pool acknowledges an input after its streamed results, child tasks and dead letters', async () => {
+  const { pool, options, next } = job();
+  const second = inlineWorker<number, number>(function* (task, { enqueue }) {
+    if (task === 1) throw new Error('broken');
+    if (task === 2) enqueue(102);
+    if (task === 3) yield* [3, 103];
+    else if (task > 4) yield task;
+  });
+  const never = stuck<number>();
+  const save = mapAsync((result: number) => (result > 100 ? never.pass(result) : turn(result)), { concurrency: 3 });
+  await end(
+    pool.solve(TASKS, options).pipe(solveWith(second, { size: 1, deadLetters: { next() {} } }), save, take(36)),
+  );
+  expect(sorted(await next())).toEqual([2, 3]);
+  await pool.close();
 });
 
 it('calls of mapAsync that end out of turn count each by itself', async () => {

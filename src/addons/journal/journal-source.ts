@@ -1,4 +1,5 @@
 import { warn } from '#platform';
+import { dropHeld } from '../../base/interop/held.js';
 import type { Ticket } from '../../base/types/pipeline.js';
 import type { MemberState } from '../../base/types/quorum.js';
 import type { HandoverWatch, OpenSource, Source, SourceSink, SourceStartOptions } from '../../base/types/source.js';
@@ -303,7 +304,8 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
   }
 
   /** Reports messages that never entered the pool to `onOutcome`, as cancelled. */
-  private giveBack(messages: unknown[]): void {
+  private giveBack(tasks: unknown[]): void {
+    const messages = tasks.map(dropHeld);
     if (this.run.isFromBroker && messages.length > 0) this.stage?.drop?.(messages);
   }
 

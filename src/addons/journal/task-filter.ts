@@ -1,5 +1,6 @@
 import { describeThrown } from '../../base/errors/describe-thrown.js';
 import { describeValue } from '../../base/errors/describe-value.js';
+import { isHeld } from '../../base/interop/held.js';
 import type { Restored, SourceSink } from '../../base/types/source.js';
 import type { Task } from '../../base/types/task.js';
 import { taskError } from '../../pool/extension.js';
@@ -30,7 +31,7 @@ export class TaskFilter {
   }
 
   /**
-   * Returns whether the task will be executed.
+   * Returns whether the task will be executed. It may be `Held`, and then reaches the pool with its ticket.
    *
    * @throws JournalError: its id is invalid or repeated.
    */
@@ -40,13 +41,19 @@ export class TaskFilter {
       this.waiting.push(task);
       return false;
     }
-    const key = this.keyOf(task);
+    const value = isHeld(task) ? task.value : task;
+    const key = this.keyOf(value);
     if (key instanceof Error) {
       if (!storesFailures) throw key;
-      this.restore(this.replay.reject(task, taskError({ value: task, index: this.index, attempts: 0 } as Task, key)));
+      this.restore(this.replay.reject(task, taskError({ value, index: this.index, attempts: 0 } as Task, key)));
       return false;
     }
-    if (isFromBroker ? this.answer(task, key) : this.skip(key)) return false;
+    if (isFromBroker && this.answer(task, key)) return false;
+    if (!isFromBroker && this.skip(key)) {
+      // This journal replays the outcome if necessary, so upstream need not deliver the task again.
+      if (isHeld(task)) task.ticket.release(true);
+      return false;
+    }
     this.execute(task, key);
     return true;
   }

@@ -11,16 +11,25 @@ export class Held {
   }
 }
 
+/** Unlike `instanceof`, this does not throw for a revoked proxy. */
+export function isHeld(value: unknown): value is Held {
+  try {
+    return value instanceof Held;
+  } catch {
+    return false;
+  }
+}
+
 /** Returns the value itself. If it has a ticket, it counts as not taken. */
 export function dropHeld(given: unknown): unknown {
-  if (!(given instanceof Held)) return given;
+  if (!isHeld(given)) return given;
   given.ticket.release(false);
   return given.value;
 }
 
 /** Emits a value that may have a ticket. Only later stages hold it afterwards. */
 export function emitHeld(given: unknown, outlet: Producer, observer: { next(value: unknown): void }): void {
-  if (!(given instanceof Held)) return observer.next(given);
+  if (!isHeld(given)) return observer.next(given);
   given.ticket.passOn(outlet, () => observer.next(given.value));
   given.ticket.release(true);
 }

@@ -15,6 +15,7 @@ import { asSourceError } from '../../base/errors/as-source-error.js';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
 import type { PoolClosedError, StreamCounts } from '../../base/errors/error-classes.js';
 import { abortedBy, isAbortError, onAbort } from '../../base/interop/abort-listeners.js';
+import { isHeld } from '../../base/interop/held.js';
 import type { EarlyEnd, StopRequest, Supplier } from '../../base/types/pipeline.js';
 import type { MemberState } from '../../base/types/quorum.js';
 import type { Source, SourceSink, SourceStartOptions, Stage } from '../../base/types/source.js';
@@ -27,6 +28,8 @@ import { incompleteError, interruptionWarning } from '../../quorum/interruption.
 import type { Members } from '../../quorum/members.js';
 import { createSink } from '../../results/create-sink.js';
 import type { InContext, ResultConsumer, ResultSink, SinkEvents } from '../../results/result-sink.js';
+import { TicketRelay } from '../../results/ticket-relay.js';
+import { isDropping } from '../../scheduler/overflow-buffer.js';
 import { EMPTY_SOURCE, sourceInContext } from '../../scheduler/source-lifecycle.js';
 import { ReuseWatch } from '../reused-task-warning.js';
 import { dispatchConfig, type StreamDefinition, taskCallbacks } from './definition.js';
@@ -91,6 +94,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
   readonly definition: StreamDefinition;
   readonly outlet: Outlet | undefined;
   readonly takesBatches = true;
+  tickets: TicketRelay | undefined = undefined;
   private readonly destination: Destination;
   private readonly pool: StreamPool;
   private readonly onEnded: (stream: Stream) => void;
@@ -108,6 +112,8 @@ export class Stream implements SinkEvents, Stage, Supplier {
   private finalCounts: StreamCounts | undefined;
   /** Number of values that did not become tasks because an option threw. */
   private unqueued = 0;
+  /** The index that the next input will have as a task. */
+  private nextIndex = 0;
   private stopController: AbortController | undefined;
   /** Set once the consumer has left. Returns whether it still takes an error of the scheduler's cleanup. */
   private onReleaseError: ((error: unknown) => boolean) | undefined;
@@ -269,6 +275,11 @@ export class Stream implements SinkEvents, Stage, Supplier {
     return `the consumer, deadLetters, onOutcome or processResult of stream ${this.id} to take its results`;
   }
 
+  /** A value that the overflow strategy drops must not be delivered again, so such a stream takes no tickets. */
+  get holds(): boolean {
+    return !isDropping(this.definition.options.overflow);
+  }
+
   get slots(): number {
     return this.pool.dispatcher.slots;
   }
@@ -367,8 +378,9 @@ export class Stream implements SinkEvents, Stage, Supplier {
   private input(reuse: ReuseWatch | undefined): SourceSink<unknown> {
     return {
       handovers: reuse,
-      next: (values) => this.pool.dispatcher.push(this.id, values),
-      restored: (outcomes) => this.pool.dispatcher.restore(this.id, outcomes),
+      next: (values) => this.pool.dispatcher.push(this.id, this.receive(values)),
+      restored: (outcomes) =>
+        this.pool.dispatcher.restore(this.id, { ...outcomes, values: this.receive(outcomes.values) }),
       end: () => this.sourceEnded(),
       fail: (error) => {
         const obeysStopSignal = (this.phase === 'draining' || this.phase === 'finishing') && isAbortError(error);
@@ -379,6 +391,15 @@ export class Stream implements SinkEvents, Stage, Supplier {
         if (this.phase === 'opening') this.source = { ...EMPTY_SOURCE, close: () => source.close() };
       },
     };
+  }
+
+  /** Returns inputs without their tickets. */
+  private receive(values: readonly unknown[]): readonly unknown[] {
+    const firstIndex = this.nextIndex;
+    this.nextIndex += values.length;
+    if (!values.some(isHeld)) return values;
+    this.tickets ??= new TicketRelay();
+    return this.tickets.receive(values, firstIndex);
   }
 
   /** Connects the dispatcher to the source, the sink and the options. */
@@ -404,13 +425,23 @@ export class Stream implements SinkEvents, Stage, Supplier {
       onQueued: reuse?.queued.bind(reuse),
       timed: sink.timed,
       check: sink.check?.bind(sink),
-      enqueued: sink.enqueued?.bind(sink),
+      enqueued: (parent, children) => {
+        this.tickets?.expect(parent, children.length);
+        sink.enqueued?.(parent, children);
+      },
       deliver: sink.deliver.bind(sink),
-      parts: sink.parts.bind(sink),
-      ended: sink.ended.bind(sink),
+      parts: (worker, task, values) => {
+        this.tickets?.expect(task, values.length);
+        return sink.parts(worker, task, values);
+      },
+      ended: (task) => {
+        sink.ended(task);
+        this.tickets?.complete(task);
+      },
       fail: sink.fail.bind(sink),
       cancel: (tasks, reason) => {
         if (!this.cancellation) for (const { value } of tasks) this.interruption?.unsolved.push(value);
+        if (this.tickets) for (const task of tasks) this.tickets.drop(task);
         sink.cancel(tasks, reason);
       },
       fatal: (error, unqueued = []) => {
@@ -481,6 +512,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
   private release(): void {
     const { destination, state$ } = this;
     this.phase$.next('releasing');
+    this.tickets?.dropAll();
     // A pool that exists for a cancelled stream stops its workers now. It waits for the scheduler before it ends.
     const reported = destination.onInputEnd && this.cancellation;
     if (reported) destination.ended(reported);

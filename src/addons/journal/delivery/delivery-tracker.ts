@@ -125,8 +125,10 @@ export class DeliveryTracker {
   takeFrom(buffer: { take(): unknown }): Held {
     // Taking the last result can end the stream, and the consumer must count as busy at that moment.
     this.held++;
-    const receipt = buffer.take() as Receipt;
+    const taken = buffer.take();
     this.held--;
+    const receipt = (taken instanceof Held ? taken.value : taken) as Receipt;
+    if (taken instanceof Held) this.attachTicket(receipt, taken.ticket);
     return this.handOver(receipt, receipt.value);
   }
 

@@ -1,3 +1,4 @@
+import { isHeld } from '../../../base/interop/held.js';
 import type { FailedAttempt } from '../../../base/types/outcome.js';
 import type { Restored } from '../../../base/types/source.js';
 import type { JournalRun } from '../journal-run.js';
@@ -62,7 +63,7 @@ export class Replay {
   /** Returns undefined for a failure that nothing would handle. */
   restore(row: OutcomeRow, task: unknown = decodeValue(row.task, this.run.serializer)): Restored | undefined {
     const { tracker, options, serializer, storesFailures } = this.run;
-    const history = decodeHistory(row, task);
+    const history = decodeHistory(row, isHeld(task) ? task.value : task);
     const error = history.at(-1)?.error;
     if (error && !storesFailures) return undefined;
     const values = error ? [error] : decodeResults(row, serializer);

@@ -1,4 +1,4 @@
-import { emitHeld } from '../../../base/interop/held.js';
+import { emitHeld, isHeld } from '../../../base/interop/held.js';
 import { isThenable } from '../../../base/interop/is-thenable.js';
 import type { Consumer, ResultConsumer, StreamOptions } from '../../../pool/extension.js';
 import { type DeliveryTracker, Receipt } from './delivery-tracker.js';
@@ -78,8 +78,10 @@ const unwrapForLoop = (loop: Loop, tracker: DeliveryTracker): Loop => ({
   },
   arrived: () => loop.arrived(),
   skips(given) {
-    const receipt = given as Receipt;
-    if (receipt.isDuplicate) tracker.acknowledge(receipt);
-    return receipt.isDuplicate;
+    const receipt = (isHeld(given) ? given.value : given) as Receipt;
+    if (!receipt.isDuplicate) return false;
+    tracker.acknowledge(receipt);
+    if (isHeld(given)) given.ticket.release(true);
+    return true;
   },
 });
