@@ -8,7 +8,7 @@
 
 export { ConnectionError, ServerVersionError } from './addons/nats/errors.js';
 export type { NatsOptions } from './addons/nats/options.js';
-export { openNatsQueue } from './addons/nats/queue/open-nats-queue.js';
+export { createNatsQueue } from './addons/nats/queue/create-nats-queue.js';
 export type {
   ConsumeOptions,
   NatsQueue,

@@ -11,7 +11,7 @@ const weighted = (entries) =>
 
 const poolShape = fc.record({
   size: fc.record({ min: fc.integer({ min: 0, max: 2 }), max: fc.integer({ min: 2, max: 4 }) }),
-  concurrency: weighted([
+  concurrencyPerWorker: weighted([
     [7, 1],
     [2, 2],
     [1, 3],

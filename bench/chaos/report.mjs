@@ -7,14 +7,14 @@ const number = (value) => value.toLocaleString('en');
 
 /** Describes a plan in one line. */
 export function describe({ seed, rate, pool, streams }) {
-  const { size, concurrency, batch, queueCapacity, recycle, gracePeriod, idleTimeout } = pool;
+  const { size, concurrencyPerWorker, batch, queueCapacity, recycle, gracePeriod, idleTimeout } = pool;
   const tasks = streams.reduce((sum, stream) => sum + stream.tasks.length, 0);
   const old = recycle ? Object.entries(recycle).map(([name, value]) => `recycle.${name} ${value}`) : [];
   const parts = [
     `${number(tasks)} tasks`,
     `${rate} % faulty`,
     `workers ${size.min}–${size.max}`,
-    `concurrency ${concurrency}`,
+    `concurrencyPerWorker ${concurrencyPerWorker}`,
     `batch ${batch}`,
     `queue ${queueCapacity}`,
     ...old,

@@ -34,7 +34,7 @@ export async function distributed(args) {
 
 /** Takes one measurement with a new server and new consumers. */
 async function measure({ size, leadingTasks = [], tasks: tasksFor }, contestant, scale) {
-  const { callers = 1, concurrency } = contestant;
+  const { callers = 1, concurrencyPerWorker } = contestant;
   const { startServer, connect } = SYSTEMS[contestant.system];
   const server = await startServer();
   const consumers = Array.from({ length: contestant.consumers }, () =>
@@ -47,7 +47,7 @@ async function measure({ size, leadingTasks = [], tasks: tasksFor }, contestant,
   const unlessCrashed = (promise) => Promise.race([promise, crashed]);
   try {
     await unlessCrashed(Promise.all(consumers.map((consumer) => once(consumer, 'message'))));
-    const caller = await connect(server.port, concurrency);
+    const caller = await connect(server.port, concurrencyPerWorker);
     const solve = (tasks) => unlessCrashed(Promise.all(Array.from({ length: callers }, () => caller.solve(tasks))));
     const tasks = tasksFor(contestant, scale);
     const warmUp = [...leadingTasks, ...tasks.slice(0, tasks.length / 10)];

@@ -38,7 +38,7 @@ export const LOADS = [
     name: 'unbatched',
     title: 'tiny tasks from 16 callers that each send one at a time, so that every task is a message',
     size: 2,
-    contestants: [{ name: 'remote', system: 'remote', consumers: 1, callers: 16, concurrency: 1 }],
+    contestants: [{ name: 'remote', system: 'remote', consumers: 1, callers: 16, concurrencyPerWorker: 1 }],
     tasks: (_, scale) => repeat(300 * scale, 0),
   },
 ];

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { count, lastValueFrom } from 'rxjs';
 import { createPool, pullFrom, solveWith } from '../../dist/node/index.js';
-import { openNatsQueue, remote, serve } from '../../dist/node/nats.js';
+import { createNatsQueue, remote, serve } from '../../dist/node/nats.js';
 import { startNatsServer } from '../../test/support/nats/nats-server.mjs';
 import { startRedis } from '../../test/support/redis-server.mjs';
 
@@ -23,10 +23,10 @@ export const SYSTEMS = {
   remote: {
     startServer: startNatsServer,
     consume: async (port, size) => serve(await startPool(size), natsAt(port)).ready,
-    connect: (port, concurrency) => ({
+    connect: (port, concurrencyPerWorker) => ({
       async solve(tasks) {
         const results = await lastValueFrom(
-          pullFrom(tasks).pipe(solveWith(remote(natsAt(port)), { concurrency }), count()),
+          pullFrom(tasks).pipe(solveWith(remote(natsAt(port)), { concurrencyPerWorker }), count()),
         );
         if (results !== tasks.length) throw new Error(`${tasks.length} tasks had ${results} results`);
       },
@@ -38,11 +38,11 @@ export const SYSTEMS = {
     startServer: startNatsServer,
     async consume(port, size) {
       const pool = await startPool(size);
-      const { scheduler, ...hooks } = openNatsQueue(natsAt(port)).consume();
+      const { scheduler, ...hooks } = createNatsQueue(natsAt(port)).consume();
       pool.solve(scheduler, hooks).subscribe();
     },
     connect(port) {
-      const queue = openNatsQueue(natsAt(port));
+      const queue = createNatsQueue(natsAt(port));
       return {
         async solve(tasks) {
           await queue.addAll(tasks);

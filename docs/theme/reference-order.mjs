@@ -42,14 +42,23 @@ export const USES = {
   ],
   'Watch a pool': ['PoolStatus', 'showProgress', 'report', 'trace', 'rearguard/otel'],
   'Resume a job': ['rearguard/journal'],
-  'Use many machines': ['openNatsQueue', 'NatsQueue', 'rearguard/nats'],
+  'Use many machines': ['createNatsQueue', 'NatsQueue', 'rearguard/nats'],
   'Come from threads.js': ['rearguard/threads'],
   'Test and bundle': ['rearguard/testing', 'bundleWorkers'],
 };
 
 /** The sections of a long list of options. */
 export const OPTION_TOPICS = {
-  'Tasks and workers': ['scheduler', 'worker', 'solver', 'spread', 'size', 'concurrency', 'workerData', 'signal'],
+  'Tasks and workers': [
+    'scheduler',
+    'worker',
+    'solver',
+    'spread',
+    'size',
+    'concurrencyPerWorker',
+    'workerData',
+    'signal',
+  ],
   'Many machines': ['connection', 'ackWait', 'replicas'],
   Results: ['ordered', 'processResult', 'processConcurrency', 'onOutcome', 'onProgress', 'total'],
   Failures: ['retry', 'timeout', 'gracePeriod', 'deadLetters', 'maxCrashes', 'rerun', 'journal', 'id'],

@@ -35,13 +35,17 @@ export function markTasks<T>({
       key: key ? key(task) : NO_KEY,
       priority: priority ? finite(priority(task)) : 0,
       timeout: timeout?.(task),
-      transfer: transferList && list(transferList(task)),
+      transferList: transferList && list(transferList(task)),
     }));
 }
 
-function list(transfer: TransferList): TransferList {
-  if (Array.isArray(transfer)) return transfer;
-  throw new OptionError('transferList', transfer, `transferList must return an array: got ${describeValue(transfer)}`);
+function list(transferList: TransferList): TransferList {
+  if (Array.isArray(transferList)) return transferList;
+  throw new OptionError(
+    'transferList',
+    transferList,
+    `transferList must return an array: got ${describeValue(transferList)}`,
+  );
 }
 
 function finite(priority: number): number {

@@ -41,7 +41,7 @@ export class DispatchState implements QueueContext {
   /** With shared memory, the pool sees which tasks are running, and can revoke the others from a blocked worker. */
   readonly sharesMemory: boolean = typeof SharedArrayBuffer !== 'undefined';
   serializer: PoolSerializer | undefined;
-  /** Number of tasks that the pool runs at a time: `size.max × concurrency`. */
+  /** Number of tasks that the pool runs at a time: `size.max × concurrencyPerWorker`. */
   slots: number;
   isPaused = false;
   rateLimiter: RateLimiter | undefined;
@@ -89,10 +89,10 @@ export class DispatchState implements QueueContext {
     this.control = workers;
     this.observers = observers;
     this.post = post;
-    this.concurrency = options.concurrency;
+    this.concurrency = options.concurrencyPerWorker;
     this.queueCapacity = options.queueCapacity ?? DEFAULT_QUEUE_CAPACITY;
     this.serializer = options.serializer;
-    this.slots = options.size.max * options.concurrency;
+    this.slots = options.size.max * options.concurrencyPerWorker;
     this.rateLimiter = options.rate && new RateLimiter(options.rate);
     this.timers = new TimerQueue(clock, (at) => post(() => this.timers.runDue(at)));
   }

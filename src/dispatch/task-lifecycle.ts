@@ -45,7 +45,7 @@ function createTask(state: DispatchState, stream: TaskStream, value: unknown, ma
   if (parent) counters.enqueued++;
   else counters.pulled++;
   if (task.timeout !== undefined) stream.hasTimeouts = true;
-  if (marks?.transfer) setTransferList(state, stream, task, marks.transfer);
+  if (marks?.transferList) setTransferList(state, stream, task, marks.transferList);
   return task;
 }
 
@@ -73,13 +73,14 @@ export function enqueue(
 }
 
 export function enqueueCall(state: DispatchState, stream: TaskStream, value: unknown, settings: CallSettings): void {
-  const { transfer, delay } = settings;
+  const { transferList, delay } = settings;
   const wrapper = unwrapMove(value);
   const marked = wrapper?.list ?? movedArguments(value);
   const task = createTask(state, stream, wrapper ? wrapper.value : value, settings.marks);
   task.timeout = settings.timeout;
   task.maxCrashes = settings.maxCrashes ?? task.maxCrashes;
-  if (marked || transfer?.length) setTransferList(state, stream, task, [...(marked ?? []), ...(transfer ?? [])]);
+  if (marked || transferList?.length)
+    setTransferList(state, stream, task, [...(marked ?? []), ...(transferList ?? [])]);
   stream.handlers.onQueued?.(task);
   if (settings.cancellable) {
     stream.cancellable ??= new Map();

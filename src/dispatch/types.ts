@@ -15,7 +15,7 @@ import type { ObserverHub } from './observer-hub.js';
 /** The options of a pool that concern the dispatcher. See `PoolOptions`. */
 export interface DispatchOptions {
   readonly size: { readonly max: number };
-  readonly concurrency: number;
+  readonly concurrencyPerWorker: number;
   readonly maxConcurrency?: number | undefined;
   readonly batch: 'auto' | number;
   readonly queueCapacity: number | undefined;
@@ -105,7 +105,7 @@ export interface CallSettings {
   readonly marks: Marks | undefined;
   readonly timeout: number | undefined;
   readonly maxCrashes: number | undefined;
-  readonly transfer: TransferList | undefined;
+  readonly transferList: TransferList | undefined;
   readonly delay: number | undefined;
   /** `cancelCalls` may be called for it. */
   readonly cancellable: boolean;

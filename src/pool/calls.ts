@@ -220,7 +220,7 @@ class CallStream implements StreamHandlers {
 
   add(value: unknown, call: Call): void {
     const { dispatcher, observers } = this.pool;
-    const { signal, key = NO_KEY, priority = 0, timeout, transfer, delay, maxCrashes, onProgress } = call.options;
+    const { signal, key = NO_KEY, priority = 0, timeout, transferList, delay, maxCrashes, onProgress } = call.options;
     const index = this.nextIndex++;
     this.calls.set(index, call);
     this.owner.pending++;
@@ -229,9 +229,10 @@ class CallStream implements StreamHandlers {
     if (queueTimeout) this.limitWait(index, queueTimeout);
     observers.called(this.id, index);
     dispatcher.call(this.id, value, {
-      marks: key !== NO_KEY || priority !== 0 ? { key, priority, timeout: undefined, transfer: undefined } : undefined,
+      marks:
+        key !== NO_KEY || priority !== 0 ? { key, priority, timeout: undefined, transferList: undefined } : undefined,
       timeout,
-      transfer,
+      transferList,
       delay,
       maxCrashes,
       cancellable: (signal ?? onProgress ?? queueTimeout) !== undefined,

@@ -38,7 +38,7 @@ export const cloneRulesOf = ({ checkClones, isolation }: CheckedPoolOptions): Cl
  * @throws OptionError: `workerData` cannot be cloned, so no worker could receive it.
  */
 export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoolOptions): OpenLink {
-  const { concurrency, startTimeout, recycle, spread, serializer } = options;
+  const { concurrencyPerWorker: concurrency, startTimeout, recycle, spread, serializer } = options;
   const reportsMemory = (recycle.maxHeapMb ?? recycle.maxRssMb) !== undefined;
   const rules = cloneRulesOf(options);
   if (worker.kind === 'external') return worker.links(rules);

@@ -52,7 +52,7 @@ export class PoolEngine {
     this.parts = { ...context, ...createTopology(context) };
     this.shutdown = new Shutdown(this.parts);
     this.waiting = new WaitingForWorkers(this.parts);
-    this.throughput = new ThroughputMeter(clock.now(), options.concurrency);
+    this.throughput = new ThroughputMeter(clock.now(), options.concurrencyPerWorker);
     this.phase$ = this.shutdown.phase$.pipe(audit(() => this.changed$));
 
     const { observers, workers, dispatcher } = this.parts;

@@ -101,7 +101,7 @@ export class RunningTask implements TaskContext {
   }
 
   /** Bound like `enqueue`. */
-  get report(): (value: unknown) => void {
+  get reportProgress(): (value: unknown) => void {
     return (value) => {
       if (this.settled || this.cancellation) return;
       this.progress ??= new ProgressThrottle(this.worker.env, this.worker.outbox, this.lease);

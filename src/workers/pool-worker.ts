@@ -34,7 +34,7 @@ const STABLE_MS = 1_000;
 export interface WorkerConfig {
   readonly open: OpenLink;
   /** Number of tasks that a worker runs concurrently. */
-  readonly concurrency: number;
+  readonly concurrencyPerWorker: number;
   readonly recycle: Recycle;
   readonly stopTimeout: number;
   /** The clock for timers that must not keep the process alive. */
@@ -209,8 +209,8 @@ export class PoolWorker {
 
   /** A retiring worker accepts no tasks, so one long task leaves the rest of its capacity unused. */
   private recycleTimeout(): Observable<LifeEvent> {
-    const { concurrency, backgroundClock } = this.config;
-    if (concurrency === 1) return EMPTY;
+    const { concurrencyPerWorker, backgroundClock } = this.config;
+    if (concurrencyPerWorker === 1) return EMPTY;
     return merge(
       timer(DELAYED_MS, backgroundClock).pipe(map(() => ({ type: 'delayed' }) as const)),
       timer(OVERDUE_MS, backgroundClock).pipe(

@@ -41,7 +41,7 @@ it.concurrent.for<[string, object, object]>([
   ['two of them, although failed tasks are retried', { size: 1, retryFailed: true }, { 5: kills, 7: kills }],
   [
     'after a while, on the main thread',
-    { size: 4, concurrency: 8, isInline: true },
+    { size: 4, concurrencyPerWorker: 8, isInline: true },
     { 40: { ...kills, blocksMs: 100 } },
   ],
 ])('tasks that kill the process fail, and no others: %s', { timeout: TIME_LIMIT }, async (given, { expect }) => {

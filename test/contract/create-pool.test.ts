@@ -72,7 +72,7 @@ describeContract((hire) => {
   });
 
   it('runs the calls of a key one after the other', async () => {
-    const crew = hire({ concurrency: 3 });
+    const crew = hire({ concurrencyPerWorker: 3 });
     const pool = crew.open();
     await Promise.all(jobs(10).map((job) => pool.run(job, { key: 'one' })));
     expect([crew.all('start'), crew.peak()]).toEqual([range(10), 1]);
@@ -109,7 +109,7 @@ describeContract((hire) => {
   });
 
   it('broadcasts once to each worker, also to one that starts later', async () => {
-    const pool = hire({ concurrency: 2 }).open();
+    const pool = hire({ concurrencyPerWorker: 2 }).open();
     pool.broadcast('a');
     expect(await pool.run({ n: 0, answer: 'heard' })).toEqual(['a']);
     pool.broadcast('b');

@@ -83,7 +83,7 @@ describeContract((hire) => {
   );
 
   it('gives up a task that has lost maxCrashes workers, but not those that ran beside it', async () => {
-    const crew = hire({ concurrency: 2 });
+    const crew = hire({ concurrencyPerWorker: 2 });
     const deadLetters = letterBox();
     const tasks: Job[] = [
       { n: 0, fault: 'exit', gate: 1 },

@@ -58,7 +58,7 @@ describeContract((hire) => {
   });
 
   it('holds results back with ordered', async () => {
-    const crew = hire({ concurrency: 2 });
+    const crew = hire({ concurrencyPerWorker: 2 });
     const results = all(crew.mission([{ n: 0, gate: 1 }, ...jobs(10).slice(1)], { ordered: true }));
     await crew.seen('end', 9);
     crew.openGate(1);
@@ -66,7 +66,7 @@ describeContract((hire) => {
   });
 
   it.each([1, 2])('runs %i of a key at a time', async (concurrency) => {
-    const crew = hire({ concurrency: 6 });
+    const crew = hire({ concurrencyPerWorker: 6 });
     const results = all(crew.mission(jobs(20, { gate: 1 }), { key: parity, perKey: { concurrency } }));
     await crew.seen('start', 2 * concurrency);
     expect(sorted(crew.all('start'))).toEqual(range(2 * concurrency));
@@ -76,7 +76,7 @@ describeContract((hire) => {
   });
 
   it('keeps the order of a key through retries', async () => {
-    const crew = hire({ concurrency: 2 });
+    const crew = hire({ concurrencyPerWorker: 2 });
     await all(
       crew.mission(jobs(3, { fault: 'throw', times: 1 }), { key: () => 'one', retry: { attempts: 2, delay: 2 } }),
     );
@@ -99,7 +99,7 @@ describeContract((hire) => {
     ['rate', { rate: { limit: 4, interval: HOUR } }],
     ['perKey.rate', { key: parity, perKey: { rate: { limit: 2, interval: HOUR } } }],
   ])('hands out no more than %s allows', async (_, options) => {
-    const pool$ = hire({ concurrency: 2 }).mission(jobs(10), options);
+    const pool$ = hire({ concurrencyPerWorker: 2 }).mission(jobs(10), options);
     const subscription = pool$.subscribe();
     expect(await until(pool$.status$, ({ done }) => done >= 4)).toMatchObject({ done: 4, queued: 6 });
     subscription.unsubscribe();
@@ -120,7 +120,7 @@ describeContract((hire) => {
 
   it('emits all results of a task before those of the next with ordered', async () => {
     const tasks = [3, 0, 2].map((values, n) => ({ n, values }));
-    expect(await all(hire({ concurrency: 3 }).mission(tasks, { ordered: true }))).toEqual([
+    expect(await all(hire({ concurrencyPerWorker: 3 }).mission(tasks, { ordered: true }))).toEqual([
       '0.0',
       '0.1',
       '0.2',

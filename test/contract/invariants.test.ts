@@ -16,9 +16,9 @@ describeContract((hire) => {
     expect(status).toMatchObject({ pulled: 1_500, done: 1_485, failed: 15, total: 1_500, lostWorkers: 0 });
   });
 
-  it('pulls no further ahead than queueCapacity + size × concurrency', async () => {
+  it('pulls no further ahead than queueCapacity + size × concurrencyPerWorker', async () => {
     const scheduler = endlessJobs();
-    const pool$ = hire({ concurrency: 2 }).mission(scheduler, { queueCapacity: 5 });
+    const pool$ = hire({ concurrencyPerWorker: 2 }).mission(scheduler, { queueCapacity: 5 });
     const ahead: number[] = [];
     let settled = 0;
     pool$.observe({

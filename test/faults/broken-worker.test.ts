@@ -28,12 +28,12 @@ function open(behavior: Behavior, options: PoolOptions) {
 describe('with one broken worker of four and three attempts, no task fails', () => {
   it.each<[string, Behavior, PoolOptions, SolveOptions<number, number>]>([
     ['it throws', {}, {}, {}],
-    ['it rejects, with concurrency', { failMs: 0 }, { concurrency: 3 }, {}],
+    ['it rejects, with concurrencyPerWorker', { failMs: 0 }, { concurrencyPerWorker: 3 }, {}],
     ['it fails slowly', { failMs: 100, startMs: 1_000 }, {}, {}],
     ['tasks take seconds', { taskMs: 5_000 }, {}, {}],
     ['the others take seconds to start', { startMs: 5_000 }, {}, {}],
     ['retries have a delay', { startMs: 500 }, {}, { retry: { ...retry, delay: 20 } }],
-    ['tasks have keys', {}, { concurrency: 2 }, { key: (task) => task % 7 }],
+    ['tasks have keys', {}, { concurrencyPerWorker: 2 }, { key: (task) => task % 7 }],
     ['tasks have priorities', {}, {}, { priority: (task) => task % 3 }],
     ['results are ordered', { failMs: 0 }, {}, { ordered: true }],
   ])('in a stream and in calls: %s', async (_, behavior, poolOptions, options) => {
@@ -48,8 +48,8 @@ describe('with one broken worker of four and three attempts, no task fails', () 
     expect(called).toEqual(tasks);
   });
 
-  it.each([1, 2])('in an ordered stream of generators, with concurrency %d', async (concurrency) => {
-    const pool = open({ failMs: 50, results: 30 }, { concurrency });
+  it.each([1, 2])('in an ordered stream of generators, with concurrencyPerWorker %d', async (concurrencyPerWorker) => {
+    const pool = open({ failMs: 50, results: 30 }, { concurrencyPerWorker });
     const some = tasks.slice(0, 20);
     const results = await all(pool.solve(some, { retry, ordered: true, resultCapacity: 16 }));
     expect(results).toEqual(some.flatMap((task) => new Array(30).fill(task)));

@@ -75,7 +75,7 @@ it('hands back what waited behind the task in the same message, with no attempt 
 
 it('blames nobody but those that ran when a worker with several tasks at a time exits', async () => {
   const held = gate();
-  const pool = open({ size: 1, concurrency: 2, batch: 6 });
+  const pool = open({ size: 1, concurrencyPerWorker: 2, batch: 6 });
   const turns = [
     { do: 'never', gate: held.cells },
     { do: 'echo', value: 'neighbour' },

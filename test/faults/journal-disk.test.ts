@@ -39,7 +39,7 @@ it('a failed write ends the run, delivers nothing that is not stored, and leaves
   expect((await run()).ran).toEqual(all.slice(done));
 });
 
-it('flushes each write after syncMs, even during a slow flush, and ends the run if a flush fails', async () => {
+it('flushes each write after syncInterval, even during a slow flush, and ends the run if a flush fails', async () => {
   const pending: ((error: Error) => void)[] = [];
   const flush = vi.spyOn(fs, 'fdatasync').mockImplementation((_, done) => void pending.push(done));
   syncBuiltinESMExports();
@@ -47,7 +47,7 @@ it('flushes each write after syncMs, even during a slow flush, and ends the run 
     flush.mockRestore();
     syncBuiltinESMExports();
   });
-  const { error } = await job({ scheduler, journal: { syncMs: 1 } }).run({
+  const { error } = await job({ scheduler, journal: { syncInterval: 1 } }).run({
     async solve(task, { signal }) {
       await waitUntil(() => signal.aborted || pending.length >= Number(task));
       if (Number(task) >= 2) for (const reject of pending) reject(new Error('EIO'));

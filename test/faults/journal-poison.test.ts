@@ -44,7 +44,7 @@ async function afterACrash(left: Partial<Evidence>, options: Options = {}) {
 
 describe.each<[string, Options]>([
   ['batches', { batch: 8 }],
-  ['concurrency', { concurrency: 4 }],
+  ['concurrencyPerWorker', { concurrencyPerWorker: 4 }],
   ['order and keys', { ordered: true, key: (task) => task % 3 }],
 ])('after a crash, with %s', (_, options) => {
   it('a task is noted before it begins, and none is a suspect yet', async () => {

@@ -30,8 +30,8 @@ it('rejects a run() whose task has moved away before', async () => {
   await using pool = open({ size: 1 });
   const bytes = new Uint8Array(LARGE);
   const task = { do: 'byteLength', buffer: bytes.buffer, bytes };
-  expect(await pool.run(task, { transfer: [bytes.buffer] })).toBe(LARGE);
-  await expect(pool.run(task, { transfer: [bytes.buffer] })).rejects.toBeInstanceOf(TaskError);
+  expect(await pool.run(task, { transferList: [bytes.buffer] })).toBe(LARGE);
+  await expect(pool.run(task, { transferList: [bytes.buffer] })).rejects.toBeInstanceOf(TaskError);
   expect(await pool.run({ do: 'echo', value: 'after' })).toBe('after');
 });
 
@@ -74,6 +74,6 @@ it.each([
 
 it('fails a task that is to move what cannot be moved', async () => {
   await using pool = open({ size: 1 });
-  await expect(pool.run({ do: 'echo', value: 1 }, { transfer: [{}] })).rejects.toBeInstanceOf(TaskError);
+  await expect(pool.run({ do: 'echo', value: 1 }, { transferList: [{}] })).rejects.toBeInstanceOf(TaskError);
   expect(await pool.run({ do: 'echo', value: 'after' })).toBe('after');
 });

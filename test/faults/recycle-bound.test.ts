@@ -20,13 +20,16 @@ it('with maxTasks: 1 each task has a worker of its own', async () => {
   expect(await closed(pool)).toMatchObject({ done: 15, retried: 0, lostWorkers: 0 });
 });
 
-it.each([1, 4])('no worker of three runs more than 10 of 100 short tasks, with concurrency %i', async (concurrency) => {
-  const pool = open({ size: 3, concurrency, recycle: { maxTasks: 10 } });
-  const results = await all(pool.solve(contexts(100)));
-  expect(results).toHaveLength(100);
-  expect(Math.max(...shares(results))).toBeLessThanOrEqual(10);
-  expect(await closed(pool)).toMatchObject({ done: 100, retried: 0, lostWorkers: 0 });
-});
+it.each([1, 4])(
+  'no worker of three runs more than 10 of 100 short tasks, with concurrencyPerWorker %i',
+  async (concurrencyPerWorker) => {
+    const pool = open({ size: 3, concurrencyPerWorker, recycle: { maxTasks: 10 } });
+    const results = await all(pool.solve(contexts(100)));
+    expect(results).toHaveLength(100);
+    expect(Math.max(...shares(results))).toBeLessThanOrEqual(10);
+    expect(await closed(pool)).toMatchObject({ done: 100, retried: 0, lostWorkers: 0 });
+  },
+);
 
 it('attempts that fail count, too', async () => {
   const seen: number[] = [];

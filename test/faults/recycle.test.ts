@@ -51,7 +51,7 @@ it('by heap, as soon as an answer tells of it', async () => {
 
 it('lets the old one finish what it has', async () => {
   const held = gate();
-  const pool = open({ size: 1, concurrency: 2, recycle: { maxTasks: 2 } });
+  const pool = open({ size: 1, concurrencyPerWorker: 2, recycle: { maxTasks: 2 } });
   const long = pool.run({ do: 'waitThere', gate: held.cells });
   await held.arrived(1);
   expect(await pool.run({ do: 'echo', value: 'first' })).toBe('first');

@@ -34,7 +34,7 @@ it.each([
   ['returns a worker', WorkerWrapper],
   ['promises a worker', later],
 ])('ends a pool whose function with a parameter %s, and says which form works', async (_, worker) => {
-  const pool = createPool(worker as never, { size: 2, concurrency: 2 });
+  const pool = createPool(worker as never, { size: 2, concurrencyPerWorker: 2 });
   for (const task of [1, 2, 3]) {
     const error = await pool.run(task).catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(SpawnError);

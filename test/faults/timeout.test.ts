@@ -69,7 +69,7 @@ it.each(['spin', 'never'])(
 );
 
 it('blames nobody who ran beside it in the same worker', async () => {
-  const pool = open({ size: 1, concurrency: 2, gracePeriod: 800 });
+  const pool = open({ size: 1, concurrencyPerWorker: 2, gracePeriod: 800 });
   const held = gate();
   const neighbour = pool.run({ do: 'waitThere', gate: held.cells });
   await held.arrived(1);

@@ -53,7 +53,7 @@ describe('by default', () => {
   });
 
   it('warns about progress', async () => {
-    await using pool = createPool(inlineWorker((_: number, context) => context.report(value)));
+    await using pool = createPool(inlineWorker((_: number, context) => context.reportProgress(value)));
     await pool.run(1);
     expectWarning('progress.to is an Empty');
   });

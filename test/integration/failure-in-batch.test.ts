@@ -113,9 +113,12 @@ it.each<[number | 'always', Options]>([
   [1000, { processResult: nextTurn }],
   ['always', {}],
   ['always', { processResult: nextTurn, ordered: true }],
-])('a journal (syncMs %s, %o) gives the results before a failure, and the others next time', async (syncMs, rest) => {
-  const options = { ...rest, id: String, journal: fileJournal(join(folder(), 'job.journal'), { syncMs }) };
-  expect(await seen(subscribe, open(), options)).toEqual([...before, ERROR]);
-  const again = await seen(subscribe, open(inlineWorker((task: number) => task)), options);
-  expect(new Set(again)).toEqual(new Set(tasks.slice(BAD)));
-});
+])(
+  'a journal (syncInterval %s, %o) gives the results before a failure, and the others next time',
+  async (syncInterval, rest) => {
+    const options = { ...rest, id: String, journal: fileJournal(join(folder(), 'job.journal'), { syncInterval }) };
+    expect(await seen(subscribe, open(), options)).toEqual([...before, ERROR]);
+    const again = await seen(subscribe, open(inlineWorker((task: number) => task)), options);
+    expect(new Set(again)).toEqual(new Set(tasks.slice(BAD)));
+  },
+);

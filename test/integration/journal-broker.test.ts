@@ -128,24 +128,27 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     expect([run.ending, answersOf(messages)]).toEqual(['complete', messages.map(() => 'cancelled')]);
   });
 
-  it.each([1_000, 'always'] as const)('gives back what a failing disk has not stored (syncMs: %s)', async (syncMs) => {
-    const { pool, path, run } = consumer({ ordered });
-    await run([]);
-    failWrites(path, 0);
-    const messages = upTo(10).map(messageOf);
-    await expect(run(messages, { syncMs })).rejects.toThrow('no space');
-    expect(answersOf(messages)).toEqual(messages.map(() => 'cancelled'));
-    await pool.close();
-  });
+  it.each([1_000, 'always'] as const)(
+    'gives back what a failing disk has not stored (syncInterval: %s)',
+    async (syncInterval) => {
+      const { pool, path, run } = consumer({ ordered });
+      await run([]);
+      failWrites(path, 0);
+      const messages = upTo(10).map(messageOf);
+      await expect(run(messages, { syncInterval })).rejects.toThrow('no space');
+      expect(answersOf(messages)).toEqual(messages.map(() => 'cancelled'));
+      await pool.close();
+    },
+  );
 });
 
 it.each([1_000, 'always'] as const)(
-  'a redelivery keeps its position in an ordered stream (syncMs: %s)',
-  async (syncMs) => {
+  'a redelivery keeps its position in an ordered stream (syncInterval: %s)',
+  async (syncInterval) => {
     const acknowledged: number[] = [];
     const { pool, run, solved } = consumer({ ordered: true, onOutcome: ({ task }) => acknowledged.push(task.n) });
     const numbers = [1, 2, 1, 3, 2, 3, BAD, 4, BAD, 5];
-    await run(numbers.map(messageOf), { syncMs });
+    await run(numbers.map(messageOf), { syncInterval });
     expect([acknowledged, solved]).toEqual([numbers, [...new Set(numbers)]]);
     await pool.close();
   },
@@ -160,7 +163,7 @@ it('ends the stream if onOutcome closes the pool after a write to the disk', asy
       void pool.close({ waiting: 'cancel' });
     },
   });
-  const settings = { ...options({ syncMs: 'always' }), resultCapacity: 1, onInterrupted: () => undefined };
+  const settings = { ...options({ syncInterval: 'always' }), resultCapacity: 1, onInterrupted: () => undefined };
   const run = collect(pool.solve([0, 1].map(messageOf), settings));
   await waitUntil(() => run.ending);
   expect(statuses).toEqual(['done', 'cancelled']);

@@ -19,8 +19,8 @@ describe('a task without an id', () => {
     ['if id returns nothing', { id: (task) => (isBad(task) ? (undefined as never) : String(task)) }],
     ['in order', { ordered: true, size: 2, batch: 4, resultCapacity: 2 }],
     ['in order, among stored results', { ordered: true, resultCapacity: 2, journal: { replay: 'results' } }],
-    ['with keys', { key: (task) => Number(task) % 2, concurrency: 3 }],
-    ['if results wait for the disk', { journal: { syncMs: 'always' }, batch: 8 }],
+    ['with keys', { key: (task) => Number(task) % 2, concurrencyPerWorker: 3 }],
+    ['if results wait for the disk', { journal: { syncInterval: 'always' }, batch: 8 }],
   ])('fails alone, in each run: %s', async (_, options) => {
     const { run, path } = job({ id: throwing, ...options });
     for (const count of [10, 20]) {

@@ -296,8 +296,8 @@ describe('a stream that could not go on is refused at once:', () => {
 
   it.each<[object, RegExp]>([
     [{ replay: 'all' }, /replay must be one of none, results: got "all"/],
-    [{ syncMs: 0 }, /syncMs must be a number of milliseconds above 0/],
-    [{ sync: 1 }, /unknown option "sync": allowed are replay, retryFailed, repeatedIds, syncMs, job, force/],
+    [{ syncInterval: 0 }, /syncInterval must be a number of milliseconds above 0/],
+    [{ sync: 1 }, /unknown option "sync": allowed are replay, retryFailed, repeatedIds, syncInterval, job, force/],
   ])('%o', (options, message) => {
     expect(() => fileJournal('x', options)).toThrow(message);
   });

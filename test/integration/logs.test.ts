@@ -79,7 +79,7 @@ it('each line says who printed it, where and when, and comes before the result o
 
 describe('with several tasks at a time in a worker, a line names its own task', () => {
   it('after an await', async () => {
-    const { pool, lines } = listening({ concurrency: 2 });
+    const { pool, lines } = listening({ concurrencyPerWorker: 2 });
     const held = gate();
     const calls = ['a', 'b'].map((name) => pool.run({ do: 'printAround', gate: held.cells, name }));
     await held.arrived(2);
@@ -93,7 +93,7 @@ describe('with several tasks at a time in a worker, a line names its own task', 
   });
 
   it('in a generator that has waited for its consumer', async () => {
-    const { pool, lines } = listening({ concurrency: 2 });
+    const { pool, lines } = listening({ concurrencyPerWorker: 2 });
     const tasks = ['a', 'b'].map((name) => ({ do: 'printEach', count: 50, name }));
     for await (const _ of pool.iterate(tasks, { resultCapacity: 2 }));
     expect([texts(lines, 0), texts(lines, 1)]).toEqual(
@@ -103,7 +103,7 @@ describe('with several tasks at a time in a worker, a line names its own task', 
   });
 
   it('in a listener of its signal', async () => {
-    const { pool, lines } = listening({ concurrency: 2 });
+    const { pool, lines } = listening({ concurrencyPerWorker: 2 });
     const held = gate();
     const stops = new AbortController();
     const calls = [{}, stops].map((options) => pool.run({ do: 'printWhenAborted', gate: held.cells }, options));
@@ -120,7 +120,7 @@ describe('with several tasks at a time in a worker, a line names its own task', 
 
   it('and those of a hook name none', async () => {
     const teardown = { do: 'print', lines: ['tears down'] };
-    const { pool, lines } = listening({ concurrency: 2, workerData: { teardown } });
+    const { pool, lines } = listening({ concurrencyPerWorker: 2, workerData: { teardown } });
     await Promise.all([pool.run({ do: 'later' }), pool.run({ do: 'later' })]);
     await closed(pool);
     expect(texts(lines)).toEqual(['tears down']);

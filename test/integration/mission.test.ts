@@ -34,9 +34,9 @@ it.each([1, 3, 1_000])('keeps its promises with a fixed batch of %i', async (bat
   expect(sorted(results)).toEqual(numbers(700));
 });
 
-it('runs several tasks at a time in a worker with concurrency', async () => {
+it('runs several tasks at a time in a worker with concurrencyPerWorker', async () => {
   const tasks = Array.from({ length: 300 }, (_, value) => ({ do: value % 3 ? 'later' : 'echo', value }));
-  const { results } = await mission(tasks, { concurrency: 8 });
+  const { results } = await mission(tasks, { concurrencyPerWorker: 8 });
   expect(sorted(results)).toEqual(numbers(300));
 });
 

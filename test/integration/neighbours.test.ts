@@ -62,7 +62,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     });
 
     it('calls for the other slots of its worker go to an idle one', async () => {
-      await passBlockedTask(await warmPool({ size: 2, concurrency: 4 }), closedGate());
+      await passBlockedTask(await warmPool({ size: 2, concurrencyPerWorker: 4 }), closedGate());
     });
 
     it('the rest of its stream is solved', async () => {
@@ -143,7 +143,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
 
       it('with transfer', async () => {
         const pool = await warmPool({ size: 2 });
-        const calls = withBuffers().map((task) => pool.run(task, { transfer: [task.buffer] }).catch(textOf));
+        const calls = withBuffers().map((task) => pool.run(task, { transferList: [task.buffer] }).catch(textOf));
         expect(await Promise.all(calls)).toEqual(expected);
       });
 

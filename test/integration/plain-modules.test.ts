@@ -33,7 +33,7 @@ describe.each(['thread', 'process'] as const)('a plain module in a %s', (isolati
   const cells = () => gate(isolation === 'process' ? isolation : undefined);
 
   it('gets one argument, offers its names, and is ended when its task is aborted', async () => {
-    const pool = open(plain, { isolation, concurrency: 2 });
+    const pool = open(plain, { isolation, concurrencyPerWorker: 2 });
     expect(await pool.run([1, 2])).toEqual([[1, 2]]);
     await expect(pool.run(1, { solver: 'spun' })).rejects.toThrow('one of fill, spin, waitOnce: got "spun"');
     const [waits, spins, controller] = [cells(), cells(), new AbortController()];
@@ -115,12 +115,12 @@ it.each([
 });
 
 it('moves nothing to a worker that is about to be ended', async () => {
-  const pool = open(plain, { concurrency: 2 });
+  const pool = open(plain, { concurrencyPerWorker: 2 });
   const [spins, controller, bytes] = [gate(), new AbortController(), new Uint8Array(2 ** 18)];
   pool.run(spins.cells, { solver: 'spin', signal: controller.signal }).catch(() => undefined);
   await spins.arrived(1);
   controller.abort();
-  expect(await pool.run(bytes, { solver: 'fill', transfer: [bytes.buffer] })).toHaveLength(2 ** 18);
+  expect(await pool.run(bytes, { solver: 'fill', transferList: [bytes.buffer] })).toHaveLength(2 ** 18);
 });
 
 it('keeps the listeners of a file from the end that never comes', async () => {

@@ -71,7 +71,7 @@ describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (
     expect(results.map(({ bytes }, at) => tasks[at]?.value.bytes.equals(bytes))).not.toContain(false);
     expect(new Set(results.map(({ bytes }) => bytes.buffer)).size).toBe(6);
     const bytes = new Uint8Array(200_000).fill(7);
-    const moved = await pool.run({ way: 'result', value: bytes }, { transfer: [bytes.buffer] });
+    const moved = await pool.run({ way: 'result', value: bytes }, { transferList: [bytes.buffer] });
     expect((moved as Uint8Array).at(-1)).toBe(7);
   });
 
@@ -193,7 +193,7 @@ it('what it leaves as it is can be moved, and is checked', async () => {
   const worker = inlineWorker((port: unknown) => (port as { close(): void }).close(), { serializer });
   await using pool = createPool(worker, { size: 1, serializer, checkClones: true });
   const { port1 } = new MessageChannel();
-  await pool.run(port1, { transfer: [port1] });
+  await pool.run(port1, { transferList: [port1] });
   await expect(pool.run(new Money(1))).rejects.toThrow('task[0] is a Money');
 });
 

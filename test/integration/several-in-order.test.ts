@@ -26,10 +26,10 @@ afterEach(() => pool?.close());
 describe('all results of a task, then those of the next', () => {
   it.each([
     ['one result has room', { resultCapacity: 1 }, {}],
-    ['two have room', { resultCapacity: 2 }, { concurrency: 2 }],
-    ['the first tasks could fill all the room there is', { resultCapacity: 20 }, { concurrency: 3 }],
+    ['two have room', { resultCapacity: 2 }, { concurrencyPerWorker: 2 }],
+    ['the first tasks could fill all the room there is', { resultCapacity: 20 }, { concurrencyPerWorker: 3 }],
     ['there is room for many', {}, {}],
-    ['tasks have keys', { resultCapacity: 5, key: ({ way }: Way) => way }, { concurrency: 2 }],
+    ['tasks have keys', { resultCapacity: 5, key: ({ way }: Way) => way }, { concurrencyPerWorker: 2 }],
     ['batches are long', { resultCapacity: 40 }, { batch: 10 }],
   ])('where %s', async (_, options: SolveOptions<Way, unknown>, crew) => {
     pool = open(crew);
@@ -37,7 +37,7 @@ describe('all results of a task, then those of the next', () => {
   });
 
   it('in every operator and consumer', async () => {
-    pool = open({ concurrency: 2 });
+    pool = open({ concurrencyPerWorker: 2 });
     const options = { ordered: true, resultCapacity: 7 } as const;
     expect(await all(from(mixed).pipe(solveWith(pool, options)))).toEqual(inOrder);
     expect(await all(workerPool({ scheduler: mixed, worker, size: 2, ...options }))).toEqual(inOrder);
@@ -102,7 +102,7 @@ describe('the first task has to run again while a later one holds the only worke
     ['a retry', 'throws', {}],
     ['a retry, in a batch', 'throws', { batch: 4 }],
     ['a retry, on a worker that is being recycled', 'throws', { recycle: { maxTasks: 2 } }],
-    ['a crash', 'crash', { concurrency: 2 }],
+    ['a crash', 'crash', { concurrencyPerWorker: 2 }],
   ])('memory stays bounded after %s', async (_, way, options) => {
     pool = open({ size: 1, ...options });
     const log = new Int32Array(new SharedArrayBuffer(12));
@@ -129,7 +129,7 @@ describe('the first task has to run again while a later one holds the only worke
 });
 
 it('a consumer that leaves leaves nothing behind', async () => {
-  pool = open({ concurrency: 2 });
+  pool = open({ concurrencyPerWorker: 2 });
   const endless = numbers(8).map((): Way => ({ way: 'numbers' }));
   const results = await all(pool.solve(endless, { ordered: true, resultCapacity: 4 }).pipe(take(50), toArray()));
   expect(results).toEqual([numbers(50)]);

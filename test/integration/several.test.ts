@@ -36,7 +36,7 @@ describe.each(['numbers', 'later', 'observable', 'nested'])('a task whose result
 });
 
 it('gives each of many tasks theirs', async () => {
-  pool = open({ size: 2, concurrency: 2 });
+  pool = open({ size: 2, concurrencyPerWorker: 2 });
   const tasks = numbers(300).map(
     (n): Way => ({ way: ['numbers', 'later', 'observable'][n % 3] as string, count: n % 7 }),
   );
@@ -132,7 +132,7 @@ it('does not hold time against a task in which it waits for its consumer', async
 });
 
 it('goes on in the other places of a worker while one waits', async () => {
-  pool = open({ concurrency: 2 });
+  pool = open({ concurrencyPerWorker: 2 });
   let release: () => void = () => undefined;
   const held = new Promise<void>((resolve) => {
     release = resolve;

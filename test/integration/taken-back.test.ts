@@ -85,7 +85,7 @@ it.each<[string, PoolOptions, SolveOptions<Deed, unknown>]>([
 
 it('tasks behind those that wait in both places of a worker are solved by another', async () => {
   const { held, passed } = gates();
-  const pool = open({ batch: 8, concurrency: 2, size: { min: 1, max: 2 } });
+  const pool = open({ batch: 8, concurrencyPerWorker: 2, size: { min: 1, max: 2 } });
   const waiting: Deed[] = [1, 2].map(() => ({ do: 'waitThere', gate: held.cells }));
   const results = all(pool.solve([...waiting, ...passing(passed, 30)]));
   await passed.arrived(30);

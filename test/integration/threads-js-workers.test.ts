@@ -50,7 +50,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
         (error: TaskError) => error.cause,
       );
     beforeAll(() => {
-      pool = open('module.worker.mjs', { spread: true, concurrency: 2 });
+      pool = open('module.worker.mjs', { spread: true, concurrencyPerWorker: 2 });
     });
     afterAll(async () => {
       await pool.close();

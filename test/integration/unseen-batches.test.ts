@@ -143,7 +143,12 @@ function programs(ways: readonly string[], canCrash: boolean): fc.Arbitrary<Prog
 
 const SETTINGS: [string, string, PoolOptions, readonly string[]][] = [
   ['default options', 'careless', { size: 2 }, WAYS],
-  ['concurrency', 'careless', { size: 1, concurrency: 4, batch: 16 }, WAYS.filter((way) => !AWAITING.includes(way))],
+  [
+    'concurrencyPerWorker',
+    'careless',
+    { size: 1, concurrencyPerWorker: 4, batch: 16 },
+    WAYS.filter((way) => !AWAITING.includes(way)),
+  ],
 ];
 
 const withSerializer = { serializer: carelessSerializer, env: { ...process.env, WITH_SERIALIZER: 'yes' } };
@@ -157,7 +162,7 @@ const POOLS = [
       canCrash: true,
     })),
   ),
-  ...SETTINGS.filter(([setting]) => setting !== 'concurrency').map(([setting, file, options, ways]) => ({
+  ...SETTINGS.filter(([setting]) => setting !== 'concurrencyPerWorker').map(([setting, file, options, ways]) => ({
     name: `a pool with a serializer and ${setting}`,
     open: (): CarelessPool => createPool(fixture(`${file}.worker.mjs`), { ...options, ...withSerializer }),
     ways,
@@ -222,7 +227,7 @@ it('a stream gives the same in long batches, and when a second one ends them', {
   );
 });
 
-it.each([{ size: 2 }, { concurrency: 4 }])(
+it.each([{ size: 2 }, { concurrencyPerWorker: 4 }])(
   'an inline solver may return the promise of a helper (%o)',
   async (options) => {
     const reused = new Int32Array(1);

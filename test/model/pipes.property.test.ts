@@ -59,10 +59,10 @@ function partsOf({ head, stages, shared, end }: Pipe): Part[] {
       outputs: 0,
     }));
   const ofStage = (stage: Stage): Part[] => {
-    const { size, concurrency, queueCapacity } = stage.kind === 'shared pool' ? shared : stage.crew;
+    const { size, concurrencyPerWorker, queueCapacity } = stage.kind === 'shared pool' ? shared : stage.crew;
     const isPool = stage.kind !== 'mapAsync';
-    const inputs = HIGH_MARK + size * concurrency + (isPool ? queueCapacity : 0);
-    const results = isPool ? stage.resultCapacity : size * concurrency;
+    const inputs = HIGH_MARK + size * concurrencyPerWorker + (isPool ? queueCapacity : 0);
+    const results = isPool ? stage.resultCapacity : size * concurrencyPerWorker;
     // The pause comes only when `observeOn` has passed on a value. By then the stage has emitted all that it held.
     const bursts = stage.after.filter(({ name }) => name === 'observeOn').length;
     const plain = concatMap((n: number) => resultsOf(stage, n));
@@ -125,7 +125,7 @@ async function run({ count, isAsync, head, stages, shared, end }: Pipe) {
     if (kind === 'solveWith') return solveWith(worker, { ...options, ...crew });
     if (kind === 'workerPool') return (scheduler) => workerPool({ ...options, ...crew, scheduler, worker });
     const project = async (n: number) => solve(n) as number;
-    const settings = { ordered: true, concurrency: crew.size * crew.concurrency };
+    const settings = { ordered: true, concurrency: crew.size * crew.concurrencyPerWorker };
     return most ? mapAsync((n) => from(solve(n) as AsyncIterable<number>), settings) : mapAsync(project, settings);
   };
   const stepsOf = (operators: Pipe['head']): Step[] => operators.map(({ name, k }) => OPERATORS[name](k));
@@ -145,8 +145,10 @@ const EMPTY_TASK_OVERTAKES: Pipe = {
   stages: [
     { kind: 'shared pool', resultBytes: undefined, most: 3, ms: [0, 1], after: [{ name: 'skip', k: 3 }] },
     { kind: 'workerPool', resultBytes: 1, most: undefined, ms: [3], after: [{ name: 'windowCount', k: 2 }] },
-  ].map((stage) => ({ ...stage, crew: { size: 1, concurrency: 2, queueCapacity: 5 }, resultCapacity: 2 }) as Stage),
-  shared: { size: 1, concurrency: 2, queueCapacity: 12 },
+  ].map(
+    (stage) => ({ ...stage, crew: { size: 1, concurrencyPerWorker: 2, queueCapacity: 5 }, resultCapacity: 2 }) as Stage,
+  ),
+  shared: { size: 1, concurrencyPerWorker: 2, queueCapacity: 12 },
   end: 'mapAsync',
 };
 
@@ -182,7 +184,7 @@ const arbitraryStream = fc.record({
     { minLength: 4, maxLength: 20, size: 'max' },
   ),
   size: fc.integer({ min: 1, max: 3 }),
-  concurrency: fc.integer({ min: 1, max: 2 }),
+  concurrencyPerWorker: fc.integer({ min: 1, max: 2 }),
   resultBytes: fc.constantFrom(1, 100, 1000, 8000),
   resultCapacity: fc.constantFrom(1, 3, 1024),
   ordered: fc.boolean(),
@@ -193,7 +195,7 @@ const arbitraryStream = fc.record({
 
 test('a stream ends with all its results, however few bytes of them may wait', async () => {
   await fc.assert(
-    fc.asyncProperty(arbitraryStream, async ({ tasks, size, concurrency, keyed, delay, end, ...limits }) => {
+    fc.asyncProperty(arbitraryStream, async ({ tasks, size, concurrencyPerWorker, keyed, delay, end, ...limits }) => {
       const taskAt = (at: number) => tasks[at] as (typeof tasks)[number];
       const textsOf = (at: number): string[] => {
         const { sizes, isGenerator } = taskAt(at);
@@ -228,7 +230,7 @@ test('a stream ends with all its results, however few bytes of them may wait', a
       const took = (text: string): void => void names.push(text.trim());
       const take = (text: string): Promise<void> => after(10).then(() => took(text));
       await inFakeTime(async () => {
-        const pool = createPool(worker, { size, concurrency });
+        const pool = createPool(worker, { size, concurrencyPerWorker });
         const all$ = range(tasks.length);
         if (end === 'iterate') for await (const text of pool.iterate(all$, options)) await take(text);
         else if (end === 'processResult') await pool.solve(all$, { ...options, processResult: take }).forEach(identity);

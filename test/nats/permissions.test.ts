@@ -1,7 +1,7 @@
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { createPool, workerPool } from 'rearguard';
-import { openNatsQueue, remote, serve } from 'rearguard/nats';
+import { createNatsQueue, remote, serve } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -61,7 +61,7 @@ describe('remote with the permissions of the guide', () => {
 describe('a queue with the permissions of the guide', () => {
   const EMPTY = { waiting: 0, held: 0, dead: 0 };
   function open(user: string) {
-    const queue = openNatsQueue<string>({ connection: site.as(user), name: 'texts', maxDeliveries: 2 });
+    const queue = createNatsQueue<string>({ connection: site.as(user), name: 'texts', maxDeliveries: 2 });
     onTestFinished(() => queue.close());
     return queue;
   }
@@ -70,7 +70,7 @@ describe('a queue with the permissions of the guide', () => {
   const take = async () => (await jetstream(await login('consumer')).consumers.get('RG_texts_TASKS', 'workers')).next();
 
   beforeAll(async () => {
-    await using queue = openNatsQueue({ connection: site.as('admin'), name: 'texts' });
+    await using queue = createNatsQueue({ connection: site.as('admin'), name: 'texts' });
     await queue.counts();
   });
 

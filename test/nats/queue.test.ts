@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { workerPool } from 'rearguard';
-import { type NatsQueue, type NatsQueueOptions, openNatsQueue } from 'rearguard/nats';
+import { createNatsQueue, type NatsQueue, type NatsQueueOptions } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -24,7 +24,7 @@ authorization { users: [{ user: all, password: p }, { user: noAck, password: p, 
 expectNoChildLeft();
 
 function open<T>(name: string, more: Partial<NatsQueueOptions<T>> = {}): NatsQueue<T> {
-  const queue = openNatsQueue<T>({ connection: server().url, name, ...more });
+  const queue = createNatsQueue<T>({ connection: server().url, name, ...more });
   onTestFinished(() => queue.close());
   return queue;
 }

@@ -9,7 +9,7 @@ const TOLERANCE_MS = 10;
 /** The first worker always exists, and usually holds several tasks when it crashes. */
 const crashScenarios = scenarios({
   client: { maxCrashes: mostly(3, oneOf(1)), resultCapacity: oneOf(undefined) },
-  pool: { size: oneOf(1, 2), concurrency: oneOf(1, 2, 3) },
+  pool: { size: oneOf(1, 2), concurrencyPerWorker: oneOf(1, 2, 3) },
   faults: crashes,
 }).filter(({ faults }) => faults.some(({ worker }) => worker === 1));
 
@@ -20,7 +20,7 @@ test('a crash costs an attempt only for the tasks that were running, and these r
     const blamed = [...retries.map(({ job }) => job), ...clients.flatMap(({ failed }) => failed)];
     // A task also counts as running while its result is being sent. Without shared memory, the pool cannot see what
     // was running, and blames a task only if it was alone.
-    const perCrash = scenario.hasSharedMemory ? scenario.pool.concurrency + 1 : 1;
+    const perCrash = scenario.hasSharedMemory ? scenario.pool.concurrencyPerWorker + 1 : 1;
     expect(blamed.length).toBeLessThanOrEqual(status.lostWorkers * perCrash);
     for (const execution of executions) {
       const together = [execution, ...execution.alongside.filter(({ worker }) => worker === execution.worker)];

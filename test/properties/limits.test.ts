@@ -19,14 +19,14 @@ import {
 const countUntil = (time: number, times: readonly (number | undefined)[]) =>
   times.filter((each) => Number(each) <= time).length;
 
-test('a stream has at most queueCapacity + size × concurrency unsettled tasks', () =>
+test('a stream has at most queueCapacity + size × concurrencyPerWorker unsettled tasks', () =>
   forAll(scenarios({ job: { failures }, pool: { queueCapacity: oneOf(1, 2, 5) }, actions: pauses }), 200, (trace) => {
-    const { queueCapacity, size, concurrency } = trace.scenario.pool;
+    const { queueCapacity, size, concurrencyPerWorker } = trace.scenario.pool;
     for (const { client, pulled } of trace.clients) {
       if (client.api === 'run') continue;
       const settledAt = client.jobs.map((job) => executionsOf(trace, [job]).at(-1)?.endedAt);
       const unsettled = pulled.map(({ at }, i) => i + 1 - countUntil(at, settledAt));
-      expect(Math.max(...unsettled)).toBeLessThanOrEqual(Number(queueCapacity) + maxOf(size) * concurrency);
+      expect(Math.max(...unsettled)).toBeLessThanOrEqual(Number(queueCapacity) + maxOf(size) * concurrencyPerWorker);
     }
   }));
 

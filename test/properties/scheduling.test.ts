@@ -58,7 +58,12 @@ test('streams get equal shares of the workers, whenever they start and however l
         startAt: fc.nat(600),
         jobs: oneOf(8, 20, 40).map((ms) => Array.from({ length: 1_200 / ms }, () => ({ id: '', ms }))),
       },
-      pool: { size: oneOf(1, 2), concurrency: oneOf(1), batch: oneOf('auto', 1), queueCapacity: oneOf(undefined) },
+      pool: {
+        size: oneOf(1, 2),
+        concurrencyPerWorker: oneOf(1),
+        batch: oneOf('auto', 1),
+        queueCapacity: oneOf(undefined),
+      },
     }).filter(({ clients }) => clients.length > 1),
     80,
     (trace) => {

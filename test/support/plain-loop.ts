@@ -38,7 +38,7 @@ export async function plainLoop(tasks: readonly CarelessTask[]): Promise<Ledger>
     const { results, reports, thrown } = ledger.of(task);
     const into = (list: unknown[]) => (value: unknown) => list.push(structuredClone(value));
     try {
-      const solved = await solve(structuredClone(task), { enqueue: into(queue), report: into(reports) });
+      const solved = await solve(structuredClone(task), { enqueue: into(queue), reportProgress: into(reports) });
       if (isObservable(solved)) solved.subscribe(into(results));
       else if (/generator/i.test(task.way)) for await (const value of solved) into(results)(value);
       else into(results)(solved);

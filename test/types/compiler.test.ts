@@ -22,10 +22,10 @@ const HEAD = `
  * option that the compiler has to name.
  */
 const MISTAKES: Record<string, readonly (readonly [code: string, message: string])[]> = {
-  'concurrency is misspelt': [
-    ['workerPool({ scheduler, worker, «concurency»: 2 })', "Did you mean to write 'concurrency'?"],
-    ['createPool(url, { «concurency»: 2 })', "Did you mean to write 'concurrency'?"],
-    ["of('a').pipe(solveWith(worker, { «concurency»: 2 }))", "Did you mean to write 'concurrency'?"],
+  'concurrencyPerWorker is misspelt': [
+    ['workerPool({ scheduler, worker, «concurencyPerWorker»: 2 })', "Did you mean to write 'concurrencyPerWorker'?"],
+    ['createPool(url, { «concurencyPerWorker»: 2 })', "Did you mean to write 'concurrencyPerWorker'?"],
+    ["of('a').pipe(solveWith(worker, { «concurencyPerWorker»: 2 }))", "Did you mean to write 'concurrencyPerWorker'?"],
   ],
   'size has the wrong type': [
     ["workerPool({ scheduler, worker, «size»: '4' })", "'string' is not assignable to type '((number"],

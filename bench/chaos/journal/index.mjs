@@ -29,14 +29,14 @@ if (scenarios.some((name) => !SCENARIOS.includes(name))) {
   fail(`--only must be one or more of ${SCENARIOS.join(',')}: got ${values.only}`);
 }
 
-const describe = ({ scenario, consumer, size, isolation, children, byId, ordered, syncMs }) =>
+const describe = ({ scenario, consumer, size, isolation, children, byId, ordered, syncInterval }) =>
   [
     consumer !== scenario && consumer,
     `${size} × ${isolation}`,
     children && 'with children',
     byId ? 'by id' : 'by number',
     ordered && 'ordered',
-    syncMs === 'always' && 'sync always',
+    syncInterval === 'always' && 'sync always',
   ]
     .filter(Boolean)
     .join(', ');

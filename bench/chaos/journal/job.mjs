@@ -14,7 +14,7 @@ const CHANGES = {
   processResult: (random) => ({ consumer: 'processResult', saves: pick(random, 1, 8), ...perhapsShort(random) }),
   iterate: (random) => ({ consumer: 'iterate', ...perhapsShort(random) }),
   mapAsync: (random) => ({ consumer: 'mapAsync', saves: pick(random, 1, 8), ...perhapsShort(random) }),
-  output: () => ({ consumer: 'output', byId: true, syncMs: 1000 }),
+  output: () => ({ consumer: 'output', byId: true, syncInterval: 1000 }),
   large(random) {
     const consumer = pick(random, 'processResult', 'iterate', 'mapAsync', 'output');
     return { ...CHANGES[consumer](random), count: 30, children: false, long: 'all', kills: 10 };
@@ -35,7 +35,7 @@ export const jobOf = (scenario, random) => ({
   isolation: pick(random, 'thread', 'thread', 'process'),
   byId: random() < 0.4,
   ordered: random() < 0.25,
-  syncMs: random() < 0.15 ? 'always' : 1000,
+  syncInterval: random() < 0.15 ? 'always' : 1000,
   ...CHANGES[scenario](random),
 });
 

@@ -16,8 +16,12 @@ const WORKER = new URL('./lasting.worker.mjs', import.meta.url);
  */
 export async function openSite(kind, dice) {
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-lasting-'));
-  const shape = { concurrency: dice.pick(1, 1, 2), batch: dice.pick('auto', 'auto', 1, 8) };
-  const options = { concurrency: shape.concurrency, recycle: { onErrors: ['ESPOILED'] }, execArgv: [] };
+  const shape = { concurrencyPerWorker: dice.pick(1, 1, 2), batch: dice.pick('auto', 'auto', 1, 8) };
+  const options = {
+    concurrencyPerWorker: shape.concurrencyPerWorker,
+    recycle: { onErrors: ['ESPOILED'] },
+    execArgv: [],
+  };
   const crew = await startPool({ kind, folder, shape, options });
   const site = {
     ...crew,

@@ -106,7 +106,7 @@ export async function eventually(look) {
 
 /** Waits until the crew is whole: in one round of slow calls, each of `size` workers answers, and no call fails. */
 export function whole(site, size = SIZE) {
-  const count = 2 * size * site.shape.concurrency;
+  const count = 2 * size * site.shape.concurrencyPerWorker;
   return eventually(async () => {
     // The pool keeps a broken worker until it asks to be replaced.
     const { failures, workers } = await work(site, { count, taskAt: () => ({ ms: 10, checksHealth: true }) });

@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { lastValueFrom } from 'rxjs';
 import { pullFrom, solveWith } from '../../../dist/node/index.js';
 import { fileJournal } from '../../../dist/node/journal.js';
-import { openNatsQueue, remote } from '../../../dist/node/nats.js';
+import { createNatsQueue, remote } from '../../../dist/node/nats.js';
 import { now, write } from './log.mjs';
 import { addressOf, KEYS, outcomeOf, queueOptionsOf, retryOf, taskOf } from './workload.mjs';
 
@@ -27,7 +27,7 @@ async function* tasks(first) {
 
 const MODES = {
   async queue() {
-    const queue = openNatsQueue(queueOptionsOf(settings));
+    const queue = createNatsQueue(queueOptionsOf(settings));
     // The server has confirmed all tasks of the previous caller except, perhaps, the last.
     for await (const task of tasks(Math.max(0, submitted - 1))) await queue.add(task, { id: task.id });
     while (await queue.counts().then(({ waiting, held }) => waiting + held > 0)) await pause(200);

@@ -1,21 +1,21 @@
 // A machine that solves tasks until it is killed.
 import { lastValueFrom } from 'rxjs';
 import { createPool, workerPool } from '../../../dist/node/index.js';
-import { openNatsQueue, serve } from '../../../dist/node/nats.js';
+import { createNatsQueue, serve } from '../../../dist/node/nats.js';
 import { now, write } from './log.mjs';
 import { addressOf, outcomeOf, queueOptionsOf, retryOf } from './workload.mjs';
 
 const settings = JSON.parse(process.argv[2]);
 const { mode, features, folder, name, ackWait } = settings;
 const worker = new URL('./chaos.worker.mjs', import.meta.url);
-const poolOptions = { size: 1, concurrency: 4, workerData: { folder, name } };
+const poolOptions = { size: 1, concurrencyPerWorker: 4, workerData: { folder, name } };
 const timeout = features.includes('timeout') ? 1_000 : undefined;
 
 const MODES = {
   queue: () =>
     lastValueFrom(
       workerPool({
-        ...openNatsQueue(queueOptionsOf(settings)).consume(),
+        ...createNatsQueue(queueOptionsOf(settings)).consume(),
         ...poolOptions,
         worker,
         timeout,

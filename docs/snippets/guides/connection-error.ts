@@ -1,6 +1,6 @@
-import { ConnectionError, openNatsQueue, ServerVersionError } from 'rearguard/nats';
+import { ConnectionError, createNatsQueue, ServerVersionError } from 'rearguard/nats';
 
-const queue = openNatsQueue<number>({ connection: 'nats://127.0.0.1:no-port', name: 'squares' });
+const queue = createNatsQueue<number>({ connection: 'nats://127.0.0.1:no-port', name: 'squares' });
 try {
   await queue.add(1);
 } catch (error) {

@@ -4,7 +4,7 @@ const worker: WorkerOf<typeof import('./invert.worker.js')> = new URL('./invert.
 const pool = createPool(worker, { size: 1 });
 
 const image = new Uint8Array(1_000_000).fill(1);
-const inverted = await pool.run(image, { transfer: [image.buffer] });
+const inverted = await pool.run(image, { transferList: [image.buffer] });
 console.log(inverted[0], `${image.length} bytes are left here`);
 
 await pool.close();

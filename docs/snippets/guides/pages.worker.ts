@@ -1,6 +1,6 @@
 import { exposeSolver } from 'rearguard/worker';
 
-export default exposeSolver((pages: number, { report }) => {
-  for (let page = 1; page <= pages; page++) report(page / pages);
+export default exposeSolver((pages: number, { reportProgress }) => {
+  for (let page = 1; page <= pages; page++) reportProgress(page / pages);
   return `${pages} pages`;
 });

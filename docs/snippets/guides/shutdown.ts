@@ -12,7 +12,7 @@ const counts$ = workerPool({
   },
 });
 
-drainOnSignals(counts$, { within: 10_000 });
+drainOnSignals(counts$, { timeout: 10_000 });
 
 let results = 0;
 counts$.subscribe(() => {

@@ -17,7 +17,7 @@ const pages$ = workerPool({
   scheduler: [start],
   worker,
   size: 2,
-  concurrency: 4,
+  concurrencyPerWorker: 4,
   rate: { limit: 20, interval: 1_000 },
   timeout: 10_000,
   retry: { attempts: 3, delay: 500 },

@@ -20,7 +20,7 @@ const customers$ = workerPool({
   scheduler: urls,
   worker,
   size: 1,
-  concurrency: 8,
+  concurrencyPerWorker: 8,
   rate: { limit: 10, interval: 250 },
   timeout: 5_000,
   retry: {

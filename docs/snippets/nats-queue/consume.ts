@@ -1,8 +1,8 @@
 import { type WorkerOf, workerPool } from 'rearguard';
-import { openNatsQueue } from 'rearguard/nats';
+import { createNatsQueue } from 'rearguard/nats';
 import { lastValueFrom } from 'rxjs';
 
-const queue = openNatsQueue<string>({ connection: process.env.NATS_URL ?? 'nats://127.0.0.1:4222', name: 'texts' });
+const queue = createNatsQueue<string>({ connection: process.env.NATS_URL ?? 'nats://127.0.0.1:4222', name: 'texts' });
 const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
 
 const counts$ = workerPool({

@@ -1,9 +1,9 @@
 import { createPool, type WorkerOf } from 'rearguard';
-import { openNatsQueue } from 'rearguard/nats';
+import { createNatsQueue } from 'rearguard/nats';
 import { lastValueFrom, merge } from 'rxjs';
 
 const connection = process.env.NATS_URL ?? 'nats://127.0.0.1:4222';
-const shards = [0, 1, 2].map((shard) => openNatsQueue<string>({ connection, name: `texts-${shard}` }));
+const shards = [0, 1, 2].map((shard) => createNatsQueue<string>({ connection, name: `texts-${shard}` }));
 
 // Publishers spread their tasks over the shards.
 const texts = ['one', 'two words', 'now three words'];

@@ -32,7 +32,7 @@ export function helpOf(flags: Readonly<Record<string, Flag<unknown>>>, indent = 
   const lines = Object.entries(flags).flatMap(([name, { value, help, short }]) => {
     if (help === undefined) return [];
     const [text, fallback] = help.split(/ (?=\(default[: ])/);
-    const line = `  ${short ? `-${short}, ` : ''}--${name} ${value}`.padEnd(indent) + text;
+    const line = `  ${short ? `-${short}, ` : ''}--${name} ${value} `.padEnd(indent) + text;
     return fallback ? line.padEnd(LINE_LENGTH - fallback.length) + fallback : line;
   });
   return lines.join('\n');

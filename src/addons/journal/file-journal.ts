@@ -30,7 +30,7 @@ export interface FileJournalOptions {
    * may be executed again. With `'always'`, each batch is flushed before it is emitted, which blocks the calling thread
    * for that time. A killed process loses nothing either way. Default 1,000.
    */
-  readonly syncMs?: number | 'always' | undefined;
+  readonly syncInterval?: number | 'always' | undefined;
   /**
    * What happens when the scheduler produces the same `id` twice in one run, as Redis's `SCAN` may: `error` ends the run
    * with a `JournalError`, and `skip` ignores the second task. It does not apply with `onOutcome` or `payload`.
@@ -69,7 +69,7 @@ const RULES: Rules<Omit<JournalSettings, 'path'>> = {
   replay: or(oneOf('none', 'results'), 'none'),
   retryFailed: or(flag, false),
   repeatedIds: or(oneOf('error', 'skip'), 'error'),
-  syncMs: or((given, option) => (given === 'always' ? given : milliseconds(given, option)), 1000),
+  syncInterval: or((given, option) => (given === 'always' ? given : milliseconds(given, option)), 1000),
   job: or(text, ''),
   force: or(flag, false),
 };

@@ -20,7 +20,7 @@ export interface JournalSettings {
   readonly replay: 'none' | 'results';
   readonly retryFailed: boolean;
   readonly repeatedIds: 'error' | 'skip';
-  readonly syncMs: number | 'always';
+  readonly syncInterval: number | 'always';
 }
 
 /** What the source of a run needs to hear from its sink and its consumer. */
@@ -138,13 +138,13 @@ export class JournalRun {
   }
 
   private connect(): JournalWriter {
-    const { path, syncMs } = this.settings;
+    const { path, syncInterval } = this.settings;
     this.realPath = realPath(path);
     for (const run of openRuns) if (run.realPath === this.realPath) run.giveWay();
     this.unlock = lockJournal(path, this.realPath);
     if (openRuns.size === 0) process.on('exit', closeAll);
     openRuns.add(this);
-    this.writer = new JournalWriter(path, this.realPath, syncMs, (error) => this.onFatal?.(error));
+    this.writer = new JournalWriter(path, this.realPath, syncInterval, (error) => this.onFatal?.(error));
     return this.writer;
   }
 

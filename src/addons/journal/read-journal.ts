@@ -114,7 +114,7 @@ function toRecord(row: OutcomeRow, serializer: Serializer | undefined): JournalR
     results: decodeResults(row, serializer),
     attempts: row.attempts,
     workerId: row.worker,
-    runTime: row.run_ms ?? undefined,
+    runTime: row.run_time ?? undefined,
     at: row.finished_at,
     history: decodeHistory(row, task),
   };
@@ -134,9 +134,9 @@ async function summarize(path: string): Promise<JournalSummary> {
   for await (const row of rows) {
     totals[row.status]++;
     lastAt = row.finished_at;
-    if (row.run_ms === null) continue;
-    totals.busyTime += row.run_ms;
-    histogram.record(row.run_ms);
+    if (row.run_time === null) continue;
+    totals.busyTime += row.run_time;
+    histogram.record(row.run_time);
   }
   return { ...header, lastAt, ...totals, runTime: histogram.read() };
 }

@@ -88,7 +88,7 @@ export class ThreadPool<W> {
     const inContext = captureContext();
     this.supervisor = new Supervisor({
       size: { min: settings.size, max: settings.size },
-      concurrency: settings.concurrency,
+      concurrencyPerWorker: settings.concurrency,
       spareWorkers: 0,
       idleTimeout: Number.POSITIVE_INFINITY,
       // These workers have no teardown to wait for.

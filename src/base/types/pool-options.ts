@@ -37,7 +37,7 @@ export interface ResourceLimits {
  * starts, so `setup` can acquire what `teardown` has released, such as a lock or a port. In the meantime, tasks go to
  * the other workers or wait in the queue.
  *
- * There is one exception, so that an endless task cannot block the pool. With `concurrency` above 1, the replacement
+ * There is one exception, so that an endless task cannot block the pool. With `concurrencyPerWorker` above 1, the replacement
  * waits at most two minutes for the old worker, if `spareWorkers` allows another worker.
  */
 export interface Recycle {
@@ -147,7 +147,7 @@ export interface PoolOptions {
    * With a range, `min` workers (from 0) start at once. More are started, up to `max`, while there are more tasks than
    * the running workers can take. A worker above `min` stops after it has been idle for `idleTimeout`.
    *
-   * With `size: 1` and the default `concurrency`, tasks run one at a time. A spare worker starts beyond `size` only when
+   * With `size: 1` and the default `concurrencyPerWorker`, tasks run one at a time. A spare worker starts beyond `size` only when
    * the pool would otherwise deadlock, which only tasks that stream their results can cause. A consumer that reads
    * nothing for a second, while another task needs its worker, counts as a deadlock: see `spareWorkers`.
    *
@@ -173,10 +173,10 @@ export interface PoolOptions {
    * Maximum number of tasks that one worker runs at the same time, a whole number from 1. Values above 1 help only
    * solvers that wait for I/O. Default 1.
    */
-  readonly concurrency?: number | undefined;
+  readonly concurrencyPerWorker?: number | undefined;
   /**
    * Number of tasks that are pulled ahead of the workers, a whole number from 1. At most
-   * `queueCapacity + size × concurrency` tasks of a scheduler are pulled and unsettled at any time.
+   * `queueCapacity + size × concurrencyPerWorker` tasks of a scheduler are pulled and unsettled at any time.
    *
    * Default 1,024. With `onOutcome` or `payload`, the default follows the rate of completion, so that a broker's leases
    * do not expire in the queue: the pool holds about half a second of work, and at least one task for each slot.
@@ -268,7 +268,7 @@ export interface PoolOptions {
    * waiting, or the pool is stopping in a page without cross-origin isolation.
    * Otherwise a cancelled task has `stopTimeout`, within its own `timeout`.
    *
-   * Default: 1,000 after a timeout, and 250 after a cancellation. With `concurrency`, it is 1,000 if a task that has
+   * Default: 1,000 after a timeout, and 250 after a cancellation. With `concurrencyPerWorker`, it is 1,000 if a task that has
    * started later may be the one that blocks.
    */
   readonly gracePeriod?: number | undefined;
@@ -346,7 +346,7 @@ export interface PoolOptions {
    * letters have the task as it was given. A buffer that it writes into its bytes is copied, even if it is moved.
    *
    * **Errors** If it throws at a task or a result, on either side, only that task fails, with the error as `cause`.
-   * `enqueue`, `report` and `broadcast` throw at the call. Default: none.
+   * `enqueue`, `reportProgress` and `broadcast` throw at the call. Default: none.
    */
   readonly serializer?: Serializer | undefined;
   /**
@@ -372,7 +372,7 @@ export interface PoolOptions {
 /** Options of `createPool`. */
 export interface CreatePoolOptions extends PoolOptions {
   /**
-   * Maximum number of `run()` calls that wait for a worker, a whole number from 0. At most `size × concurrency +
+   * Maximum number of `run()` calls that wait for a worker, a whole number from 0. At most `size × concurrencyPerWorker +
    * maxQueue` calls are unsettled at any time; `run` rejects further ones with a `QueueFullError`. To wait instead, use
    * `await pool.room` before the call. Streams of tasks do not count: `queueCapacity` limits them. Default: no limit.
    */
@@ -550,7 +550,7 @@ export interface SolveOptions<T, R, P = R, U = T> {
    */
   readonly timeout?: number | { limit(task: T): number | undefined }['limit'] | undefined;
   /**
-   * Receives what running tasks pass to `TaskContext.report`, with the task. What it throws errors the stream. Default:
+   * Receives what running tasks pass to `TaskContext.reportProgress`, with the task. What it throws errors the stream. Default:
    * reports are dropped.
    */
   onProgress?(value: unknown, task: T): void;
@@ -671,7 +671,7 @@ export interface TaskOptions<T = unknown> {
    * Objects of the task that are moved to the worker instead of being copied. Buffers below 128 KiB are copied all the
    * same. A task that has moved something has one attempt: see `SolveOptions.transferList`. Default: all is copied.
    */
-  readonly transfer?: TransferList | undefined;
+  readonly transferList?: TransferList | undefined;
   /**
    * Maximum running time of an attempt in milliseconds, above 0. After that it fails with a `TaskTimeoutError`. The
    * time in the queue does not count. Works like `SolveOptions.timeout`. Default: no limit.
@@ -713,7 +713,7 @@ export interface TaskOptions<T = unknown> {
    */
   readonly queueTimeout?: number | undefined;
   /**
-   * Receives what the task passes to `TaskContext.report`. If it throws, the call is cancelled with that error.
+   * Receives what the task passes to `TaskContext.reportProgress`. If it throws, the call is cancelled with that error.
    * Default: reports are dropped.
    */
   readonly onProgress?: { receive(value: unknown): void }['receive'] | undefined;

@@ -62,7 +62,7 @@ export interface TaskContext<T = unknown> {
    * @example
    * {@includeCode ../../../docs/snippets/guides/task-progress.ts}
    */
-  report(value: unknown): void;
+  reportProgress(value: unknown): void;
   /**
    * Asks for a fresh worker, for example because a library is in a bad state. This worker begins no further task, runs
    * `teardown` and is replaced. The current task goes on, and its outcome counts as usual. `Recycle.onErrors` says what

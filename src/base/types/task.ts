@@ -26,7 +26,7 @@ export interface Marks extends KeyAndPriority {
   /** What `timeout` returns, if it is a function. */
   readonly timeout?: number | undefined;
   /** What `transferList` returns. */
-  readonly transfer?: TransferList | undefined;
+  readonly transferList?: TransferList | undefined;
 }
 
 /** Progress of a task that streams its results. */

@@ -17,7 +17,7 @@ export interface DrainOnSignalsOptions {
    * Milliseconds that the pool may take to drain, above 0. After that it is terminated. Default 10,000: that period
    * restarts as long as a downstream stage keeps taking finished results. A value that you set is a hard limit.
    */
-  readonly within?: number | undefined;
+  readonly timeout?: number | undefined;
   /**
    * The signals to listen to, such as `SIGHUP`. `SIGBREAK` is sent only on Windows. Default `['SIGTERM', 'SIGINT']`.
    */
@@ -25,7 +25,7 @@ export interface DrainOnSignalsOptions {
   /**
    * What happens to tasks that were taken but not started:
    * - `cancel`: they are cancelled, and the streams and calls that they belong to report them.
-   * - `finish`: they are solved as well, as far as `within` allows.
+   * - `finish`: they are solved as well, as far as `timeout` allows.
    *
    * Default `cancel`.
    */
@@ -46,7 +46,7 @@ export interface DrainOnSignalsOptions {
  * ```
  *
  * On the first signal, the pool takes no more tasks and cancels those that wait, unless `waiting` is `finish`. Running
- * tasks are finished and their results delivered. If this takes longer than `within` milliseconds, the pool is
+ * tasks are finished and their results delivered. If this takes longer than `timeout` milliseconds, the pool is
  * terminated, and workers that do not stop are ended after `stopTimeout`. On a second signal, everything ends at once,
  * without `teardown`. The same signal within 100 ms is taken for an echo and ignored.
  *
@@ -56,7 +56,7 @@ export interface DrainOnSignalsOptions {
  * if the error names `SIGINT`, `SIGTERM`, `SIGHUP` or their exit codes.
  *
  * **Pipelines** The head of each pipeline that uses the pool is stopped, and completion flows downstream, so that
- * `bufferCount` flushes and every finished result is saved. `within` includes the downstream stages. A stream that was
+ * `bufferCount` flushes and every finished result is saved. `timeout` includes the downstream stages. A stream that was
  * cut short reports its task counts and the cancelled tasks to `onInterrupted`.
  *
  * **Errors** `run` rejects with `PoolClosedError` for a cancelled task, as do `map`, `iterate` and `transform`.
@@ -99,7 +99,7 @@ export function drainOnSignals<T, R, S = unknown>(
   }
   const checked = checkAll(options, rules(processSignals));
   const drainable = drainableOf(pool as Pool<T, R> | PoolObservable<R>, checked.waiting);
-  const isHardLimit = asGiven(options).within !== undefined;
+  const isHardLimit = asGiven(options).timeout !== undefined;
   return drainOn(isHardLimit ? { ...drainable, unsaved: undefined } : drainable, checked, processSignals, fairClock);
 }
 
@@ -108,7 +108,7 @@ const rules = (known: Signals | undefined): Rules<DrainOn & { readonly waiting: 
     need<WaitingTasks>('"cancel" or "finish"', (given: unknown) => given === 'cancel' || given === 'finish'),
     'cancel',
   ),
-  within: or(milliseconds, 10_000),
+  timeout: or(milliseconds, 10_000),
   signals: or(
     need(
       'a list of signals that can be handled, such as ["SIGTERM", "SIGINT"]',

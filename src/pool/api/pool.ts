@@ -241,7 +241,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * solve(other)  -----------X(Y|)
    * ```
    *
-   * **Backpressure** At most `queueCapacity + size × concurrency` tasks of the scheduler are pulled and unsettled at
+   * **Backpressure** At most `queueCapacity + size × concurrencyPerWorker` tasks of the scheduler are pulled and unsettled at
    * any time. Streams that run at the same time get equal shares of the workers' time, as long as each has enough tasks
    * waiting. A later stage of the pipe that is full pauses the results, and so the scheduler.
    *

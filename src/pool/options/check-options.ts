@@ -167,7 +167,7 @@ export function checkWorkerPoolOptions<T, R>(
 export function adaptToWorker<O>(worker: CheckedWorker<never>, checked: O, given: PoolOptions = {}): O {
   if (worker.kind !== 'external') return checked;
   worker.checkOptions(given);
-  return { ...checked, size: { min: 1, max: 1 }, concurrency: 1, maxConcurrency: given.concurrency };
+  return { ...checked, size: { min: 1, max: 1 }, concurrencyPerWorker: 1, maxConcurrency: given.concurrencyPerWorker };
 }
 
 export const schedulerRule =

@@ -27,8 +27,8 @@ addAliases(
   'min max minthreads maxthreads numthreads threads threadcount nthreads minworkers maxworkers numworkers numberofworkers workers workercount poolsize maxpoolsize minpoolsize parallelism jobs processes',
 );
 addAliases(
-  'concurrency, how many tasks each worker has in hand at a time (how many workers there are is size)',
-  'concurrenttasksperworker tasksperworker workerconcurrency concurrencyperworker maxconcurrency maxconcurrent',
+  'concurrencyPerWorker, how many tasks each worker has in hand at a time (how many workers there are is size)',
+  'concurrenttasksperworker tasksperworker workerconcurrency concurrency maxconcurrency maxconcurrent',
 );
 addAliases(
   'idleTimeout, in milliseconds',
@@ -61,7 +61,7 @@ addAliases(
   'maxoldgenerationsizemb maxyounggenerationsizemb coderangesizemb stacksizemb memorylimit maxmemory',
 );
 addAliases('signal', 'abortsignal cancelsignal aborter');
-addAliases('transfer (run) or transferList (streams)', 'transferlist transferables');
+addAliases('transferList', 'transfer transferables');
 addAliases(
   'resourceLimits, env, execArgv and name, each by itself',
   'workeropts workerthreadopts workeroptions forkopts forkargs',
@@ -85,7 +85,7 @@ for (const name of ['batchtimeout', 'maxbatchsize'])
 ADVICE.set('scheduler', 'the scheduler is an argument of solve, outcomes and iterate, and an option of workerPool');
 
 /** One option of each group above. Hints are given only to functions that have one of them. */
-const GROUP_MARKERS = ['size', 'resultCapacity', 'transfer'];
+const GROUP_MARKERS = ['size', 'transferList'];
 
 const functionsWith = (name: string): string =>
   Object.entries(groups())

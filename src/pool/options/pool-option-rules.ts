@@ -38,7 +38,7 @@ const warnOfCloneLoss = (loss: string): void =>
 /** `PoolOptions` with their defaults. */
 export type CheckedPoolOptions = Checked<
   Omit<PoolOptions, 'size' | 'recycle' | 'checkClones' | keyof CheckedNodeOptions>,
-  'spareWorkers' | 'concurrency' | 'batch' | 'name' | Times
+  'spareWorkers' | 'concurrencyPerWorker' | 'batch' | 'name' | Times
 > &
   KeyOptions &
   CheckedNodeOptions & {
@@ -78,7 +78,7 @@ const NEVER: CheckedPoolOptions['recycle'] = {
 export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions> => ({
   size: or(sizeRule, { min: defaults.size, max: defaults.size }),
   spareWorkers: or(whole(0), 16),
-  concurrency: or(whole(1), 1),
+  concurrencyPerWorker: or(whole(1), 1),
   queueCapacity: or(whole(1)),
   queueBytes: or(byteCount),
   batch: or(

@@ -164,7 +164,7 @@ export const taskRules = (): Rules<CheckedTaskOptions> => ({
   signal: or(abortSignal),
   timeout: or(milliseconds),
   retry: or(retry()),
-  transfer: or(
+  transferList: or(
     need(
       'an array of what can be transferred',
       (given: unknown) => Array.isArray(given) && given.every((each) => Object(each) === each),

@@ -1,6 +1,6 @@
 import { createPool, type Pool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { openNatsQueue } from 'rearguard/nats';
+import { createNatsQueue } from 'rearguard/nats';
 import { instrument } from 'rearguard/otel';
 import { bundleWorkers } from 'rearguard/plugin';
 import { report } from 'rearguard/report';
@@ -14,5 +14,5 @@ instrument(pool);
 pool.solve((from) => [from], { journal: fileJournal('squares.journal') });
 showProgress(pool);
 report(pool, 'run.html');
-openNatsQueue({ connection: 'nats://127.0.0.1:4222', name: 'squares' });
+createNatsQueue({ connection: 'nats://127.0.0.1:4222', name: 'squares' });
 bundleWorkers.esbuild({ inline: true });

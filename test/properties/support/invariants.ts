@@ -60,7 +60,9 @@ function expectNothingLeftBehind(trace: Trace): void {
 
 function expectConcurrency({ executions, scenario }: Trace): void {
   const loads = executions.map(({ worker, alongside }) => alongside.filter((other) => other.worker === worker).length);
-  expect(Math.max(0, ...loads) + 1, 'tasks at once on a worker').toBeLessThanOrEqual(scenario.pool.concurrency);
+  expect(Math.max(0, ...loads) + 1, 'tasks at once on a worker').toBeLessThanOrEqual(
+    scenario.pool.concurrencyPerWorker,
+  );
 }
 
 function expectOneOutcomePerTask(trace: Trace, seen: ClientTrace): void {

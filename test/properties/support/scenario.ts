@@ -55,7 +55,7 @@ export type Action = { readonly at: number } & (
 export type Size = number | { readonly min: number; readonly max: number };
 
 export interface Scenario {
-  readonly pool: CreatePoolOptions & { readonly size: Size; readonly concurrency: number };
+  readonly pool: CreatePoolOptions & { readonly size: Size; readonly concurrencyPerWorker: number };
   readonly clients: readonly Client[];
   readonly actions: readonly Action[];
   readonly faults: readonly LinkFault[];
@@ -126,7 +126,7 @@ export function scenarios({ job, client, pool, actions, faults, maxClients = 3 }
   return record<Scenario>({
     pool: record<Scenario['pool']>({
       size: sizes,
-      concurrency: oneOf(1, 1, 2, 3),
+      concurrencyPerWorker: oneOf(1, 1, 2, 3),
       batch: oneOf('auto', 'auto', 1, 4),
       queueCapacity: oneOf(undefined, 1, 4),
       idleTimeout: oneOf(undefined, 20),

@@ -23,7 +23,8 @@ export interface Job {
   readonly report?: string;
 }
 
-type OfWorkers = 'size' | 'concurrency' | 'env' | 'resourceLimits' | 'recycle' | 'startTimeout' | 'workerData' | 'logs';
+type OfWorkers =
+  'size' | 'concurrencyPerWorker' | 'env' | 'resourceLimits' | 'recycle' | 'startTimeout' | 'workerData' | 'logs';
 type OfBoth = 'queueCapacity' | 'batch' | 'rate' | 'gracePeriod' | 'stopTimeout';
 type CrewOptions = Pick<PoolOptions, OfWorkers> & { readonly worker: URL };
 export type MissionOptions = Pick<PoolOptions, OfBoth> & SolveOptions<Job, unknown> & { logs?: 'capture' };

@@ -71,7 +71,7 @@ const operators = (...without: string[]) =>
 
 const crew = fc.record({
   size: between(1, 3),
-  concurrency: between(1, 2),
+  concurrencyPerWorker: between(1, 2),
   queueCapacity: fc.constantFrom(1, 2, 5, 12),
 });
 

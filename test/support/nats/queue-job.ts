@@ -1,11 +1,11 @@
 import { workerPool } from 'rearguard';
-import { type NatsQueueOptions, openNatsQueue } from 'rearguard/nats';
+import { createNatsQueue, type NatsQueueOptions } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
 import { all } from '../pools.js';
 
 /** Adds the tasks to a queue, and consumes it with a worker that returns each task unchanged. */
 export async function echoThroughQueue(options: NatsQueueOptions<number>, tasks: number[] = []): Promise<number[]> {
-  await using queue = openNatsQueue(options);
+  await using queue = createNatsQueue(options);
   await queue.addAll(tasks);
   const worker = inlineWorker((n: number) => n);
   return await all(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1 }));

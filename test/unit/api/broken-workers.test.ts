@@ -59,7 +59,7 @@ const firstIsBroken =
 const SHAPES: [string, PoolOptions, SolveOptions<number, unknown>][] = [
   ['batches', { batch: 8 }, {}],
   ['order and keys', {}, { ordered: true, key: (task) => task % 7 }],
-  ['concurrency', { concurrency: 3 }, {}],
+  ['concurrencyPerWorker', { concurrencyPerWorker: 3 }, {}],
 ];
 
 describe('a broken worker', () => {
@@ -220,7 +220,7 @@ describe('a spoiled worker', () => {
         await solve(task, context);
         yield `${task}b`;
       },
-      { size: 1, concurrency: 3 },
+      { size: 1, concurrencyPerWorker: 3 },
     );
     const deadLetters = { next: vi.fn() };
     const [results] = await settled(
@@ -247,7 +247,7 @@ describe('a spoiled worker', () => {
   });
 
   it('does not repeat a task beside the trap that must not run twice', async () => {
-    const pool = open(spoiledBy(trap), { size: 1, concurrency: 2 });
+    const pool = open(spoiledBy(trap), { size: 1, concurrencyPerWorker: 2 });
     expect((await solveAll(pool, 14, { maxCrashes: 1 })).failed).toEqual([10, 11]);
   });
 
@@ -268,7 +268,7 @@ describe('a spoiled worker', () => {
   it('is replaced once its other task has finished', async () => {
     const pool = open((task) => (task === 0 ? sleep(60_000) : task === 3 ? Date.now() : trap()), {
       size: 1,
-      concurrency: 2,
+      concurrencyPerWorker: 2,
     });
     const long = pool.run(0);
     await settled(pool.run(1));

@@ -51,7 +51,7 @@ describe.each([true, false])('a worker that ignores a cancellation (shared memor
     {},
     { size: 2 },
     { size: { min: 0, max: 2 } },
-    { concurrency: 3 },
+    { concurrencyPerWorker: 3 },
     { batch: 4 },
     { recycle: { maxTasks: 1 } },
   ])('is replaced after switchMap, with %j', (options) =>
@@ -104,7 +104,7 @@ describe.each([true, false])('a worker that ignores a cancellation (shared memor
     }));
 
   test('is kept while it makes progress with other tasks', () =>
-    withPool({ concurrency: 2 }, async (pool) => {
+    withPool({ concurrencyPerWorker: 2 }, async (pool) => {
       await Promise.all([runAndCancel(pool, 2_000), pool.map(Array(10).fill(400))]);
       expect(latest(pool.status$).lostWorkers).toBe(0);
     }));

@@ -10,7 +10,7 @@ const sleep = (ms: number) => wait(ms).then(() => Date.now());
 
 test.each([5, 6])('%i tasks start at once on two workers with three slots each', (count) =>
   inVirtualTime(async () => {
-    const pool = createPool(inlineWorker(sleep), { size: 2, concurrency: 3 });
+    const pool = createPool(inlineWorker(sleep), { size: 2, concurrencyPerWorker: 3 });
     await pool.ready;
     expect(Math.max(...(await pool.map(Array(count).fill(100))))).toBeLessThan(200);
     await pool.close();
@@ -41,7 +41,7 @@ test('a succession of short streams does not starve a long one', () =>
 test('a task that must run alone after a crash is not starved by a busy stream', () =>
   inVirtualTime(async () => {
     const faults = [{ worker: 1, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
-    const pool = createPool(inlineWorker(sleep, {}, { faults }), { size: 1, concurrency: 3 });
+    const pool = createPool(inlineWorker(sleep, {}, { faults }), { size: 1, concurrencyPerWorker: 3 });
     const durations = Array.from({ length: 300 }, (_, i) => 7 + (i % 5));
     const [end] = await Promise.all([pool.run(5), pool.map(durations)]);
     expect(end).toBeLessThan(Date.now() / 2);
@@ -106,7 +106,7 @@ test("close({ waiting: 'cancel' }) finishes running tasks, but not their retries
       enqueue('child');
       return name;
     });
-    const pool = createPool(worker, { size: 1, concurrency: 2, batch: 4 });
+    const pool = createPool(worker, { size: 1, concurrencyPerWorker: 2, batch: 4 });
     const results = all(pool.solve(['parent', 'fails', 'a', 'b'], { retry: 1 }));
     await wait(50);
     await pool.close({ waiting: 'cancel' });

@@ -89,7 +89,7 @@ describe('map', () => {
   });
 
   test('goes on behind a slow task', async () => {
-    const { pool, begun } = await open({ size: 1, concurrency: 600 });
+    const { pool, begun } = await open({ size: 1, concurrencyPerWorker: 600 });
     await finish(pool.map(['a+++', ...Array<string>(1100).fill('b')]));
     expect(begun()).toMatch(/b@1$/);
   });

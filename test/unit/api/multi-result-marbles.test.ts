@@ -103,7 +103,7 @@ it('has room for no more results than resultCapacity, of many tasks at once', as
         yield n;
       }
     }),
-    { size: 3, concurrency: 3 },
+    { size: 3, concurrencyPerWorker: 3 },
   );
   const tasks = [...Array(60).keys()].map((n) => (n * 7) % 12);
   const results = await all(

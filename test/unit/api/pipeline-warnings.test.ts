@@ -150,14 +150,17 @@ it.each([
   [2, 100_000, 1],
   [2, 10_000, 0],
   [1, 100_000, 0],
-])('recycling with concurrency %i behind tasks of %i ms gives %i warnings', async (concurrency, duration, count) => {
-  const sleeper = inlineWorker((ms: number) => rx.firstValueFrom(rx.timer(ms)));
-  const options = { size: 1, concurrency, recycle: { maxTasks: 2, maxAge: 1000 } };
-  const run = collect(rx.of(duration, 1, duration, 1, 1).pipe(solveWith(sleeper, options), rx.count()));
-  await vi.advanceTimersByTimeAsync(300_000);
-  expect(run.values).toEqual([5]);
-  expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^worker 1 .* recycled.*timeout/)));
-});
+])(
+  'recycling with concurrencyPerWorker %i behind tasks of %i ms gives %i warnings',
+  async (concurrencyPerWorker, duration, count) => {
+    const sleeper = inlineWorker((ms: number) => rx.firstValueFrom(rx.timer(ms)));
+    const options = { size: 1, concurrencyPerWorker, recycle: { maxTasks: 2, maxAge: 1000 } };
+    const run = collect(rx.of(duration, 1, duration, 1, 1).pipe(solveWith(sleeper, options), rx.count()));
+    await vi.advanceTimersByTimeAsync(300_000);
+    expect(run.values).toEqual([5]);
+    expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^worker 1 .* recycled.*timeout/)));
+  },
+);
 
 it("waits for the pool's stopTimeout when it stops a pipeline that opens a stream for each value", async () => {
   const pool = createPool(worker, { size: 1, stopTimeout: 200 });

@@ -66,7 +66,7 @@ describe.each(['an async generator', 'fromDemand'])('messages from %s', (source)
     ['ordered', { options: { ordered: true } }, 4_000],
     ['a single key', { options: { key: () => 'a' } }, 8_000],
     ['a rate', { taskMs: 1, pool: { rate: { limit: 1, interval: 100 } } }, 8_000],
-    ['concurrency', { taskMs: 400, pool: { concurrency: 4 } }, 4_000],
+    ['concurrencyPerWorker', { taskMs: 400, pool: { concurrencyPerWorker: 4 } }, 4_000],
   ])('are fetched shortly before they are needed, at full throughput, with %s', async (_, consumer, idealMs) => {
     const { heldMs, totalMs } = await consume(source, consumer);
     expect(heldMs).toBeLessThanOrEqual(1_300);

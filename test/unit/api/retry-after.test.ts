@@ -39,7 +39,7 @@ describe('RetryAfterError', () => {
   test.each<[string, CreatePoolOptions, SolveOptions<string, string>]>([
     ['that wait in the queue', { batch: 1 }, {}],
     ['that wait in its worker', { batch: 10 }, {}],
-    ['for which its worker has room', { batch: 10, concurrency: 4 }, {}],
+    ['for which its worker has room', { batch: 10, concurrencyPerWorker: 4 }, {}],
     ['with priorities', { batch: 10 }, { priority: () => 1 }],
     ['under a rate', { rate: { limit: 100, interval: 10 } }, {}],
     ['of an elastic crew', { size: { min: 0, max: 1 }, idleTimeout: 10 }, {}],
@@ -107,7 +107,7 @@ describe('RetryAfterError', () => {
         if (Date.now() === 10) throw new RetryAfterError(Number(task));
         return task;
       },
-      { concurrency: 3, batch: 1 },
+      { concurrencyPerWorker: 3, batch: 1 },
     );
     await settled(pool.map(['100', '300', '200']));
     expect(times).toEqual([0, 0, 0, 310, 310, 310]);

@@ -8,8 +8,8 @@ beforeEach(() => void vi.useFakeTimers({ now: 0 }));
 afterEach(() => void vi.useRealTimers());
 
 const BURST = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9];
-const flood = (report: (value: unknown) => void): void => {
-  for (let i = 0; i <= 999; i++) report(i);
+const flood = (reportProgress: (value: unknown) => void): void => {
+  for (let i = 0; i <= 999; i++) reportProgress(i);
 };
 
 /** Returns the reports of a call, followed by its result or error. */
@@ -22,30 +22,30 @@ async function seenOf(solve: Solve<number, unknown>, timeout?: number): Promise<
 }
 
 it('a hot loop sends a few reports, and the last one before the result', async () => {
-  expect(await seenOf((_task, { report }) => flood(report))).toEqual([...BURST, 999, undefined]);
+  expect(await seenOf((_task, { reportProgress }) => flood(reportProgress))).toEqual([...BURST, 999, undefined]);
 });
 
 it('sends the last report before an error', async () => {
-  const seen = await seenOf((_task, { report }) => {
-    flood(report);
+  const seen = await seenOf((_task, { reportProgress }) => {
+    flood(reportProgress);
     throw new Error('no');
   });
   expect(seen).toEqual([...BURST, 999, expect.any(TaskError)]);
 });
 
 it('sends a report that had to wait while the task awaits, and none after its timeout', async () => {
-  const seen = await seenOf(async (_task, { report }) => {
-    flood(report);
+  const seen = await seenOf(async (_task, { reportProgress }) => {
+    flood(reportProgress);
     await wait(200);
-    report('late');
+    reportProgress('late');
   }, 100);
   expect(seen).toMatchObject([...BURST, 999, { name: 'TaskTimeoutError' }]);
 });
 
 it.each([false, true])('a report that cannot be cloned fails its task (has to wait: %s)', async (waits) => {
-  const seen = await seenOf(async (_task, { report }) => {
-    if (waits) flood(report);
-    report(() => 1);
+  const seen = await seenOf(async (_task, { reportProgress }) => {
+    if (waits) flood(reportProgress);
+    reportProgress(() => 1);
     await wait(200);
   });
   expect(seen.at(-1)).toMatchObject({ cause: { name: 'DataCloneError' } });
@@ -53,7 +53,7 @@ it.each([false, true])('a report that cannot be cloned fails its task (has to wa
 
 it('a stream gets the last report of each tiny task, with the task', async () => {
   const pool = createPool(
-    inlineWorker((_task: number, { report }) => flood(report)),
+    inlineWorker((_task: number, { reportProgress }) => flood(reportProgress)),
     { size: 1, batch: 10 },
   );
   const last: unknown[] = [];
@@ -71,9 +71,9 @@ it('a stream gets the last report of each tiny task, with the task', async () =>
 it('what onProgress throws ends its call or stream, and aborts the task', async () => {
   const signals: AbortSignal[] = [];
   const pool = createPool(
-    inlineWorker((_task: number, { report, signal }) => {
+    inlineWorker((_task: number, { reportProgress, signal }) => {
       signals.push(signal);
-      report(1);
+      reportProgress(1);
       return wait(100);
     }),
   );

@@ -122,7 +122,7 @@ describe('a task that waits for its consumer', () => {
     return { pool, seen, warnings, download };
   }
 
-  it.each([{}, { concurrency: 2 }, { batch: 4 }, { size: { min: 0, max: 2 } }, { recycle: { maxTasks: 50 } }])(
+  it.each([{}, { concurrencyPerWorker: 2 }, { batch: 4 }, { size: { min: 0, max: 2 } }, { recycle: { maxTasks: 50 } }])(
     'does not stop a later stage on the same pool, with %j',
     async (options: CreatePoolOptions) => {
       const { pool, seen, warnings } = rowsPool(options);
@@ -132,7 +132,7 @@ describe('a task that waits for its consumer', () => {
       const run = collect(stages$.pipe(tap(() => (most = Math.max(most, pool.size)))));
       await settle();
       expect([run.values.length, run.ending]).toEqual([720, 'complete']);
-      expect(seen.mostInWorker).toBeLessThanOrEqual(options.concurrency ?? 1);
+      expect(seen.mostInWorker).toBeLessThanOrEqual(options.concurrencyPerWorker ?? 1);
       expect(most).toBeLessThanOrEqual(options.recycle ? 8 : 4);
       expect(warnings).not.toHaveBeenCalled();
       await settle(pool.close());

@@ -81,7 +81,7 @@ describe('endless tasks in a pool that recycles its workers', () => {
   const recycle = { maxTasks: 1 };
 
   it('do not block later tasks', async () => {
-    const pool = open({ size: 1, concurrency: 2, recycle });
+    const pool = open({ size: 1, concurrencyPerWorker: 2, recycle });
     pool.run(FOREVER).catch(() => undefined);
     const later = Promise.all([pool.run(1), pool.run(1)]);
     await pass(121_000);
@@ -89,9 +89,9 @@ describe('endless tasks in a pool that recycles its workers', () => {
   });
 
   it.each([
-    [{ concurrency: 2, spareWorkers: 2 }, 3],
-    [{ concurrency: 2, spareWorkers: 0 }, 1],
-    [{ concurrency: 1 }, 1],
+    [{ concurrencyPerWorker: 2, spareWorkers: 2 }, 3],
+    [{ concurrencyPerWorker: 2, spareWorkers: 0 }, 1],
+    [{ concurrencyPerWorker: 1 }, 1],
   ])('with %o occupy at most %i workers', async (options, size) => {
     const pool = open({ size: 1, recycle, ...options });
     for (let count = 0; count < 5; count++) pool.run(FOREVER).catch(() => undefined);

@@ -37,9 +37,9 @@ function printingJob(solve: Solve<number, unknown>, options: Partial<WorkerPoolO
 
 describe.each([
   { ordered: false },
-  { ordered: false, concurrency: 3, resultCapacity: 2 },
+  { ordered: false, concurrencyPerWorker: 3, resultCapacity: 2 },
   { ordered: true },
-  { ordered: true, concurrency: 3, resultCapacity: 2 },
+  { ordered: true, concurrencyPerWorker: 3, resultCapacity: 2 },
 ])('with %o', (options) => {
   it('a resumed run begins with what the last one has printed, which is nothing of a failed task', async () => {
     const partsOf = (task: number) => upTo((task * 5) % 7).map((part) => `${task}.${part}`);

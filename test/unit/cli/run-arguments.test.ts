@@ -8,7 +8,7 @@ const read = (line: string) => readRunArguments(line.split(' '));
 describe('the arguments of rearguard run', () => {
   it('become options of the pool', () => {
     const line =
-      '/w.js a b --ordered --size 2 --concurrency 3 --isolation process --recycle 4 --retry 5 --timeout 1.5m --rate 20/m --key user.id --progress never --dead d --outcomes';
+      '/w.js a b --ordered --size 2 --concurrency-per-worker 3 --isolation process --recycle 4 --retry 5 --timeout 1.5m --rate 20/m --key user.id --progress never --dead d --outcomes';
     expect(read(line)).toMatchObject({
       worker: new URL('file:///w.js'),
       files: ['a', 'b'],
@@ -20,7 +20,7 @@ describe('the arguments of rearguard run', () => {
       options: {
         ordered: true,
         size: 2,
-        concurrency: 3,
+        concurrencyPerWorker: 3,
         isolation: 'process',
         recycle: { maxTasks: 4 },
         retry: { attempts: 5 },
@@ -63,7 +63,7 @@ describe('the arguments of rearguard run', () => {
     ['w tasks --nats a --serve s', '--serve takes no FILE: its tasks come from remote() callers'],
     [
       'w --nats a --serve s --retry 2',
-      '--retry cannot be used with --serve, which accepts --size, --concurrency, --isolation, --recycle, --spread, --timeout, --rate, --progress',
+      '--retry cannot be used with --serve, which accepts --size, --concurrency-per-worker, --isolation, --recycle, --spread, --timeout, --rate, --progress',
     ],
     ['w --queue q', '--queue needs --nats URL'],
     ['w --until-empty', '--until-empty needs --queue NAME'],

@@ -8,7 +8,7 @@ describe.each(WAYS)('the places of %s', (_, solve) => {
   it.each<[string, PoolOptions, string, string, string]>([
     ['one: one after the other', { size: 1 }, '                 --i---j------k-|', '-----^----!', '----------^----!'],
     ['two workers: two side by side', { size: 2 }, '            -ji-----k-|', '^----!', '-----^----!'],
-    ['two in one worker: the same', { size: 1, concurrency: 2 }, ' -ji-----k-|', '^----!', '-----^----!'],
+    ['two in one worker: the same', { size: 1, concurrencyPerWorker: 2 }, ' -ji-----k-|', '^----!', '-----^----!'],
     ['three: all at once', { size: 3 }, '                       -jik-|', '^----!', '^----!'],
     ['more than tasks: all at once', { size: 4 }, '             -jik-|', '^----!', '^----!'],
   ])('are %s', (_places, crew, expected, bSubscribed, cSubscribed) => {

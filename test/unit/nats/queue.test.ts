@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { MsgHdrs } from '@nats-io/transport-node';
 import { createPool, mapAsync, OptionError, pullFrom, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { type NatsQueueOptions, openNatsQueue } from 'rearguard/nats';
+import { createNatsQueue, type NatsQueueOptions } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
 import {
   bufferCount,
@@ -68,7 +68,7 @@ async function after<V>(ms: number, promise: Promise<V>): Promise<V> {
 }
 
 async function queueOf(tasks: number[], more: Partial<NatsQueueOptions<number>> = {}) {
-  const queue = openNatsQueue<number>({ connection: server.connection, name: 'q', ...more });
+  const queue = createNatsQueue<number>({ connection: server.connection, name: 'q', ...more });
   ends.push(() => queue.close());
   await after(200, queue.addAll(tasks));
   const letters = async () => {
@@ -327,7 +327,7 @@ it('ends calls and consumers when it is closed, and a call when its signal is ab
 it('refuses wrong options and tasks', async () => {
   const wrong = [{ name: 'a.b' }, { maxDeliveries: 1 }, { subject: 'a.*' }, { codec: {} }, { connection: '' }];
   for (const option of wrong)
-    expect(() => openNatsQueue({ connection: 'nats://a', name: 'q', ...option } as never)).toThrow(OptionError);
+    expect(() => createNatsQueue({ connection: 'nats://a', name: 'q', ...option } as never)).toThrow(OptionError);
   const { queue } = await queueOf([]);
   for (const id of ['', 'a ']) await expect(queue.add(1, { id })).rejects.toThrow(OptionError);
   const mute = await queueOf([], { codec: { encode: () => undefined as never, decode: () => 0 } });
@@ -537,10 +537,10 @@ it('makes no dead letter when a loop breaks at a different task each time', asyn
 
 it.for([
   { options: { retry: { attempts: 3 } }, maxDead: 1 },
-  { options: { retry: { attempts: 3 }, concurrency: 16 }, maxDead: 1 },
+  { options: { retry: { attempts: 3 }, concurrencyPerWorker: 16 }, maxDead: 1 },
   { options: { retry: { attempts: 3 }, key: ({ data }: { data: number }) => data }, maxDead: 3 },
   { options: { retry: { attempts: 3 }, ordered: true }, maxDead: 10 },
-  { options: { concurrency: 16 }, maxDead: 5 },
+  { options: { concurrencyPerWorker: 16 }, maxDead: 5 },
 ])('leaves the tasks to others while everything fails in one consumer: $options', async ({ options, maxDead }) => {
   const { queue, counts } = await queueOf(numbers(100));
   const healthy = watch(workerPool({ ...queue.consume(), worker: sleeper(100), size: 3 }));
@@ -619,7 +619,7 @@ it('adds the values of an Observable in order, also those before its error', asy
 });
 
 it('adds each state of an object that an Observable reuses', async () => {
-  const queue = openNatsQueue<number[]>({ connection: server.connection, name: 'q' });
+  const queue = createNatsQueue<number[]>({ connection: server.connection, name: 'q' });
   ends.push(() => queue.close());
   const reused = [0];
   await after(200, queue.addAll(range(300).pipe(map((n) => reused.fill(n)))));

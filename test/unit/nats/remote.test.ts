@@ -91,15 +91,15 @@ describe('scheduling', () => {
   it.each([
     [undefined, 20],
     [3, 3],
-  ])('with concurrency %s, runs %i tasks at a time', async (concurrency, expected) => {
+  ])('with concurrencyPerWorker %s, runs %i tasks at a time', async (concurrencyPerWorker, expected) => {
     let running = 0;
     let most = 0;
     const solve = (n: number) => {
       most = Math.max(most, ++running);
       return delayed(5, n).finally(() => running--);
     };
-    machine(solve, { size: 2, concurrency: 10 });
-    await settled(solveAll(200, { concurrency }));
+    machine(solve, { size: 2, concurrencyPerWorker: 10 });
+    await settled(solveAll(200, { concurrencyPerWorker }));
     expect(most).toBe(expected);
   });
 
@@ -167,7 +167,7 @@ describe('failures', () => {
         void serving.close();
         return restart();
       };
-      const { client, serving } = machine(solve, { concurrency: 4 });
+      const { client, serving } = machine(solve, { concurrencyPerWorker: 4 });
     };
     restart();
     const letters: DeadLetter<number>[] = [];

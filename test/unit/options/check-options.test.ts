@@ -48,7 +48,7 @@ const throwing = (name: string) =>
 const POOL_DEFAULTS = {
   size: { min: 4, max: 4 },
   spareWorkers: 16,
-  concurrency: 1,
+  concurrencyPerWorker: 1,
   queueCapacity: undefined,
   queueBytes: undefined,
   batch: 'auto',
@@ -123,7 +123,7 @@ describe('defaults', () => {
   });
 
   test('are not disturbed by the options beside them', () => {
-    expect(pool({ concurrency: 8 })).toStrictEqual({ ...POOL_DEFAULTS, concurrency: 8 });
+    expect(pool({ concurrencyPerWorker: 8 })).toStrictEqual({ ...POOL_DEFAULTS, concurrencyPerWorker: 8 });
   });
 });
 
@@ -139,7 +139,7 @@ describe('good options', () => {
     const given = {
       size: { min: 1, max: 2 },
       spareWorkers: 0,
-      concurrency: 2,
+      concurrencyPerWorker: 2,
       queueCapacity: 1,
       queueBytes: 1,
       batch: 64,
@@ -248,7 +248,7 @@ const DELAY =
   'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function that returns one: got';
 const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-oldest, buffer: got';
 const POOL_NAMES =
-  'size, spareWorkers, concurrency, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, outageTimeout, gracePeriod, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, spread, workerData, serializer, checkClones';
+  'size, spareWorkers, concurrencyPerWorker, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, outageTimeout, gracePeriod, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, spread, workerData, serializer, checkClones';
 const SOLVE_NAMES =
   'solver, deadLetters, processResult, resultCapacity, resultBytes, transferList, overflow, signal, total, maxCrashes, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, id, onProgress, onDropped, onInterrupted, onOutcome, payload';
 
@@ -278,11 +278,11 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
     ],
     [{ size: { min: 1, maxx: 2 } }, 'size.maxx', 'unknown option "size.maxx": did you mean "size.max"?'],
     [{ spareWorkers: -1 }, 'spareWorkers', 'spareWorkers must be a whole number from 0: got -1'],
-    [{ concurrency: 0 }, 'concurrency', 'concurrency must be a whole number from 1: got 0'],
+    [{ concurrencyPerWorker: 0 }, 'concurrencyPerWorker', 'concurrencyPerWorker must be a whole number from 1: got 0'],
     [
-      { concurrency: Number.POSITIVE_INFINITY },
-      'concurrency',
-      'concurrency must be a whole number from 1: got Infinity',
+      { concurrencyPerWorker: Number.POSITIVE_INFINITY },
+      'concurrencyPerWorker',
+      'concurrencyPerWorker must be a whole number from 1: got Infinity',
     ],
     [{ queueCapacity: 0 }, 'queueCapacity', 'queueCapacity must be a whole number from 1: got 0'],
     [{ queueCapacity: 2 ** 53 }, 'queueCapacity', 'queueCapacity must be a whole number from 1: got 9007199254740992'],
@@ -502,18 +502,28 @@ describe('the options of one task', () => {
   test('come back as given', () => {
     expect(task(undefined)).toEqual({});
     const retry = { attempts: 2, delay: 5, when: () => true };
-    const given = { solver: 'hash', signal: AbortSignal.abort(), timeout: 0.5, retry, transfer: [new ArrayBuffer(1)] };
+    const given = {
+      solver: 'hash',
+      signal: AbortSignal.abort(),
+      timeout: 0.5,
+      retry,
+      transferList: [new ArrayBuffer(1)],
+    };
     expect({ ...task(given) }).toStrictEqual(given);
   });
 
   test.each<[unknown, string, string]>([
     [{ signal: 1 }, 'signal', 'signal must be an AbortSignal: got 1'],
     [
-      { transfer: new ArrayBuffer(1) },
-      'transfer',
-      'transfer must be an array of what can be transferred: got an instance of ArrayBuffer',
+      { transferList: new ArrayBuffer(1) },
+      'transferList',
+      'transferList must be an array of what can be transferred: got an instance of ArrayBuffer',
     ],
-    [{ transfer: ['buffer'] }, 'transfer', 'transfer must be an array of what can be transferred: got ["buffer"]'],
+    [
+      { transferList: ['buffer'] },
+      'transferList',
+      'transferList must be an array of what can be transferred: got ["buffer"]',
+    ],
     [{ timeout: 0 }, 'timeout', `timeout ${MS} 0`],
     [{ timeout: AbortSignal.timeout }, 'timeout', `timeout ${MS} a function`],
     [{ retry: { attempts: 0 } }, 'retry.attempts', 'retry.attempts must be a whole number from 1: got 0'],
@@ -521,7 +531,7 @@ describe('the options of one task', () => {
     [
       { colour: 2 },
       'colour',
-      'unknown option "colour": allowed are solver, signal, timeout, retry, transfer, key, priority, delay, queueTimeout, maxCrashes, onProgress',
+      'unknown option "colour": allowed are solver, signal, timeout, retry, transferList, key, priority, delay, queueTimeout, maxCrashes, onProgress',
     ],
     [null, 'options', 'options must be an object: got null'],
   ])('are refused when wrong: %o', (options, option, message) => {
@@ -532,7 +542,7 @@ describe('the options of one task', () => {
 describe('an object of a class in place of the options', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
   const TASK =
-    'options must be an object with any of solver, signal, timeout, retry, transfer, key, priority, delay, queueTimeout, maxCrashes, onProgress: got an instance of';
+    'options must be an object with any of solver, signal, timeout, retry, transferList, key, priority, delay, queueTimeout, maxCrashes, onProgress: got an instance of';
 
   test('is refused if it has none of them', () => {
     expect(refused(() => task(AbortSignal.abort())).message).toBe(`${TASK} AbortSignal`);

@@ -23,7 +23,7 @@ const primes$ = workerPool({
 });
 
 // On SIGTERM: take no new jobs, finish those already taken and stop the workers, all within 20 s.
-drainOnSignals(primes$, { within: 20_000, waiting: 'finish' });
+drainOnSignals(primes$, { timeout: 20_000, waiting: 'finish' });
 
 const health = createServer(async ({ url }, response) => {
   const { phase } = await firstValueFrom(primes$.status$);

@@ -78,13 +78,13 @@ export async function queueCommand(args: readonly string[]): Promise<void> {
     const { nats = 'nats://127.0.0.1:4222', lines = false, replicas } = given;
     // Only now is the client of NATS needed.
     const { connectionOptions } = await import('./connection-options.js');
-    const { openNatsQueue } = await import('../../nats/queue/open-nats-queue.js');
+    const { createNatsQueue } = await import('../../nats/queue/create-nats-queue.js');
     const utf8 = new TextDecoder('utf-8', { fatal: true });
     const codec = {
       encode: (task: unknown) => (lines ? (task as string) : jsonLine(task)),
       decode: (body: Uint8Array) => parseJson(utf8.decode(body)),
     };
-    const queue = openNatsQueue({ connection: connectionOptions(nats, given, process.env), name, replicas, codec });
+    const queue = createNatsQueue({ connection: connectionOptions(nats, given, process.env), name, replicas, codec });
     // As after `| head`.
     process.stdout.on('error', () => process.exit(141));
     await action(queue, files, lines).finally(() => queue.close());

@@ -11,7 +11,7 @@ const FLAGS = {
   ordered: { ...toggle('print the results in the order of the tasks'), short: 'k' },
   dead: flag(asText),
   solver: flag(asText, 'NAME', 'a named solver (--spread arguments)'),
-  concurrency: flag(wholeNumber, 'N', 'tasks for each worker (--recycle N, --isolation process)'),
+  'concurrency-per-worker': flag(wholeNumber, 'N', 'tasks at a time (--recycle N, --isolation process)'),
   isolation: flag(oneOf('thread', 'process')),
   recycle: flag((text, name) => ({ maxTasks: wholeNumber(text, name) })),
   spread: toggle(),
@@ -44,7 +44,7 @@ const FLAGS = {
 
 const NATS_FLAGS = ['nats', 'replicas', ...Object.keys(CONNECTION_FLAGS)];
 /** The flags that configure a serving machine. Everything else is up to the caller. */
-const SERVE_FLAGS = ['size', 'concurrency', 'isolation', 'recycle', 'spread', 'timeout', 'rate', 'progress'];
+const SERVE_FLAGS = ['size', 'concurrency-per-worker', 'isolation', 'recycle', 'spread', 'timeout', 'rate', 'progress'];
 
 export const RUN_HELP: string = `rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
 rearguard run WORKER --nats URL --queue NAME [--until-empty]  consumes a queue
@@ -175,6 +175,17 @@ function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {
 }
 
 function poolOptions(given: Given<typeof FLAGS>): RunArguments['options'] {
-  const { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, rate } = given;
-  return { recycle, retry, solver, ordered, size, concurrency, isolation, timeout, rate, spread: given.spread };
+  const { recycle, retry, solver, ordered, size, isolation, timeout, rate } = given;
+  return {
+    recycle,
+    retry,
+    solver,
+    ordered,
+    size,
+    concurrencyPerWorker: given['concurrency-per-worker'],
+    isolation,
+    timeout,
+    rate,
+    spread: given.spread,
+  };
 }

@@ -1,5 +1,5 @@
 import type { WorkerPoolOptions } from '../../../base/types/pool-options.js';
-import { openNatsQueue } from '../../nats/queue/open-nats-queue.js';
+import { createNatsQueue } from '../../nats/queue/create-nats-queue.js';
 import type { QueueMessage } from '../../nats/queue/types.js';
 import { connectionOptions } from '../queue/connection-options.js';
 import type { Failures } from './failures.js';
@@ -20,7 +20,7 @@ export function queueOfRun(
   const utf8 = new TextDecoder('utf-8', { fatal: true });
   const decode = (body: Uint8Array): unknown => (given.lines ? utf8.decode(body) : parseTask(utf8.decode(body), given));
   const connection = connectionOptions(servers, login, process.env);
-  const queue = openNatsQueue({ connection, name, replicas, codec: { encode: jsonLine, decode } });
+  const queue = createNatsQueue({ connection, name, replicas, codec: { encode: jsonLine, decode } });
   const consumer = queue.consume({
     untilEmpty,
     onRejected({ bytes, error, deliveries }) {

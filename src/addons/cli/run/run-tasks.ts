@@ -83,7 +83,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
     processConcurrency: awaitsPrint ? MOST_PROCESSING : 1,
   };
   const pool$ = workerPool({ ...(queue?.consume(all) ?? all), worker });
-  drainOnSignals(pool$, { within: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
+  drainOnSignals(pool$, { timeout: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
   pool$.logs$.subscribe(({ text }) => screen.messages.line(text));
   await writeAbout(pool$, given, earlier);
   screen.watch(pool$);

@@ -14,9 +14,17 @@ export async function serveCallers(
 ): Promise<void> {
   checkWorkerFile(given.worker);
   const connection = connectionOptions(servers, login, process.env);
-  const { size, concurrency, isolation, recycle, rate, spread, timeout } = given.options;
-  const pool = createPool(given.worker, { size, concurrency, isolation, recycle, rate, spread, logs: 'capture' });
-  drainOnSignals(pool, { within: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
+  const { size, concurrencyPerWorker, isolation, recycle, rate, spread, timeout } = given.options;
+  const pool = createPool(given.worker, {
+    size,
+    concurrencyPerWorker,
+    isolation,
+    recycle,
+    rate,
+    spread,
+    logs: 'capture',
+  });
+  drainOnSignals(pool, { timeout: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
 
   const screen = new RunScreen(given.progress);
   const log = (text: string): void => void screen.messages.line(`rearguard run: ${text}`);

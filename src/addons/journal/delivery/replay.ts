@@ -75,7 +75,7 @@ export class Replay {
       if (error) tracker.replayedFailures.set(error, receipt);
     }
     if (receipts.length === 0) tracker.unacknowledged.delete(row.seq);
-    return { values: [task], results: error ? [] : receipts, times: [row.run_ms ?? 0], history: error && history };
+    return { values: [task], results: error ? [] : receipts, times: [row.run_time ?? 0], history: error && history };
   }
 
   /** Fails a task without running or storing it. */

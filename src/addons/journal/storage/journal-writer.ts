@@ -28,16 +28,16 @@ const INSERT_OUTCOME = 'INSERT INTO outcomes VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, 
 /** The connection of the run that holds the lock. Each write is one transaction, which survives a kill once it returns. */
 export class JournalWriter extends JournalReader {
   private readonly realPath: string;
-  private readonly syncMs: number | 'always';
+  private readonly syncInterval: number | 'always';
   private readonly onSyncError: (error: Error) => void;
   private syncTimer: ReturnType<typeof setTimeout> | undefined;
   private isClosed = false;
   private run = 0;
 
-  constructor(path: string, realPath: string, syncMs: number | 'always', onSyncError: (error: Error) => void) {
+  constructor(path: string, realPath: string, syncInterval: number | 'always', onSyncError: (error: Error) => void) {
     super(path, realPath);
     this.realPath = realPath;
-    this.syncMs = syncMs;
+    this.syncInterval = syncInterval;
     this.onSyncError = onSyncError;
   }
 
@@ -45,7 +45,7 @@ export class JournalWriter extends JournalReader {
   startRun(job: Meta['job'], run: number): void {
     const { database } = this;
     database.exec('PRAGMA db.journal_mode = WAL');
-    database.exec(`PRAGMA db.synchronous = ${this.syncMs === 'always' ? 'FULL' : 'NORMAL'}`);
+    database.exec(`PRAGMA db.synchronous = ${this.syncInterval === 'always' ? 'FULL' : 'NORMAL'}`);
     // Each checkpoint blocks the thread until the disk has it, so the log may grow to 16 MB instead of 4 MB.
     database.exec('PRAGMA wal_autocheckpoint = 4000');
     database.transaction(() => {
@@ -112,8 +112,8 @@ export class JournalWriter extends JournalReader {
   }
 
   private write<V>(work: () => V): V {
-    const { database, path, syncMs } = this;
-    if (syncMs !== 'always') this.syncTimer ??= setTimeout(() => this.sync(), syncMs).unref();
+    const { database, path, syncInterval } = this;
+    if (syncInterval !== 'always') this.syncTimer ??= setTimeout(() => this.sync(), syncInterval).unref();
     try {
       return database.transaction(() => {
         // If the lock file was deleted, a second run may have started. Only the later one may commit.

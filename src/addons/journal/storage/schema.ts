@@ -18,7 +18,7 @@ CREATE TABLE db.outcomes (
   status TEXT NOT NULL,
   attempts INTEGER NOT NULL,
   worker INTEGER NOT NULL,
-  run_ms REAL,
+  run_time REAL,
   finished_at INTEGER NOT NULL,
   error TEXT,
   task TEXT NOT NULL,
@@ -47,7 +47,7 @@ export interface OutcomeRow {
   readonly status: 'done' | 'failed';
   readonly attempts: number;
   readonly worker: number;
-  readonly run_ms: number | null;
+  readonly run_time: number | null;
   readonly finished_at: number;
   readonly error: string | null;
   readonly task: string;

@@ -178,7 +178,7 @@ export class QueueStore {
         throw new OptionError(
           'stream',
           stream,
-          `to retry this dead letter, give openNatsQueue the stream that stores ${subject} as it is published: got "${stream}". Or publish its bytes yourself, and remove it`,
+          `to retry this dead letter, give createNatsQueue the stream that stores ${subject} as it is published: got "${stream}". Or publish its bytes yourself, and remove it`,
         );
       await publishCopy(clients, subject, data, `${seq}-${timestamp}`, userHeaders(header));
     });

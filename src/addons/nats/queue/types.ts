@@ -12,7 +12,7 @@ export interface QueueCodec<T> {
   decode(body: Uint8Array): T;
 }
 
-/** Options of `openNatsQueue`. An option given as `undefined` means its default. */
+/** Options of `createNatsQueue`. An option given as `undefined` means its default. */
 export interface NatsQueueOptions<T = unknown> extends NatsOptions {
   /** Milliseconds until the tasks of an unresponsive process are redelivered, at least 500. It does not limit how long a task runs, and applies only when the JetStream consumer is created. Default 10,000. */
   readonly ackWait?: number | undefined;

@@ -18,7 +18,7 @@ import { RemoteLink } from './remote-link.js';
  * The solver's `context.attempt` counts only the attempts within one delivery to its machine. A task has one result:
  * it fails if its solver is a generator, returns an Observable or calls `context.enqueue()`.
  *
- * **Backpressure** The number of tasks in flight follows the size of the fleet, up to `resultCapacity`. Set `concurrency`
+ * **Backpressure** The number of tasks in flight follows the size of the fleet, up to `resultCapacity`. Set `concurrencyPerWorker`
  * to limit it further. `priority` and `rate` govern when tasks are sent, not when they start.
  *
  * **Cancellation** Unstarted tasks never start, and running ones are aborted. The pool does not wait for them to stop.
@@ -69,7 +69,7 @@ const UNSUPPORTED: readonly (readonly [advice: string, options: readonly string[
   ['pass it to serve() on each machine', ['timeout', 'maxCrashes']],
   ['cancel the call with its signal instead', ['queueTimeout']],
   ['call it on the pool of each machine', ['broadcast']],
-  ['values are always cloned, so send plain data', ['serializer', 'transfer', 'transferList']],
+  ['values are always cloned, so send plain data', ['serializer', 'transferList']],
   ['a remote task sends one result and nothing else', ['onProgress', 'rerun']],
 ];
 

@@ -19,7 +19,7 @@ export interface Drainable {
 
 /** The signals that drain a pool, and the time limit in ms. */
 export interface DrainOn {
-  readonly within: number;
+  readonly timeout: number;
   readonly signals: readonly string[];
 }
 
@@ -30,7 +30,7 @@ export interface DrainOn {
  */
 export function drainOn(
   pool: Drainable,
-  { within, signals }: DrainOn,
+  { timeout, signals }: DrainOn,
   process: Signals | undefined,
   clock: SchedulerLike = asyncScheduler,
 ): () => void {
@@ -45,8 +45,8 @@ export function drainOn(
     const before = pool.unsaved?.();
     deadline = clock.schedule(() => {
       if (before && pool.unsaved?.() !== before) startDeadline(signal);
-      else terminate(`the pool was not drained within ${within} ms of ${signal}`);
-    }, within);
+      else terminate(`the pool was not drained within ${timeout} ms of ${signal}`);
+    }, timeout);
   };
   const onSignal = (signal: string): void => {
     if (first) {

@@ -142,7 +142,7 @@ export function terminatedInBatch() {
 export async function closesAfterWork() {
   let answered = 0;
   for (let round = 0; round < 5; round++) {
-    const pool = createPool<Task, number>(anyWorker, { size: 1, batch: 1, concurrency: 2 });
+    const pool = createPool<Task, number>(anyWorker, { size: 1, batch: 1, concurrencyPerWorker: 2 });
     const bad = pool.run({ do: 'close' }).catch(() => undefined);
     await pool.run({ do: 'echo', value: 1 }).then(() => answered++);
     await bad;

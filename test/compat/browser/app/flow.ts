@@ -84,7 +84,7 @@ export async function webStreams() {
 export async function transferred() {
   await using pool = createPool<Task, ArrayBuffer>(anyWorker, { size: 1 });
   const buffer = new ArrayBuffer(1 << 20);
-  const filled = await pool.run({ do: 'fill', buffer }, { transfer: [buffer] });
+  const filled = await pool.run({ do: 'fill', buffer }, { transferList: [buffer] });
   return { left: buffer.byteLength, came: filled.byteLength, byte: new Uint8Array(filled)[1_000] };
 }
 

@@ -71,7 +71,7 @@ describe('the service in a pod', () => {
   test('has time enough before SIGKILL', () => {
     const read = (file: string): string => readFileSync(`${ROOT}/docs/snippets/how-to/kubernetes/${file}`, 'utf8');
     const number = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1]?.replace('_', ''));
-    const within = number(read('service.ts'), /within: ([\d_]+)/);
+    const within = number(read('service.ts'), /timeout: ([\d_]+)/);
     const stopTimeout = number(read('service.ts'), /stopTimeout: ([\d_]+)/);
     const gracePeriod = number(read('deployment.yaml'), /terminationGracePeriodSeconds: (\d+)/);
     expect(within + stopTimeout).toBeLessThan(gracePeriod * 1_000);

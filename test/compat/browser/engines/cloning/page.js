@@ -15,7 +15,7 @@ const never = () => new Promise(() => undefined);
 
 export async function roundTrip(kind) {
   const sent = create[kind]();
-  const { media } = await run('sendBack', { media: sent }, { transfer: transferListOf(sent) });
+  const { media } = await run('sendBack', { media: sent }, { transferList: transferListOf(sent) });
   return {
     kind: media.constructor.name,
     isOpen: [isOpen(sent), isOpen(media)],
@@ -25,7 +25,7 @@ export async function roundTrip(kind) {
 
 export async function portRoundTrip() {
   const { port1, port2 } = new MessageChannel();
-  const { media } = await run('sendBack', { media: port2 }, { transfer: [port2] });
+  const { media } = await run('sendBack', { media: port2 }, { transferList: [port2] });
   port1.postMessage('hello');
   return new Promise((resolve) => {
     media.onmessage = ({ data }) => resolve(data);
@@ -34,7 +34,7 @@ export async function portRoundTrip() {
 
 export function streamRoundTrip() {
   const stream = new Blob(['text']).stream();
-  return run('sendBack', { media: stream }, { transfer: [stream] }).then(
+  return run('sendBack', { media: stream }, { transferList: [stream] }).then(
     ({ media }) => new Response(media).text(),
     ({ cause }) => cause.name,
   );
@@ -76,7 +76,7 @@ export async function cancel() {
   const bitmap = create.ImageBitmap();
   await Promise.allSettled([
     run('makeWhenAborted', 0, { signal, onProgress: () => controller.abort() }),
-    run('makeWhenAborted', bitmap, { signal, transfer: [bitmap] }),
+    run('makeWhenAborted', bitmap, { signal, transferList: [bitmap] }),
   ]);
   return isOpen(bitmap);
 }

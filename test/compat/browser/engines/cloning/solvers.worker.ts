@@ -37,15 +37,15 @@ exposeSolvers({
     while (isEndless);
     return 'finished';
   },
-  failOnce({ bitmap }: { bitmap: ImageBitmap }, { attempt, report }: TaskContext) {
+  failOnce({ bitmap }: { bitmap: ImageBitmap }, { attempt, reportProgress }: TaskContext) {
     const { width } = bitmap;
-    report(bitmap);
+    reportProgress(bitmap);
     bitmap.close();
     if (attempt === 1) throw new Error('first attempt');
     return width;
   },
-  async makeWhenAborted(_: unknown, { signal, report }: TaskContext) {
-    report('started');
+  async makeWhenAborted(_: unknown, { signal, reportProgress }: TaskContext) {
+    reportProgress('started');
     await new Promise((resolve) => signal.addEventListener('abort', resolve));
     return make('ImageBitmap');
   },

@@ -4,7 +4,10 @@ const { createPool } = require('rearguard');
 
 class Piscina {
   constructor({ filename, maxThreads, concurrentTasksPerWorker }) {
-    this.pool = createPool(pathToFileURL(filename), { size: maxThreads, concurrency: concurrentTasksPerWorker });
+    this.pool = createPool(pathToFileURL(filename), {
+      size: maxThreads,
+      concurrencyPerWorker: concurrentTasksPerWorker,
+    });
   }
   run(task) {
     return this.pool.run(task).catch((error) => Promise.reject(error.cause ?? error));

@@ -24,7 +24,7 @@ export class PrimeJobs implements OnApplicationBootstrap, OnApplicationShutdown 
 
   onApplicationBootstrap() {
     // On SIGTERM: take no new jobs, and finish those already taken within 20 s.
-    drainOnSignals(this.pool, { within: 20_000, waiting: 'finish' });
+    drainOnSignals(this.pool, { timeout: 20_000, waiting: 'finish' });
 
     this.pool
       .solve(jobs(), {

@@ -58,7 +58,7 @@ export const promises = {
     assert.deepEqual(await solved(from(tasks)), [1, 2, 3]);
   },
 
-  'a scheduler is never read further than queueCapacity + size × concurrency': () =>
+  'a scheduler is never read further than queueCapacity + size × concurrencyPerWorker': () =>
     withPool({ size: 2, queueCapacity: 3 }, async (pool) => {
       const full = gate();
       const { counts, scheduler } = counted({ do: 'hold', gate: full.cells });

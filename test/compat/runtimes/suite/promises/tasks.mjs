@@ -203,7 +203,7 @@ export const promises = {
   'a wrong option is refused at once, with its name and what is allowed': async () => {
     for (const [options, option] of [
       [{ size: 0 }, 'size'],
-      [{ concurrency: 1.5 }, 'concurrency'],
+      [{ concurrencyPerWorker: 1.5 }, 'concurrencyPerWorker'],
       [{ sizes: 2 }, 'sizes'],
       [{ recycle: { maxTasks: -1 } }, 'recycle.maxTasks'],
     ]) {

@@ -41,7 +41,7 @@ export const promises = {
   'a buffer is moved to the worker and back, and is empty on the side that gave it': () =>
     withSharedPool(async (pool) => {
       const bytes = new Uint8Array(LARGE).fill(1);
-      const inverted = await pool.run({ do: 'invert', bytes }, { transfer: [bytes.buffer] });
+      const inverted = await pool.run({ do: 'invert', bytes }, { transferList: [bytes.buffer] });
       assert.deepEqual([inverted.length, inverted[0]], [LARGE, 254]);
       assert.equal(bytes.length, 0);
     }),
@@ -64,7 +64,7 @@ export const promises = {
     withSharedPool(async (pool) => {
       const text = `small, but longer than what is written letter by letter: \ud800 €`;
       const small = Buffer.from('small');
-      const [bytes, same] = await pool.run(echo([small, text]), { transfer: [small.buffer] });
+      const [bytes, same] = await pool.run(echo([small, text]), { transferList: [small.buffer] });
       assert.deepEqual([`${bytes}`, `${small}`, same], ['small', 'small', text]);
     }),
 

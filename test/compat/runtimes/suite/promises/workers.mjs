@@ -186,8 +186,8 @@ export const promises = {
       assert.equal((await status(pool)).lostWorkers, 0);
     }),
 
-  'with concurrency a worker runs several tasks at a time': () =>
-    withPool({ concurrency: 3 }, async (pool) => {
+  'with concurrencyPerWorker a worker runs several tasks at a time': () =>
+    withPool({ concurrencyPerWorker: 3 }, async (pool) => {
       const together = gate();
       const held = [1, 2, 3].map((value) => pool.run({ do: 'holdWithoutBlocking', gate: together.cells, value }));
       await together.arrived(3);

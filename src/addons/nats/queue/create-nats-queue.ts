@@ -42,7 +42,7 @@ import type { NatsQueue, NatsQueueOptions, QueueCodec, QueueMessage } from './ty
  * @example
  * {@includeCode ../../../../docs/snippets/nats-queue/consume.ts}
  */
-export function openNatsQueue<T = unknown>(options: NatsQueueOptions<T>): NatsQueue<T> {
+export function createNatsQueue<T = unknown>(options: NatsQueueOptions<T>): NatsQueue<T> {
   const store = new QueueStore(checkQueue(options));
   const codec = store.options.codec as QueueCodec<T>;
   const encode = (task: T): Uint8Array | string => {
