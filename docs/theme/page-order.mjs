@@ -41,7 +41,7 @@ export const GROUPS = {
   ],
   'Add-ons': [
     'addons/long-jobs.md',
-    'addons/cli-line.md',
+    'addons/command-line.md',
     'addons/monitoring.md',
     'addons/testing.md',
     'addons/many-machines.md',
