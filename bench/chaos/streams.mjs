@@ -1,3 +1,5 @@
+import { pullFrom, solveWith } from 'rearguard';
+
 // Runs the streams of a plan on a pool.
 
 /** Number of concurrent calls of `run`. */
@@ -58,8 +60,8 @@ function startFeed(pool, stream, name, ledger) {
         next: ({ task, error, attempts, history }) => book(() => ledger.failed(task, error, attempts, history)),
       };
       const processing = slowConsumer ? { processResult: slowly(), resultCapacity: 8 } : {};
-      subscription = pool
-        .solve(tasks, { ...options, ...processing, deadLetters })
+      subscription = pullFrom(tasks)
+        .pipe(solveWith(pool, { ...options, ...processing, deadLetters }))
         .subscribe({ ...observer, next: (value) => book(() => ledger.done(value)) });
     } else {
       subscription = pool

@@ -39,7 +39,7 @@ export const SYSTEMS = {
     async consume(port, size) {
       const pool = await startPool(size);
       const { scheduler, ...hooks } = createNatsQueue(natsAt(port)).consume();
-      pool.solve(scheduler, hooks).subscribe();
+      pullFrom(scheduler).pipe(solveWith(pool, hooks)).subscribe();
     },
     connect(port) {
       const queue = createNatsQueue(natsAt(port));

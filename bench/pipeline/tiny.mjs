@@ -10,10 +10,10 @@ const pools = name === 'two' ? [open(), open()] : [open()];
 
 const same = map((n) => n);
 const PIPES = {
-  one: (tasks) => pools[0].solve(tasks).pipe(same),
+  one: (tasks) => pullFrom(tasks).pipe(solveWith(pools[0]), same),
   pushed: (tasks) => from(tasks).pipe(solveWith(pools[0], { overflow: { strategy: 'buffer' } }), same),
   pulled: (tasks) => pullFrom(tasks).pipe(solveWith(pools[0]), same),
-  two: (tasks) => pools[0].solve(tasks).pipe(same, solveWith(pools[1])),
+  two: (tasks) => pullFrom(tasks).pipe(solveWith(pools[0]), same, solveWith(pools[1])),
 };
 
 function* numbers(total) {

@@ -1,4 +1,4 @@
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { catchError, distinctUntilChanged, fromEvent, map, of, scan, startWith, switchMap } from 'rxjs';
 import { addShard, NEW_SEARCH, tasksFor } from './search.js';
 import { input, render, renderPoolStatus } from './view.js';
@@ -17,7 +17,8 @@ const pool = createPool(worker, {
 /** Emits the best matches so far after each shard. Unsubscribing cancels the remaining shards. */
 function search(query: string) {
   // With `ordered`, equally good matches are ranked the same way every time.
-  return pool.solve(tasksFor(query), { ordered: true }).pipe(
+  return pullFrom(tasksFor(query)).pipe(
+    solveWith(pool, { ordered: true }),
     scan(addShard, NEW_SEARCH),
     startWith(NEW_SEARCH),
     catchError((error: Error) => of(error)),

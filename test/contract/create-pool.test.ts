@@ -5,15 +5,16 @@ import { expect, it } from 'vitest';
 import { describeContract, type Job } from '../support/contract/constructors.js';
 import { endlessJobs, jobs, range, sorted } from '../support/contract/jobs.js';
 import { all, latest } from '../support/pools.js';
+import { iterateOn, outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 
 describeContract((hire) => {
   it('serves run, solve, map, iterate, transform and solveWith at the same time', async () => {
     const pool = hire({ size: 2 }).open();
     const results = await Promise.all([
       Promise.all(jobs(50).map((job) => pool.run(job))),
-      pool.map(jobs(50)),
-      all(pool.solve(jobs(50))).then(sorted),
-      all(from(pool.iterate(jobs(50), { ordered: true }))),
+      solveAll(pool, jobs(50)),
+      all(solveOn(pool, jobs(50))).then(sorted),
+      all(from(iterateOn(pool, jobs(50), { ordered: true }))),
       all(from(Readable.toWeb(Readable.from(jobs(50))).pipeThrough(pool.transform({ ordered: true })))),
       all(from(jobs(50)).pipe(solveWith(pool, { ordered: true }))),
     ]);
@@ -25,13 +26,7 @@ describeContract((hire) => {
   it('reports outcomes with their facts', async () => {
     const tasks: Job[] = [{ n: 7 }, { n: 8, fault: 'throw' }];
     const facts = { workerId: expect.any(Number), waitTime: expect.any(Number), runTime: expect.any(Number) };
-    expect(
-      await all(
-        hire()
-          .open()
-          .outcomes(tasks, { retry: { attempts: 2 } }),
-      ),
-    ).toEqual([
+    expect(await all(outcomesOn(hire().open(), tasks, { retry: { attempts: 2 } }))).toEqual([
       { ...facts, status: 'done', value: 7, task: tasks[0], index: 0, attempts: 1 },
       { ...facts, status: 'failed', error: expect.any(TaskError), task: tasks[1], index: 1, attempts: 2 },
     ]);
@@ -58,7 +53,7 @@ describeContract((hire) => {
   it('replaces a worker that ignores a cancellation for stopTimeout', async () => {
     const crew = hire();
     const pool = crew.open({ stopTimeout: 50 });
-    const subscription = pool.solve(jobs(1, { fault: 'spin' })).subscribe();
+    const subscription = solveOn(pool, jobs(1, { fault: 'spin' })).subscribe();
     await crew.seen('start');
     subscription.unsubscribe();
     expect(await pool.run({ n: 1 })).toBe(1);
@@ -67,7 +62,7 @@ describeContract((hire) => {
   it('releases the scheduler of a loop that is left, and stays open', async () => {
     const pool = hire().open();
     const scheduler = endlessJobs();
-    for await (const n of pool.iterate(scheduler)) if (n === 3) break;
+    for await (const n of iterateOn(pool, scheduler)) if (n === 3) break;
     expect([scheduler.released, await pool.run({ n: 5 })]).toEqual([1, 5]);
   });
 
@@ -119,7 +114,7 @@ describeContract((hire) => {
 
   it('finishes what it has accepted on close, and refuses the rest', async () => {
     const pool = hire().open({ queueCapacity: 4 });
-    const [call, stream] = [pool.run({ n: 9 }), pool.map(endlessJobs()).catch((error) => error)];
+    const [call, stream] = [pool.run({ n: 9 }), solveAll(pool, endlessJobs()).catch((error) => error)];
     await pool.close();
     expect([await call, await stream]).toEqual([9, expect.any(PoolClosedError)]);
     await expect(pool.run({ n: 0 })).rejects.toThrow(PoolClosedError);

@@ -1,6 +1,7 @@
 import { createPool, type PoolOptions, type SolveOptions } from 'rearguard';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { all, typedFixture } from '../support/pools.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 interface Behavior {
   /** Time until the broken worker rejects. Without it, the worker throws. */
@@ -41,7 +42,7 @@ describe('with one broken worker of four and three attempts, no task fails', () 
     const call = (task: number) =>
       pool.run(task, { retry: options.retry ?? retry, key: options.key?.(task), priority: options.priority?.(task) });
     const [streamed, called] = await Promise.all([
-      all(pool.solve(tasks, { retry, ...options })),
+      all(solveOn(pool, tasks, { retry, ...options })),
       Promise.all(tasks.map(call)),
     ]);
     expect(options.ordered ? streamed : streamed.toSorted((a, b) => a - b)).toEqual(tasks);
@@ -51,12 +52,12 @@ describe('with one broken worker of four and three attempts, no task fails', () 
   it.each([1, 2])('in an ordered stream of generators, with concurrencyPerWorker %d', async (concurrencyPerWorker) => {
     const pool = open({ failMs: 50, results: 30 }, { concurrencyPerWorker });
     const some = tasks.slice(0, 20);
-    const results = await all(pool.solve(some, { retry, ordered: true, resultCapacity: 16 }));
+    const results = await all(solveOn(pool, some, { retry, ordered: true, resultCapacity: 16 }));
     expect(results).toEqual(some.flatMap((task) => new Array(30).fill(task)));
   });
 });
 
 it('a broken worker gets every attempt if it is the only one', async () => {
-  const outcomes = await all(open({}, { size: 1 }).outcomes(tasks, { retry }));
+  const outcomes = await all(outcomesOn(open({}, { size: 1 }), tasks, { retry }));
   expect(outcomes).toMatchObject(tasks.map(() => ({ status: 'failed', attempts: 3 })));
 });

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, closed, type Deed, echoes, expectEnd, open, until, workersIn } from '../support/pools.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -28,9 +29,9 @@ it.each([
   const held = gate();
   const controller = new AbortController();
   const tasks = [{ do: deed, gate: held.cells }];
-  const stream = expect(all(pool.solve(tasks, { signal: controller.signal }))).rejects.toBe('enough');
+  const stream = expect(all(solveOn(pool, tasks, { signal: controller.signal }))).rejects.toBe('enough');
   await held.arrived(1);
-  const others = all(pool.outcomes(echoes(60)));
+  const others = all(outcomesOn(pool, echoes(60)));
   controller.abort('enough');
   await stream;
   for (const outcome of await others) expect(outcome).toMatchObject({ status: 'done', attempts: 1 });
@@ -47,9 +48,10 @@ it('tells of every task of a stream that its signal cancelled, then errors with 
   const tasks: Deed[] = [...echoes(3), { do: 'untilAborted', gate: held.cells }, ...echoes(5)];
   const states: string[] = [];
   const ended = new Promise((resolve) => {
-    pool
-      .outcomes(tasks, { signal: controller.signal })
-      .subscribe({ next: ({ index, status }) => (states[index] = status), error: resolve });
+    outcomesOn(pool, tasks, { signal: controller.signal }).subscribe({
+      next: ({ index, status }) => (states[index] = status),
+      error: resolve,
+    });
   });
   await until(pool.status$, ({ done }) => done === 3);
   await held.arrived(1);
@@ -92,7 +94,7 @@ it('terminate() ends everything, however often it is said, and close() after it 
   const reason = new Error('enough');
   const calls = ['never', 'spin'].map((deed) => pool.run({ do: deed, gate: held.cells }));
   await held.arrived(2);
-  const stream = all(pool.solve(echoes(1_000)));
+  const stream = all(solveOn(pool, echoes(1_000)));
   const settled = Promise.allSettled([...calls, stream]);
   // On a busy machine, the tasks are pulled in several turns.
   await until(pool.status$, ({ pulled }) => pulled === 1_002);

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, echoes, mission, open } from '../support/pools.js';
+import { outcomesOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -14,7 +15,7 @@ it.each([
 ])('are neither doubled nor lost when their parent %s after adding them', async (_, next) => {
   const pool = open();
   const turns = [{ do: 'parentThen', children, next }, parent];
-  const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }]));
+  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }]));
   expect(outcomes.map((outcome) => 'value' in outcome && outcome.value).sort()).toEqual(all6);
   expect(await closed(pool)).toMatchObject({ pulled: 1, enqueued: 5, done: 6, lostWorkers: 1 });
 });
@@ -31,7 +32,7 @@ it('are forgotten with a parent that fails, and with each of its attempts', asyn
 it('are forgotten with a parent that takes too long', async () => {
   const pool = open({ gracePeriod: 300 });
   const turns = [{ do: 'parentThen', children, next: { do: 'never' } }, parent];
-  const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
+  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
   expect(outcomes).toHaveLength(6);
   expect(await closed(pool)).toMatchObject({ pulled: 1, enqueued: 5, done: 6, retried: 1 });
 });

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
 import { all, closed, echoes, latest, mission, open, until, workersIn } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -62,7 +63,7 @@ it('replaces a worker that a task has cost, if it is still needed', async () => 
     { do: 'exit', code: 1 },
     { do: 'echo', value: 'again' },
   ];
-  expect(await all(pool.solve([{ do: 'inTurn', turns }, ...echoes(20)]))).toHaveLength(21);
+  expect(await all(solveOn(pool, [{ do: 'inTurn', turns }, ...echoes(20)]))).toHaveLength(21);
   await until(pool.quorum$, ({ members }) => members.length === 0);
   expect(await closed(pool)).toMatchObject({ done: 21, retried: 1, lostWorkers: 1 });
 });

@@ -2,6 +2,7 @@ import { WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, type Deed, echoes, open } from '../support/pools.js';
+import { outcomesOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -20,7 +21,7 @@ it('a worker that exits while a result is copied is lost under that task, not by
 it('its neighbours in the batch lose nothing', async () => {
   const pool = open({ size: 1, batch: 8 });
   const tasks = [...echoes(5), exits, ...echoes(5)];
-  const outcomes = await all(pool.outcomes(tasks, { maxCrashes: 1 }));
+  const outcomes = await all(outcomesOn(pool, tasks, { maxCrashes: 1 }));
   expect(outcomes.filter(({ status }) => status === 'done')).toHaveLength(10);
   expect(outcomes.filter(({ status }) => status === 'failed')).toMatchObject([{ index: 5 }]);
   expect(await closed(pool)).toMatchObject({ done: 10, failed: 1, lostWorkers: 1 });

@@ -5,6 +5,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, anyWorker, closed, type Deed, echoes, mission, open, until } from '../support/pools.js';
+import { outcomesOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -52,7 +53,7 @@ it('does the task again in another worker, and nobody else pays for it', async (
     { do: 'echo', value: 'done again' },
   ];
   const pool = open();
-  const outcomes = await all(pool.outcomes([...bystanders, { do: 'inTurn', turns }, ...bystanders]));
+  const outcomes = await all(outcomesOn(pool, [...bystanders, { do: 'inTurn', turns }, ...bystanders]));
   const [hit, ...others] = outcomes.sort((a, b) => b.attempts - a.attempts);
   expect(hit).toMatchObject({ status: 'done', value: 'done again', index: 60, attempts: 2 });
   expect(others).toHaveLength(120);
@@ -67,7 +68,7 @@ it('hands back what waited behind the task in the same message, with no attempt 
   ];
   const pool = open({ size: 1, batch: 41 });
   const tasks = [...echoes(20), { do: 'inTurn', turns }, ...echoes(20)];
-  const outcomes = await all(pool.outcomes(tasks));
+  const outcomes = await all(outcomesOn(pool, tasks));
   expect(outcomes.map(({ index }) => index)).toEqual([...tasks.keys()]);
   expect(outcomes.filter(({ attempts }) => attempts > 1)).toMatchObject([{ index: 20, attempts: 2 }]);
   await closed(pool);
@@ -82,7 +83,9 @@ it('blames nobody but those that ran when a worker with several tasks at a time 
   ];
   const dies = [{ do: 'resultThen', gate: held.cells, value: 0, next: { do: 'exit', code: 2 } }, ...echoes(4)];
   const done: Outcome<Deed, unknown>[] = [];
-  const ended = lastValueFrom(pool.outcomes([{ do: 'inTurn', turns }, ...dies]).pipe(tap((each) => done.push(each))));
+  const ended = lastValueFrom(
+    outcomesOn(pool, [{ do: 'inTurn', turns }, ...dies]).pipe(tap((each) => done.push(each))),
+  );
   await until(pool.status$, (status) => status.done === 5);
   held.open();
   await ended;

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { anyWorker, type Deed, echoes, expectEnd, open, report } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -68,9 +69,11 @@ it.each(Object.keys(places).flatMap((place) => Object.keys(ends).map((end) => [e
     await new Promise<void>((resolve) => {
       subscription.add(resolve);
       subscription.add(
-        pool
-          .solve(scheduler, { deadLetters: { next: () => undefined }, signal: controller.signal, ...options })
-          .subscribe({ next: () => onNext?.(), error: () => resolve(), complete: resolve }),
+        solveOn(pool, scheduler, {
+          deadLetters: { next: () => undefined },
+          signal: controller.signal,
+          ...options,
+        }).subscribe({ next: () => onNext?.(), error: () => resolve(), complete: resolve }),
       );
     });
     // One of the cancelled tasks may have cost its worker while the worker was told to stop.
@@ -122,9 +125,11 @@ it('takes close() from within an endless scheduler, and asks that for no more', 
     }
   }
   const error = await new Promise((resolve) => {
-    pool
-      .solve(scheduler, FAIL_IF_INTERRUPTED)
-      .subscribe({ next: (value) => results.push(value), error: resolve, complete: () => resolve('complete') });
+    solveOn(pool, scheduler, FAIL_IF_INTERRUPTED).subscribe({
+      next: (value) => results.push(value),
+      error: resolve,
+      complete: () => resolve('complete'),
+    });
   });
   await pool.close();
   expect(error).toMatchObject({ name: 'PoolClosedError', pulled: results.length, done: results.length });

@@ -19,6 +19,7 @@ import { lastValueFrom, take, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { copyJournal, failWrites, folder, job, numbered, sql } from '../support/journaled.js';
+import { solveOn } from '../support/solve-on.js';
 import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -162,8 +163,8 @@ it('a symbolic link is followed, also to a file that does not exist yet, and bot
     inlineWorker((task: number) => task),
     { size: 1 },
   );
-  const first = lastValueFrom(pool.solve(scheduler, { journal: fileJournal(link) }).pipe(toArray()));
-  const second = lastValueFrom(pool.solve(scheduler, { journal: fileJournal(file) }));
+  const first = lastValueFrom(solveOn(pool, scheduler, { journal: fileJournal(link) }).pipe(toArray()));
+  const second = lastValueFrom(solveOn(pool, scheduler, { journal: fileJournal(file) }));
   await expect(second).rejects.toThrow('is in use by another run');
   expect(await first).toHaveLength(40);
   expect(lstatSync(link).isSymbolicLink()).toBe(true);
@@ -179,8 +180,10 @@ describe('one run at a time', () => {
       inlineWorker((task: number) => task),
       { size: 1 },
     );
-    const first = lastValueFrom(pool.solve(scheduler, { journal }).pipe(toArray()));
-    await expect(lastValueFrom(pool.solve(scheduler, { journal }))).rejects.toThrow(`${path} is in use by another run`);
+    const first = lastValueFrom(solveOn(pool, scheduler, { journal }).pipe(toArray()));
+    await expect(lastValueFrom(solveOn(pool, scheduler, { journal }))).rejects.toThrow(
+      `${path} is in use by another run`,
+    );
     expect(await first).toHaveLength(40);
     await pool.close();
   });

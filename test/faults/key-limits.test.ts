@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder } from '../support/journaled.js';
 import { all, closed, type Deed, echoes, open } from '../support/pools.js';
+import { iterateOn, solveAll, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -13,7 +14,7 @@ const fatalOnce: Deed = { do: 'inTurn', value: 'again', turns: [{ do: 'exit', co
 it('keeps keys when a worker is lost, and leaves no timer of a rate', async () => {
   const pool = open();
   const perKey = { concurrency: 2, rate: { limit: 5, interval: HOUR_MS } };
-  expect(await pool.map([fatalOnce, ...echoes(3)], { key: () => 1, perKey })).toEqual(['again', 0, 1, 2]);
+  expect(await solveAll(pool, [fatalOnce, ...echoes(3)], { key: () => 1, perKey })).toEqual(['again', 0, 1, 2]);
   expect(await closed(pool)).toMatchObject({ done: 4, retried: 1, lostWorkers: 1 });
 });
 
@@ -30,7 +31,7 @@ it.each([
     ordered: true,
     resultCapacity: 2,
   };
-  for await (const value of pool.iterate(echoes(6), options)) if (value === 2) break;
-  expect(await all(pool.solve(echoes(6), options))).toEqual([0, 1, 2, 3, 4, 5]);
+  for await (const value of iterateOn(pool, echoes(6), options)) if (value === 2) break;
+  expect(await all(solveOn(pool, echoes(6), options))).toEqual([0, 1, 2, 3, 4, 5]);
   await closed(pool);
 });

@@ -2,6 +2,7 @@ import { createPool, type DeadLetter, type PoolOptions, type SolveOptions } from
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, anyWorker, closed, type Deed } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -16,7 +17,9 @@ async function lastLines(
   const letters: DeadLetter<Deed>[] = [];
   const pool = createPool(anyWorker, { size, logs: 'capture', ...options });
   const task = { do: 'print', lines: LINES, text: 'no line break', next };
-  await all(pool.solve([task], { maxCrashes: 1, deadLetters: { next: (letter) => letters.push(letter) }, ...limits }));
+  await all(
+    solveOn(pool, [task], { maxCrashes: 1, deadLetters: { next: (letter) => letters.push(letter) }, ...limits }),
+  );
   await closed(pool);
   return letters.flatMap(({ history }) => history.map(({ logs = [] }) => logs.map(({ text }) => text)));
 }
@@ -60,7 +63,9 @@ it('has the lines of each attempt, whether it threw or cost its worker', async (
 it('has no lines without the option', async () => {
   const letters: DeadLetter<Deed>[] = [];
   const pool = createPool(anyWorker, { size: 1 });
-  await all(pool.solve([{ do: 'throw', message: 'no' }], { deadLetters: { next: (letter) => letters.push(letter) } }));
+  await all(
+    solveOn(pool, [{ do: 'throw', message: 'no' }], { deadLetters: { next: (letter) => letters.push(letter) } }),
+  );
   await closed(pool);
   expect(letters[0]?.history[0]).not.toHaveProperty('logs');
 });

@@ -2,6 +2,7 @@ import { WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, echoes, mission, open } from '../support/pools.js';
+import { outcomesOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -20,7 +21,7 @@ it.each(['outOfMemory', 'outOfMemoryByMap'])(
 it('does the task again in another worker, and nobody else pays for it', async () => {
   const turns = [{ do: 'outOfMemory' }, { do: 'echo', value: 'done again' }];
   const pool = open({ resourceLimits });
-  const outcomes = await all(pool.outcomes([...echoes(30), { do: 'inTurn', turns }, ...echoes(30)]));
+  const outcomes = await all(outcomesOn(pool, [...echoes(30), { do: 'inTurn', turns }, ...echoes(30)]));
   expect(outcomes).toHaveLength(61);
   expect(outcomes.filter(({ attempts }) => attempts > 1)).toMatchObject([{ value: 'done again', attempts: 2 }]);
   expect(await closed(pool)).toMatchObject({ done: 61, retried: 1, lostWorkers: 1 });

@@ -5,6 +5,7 @@ import { tap } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, anyWorker, closed, echoes, open, until, workersIn } from '../support/pools.js';
+import { outcomesOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -42,7 +43,7 @@ it.each(ENDS)('never says allStopped between a worker that %s and its replacemen
   const pool = open({ size: 1, ...options });
   const said = new Set<boolean>();
   pool.quorum$.subscribe(({ allStopped }) => said.add(allStopped));
-  await all(pool.outcomes([task], ONCE));
+  await all(outcomesOn(pool, [task], ONCE));
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').includes(2));
   expect([...said]).toEqual([false]);
   await closed(pool);
@@ -53,7 +54,7 @@ it.each(ENDS)(
   async (_, options, task) => {
     const threads = published('worker_threads');
     const pool = open({ size: 1, ...options });
-    await Promise.all([all(pool.outcomes([task], ONCE)), closed(pool)]);
+    await Promise.all([all(outcomesOn(pool, [task], ONCE)), closed(pool)]);
     expect(threads).toHaveLength(1);
   },
 );
@@ -62,6 +63,6 @@ it('cancels a replacement that is due when the pool is closed', async () => {
   const threads = published('worker_threads');
   const pool = open({ size: 1 });
   const isDue = until(pool.quorum$, (quorum) => workersIn(quorum, 'starting').includes(2));
-  await Promise.all([all(pool.outcomes([EXIT], ONCE)), isDue.then(() => closed(pool))]);
+  await Promise.all([all(outcomesOn(pool, [EXIT], ONCE)), isDue.then(() => closed(pool))]);
   expect(threads).toHaveLength(1);
 });

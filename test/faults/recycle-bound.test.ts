@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, type Deed, open } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -24,7 +25,7 @@ it.each([1, 4])(
   'no worker of three runs more than 10 of 100 short tasks, with concurrencyPerWorker %i',
   async (concurrencyPerWorker) => {
     const pool = open({ size: 3, concurrencyPerWorker, recycle: { maxTasks: 10 } });
-    const results = await all(pool.solve(contexts(100)));
+    const results = await all(solveOn(pool, contexts(100)));
     expect(results).toHaveLength(100);
     expect(Math.max(...shares(results))).toBeLessThanOrEqual(10);
     expect(await closed(pool)).toMatchObject({ done: 100, retried: 0, lostWorkers: 0 });

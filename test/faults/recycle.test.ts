@@ -4,6 +4,7 @@ import { read } from '../fixtures/shared-cells.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
 import { all, closed, type Deed, echoes, latest, open, until, workersIn } from '../support/pools.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -20,7 +21,7 @@ it('by tasks: the old one tears down; no task notices', async () => {
   function* deeds(): Generator<Deed> {
     for (; !isRenewed(latest(pool.quorum$)); given++) yield { do: 'busy', ms: 1 };
   }
-  const outcomes = await all(pool.outcomes(deeds));
+  const outcomes = await all(outcomesOn(pool, deeds));
   expect(outcomes).toHaveLength(given);
   for (const outcome of outcomes) expect(outcome).toMatchObject({ status: 'done', attempts: 1 });
   expect(await closed(pool)).toMatchObject({ done: given, retried: 0, lostWorkers: 0 });
@@ -66,7 +67,7 @@ it('lets the old one finish what it has', async () => {
 it('starts another replacement if the first one fails in setup', async () => {
   const workerData = { counter: sharedCells(1), setups: { 2: { do: 'throw', message: 'no connection' } } };
   const pool = open({ size: 1, recycle: { maxTasks: 15 }, workerData });
-  expect(await all(pool.solve(echoes(20)))).toHaveLength(20);
+  expect(await all(solveOn(pool, echoes(20)))).toHaveLength(20);
   expect(await closed(pool)).toMatchObject({ done: 20, retried: 0, lostWorkers: 1 });
 });
 

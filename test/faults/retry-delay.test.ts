@@ -4,6 +4,7 @@ import { countUp } from '../fixtures/shared-cells.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, anyWorker, closed, echoes, expectEnd, open, report, until } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -16,9 +17,10 @@ it('does not hold up the others, and counts as unsettled', async () => {
   const pool = open({ size: 1 });
   const values: unknown[] = [];
   const ended = new Promise((resolve) => {
-    pool
-      .solve([second, ...echoes(10)], { retry: { attempts: 2, delay: HOUR }, signal: controller.signal })
-      .subscribe({ next: (value) => values.push(value), error: resolve });
+    solveOn(pool, [second, ...echoes(10)], {
+      retry: { attempts: 2, delay: HOUR },
+      signal: controller.signal,
+    }).subscribe({ next: (value) => values.push(value), error: resolve });
   });
   const status = await until(pool.status$, ({ done }) => done === 10);
   expect(status).toMatchObject({ waitingRetry: 1, queued: 0, inFlight: 0, retried: 1 });
@@ -36,7 +38,7 @@ it('is finished by close(), which loses nothing that waits', async () => {
     countUp(waiting.cells, 1);
     return 150;
   };
-  const results = all(pool.solve([...echoes(5), second], { retry: { attempts: 2, delay } }));
+  const results = all(solveOn(pool, [...echoes(5), second], { retry: { attempts: 2, delay } }));
   await waiting.arrived(1);
   expect(await closed(pool)).toMatchObject({ pulled: 6, done: 6, cancelled: 0, retried: 1 });
   expect(await results).toContain('second');
@@ -45,7 +47,7 @@ it('is finished by close(), which loses nothing that waits', async () => {
 it('is cut short by terminate(), and by a second one too', async () => {
   const pool = open();
   const reason = new Error('enough');
-  const results = expect(all(pool.solve([second], { retry: { attempts: 2, delay: HOUR } }))).rejects.toBe(reason);
+  const results = expect(all(solveOn(pool, [second], { retry: { attempts: 2, delay: HOUR } }))).rejects.toBe(reason);
   await until(pool.status$, ({ waitingRetry }) => waitingRetry === 1);
   await Promise.all([pool.terminate(reason), pool.terminate(new Error('once more'))]);
   await pool.terminate();
@@ -86,7 +88,8 @@ it('counts in the bound on what is pulled', async () => {
   const pool = open({ size: 1, queueCapacity: 4 });
   const ended = expect(
     all(
-      pool.solve(
+      solveOn(
+        pool,
         function* () {
           for (;;) {
             pulled++;

@@ -2,6 +2,7 @@ import { type DeadLetter, OptionError, TaskError, WorkerLostError } from 'reargu
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, type Deed, echoes, mission, open } from '../support/pools.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -12,7 +13,7 @@ const inTurn = (...turns: Deed[]): Deed => ({ do: 'inTurn', turns });
 it('does a task again as often as retry.attempts says, beside all others', async () => {
   const pool = open();
   const tasks = [...echoes(20), inTurn(throws, throws, { do: 'context' }), ...echoes(20)];
-  const outcomes = await all(pool.outcomes(tasks, { retry: { attempts: 3 } }));
+  const outcomes = await all(outcomesOn(pool, tasks, { retry: { attempts: 3 } }));
   expect(outcomes).toHaveLength(41);
   expect(outcomes.filter(({ attempts }) => attempts > 1)).toMatchObject([
     { index: 20, status: 'done', attempts: 3, value: { attempt: 3 } },
@@ -71,7 +72,7 @@ it('counts lost workers and errors apart', async () => {
   const pool = open();
   const task = inTurn(throws, exits, throws, exits, { do: 'echo', value: 'after four' });
   const options = { retry: { attempts: 3 }, maxCrashes: 3 };
-  expect(await all(pool.outcomes([task], options))).toMatchObject([
+  expect(await all(outcomesOn(pool, [task], options))).toMatchObject([
     { status: 'done', value: 'after four', attempts: 5 },
   ]);
   expect(await closed(pool)).toMatchObject({ done: 1, retried: 4, lostWorkers: 2 });
@@ -123,8 +124,8 @@ it.each([Number.NaN, -1, Number.POSITIVE_INFINITY, '10', undefined])(
 
 it('ends nothing but its own stream when its rule throws', async () => {
   const pool = open();
-  const other = all(pool.solve(echoes(200)));
-  await expect(all(pool.solve([throws], { retry: { attempts: 2, when: breaks } }))).rejects.toBe(broken);
+  const other = all(solveOn(pool, echoes(200)));
+  await expect(all(solveOn(pool, [throws], { retry: { attempts: 2, when: breaks } }))).rejects.toBe(broken);
   expect(await other).toHaveLength(200);
   await closed(pool);
 });

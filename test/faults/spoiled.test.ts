@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { isolation } from '../support/isolation.js';
 import { all, typedFixture } from '../support/pools.js';
+import { outcomesOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -10,7 +11,7 @@ it('a trap in the middle of a batch fails only its task, even if the teardown tr
   const options = { size: 1, batch: 16, isolation: isolation() };
   const pool = createPool(typedFixture<number | string, number>('traps.worker.mjs'), options);
   const tasks = Array.from({ length: 100 }, (_, at) => (at === 20 ? 'bad' : at));
-  const outcomes = await all(pool.outcomes(tasks));
+  const outcomes = await all(outcomesOn(pool, tasks));
   await pool.close();
   expect(outcomes).toMatchObject(
     tasks.map((task, at) => ({ task, status: at === 20 ? 'failed' : 'done', attempts: 1, workerId: at > 20 ? 2 : 1 })),

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
 import { all, anyWorker, closed, echoes, expectEnd, fixture, open, until } from '../support/pools.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -22,7 +23,7 @@ it.each([
 ])('goes on with one worker when the file of the other %s', async (_, file) => {
   const pool = lame(fixture(file));
   await until(pool.status$, ({ lostWorkers }) => lostWorkers >= 3);
-  const outcomes = await all(pool.outcomes(echoes(60)));
+  const outcomes = await all(outcomesOn(pool, echoes(60)));
   for (const outcome of outcomes) expect(outcome).toMatchObject({ status: 'done', workerId: 1, attempts: 1 });
   expect(outcomes).toHaveLength(60);
   expect(await closed(pool)).toMatchObject({ phase: 'stopped', done: 60 });
@@ -34,7 +35,7 @@ it('goes on with one worker when the setup of the other never ends', async () =>
   const setups = { 2: never, 3: never, 4: never };
   const pool = open({ startTimeout: 2_000, workerData: { counter, setups } });
   await until(pool.status$, ({ lostWorkers }) => lostWorkers >= 3);
-  expect(await all(pool.solve(echoes(20)))).toHaveLength(20);
+  expect(await all(solveOn(pool, echoes(20)))).toHaveLength(20);
   expect(await closed(pool)).toMatchObject({ done: 20 });
 });
 

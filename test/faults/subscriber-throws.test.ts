@@ -2,6 +2,7 @@ import { workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { anyWorker, closed, echoes, expectEnd, mission, open } from '../support/pools.js';
+import { outcomesOn } from '../support/solve-on.js';
 import { reportsUnhandled } from '../support/unhandled.js';
 
 expectNothingLeftBehind();
@@ -29,7 +30,7 @@ it('does not end a stream of outcomes, or the pool, when its next throws', async
   const unhandled = reportsUnhandled();
   const pool = open();
   await new Promise<void>((resolve, reject) => {
-    pool.outcomes(echoes(3)).subscribe({
+    outcomesOn(pool, echoes(3)).subscribe({
       next: () => {
         throw new Error('not taken');
       },

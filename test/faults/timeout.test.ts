@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, closed, type Deed, echoes, latest, mission, open, until, workersIn } from '../support/pools.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -55,7 +56,7 @@ it.each(['spin', 'never'])(
   async (deed) => {
     const pool = open({ size: 1, gracePeriod: 800, batch: 31 });
     const tasks = [...echoes(10), { do: deed }, ...echoes(20)];
-    const outcomes = await all(pool.outcomes(tasks, { timeout: unlessEcho(200) }));
+    const outcomes = await all(outcomesOn(pool, tasks, { timeout: unlessEcho(200) }));
     expect(outcomes.map(({ index }) => index).sort((a, b) => a - b)).toEqual([...tasks.keys()]);
     for (const outcome of outcomes) {
       expect(outcome).toMatchObject(
@@ -114,7 +115,7 @@ it.each(['untilAborted', 'spinUntilAborted', 'never', 'spin'])(
     // On a busy machine, a solver that gives up may need longer than a short gracePeriod.
     const pool = open({ size: 1, gracePeriod: lostWorkers ? 800 : 30_000 });
     const turns = [{ do: deed }, { do: 'context' }];
-    const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
+    const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
     expect(outcomes).toMatchObject([{ status: 'done', attempts: 2, value: { attempt: 2 } }]);
     expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers });
   },
@@ -127,7 +128,7 @@ it('fences a late answer off', async () => {
     { do: 'gate', gate: held.cells, value: 'too late' },
     { do: 'echo', value: 'second' },
   ];
-  const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
+  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
   held.open();
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === 2);
   expect(outcomes).toMatchObject([{ status: 'done', value: 'second', attempts: 2 }]);
@@ -153,7 +154,7 @@ it('writes every attempt that took too long into the history', async () => {
   // On a busy machine a worker may notice its abort late. The long `gracePeriod` gives it all the time it needs.
   const pool = open({ size: 1, gracePeriod: 30_000, stopTimeout: 20 });
   const deadLetters = { next: (letter: DeadLetter<Deed>) => letters.push(letter) };
-  await all(pool.solve([{ do: 'inTurn', turns }], { timeout: 40, retry: { attempts: 3 }, deadLetters }));
+  await all(solveOn(pool, [{ do: 'inTurn', turns }], { timeout: 40, retry: { attempts: 3 }, deadLetters }));
   expect(latest(pool.status$)).toMatchObject({ failed: 1, retried: 2, lostWorkers: 0 });
   await pool.terminate();
   expect(letters).toMatchObject([{ attempts: 3, error: { name: 'TaskTimeoutError', attempts: 3, timeout: 40 } }]);
@@ -172,7 +173,7 @@ it('blames a task for its time alone when its worker dies of the abort', async (
     { do: 'echo', value: 'second' },
   ];
   const options = { timeout: 400, retry: { attempts: 2 }, maxCrashes: 1 };
-  const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], options));
+  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], options));
   expect(outcomes).toMatchObject([{ status: 'done', value: 'second', attempts: 2 }]);
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers: 1 });
 });
@@ -182,7 +183,7 @@ it('finds every one of several workers that are stuck at once', async () => {
   const letters: unknown[] = [];
   const stuck = [{ do: 'spin' }, { do: 'never' }, { do: 'spin' }];
   const options = { timeout: unlessEcho(300), deadLetters: { next: (letter: unknown) => letters.push(letter) } };
-  expect(await all(pool.solve([...stuck, ...echoes(60)], options))).toHaveLength(60);
+  expect(await all(solveOn(pool, [...stuck, ...echoes(60)], options))).toHaveLength(60);
   expect(letters).toHaveLength(3);
   await until(pool.status$, ({ lostWorkers }) => lostWorkers === 3);
   expect(await closed(pool)).toMatchObject({ done: 60, failed: 3, lostWorkers: 3 });

@@ -2,6 +2,7 @@ import { WorkerLostError } from 'rearguard';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, echoes, mission, open } from '../support/pools.js';
+import { outcomesOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -53,7 +54,7 @@ it.each(['uncaught', 'unhandled'])('does a task again that left an error %s, and
     { do: 'echo', value: 'done again' },
   ];
   const pool = open();
-  const outcomes = await all(pool.outcomes([...bystanders, { do: 'inTurn', turns }, ...bystanders]));
+  const outcomes = await all(outcomesOn(pool, [...bystanders, { do: 'inTurn', turns }, ...bystanders]));
   expect(outcomes).toHaveLength(121);
   expect(outcomes.filter(({ attempts }) => attempts > 1)).toMatchObject([{ value: 'done again', attempts: 2 }]);
   expect(await closed(pool)).toMatchObject({ done: 121, retried: 1, lostWorkers: 1 });
@@ -63,7 +64,7 @@ it('holds a rejection that comes after the result against no task', async () => 
   const next = { do: 'unhandled', message: 'too late' };
   const pool = open({ batch: 1 });
   const tasks = bystanders.slice(0, 6).map((first) => ({ do: 'resultThenAtOnce', first, next }));
-  const outcomes = await all(pool.outcomes(tasks));
+  const outcomes = await all(outcomesOn(pool, tasks));
   expect(outcomes.map(({ index }) => index).sort()).toEqual([...tasks.keys()]);
   for (const outcome of outcomes) expect(outcome).toMatchObject({ status: 'done', attempts: 1 });
   expect(await pool.run({ do: 'echo', value: 'after' })).toBe('after');

@@ -2,6 +2,7 @@ import { TaskError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, echoes, mission, open } from '../support/pools.js';
+import { outcomesOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -58,7 +59,9 @@ it('does not try a task again that cannot be cloned, whatever retry says', async
   const asked: unknown[] = [];
   const pool = open();
   const tasks = [{ do: 'echo', value: Symbol('of nothing') }, ...bystanders];
-  const outcomes = await all(pool.outcomes(tasks, { retry: { attempts: 5, when: (error) => asked.push(error) > 0 } }));
+  const outcomes = await all(
+    outcomesOn(pool, tasks, { retry: { attempts: 5, when: (error) => asked.push(error) > 0 } }),
+  );
   expect(outcomes.filter(({ status }) => status === 'failed')).toMatchObject([{ index: 0, attempts: 1 }]);
   expect(outcomes).toHaveLength(61);
   expect(asked).toEqual([]);
@@ -68,7 +71,7 @@ it('does not try a task again that cannot be cloned, whatever retry says', async
 it('tries a task again whose result could not be cloned, where retry says so', async () => {
   const pool = open();
   const turns = [{ do: 'uncloneable' }, { do: 'echo', value: 'better' }];
-  const outcomes = await all(pool.outcomes([{ do: 'inTurn', turns }], { retry: { attempts: 2 } }));
+  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { retry: { attempts: 2 } }));
   expect(outcomes).toMatchObject([{ status: 'done', value: 'better', attempts: 2 }]);
   await closed(pool);
 });

@@ -4,6 +4,7 @@ import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
 import { isolation } from '../support/isolation.js';
 import { anyWorker, type Deed, echoes, expectEnd, latest, open, until, workersIn } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -134,7 +135,10 @@ it('from one of several streams of a pool, which the others do not notice', asyn
   const pool = open();
   const held = gate();
   const calls = Array.from({ length: 30 }, (_, value) => pool.run({ do: 'later', value }));
-  const subscription = pool.solve(endless(() => ({ do: 'untilAborted', gate: held.cells }))).subscribe();
+  const subscription = solveOn(
+    pool,
+    endless(() => ({ do: 'untilAborted', gate: held.cells })),
+  ).subscribe();
   await held.arrived(1);
   subscription.unsubscribe();
   expect(await Promise.all(calls)).toEqual([...calls.keys()]);

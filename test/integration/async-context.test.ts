@@ -8,6 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { all, anyWorker, closed, type Deed, echoes, open } from '../support/pools.js';
+import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -52,7 +53,7 @@ describe('the async context of the caller is there', () => {
       };
     await context.run('mine', () =>
       all(
-        pool.solve([FAILS, { do: 'echo', value: 1 }], {
+        solveOn(pool, [FAILS, { do: 'echo', value: 1 }], {
           deadLetters: { next: see('deadLetters', undefined) },
           processResult: see('processResult', 1),
           retry: { attempts: 2, when: see('when', true), delay: see('delay', 0) },
@@ -169,7 +170,8 @@ describe('the async context of the caller is there', () => {
     const pool = await used();
     const ended = context.run('mine', () =>
       all(
-        pool.solve(
+        solveOn(
+          pool,
           (function* () {
             try {
               for (;;) yield FAILS;
@@ -209,9 +211,9 @@ describe('the async context of the caller is there', () => {
         see('priority');
         return 1;
       };
-      await tell('solve', pool.solve(echoes(3), { transferList, priority }));
-      await tell('outcomes', pool.outcomes([FAILS]));
-      await tell('failing', pool.solve([FAILS]));
+      await tell('solve', solveOn(pool, echoes(3), { transferList, priority }));
+      await tell('outcomes', outcomesOn(pool, [FAILS]));
+      await tell('failing', solveOn(pool, [FAILS]));
     });
     await closed(pool);
     const names = ['transferList', 'priority', 'solve next', 'solve complete', 'outcomes next', 'outcomes complete'];
@@ -293,7 +295,7 @@ describe('the async context of the caller is there', () => {
     await context.run('of a caller', async () => {
       await pool.run(1);
       pool.broadcast('news');
-      await all(pool.solve([1, 2, 3]).pipe(take(3)));
+      await all(solveOn(pool, [1, 2, 3]).pipe(take(3)));
       await pool.close();
     });
     const hooks = ['onBroadcast', 'setup', 'solver', 'teardown'];
@@ -321,10 +323,10 @@ describe('the async context of the caller is there', () => {
 type Used = Awaited<ReturnType<typeof used>>;
 
 const solved = async (pool: Used, scheduler: Scheduler<Deed>): Promise<void> => {
-  await all(pool.solve(scheduler));
+  await all(solveOn(pool, scheduler));
 };
 const iterated = async (pool: Used, scheduler: Scheduler<Deed>): Promise<void> => {
-  for await (const _ of pool.iterate(scheduler));
+  for await (const _ of iterateOn(pool, scheduler));
 };
 const missioned = async (_: Used, scheduler: Scheduler<Deed>): Promise<void> => {
   await all(workerPool({ scheduler, worker: anyWorker, size: 1, queueCapacity: 2 }));

@@ -1,4 +1,4 @@
-import { createPool } from 'rearguard';
+import { createPool, pullFrom, solveWith } from 'rearguard';
 import { firstValueFrom, take, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { fixture } from '../support/pools.js';
@@ -11,13 +11,13 @@ describe.each(['thread', 'process'] as const)('a task that blocks its %s', (isol
 
   it.each([...OBSERVABLES, 'generator', 'asyncGenerator'])('delivers what it emitted before: %s', async (solver) => {
     await using pool = open();
-    const values = await firstValueFrom(pool.solve([COUNT], { solver }).pipe(take(COUNT), toArray()));
+    const values = await firstValueFrom(pullFrom([COUNT]).pipe(solveWith(pool, { solver }), take(COUNT), toArray()));
     expect(values).toEqual([...Array(COUNT).keys()]);
   });
 
   it.each(OBSERVABLES)('sees its timeout in subscriber.closed: %s', async (solver) => {
     await using pool = open();
-    const result = firstValueFrom(pool.solve([0], { solver, timeout: 200 }));
+    const result = firstValueFrom(pullFrom([0]).pipe(solveWith(pool, { solver, timeout: 200 })));
     await expect(result).rejects.toMatchObject({ name: 'TaskTimeoutError' });
     expect(await pool.run(0, { solver: 'unblocked' })).toBe(1);
   });

@@ -3,6 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { mayRecordStack } from '../../src/pool/caller-stack.js';
 import { fixture } from '../support/pools.js';
+import { solveAll } from '../support/solve-on.js';
 
 const worker = inlineWorker((task: string, { signal }) => {
   if (task === 'throw') throw new RangeError('costs $& more');
@@ -56,13 +57,13 @@ const CALLS: [string, string, () => Promise<unknown>][] = [
     'call',
     () => closing(createPool(inlineWorker({ parse: (text: string) => JSON.parse(text) }))).call.parse(''),
   ],
-  ['TaskError', 'map', () => open().map(['', 'throw'])],
+  ['TaskError', 'map', () => solveAll(open(), ['', 'throw'])],
   ['TaskTimeoutError', 'run', () => open().run('wait', { timeout: 1 })],
   ['QueueFullError', 'run', () => full().run('')],
   ['PoolClosedError', 'run', () => closed().run('')],
   ['PoolClosedError', 'map', () => closed().map([''])],
   ['OptionError', 'run', () => open().run('', { retry: { attempts: -1 } })],
-  ['OptionError', 'map', () => open().map([''], { retry: { attempts: -1 } })],
+  ['OptionError', 'map', () => solveAll(open(), [''], { retry: { attempts: -1 } })],
 ];
 
 describe.each([
@@ -116,7 +117,7 @@ it('keeps the first caller in an error that is passed on to another call', async
   afterCalls(0);
   const pool = open();
   const checkout = (): Promise<unknown> => pool.run('throw');
-  const error = await errorOf(pool.map([''], { processResult: checkout }));
+  const error = await errorOf(solveAll(pool, [''], { processResult: checkout }));
   expect(error.stack).toContain('at checkout ');
 });
 

@@ -2,6 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { afterEach, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, echoes, mission, open } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -68,7 +69,7 @@ it('tell of workers that come, are lost, and stop, and of the phases of the pool
     told('pool:phase'),
   ];
   const pool = open({ size: 1 });
-  await expect(all(pool.solve([{ do: 'exit', code: 3 }], { maxCrashes: 1 }))).rejects.toThrow();
+  await expect(all(solveOn(pool, [{ do: 'exit', code: 3 }], { maxCrashes: 1 }))).rejects.toThrow();
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
   await closed(pool);
   expect(ready.map(({ workerId }) => workerId)).toEqual([1, 2]);

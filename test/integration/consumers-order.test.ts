@@ -5,6 +5,7 @@ import { endless } from '../support/endless.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, closed, type Deed, echoes, open, until } from '../support/pools.js';
+import { iterateOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -38,9 +39,10 @@ describe('ordered', () => {
       };
       const taking = async (): Promise<void> => {
         if (way === 'solve') {
-          await pool.solve(source.scheduler, { ...options, signal: leave.signal }).forEach(take);
+          await solveOn(pool, source.scheduler, { ...options, signal: leave.signal }).forEach(take);
         } else {
-          for await (const value of pool.iterate(source.scheduler, { ...options, signal: leave.signal })) take(value);
+          for await (const value of iterateOn(pool, source.scheduler, { ...options, signal: leave.signal }))
+            take(value);
         }
       };
       const ended = taking().catch((error: unknown) => error);
@@ -64,7 +66,7 @@ describe('ordered', () => {
   it('keeps the order across lost workers', async () => {
     pool = open({ queueCapacity: 16 });
     const tasks = numbers(60).map((n): Deed => (n % 20 === 3 ? fatalOnce(n) : { do: 'echo', value: n }));
-    expect(await all(pool.solve(tasks, { ordered: true, resultCapacity: 8 }))).toEqual(numbers(60));
+    expect(await all(solveOn(pool, tasks, { ordered: true, resultCapacity: 8 }))).toEqual(numbers(60));
   });
 
   it('is held up by no task that failed', async () => {
@@ -72,7 +74,7 @@ describe('ordered', () => {
     const letters: unknown[] = [];
     const tasks = numbers(200).map((n): Deed => (n % 3 === 0 ? { do: 'throw', message: n } : { do: 'echo', value: n }));
     const deadLetters = { next: ({ index }: { index: number }) => void letters.push(index) };
-    const results = await all(pool.solve(tasks, { ordered: true, resultCapacity: 4, deadLetters }));
+    const results = await all(solveOn(pool, tasks, { ordered: true, resultCapacity: 4, deadLetters }));
     expect(results).toEqual(numbers(200).filter((n) => n % 3 !== 0));
     expect(letters).toHaveLength(67);
   });
@@ -93,9 +95,9 @@ describe('keys', () => {
     const ofA = [first, { do: 'echo', value: 'second' }, { do: 'echo', value: 'third' }];
     const others = echoes(20);
     const results: unknown[] = [];
-    const done = pool
-      .solve([...ofA, ...others], { key: (task) => (ofA.includes(task) ? 'a' : task) })
-      .forEach((value) => void results.push(value));
+    const done = solveOn(pool, [...ofA, ...others], { key: (task) => (ofA.includes(task) ? 'a' : task) }).forEach(
+      (value) => void results.push(value),
+    );
     await crash.arrived(1);
     // One of the other tasks may be waiting in the same worker.
     await until(pool.status$, ({ done, queued }) => done >= 19 && queued === 2);
@@ -122,7 +124,7 @@ describe('keys', () => {
     };
     const keyOf = (n: number): number => n % 7;
     const options = { key: ({ value }: Deed) => keyOf(value as number), retry: { attempts: 2, delay: 10 } };
-    const results = (await all(pool.solve(numbers(400).map(deedOf), options))) as number[];
+    const results = (await all(solveOn(pool, numbers(400).map(deedOf), options))) as number[];
     expect(results).toHaveLength(400);
     for (const key of numbers(7)) {
       expect(results.filter((n) => keyOf(n) === key)).toEqual(numbers(400).filter((n) => keyOf(n) === key));
@@ -134,7 +136,9 @@ describe('keys', () => {
     const letters: unknown[] = [];
     const tasks: Deed[] = [{ do: 'throw', message: 'no' }, { do: 'exit', code: 9 }, ...echoes(3)];
     const deadLetters = { next: ({ index }: { index: number }) => void letters.push(index) };
-    expect(await all(pool.solve(tasks, { key: () => 'the only one', maxCrashes: 1, deadLetters }))).toEqual([0, 1, 2]);
+    expect(await all(solveOn(pool, tasks, { key: () => 'the only one', maxCrashes: 1, deadLetters }))).toEqual([
+      0, 1, 2,
+    ]);
     expect(letters).toEqual([0, 1]);
   });
 });
@@ -155,7 +159,7 @@ describe('priorities', () => {
     // The levels are so far apart that the milliseconds between two tasks do not matter.
     const { first, scheduler, options } = held([10, 30, 20, 50, 40], 8);
     const results: unknown[] = [];
-    const done = pool.solve(scheduler, options).forEach((value) => void results.push(value));
+    const done = solveOn(pool, scheduler, options).forEach((value) => void results.push(value));
     await first.arrived(1);
     await until(pool.status$, ({ pulled }) => pulled === 6);
     first.open();
@@ -171,7 +175,7 @@ describe('priorities', () => {
     }
     const { first, scheduler, options } = held(levels(), 8);
     const before: unknown[] = [];
-    const results = pool.iterate(scheduler, { ...options, resultCapacity: 1 });
+    const results = iterateOn(pool, scheduler, { ...options, resultCapacity: 1 });
     const starting = results.next();
     await first.arrived(1);
     await until(pool.status$, ({ queued }) => queued === 8);

@@ -7,6 +7,7 @@ import { type Endless, endless } from '../support/endless.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, closed, type Deed, echoes, open, until } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -23,7 +24,7 @@ afterEach(() => closed(pool));
 
 /** Checks that the pool still works. */
 const expectService = async (): Promise<void> =>
-  expect(sorted(await all(pool.solve(echoes(100))))).toEqual(numbers(100));
+  expect(sorted(await all(solveOn(pool, echoes(100))))).toEqual(numbers(100));
 
 /** Creates a web stream of tasks. The reason of a cancel is added to `cancelled`. */
 function webStream(tasks: Iterable<Deed>, cancelled: unknown[] = []): ReadableStream<Deed> {

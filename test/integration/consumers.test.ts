@@ -5,6 +5,7 @@ import { endless } from '../support/endless.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, closed, type Deed, echoes, open, until } from '../support/pools.js';
+import { iterateOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -22,13 +23,13 @@ afterEach(() => closed(pool));
 
 /** Checks that the pool still works. */
 const expectService = async (): Promise<void> =>
-  expect(sorted(await all(pool.solve(echoes(100))))).toEqual(numbers(100));
+  expect(sorted(await all(solveOn(pool, echoes(100))))).toEqual(numbers(100));
 
 describe('iterate()', () => {
   it('pulls what the queue, the workers and the results that are not taken have room for, and no more', async () => {
     pool = open({ queueCapacity: 8 });
     const source = endless();
-    const results = pool.iterate(source.scheduler, { resultCapacity: 16 });
+    const results = iterateOn(pool, source.scheduler, { resultCapacity: 16 });
     for (let n = 0; n < 5; n++) await results.next();
     await until(pool.status$, ({ done, inFlight, queued }) => done === 5 + 16 && inFlight === 0 && queued === 10);
     for (let n = 0; n < 20; n++) await turn();
@@ -41,7 +42,7 @@ describe('iterate()', () => {
     pool = open({ queueCapacity: 32 });
     const source = endless();
     const taken: unknown[] = [];
-    for await (const value of pool.iterate(source.scheduler, { resultCapacity: 100 })) {
+    for await (const value of iterateOn(pool, source.scheduler, { resultCapacity: 100 })) {
       source.taken = taken.push(value);
       if (taken.length === count) break;
     }
@@ -56,7 +57,7 @@ describe('iterate()', () => {
     pool = open();
     const held = gate();
     const source = endless((n) => (n === 0 ? { do: 'echo', value: 0 } : { do: 'untilAborted', gate: held.cells }));
-    for await (const _ of pool.iterate(source.scheduler)) {
+    for await (const _ of iterateOn(pool, source.scheduler)) {
       await held.arrived(2);
       break;
     }
@@ -77,7 +78,7 @@ describe('iterate()', () => {
         released++;
       }
     }
-    for await (const _ of pool.iterate(scheduler)) break;
+    for await (const _ of iterateOn(pool, scheduler)) break;
     expect(released).toBe(1);
     await expectService();
   });
@@ -89,7 +90,7 @@ describe('iterate()', () => {
       yield* echoes(300);
       throw broken;
     }
-    const results = pool.iterate(scheduler);
+    const results = iterateOn(pool, scheduler);
     const taken: unknown[] = [];
     for (let n = 0; n < 300; n++) taken.push((await results.next()).value);
     const failure = await results.next().catch((error: unknown) => error);
@@ -105,7 +106,7 @@ describe('iterate()', () => {
     const tasks: Deed[] = [...echoes(5), { do: 'throw', message: 'the sixth' }, ...echoes(5)];
     const taken: unknown[] = [];
     const failure = await (async () => {
-      for await (const value of pool.iterate(tasks)) taken.push(value);
+      for await (const value of iterateOn(pool, tasks)) taken.push(value);
     })().catch((error: unknown) => error);
     expect(taken).toEqual(numbers(5));
     expect(failure).toBeInstanceOf(TaskError);
@@ -117,7 +118,7 @@ describe('iterate()', () => {
     pool = open();
     const controller = new AbortController();
     const source = endless();
-    const results = pool.iterate(source.scheduler, { signal: controller.signal, resultCapacity: 4 });
+    const results = iterateOn(pool, source.scheduler, { signal: controller.signal, resultCapacity: 4 });
     await results.next();
     await until(pool.status$, ({ done }) => done === 5);
     controller.abort('enough');
@@ -131,7 +132,7 @@ describe('iterate()', () => {
     pool = open({ queueCapacity: 4 });
     const source = endless();
     const taken = new Set<unknown>();
-    for await (const value of pool.iterate(source.scheduler, { resultCapacity: 4 })) {
+    for await (const value of iterateOn(pool, source.scheduler, { resultCapacity: 4 })) {
       source.taken = taken.add(value).size;
       for (let n = 0; n < 3; n++) await turn();
       if (taken.size === 500) break;
@@ -143,9 +144,9 @@ describe('iterate()', () => {
   it('holds up nobody else while its consumer takes nothing', async () => {
     pool = open({ queueCapacity: 4 });
     const source = endless();
-    const idle = pool.iterate(source.scheduler, { resultCapacity: 4 });
+    const idle = iterateOn(pool, source.scheduler, { resultCapacity: 4 });
     expect(await idle.next()).toMatchObject({ done: false });
-    expect(sorted(await collected(pool.iterate(echoes(2_000))))).toEqual(numbers(2_000));
+    expect(sorted(await collected(iterateOn(pool, echoes(2_000))))).toEqual(numbers(2_000));
     const later = new Set<unknown>();
     for await (const value of idle) if (later.add(value).size === 100) break;
     expect(source.returned).toBe(1);
@@ -154,14 +155,14 @@ describe('iterate()', () => {
   it('gives two loops at once what is theirs', async () => {
     pool = open();
     const halves = [echoes(1_000), echoes(1_000).map(({ value }) => ({ do: 'echo', value: -(value as number) - 1 }))];
-    const [ups, downs] = await Promise.all(halves.map((tasks) => collected(pool.iterate(tasks))));
+    const [ups, downs] = await Promise.all(halves.map((tasks) => collected(iterateOn(pool, tasks))));
     expect(sorted(ups ?? [])).toEqual(numbers(1_000));
     expect(sorted(downs ?? [])).toEqual(numbers(1_000).map((n) => n - 1_000));
   });
 
   it('answers calls of next() that do not wait for each other in their order', async () => {
     pool = open({ size: 1 });
-    const results = pool.iterate(echoes(3), { ordered: true });
+    const results = iterateOn(pool, echoes(3), { ordered: true });
     const steps = await Promise.all(Array.from({ length: 5 }, () => results.next()));
     expect(steps.map(({ value }) => value)).toEqual([0, 1, 2, undefined, undefined]);
     expect(steps.map(({ done }) => done)).toEqual([false, false, false, true, true]);
@@ -175,7 +176,7 @@ describe('processResult', () => {
     const finish: (() => void)[] = [];
     const stop = new AbortController();
     const done = all(
-      pool.solve(source.scheduler, {
+      solveOn(pool, source.scheduler, {
         signal: stop.signal,
         resultCapacity: 16,
         processConcurrency: 3,
@@ -206,17 +207,15 @@ describe('processResult', () => {
     pool = open();
     const source = endless();
     await new Promise<void>((resolve) => {
-      const subscription = pool
-        .solve(source.scheduler, {
-          processResult: () => {
-            queueMicrotask(() => {
-              subscription.unsubscribe();
-              resolve();
-            });
-            return new Promise(() => undefined);
-          },
-        })
-        .subscribe();
+      const subscription = solveOn(pool, source.scheduler, {
+        processResult: () => {
+          queueMicrotask(() => {
+            subscription.unsubscribe();
+            resolve();
+          });
+          return new Promise(() => undefined);
+        },
+      }).subscribe();
     });
     await expectService();
     expect(source.returned).toBe(1);
@@ -228,7 +227,7 @@ describe('processResult', () => {
     let running = 0;
     let most = 0;
     const results = await all(
-      pool.solve(echoes(1_000), {
+      solveOn(pool, echoes(1_000), {
         processConcurrency: 4,
         resultCapacity: 32,
         async processResult(value) {
@@ -250,7 +249,7 @@ describe('processResult', () => {
       finishFirst = resolve;
     });
     const results = await all(
-      pool.solve(echoes(4), {
+      solveOn(pool, echoes(4), {
         ordered,
         processConcurrency: 2,
         async processResult(value) {
@@ -272,15 +271,14 @@ describe('processResult', () => {
       const broken = new Error('the disk is full');
       const seen: unknown[] = [];
       let calls = 0;
-      const failure = await pool
-        .solve(source.scheduler, {
-          processConcurrency: 3,
-          processResult() {
-            if (++calls < 3) return new Promise(() => undefined);
-            if (how === 'rejects') return Promise.reject(broken);
-            throw broken;
-          },
-        })
+      const failure = await solveOn(pool, source.scheduler, {
+        processConcurrency: 3,
+        processResult() {
+          if (++calls < 3) return new Promise(() => undefined);
+          if (how === 'rejects') return Promise.reject(broken);
+          throw broken;
+        },
+      })
         .forEach((value) => void seen.push(value))
         .catch((error: unknown) => error);
       expect(failure).toBe(broken);
@@ -300,7 +298,7 @@ describe('processResult', () => {
       await turn();
       return `saved ${value}`;
     };
-    for await (const value of pool.iterate(source.scheduler, { ...options, processResult })) {
+    for await (const value of iterateOn(pool, source.scheduler, { ...options, processResult })) {
       source.taken = taken.push(value);
       if (taken.length === 200) break;
     }

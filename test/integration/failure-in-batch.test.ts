@@ -6,6 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder } from '../support/journaled.js';
 import { all, report } from '../support/pools.js';
+import { iterateOn, outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -33,11 +34,11 @@ function open(solver: unknown = worker, options: object = { batch: 40 }): Pool<n
   return pool;
 }
 
-const subscribe: Consume = (pool, options, got) => pool.solve(tasks, options).forEach(got);
+const subscribe: Consume = (pool, options, got) => solveOn(pool, tasks, options).forEach(got);
 const ways: Record<string, Consume> = {
   subscribe,
   async iterate(pool, options, got) {
-    for await (const value of pool.iterate(tasks, options)) got(value);
+    for await (const value of iterateOn(pool, tasks, options)) got(value);
   },
   async transform(pool, options, got) {
     for await (const value of ReadableStream.from(tasks).pipeThrough(pool.transform(options))) got(value);
@@ -72,7 +73,7 @@ it('a mission processes the results before a failed task', async () => {
 it('map processes the results before a failed task', async () => {
   const log: number[] = [];
   const processResult = async (value: number) => log.push(await nextTurn(value));
-  await expect(open().map(tasks, { processResult })).rejects.toThrow(ERROR);
+  await expect(solveAll(open(), tasks, { processResult })).rejects.toThrow(ERROR);
   expect(log).toEqual(before);
 });
 
@@ -81,7 +82,7 @@ it('dead letters, outcomes and calls keep their place among the results', async 
   const deadLetters = { next: ({ task }: { task: number }) => log.push(task) };
   await subscribe(open(), { deadLetters }, (value) => log.push(value as number));
   expect(log.splice(0)).toEqual(tasks);
-  expect((await all(open().outcomes(tasks))).map(({ task }) => task)).toEqual(tasks);
+  expect((await all(outcomesOn(open(), tasks))).map(({ task }) => task)).toEqual(tasks);
   const pool = open();
   await Promise.allSettled(tasks.map((task) => pool.run(task).finally(() => log.push(task))));
   expect(log).toEqual(tasks);

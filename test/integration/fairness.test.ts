@@ -3,6 +3,7 @@ import { takeWhile, tap } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, type Deed, open } from '../support/pools.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -21,8 +22,8 @@ it('streams of short and of long tasks are given the same time of the workers', 
       given[stream] += runTime;
     };
   await Promise.all([
-    all(pool.outcomes(() => busy(1)).pipe(tap(count('short')), takeWhile(isOn))),
-    all(pool.outcomes(() => busy(40)).pipe(tap(count('long')), takeWhile(isOn))),
+    all(outcomesOn(pool, () => busy(1)).pipe(tap(count('short')), takeWhile(isOn))),
+    all(outcomesOn(pool, () => busy(40)).pipe(tap(count('long')), takeWhile(isOn))),
   ]);
   // With simple round-robin the short tasks would have had a twentieth of the time.
   expect(given.short / given.long).toBeGreaterThan(0.5);
@@ -37,11 +38,9 @@ it('a call among a stream of long tasks is next when a worker is free', async ()
   const started = new Promise<void>((go) => {
     resolve = go;
   });
-  const stream = pool
-    .solve(() => busy(20))
-    .subscribe(() => {
-      if (++results === 4) resolve();
-    });
+  const stream = solveOn(pool, () => busy(20)).subscribe(() => {
+    if (++results === 4) resolve();
+  });
   await started;
   for (let calls = 0; calls < 5; calls++) {
     const before = results;
@@ -61,7 +60,7 @@ it('a stream without an end is not starved by calls without an end', async () =>
   };
   const callers = Array.from({ length: 8 }, caller);
   let results = 0;
-  await all(pool.solve(() => busy(2)).pipe(takeWhile(() => ++results < 100)));
+  await all(solveOn(pool, () => busy(2)).pipe(takeWhile(() => ++results < 100)));
   isOver = true;
   await Promise.all(callers);
   await closed(pool);

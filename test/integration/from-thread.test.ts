@@ -13,6 +13,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, anyWorker, type Deed, fixture, latest, mission, report, typedFixture, until } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 import { withoutExtensions } from '../support/start-timeout.js';
 import { waitFor } from '../support/wait-for.js';
 
@@ -221,7 +222,7 @@ describe('on an open pool', () => {
   it('a stream completes when the thread of its scheduler is gone, and the pool goes on', async () => {
     const pool = createPool(anyWorker, { size: 1 });
     const count = counters();
-    expect(await all(pool.solve(scheduler('slowly', { log: count.log, upTo: 3 })))).toEqual([0, 1, 2]);
+    expect(await all(solveOn(pool, scheduler('slowly', { log: count.log, upTo: 3 })))).toEqual([0, 1, 2]);
     expect(count.released).toBe(1);
     expect(latest(pool.quorum$).members.map(({ kind }) => kind)).toEqual(['worker']);
     expect(await pool.run({ do: 'echo', value: 'on' })).toBe('on');
@@ -232,7 +233,7 @@ describe('on an open pool', () => {
     const pool = createPool(anyWorker, { size: 1 });
     const count = counters();
     const gate = new Int32Array(new SharedArrayBuffer(4));
-    expect(await all(pool.solve(scheduler('slowly', { log: count.log, gate })).pipe(take(3)))).toEqual([0, 1, 2]);
+    expect(await all(solveOn(pool, scheduler('slowly', { log: count.log, gate })).pipe(take(3)))).toEqual([0, 1, 2]);
     expect(count.released).toBe(0);
     Atomics.store(gate, 0, 1);
     Atomics.notify(gate, 0);

@@ -5,6 +5,7 @@ import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { fixture, typedFixture } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -49,7 +50,7 @@ describe('a worker file that imports others with calls of their own', () => {
   it('is the same for a scheduler', async () => {
     const pool = createPool(typedFixture<number, number>('threads/plus-one.worker.mjs'), { size: 1 });
     const tasks = fromThread<number>(fixture('threads/half.worker.mjs'));
-    expect(await lastValueFrom(pool.solve(tasks).pipe(toArray()))).toEqual([5, 9]);
+    expect(await lastValueFrom(solveOn(pool, tasks).pipe(toArray()))).toEqual([5, 9]);
     await pool.close();
   });
 });

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { type CreatePoolOptions, createPool, type Outcome, type SolveOptions } from 'rearguard';
+import { type CreatePoolOptions, createPool, type Outcome, pullFrom, type SolveOptions, solveWith } from 'rearguard';
 import { type FileJournalOptions, fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { from, lastValueFrom, Subject, toArray } from 'rxjs';
@@ -48,7 +48,7 @@ function consumer(given: Options = {}, poolOptions: CreatePoolOptions = {}) {
     ...given,
   });
   const run = (messages: Message[], ...journal: Parameters<typeof options>) =>
-    lastValueFrom(pool.solve(messages, options(...journal)).pipe(toArray()));
+    lastValueFrom(pullFrom(messages).pipe(solveWith(pool, options(...journal)), toArray()));
   return { path, pool, options, run, solved, saved, letters };
 }
 
@@ -61,7 +61,7 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     const [first, second, third] = [10, 30, 30].map((count) => upTo(count).map(messageOf)) as [[], [], []];
     expect(await run(first)).toHaveLength(9);
     expect(await run(second)).toEqual(upTo(20).map((n) => `saved ${n + 10}!`));
-    for await (const result of pool.iterate(third, options())) expect.unreachable(result);
+    for await (const result of pullFrom(pullFrom(third).pipe(solveWith(pool, options())))) expect.unreachable(result);
     const all = [...first, ...second, ...third];
     expect(answersOf(all)).toEqual(rightAnswers(all));
     expect([solved, saved, letters]).toEqual([upTo(30), upTo(30).filter((n) => n !== BAD), [BAD]]);
@@ -78,7 +78,9 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
       leave.abort(new Error('enough'));
       throw new Error('not saved');
     };
-    const ended = lastValueFrom(pool.solve(first, { ...options(), processResult, signal: leave.signal }));
+    const ended = lastValueFrom(
+      pullFrom(first).pipe(solveWith(pool, { ...options(), processResult, signal: leave.signal })),
+    );
     await expect(ended).rejects.toThrow('enough');
     const second = [3, 5, 1].map(messageOf);
     expect((await run(second)).sort()).toEqual(['saved 1!', 'saved 3!', 'saved 5!']);
@@ -92,7 +94,7 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     const { pool, path, options, solved } = consumer({ ordered });
     const messages$ = new Subject<Message>();
     const messages = [1, 1, BAD, BAD, 1, BAD].map(messageOf);
-    const run = collect(pool.solve(messages$, options()));
+    const run = collect(messages$.pipe(solveWith(pool, options())));
     for (const message of messages.slice(0, 4)) messages$.next(message);
     await waitUntil(() => answersOf(messages.slice(0, 4)).every(Boolean));
     for (const message of messages.slice(4)) messages$.next(message);
@@ -110,7 +112,7 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
       while (messages.length < 5_000) yield messages[messages.push(messageOf(1)) - 1] as Message;
     }
     pool.pause();
-    const subscription = pool.solve(redeliver(), options()).subscribe();
+    const subscription = pullFrom(redeliver()).pipe(solveWith(pool, options())).subscribe();
     await waitUntil(() => messages.length > 1_000);
     subscription.unsubscribe();
     await pool.close();
@@ -122,7 +124,7 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     const { pool, options } = consumer({ ordered, onInterrupted() {} }, { queueCapacity: 4, stopTimeout: 3_600_000 });
     const messages = upTo(100).map((n) => messageOf(n >> 1));
     pool.pause();
-    const run = collect(pool.solve(from(messages), options()));
+    const run = collect(from(messages).pipe(solveWith(pool, options())));
     await waitUntil(() => pool.queued > 0);
     await pool.close({ waiting: 'cancel' });
     expect([run.ending, answersOf(messages)]).toEqual(['complete', messages.map(() => 'cancelled')]);
@@ -164,7 +166,7 @@ it('ends the stream if onOutcome closes the pool after a write to the disk', asy
     },
   });
   const settings = { ...options({ syncInterval: 'always' }), resultCapacity: 1, onInterrupted: () => undefined };
-  const run = collect(pool.solve([0, 1].map(messageOf), settings));
+  const run = collect(pullFrom([0, 1].map(messageOf)).pipe(solveWith(pool, settings)));
   await waitUntil(() => run.ending);
   expect(statuses).toEqual(['done', 'cancelled']);
   await pool.close();
@@ -215,11 +217,11 @@ it('gives back the messages behind one whose id ends the stream', async () => {
 it('messages that come again while the first is solved share its record', async () => {
   const { pool, path, options, solved } = consumer();
   const messages = [1, 1, 2, BAD, BAD, 1, 2, BAD].map(messageOf);
-  await lastValueFrom(pool.solve(messages, options()).pipe(toArray()));
+  await lastValueFrom(pullFrom(messages).pipe(solveWith(pool, options()), toArray()));
   expect([answersOf(messages), solved.toSorted()]).toEqual([rightAnswers(messages), [1, 2, BAD]]);
   expect(await readJournal(path).summary()).toMatchObject({ done: 2, failed: 1 });
   const again = [1, 2, BAD].map(messageOf);
-  expect(await lastValueFrom(pool.solve(again, options()).pipe(toArray()))).toEqual([]);
+  expect(await lastValueFrom(pullFrom(again).pipe(solveWith(pool, options()), toArray()))).toEqual([]);
   expect(answersOf(again)).toEqual(rightAnswers(again));
   await pool.close();
 });

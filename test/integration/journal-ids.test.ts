@@ -6,6 +6,7 @@ import { lastValueFrom, range, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder, type JobOptions, job, type Task } from '../support/journaled.js';
+import { outcomesOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -40,7 +41,7 @@ describe('a task without an id', () => {
     await using pool = createPool(inlineWorker<Task, Task>((task) => task));
     const journal = fileJournal(join(folder(), 'job.journal'));
     const outcomes = await lastValueFrom(
-      pool.outcomes(range(2, 3), { id: throwing, journal, ordered: true }).pipe(toArray()),
+      outcomesOn(pool, range(2, 3), { id: throwing, journal, ordered: true }).pipe(toArray()),
     );
     expect(outcomes.map(({ task, status }) => `${task} ${status}`)).toEqual(['2 done', '3 failed', '4 done']);
   });

@@ -8,6 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { isSameJob, jobOf } from '../../src/addons/journal/job-identity.js';
 import { runCommand } from '../support/command.js';
 import { folder, job, numbered } from '../support/journaled.js';
+import { solveOn } from '../support/solve-on.js';
 
 const WORKER = new URL('../../dist/node/worker.js', import.meta.url);
 
@@ -80,7 +81,7 @@ describe('a worker file', () => {
 
     const before = readFileSync(join(home, 'b/job.journal'));
     await using pool = createPool(solver(join(home, 'b/upload.mjs'), 'uploaded'), { size: 1 });
-    const refused = lastValueFrom(pool.solve([1, 2], kept('b')));
+    const refused = lastValueFrom(solveOn(pool, [1, 2], kept('b')));
     await expect(refused).rejects.toThrow(JournalError);
     await expect(refused).rejects.toThrow(/of \[resize.mjs\], not of \[upload.mjs\].* force \(--force\)/);
     expect(readFileSync(join(home, 'b/job.journal'))).toEqual(before);

@@ -9,6 +9,7 @@ import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { acknowledged, copyJournal, folder } from '../support/journaled.js';
 import { stuck } from '../support/pipes.js';
+import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -24,7 +25,8 @@ type Save = (result: number) => Promise<unknown>;
 function job(solve: Solve<number, number> = (task) => task, given: Options = {}, pool = open(solve)) {
   const path = join(folder(), 'job.journal');
   const options = { ...given, id: String, journal: fileJournal(path) };
-  const next = (journal = options.journal) => lastValueFrom(pool.solve(TASKS, { ...options, journal }).pipe(toArray()));
+  const next = (journal = options.journal) =>
+    lastValueFrom(solveOn(pool, TASKS, { ...options, journal }).pipe(toArray()));
   const allStored = () => waitUntil(async () => (await readJournal(path).summary()).done === TASKS.length);
   /** Waits for a note that the first `count` results are taken. Returns the results of the next run after a kill then. */
   const afterKill = async (count: number) => {
@@ -48,31 +50,31 @@ const transformed = (pool: Pool<number, number>, options: Options) =>
 
 /** Each saves one result at a time, in the order in which they come. */
 const WAYS: Record<string, (pool: Pool<number, number>, options: Options, save: Save) => Promise<unknown>> = {
-  iterate: (pool, options, save) => each(pool.iterate(TASKS, options), save),
-  'a loop over solve': (pool, options, save) => each(pool.solve(TASKS, options), save),
-  'a loop over a pipe': (pool, options, save) => each(pullFrom(pool.solve(TASKS, options).pipe(map(Number))), save),
+  iterate: (pool, options, save) => each(iterateOn(pool, TASKS, options), save),
+  'a loop over solve': (pool, options, save) => each(solveOn(pool, TASKS, options), save),
+  'a loop over a pipe': (pool, options, save) => each(pullFrom(solveOn(pool, TASKS, options).pipe(map(Number))), save),
   'a loop over transform': (pool, options, save) => each(transformed(pool, options), save),
-  mapAsync: (pool, options, save) => end(pool.solve(TASKS, options).pipe(mapAsync(save))),
+  mapAsync: (pool, options, save) => end(solveOn(pool, TASKS, options).pipe(mapAsync(save))),
   'mapAsync twice': (pool, options, save) =>
-    end(pool.solve(TASKS, options).pipe(mapAsync(Number, { concurrency: 4, ordered: true }), mapAsync(save))),
+    end(solveOn(pool, TASKS, options).pipe(mapAsync(Number, { concurrency: 4, ordered: true }), mapAsync(save))),
   'a second pool and mapAsync': (pool, options, save) =>
-    end(pool.solve(TASKS, options).pipe(solveWith(pool, { ordered: true }), mapAsync(save))),
+    end(solveOn(pool, TASKS, options).pipe(solveWith(pool, { ordered: true }), mapAsync(save))),
   'a second pool with processResult': (pool, options, save) =>
-    end(pool.solve(TASKS, options).pipe(solveWith(pool, { processResult: save, processConcurrency: 1 }))),
-  'a loop over a second pool': (pool, options, save) => each(pool.iterate(pool.iterate(TASKS, options)), save),
+    end(solveOn(pool, TASKS, options).pipe(solveWith(pool, { processResult: save, processConcurrency: 1 }))),
+  'a loop over a second pool': (pool, options, save) => each(iterateOn(pool, iterateOn(pool, TASKS, options)), save),
   'a loop over a second journal': (pool, options, save) =>
-    each(pool.iterate(pool.solve(TASKS, options), job(undefined, {}, pool).options), save),
-  'share and mapAsync': (pool, options, save) => end(pool.solve(TASKS, options).pipe(share(), mapAsync(save))),
-  'iterate and mapAsync': (pool, options, save) => end(pullFrom(pool.iterate(TASKS, options)).pipe(mapAsync(save))),
+    each(iterateOn(pool, solveOn(pool, TASKS, options), job(undefined, {}, pool).options), save),
+  'share and mapAsync': (pool, options, save) => end(solveOn(pool, TASKS, options).pipe(share(), mapAsync(save))),
+  'iterate and mapAsync': (pool, options, save) => end(pullFrom(iterateOn(pool, TASKS, options)).pipe(mapAsync(save))),
   'a pool inside mapAsync': (pool, options, save) =>
     end(
       from([0]).pipe(
-        mapAsync(() => pool.solve(TASKS, options)),
+        mapAsync(() => solveOn(pool, TASKS, options)),
         mapAsync(save),
       ),
     ),
   'outcomes and mapAsync': (pool, options, save) =>
-    end(pool.outcomes(TASKS, options).pipe(mapAsync(({ task }) => save(task)))),
+    end(outcomesOn(pool, TASKS, options).pipe(mapAsync(({ task }) => save(task)))),
 };
 
 describe.each(Object.entries(WAYS))('with %s', (_, consume) => {
@@ -118,7 +120,7 @@ it('a second pool acknowledges an input after its streamed results, child tasks 
   const never = stuck<number>();
   const save = mapAsync((result: number) => (result > 100 ? never.pass(result) : turn(result)), { concurrency: 3 });
   await end(
-    pool.solve(TASKS, options).pipe(solveWith(second, { size: 1, deadLetters: { next() {} } }), save, take(36)),
+    solveOn(pool, TASKS, options).pipe(solveWith(second, { size: 1, deadLetters: { next() {} } }), save, take(36)),
   );
   expect(sorted(await next())).toEqual([2, 3]);
   await pool.close();
@@ -130,7 +132,7 @@ it('calls of mapAsync that end out of turn count each by itself', async () => {
   const save = mapAsync((result: number) => (result % 10 === 5 ? never.pass(result) : turn(result)), {
     concurrency: 5,
   });
-  await end(pool.solve(TASKS, options).pipe(save, take(36)));
+  await end(solveOn(pool, TASKS, options).pipe(save, take(36)));
   expect(sorted(await next())).toEqual([5, 15, 25, 35]);
   await pool.close();
 });
@@ -139,7 +141,7 @@ it('results in a buffer are taken with their batch, and those that are filtered 
   const { pool, options, next } = job(undefined, { resultCapacity: 2 });
   const run = (bad?: number) =>
     end(
-      pool.solve(TASKS, options).pipe(
+      solveOn(pool, TASKS, options).pipe(
         filter((result) => result % 2 === 0),
         bufferCount(6),
         mapAsync(async (batch) => {
@@ -160,7 +162,7 @@ it('a task with several results is taken with the last of them', async () => {
   const { pool, options, next } = job(function* (task: number) {
     yield* [task, task + 0.5];
   } as never);
-  for await (const result of pool.iterate(TASKS, { ...options, ordered: true })) if (result === 38.5) break;
+  for await (const result of iterateOn(pool, TASKS, { ...options, ordered: true })) if (result === 38.5) break;
   expect(sorted(await next())).toEqual([38, 38.5, 39, 39.5]);
   await pool.close();
 });
@@ -174,7 +176,7 @@ it('each result of a batch counts by itself', async () => {
     },
   );
   const { options, next } = job(undefined, { ordered: true }, pool);
-  for await (const result of pool.iterate(TASKS, options)) if (result === 11) break;
+  for await (const result of iterateOn(pool, TASKS, options)) if (result === 11) break;
   expect(await next()).toEqual(TASKS.slice(11));
   await pool.close();
 });
@@ -193,7 +195,7 @@ it('a failed outcome comes again until the consumer is done with it', async () =
 
 it('loops that share an iterator each keep their own result', async () => {
   const { pool, options, next } = job();
-  const results = pool.iterate(TASKS, options);
+  const results = iterateOn(pool, TASKS, options);
   const fast = each(results, async () => turn());
   let kept: number | undefined;
   for await (const result of results) {
@@ -207,13 +209,13 @@ it('loops that share an iterator each keep their own result', async () => {
 
 it('the next run does not wait for an iterator that was left without a word', async () => {
   const { pool, options, allStored } = job();
-  const results = pool.iterate(TASKS, options);
+  const results = iterateOn(pool, TASKS, options);
   await results.next();
   await results.next();
   await allStored();
   await pool.close();
   const other = open((task) => task);
-  expect(await lastValueFrom(other.solve(TASKS, options).pipe(toArray()))).toEqual(TASKS.slice(1));
+  expect(await lastValueFrom(solveOn(other, TASKS, options).pipe(toArray()))).toEqual(TASKS.slice(1));
   await other.close();
 });
 
@@ -225,7 +227,7 @@ it('resumes when retry() resubscribes during the emission of a result', async ()
     if (++calls === 10) throw new Error('the database is busy');
     saved.add(result);
   };
-  await end(pool.solve(TASKS, options).pipe(mapAsync(save), retry(1)));
+  await end(solveOn(pool, TASKS, options).pipe(mapAsync(save), retry(1)));
   expect(sorted([...saved])).toEqual(TASKS);
   await pool.close();
 });

@@ -11,6 +11,7 @@ import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder, job, numbered, sql } from '../support/journaled.js';
 import { partsOf } from '../support/parts-of.js';
 import { runs } from '../support/property-runs.js';
+import { outcomesOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -186,7 +187,7 @@ describe('what cannot be stored fails its own task, and no other', () => {
       inlineWorker((_: unknown) => 'done'),
       { size: 1 },
     );
-    const outcomes$ = pool.outcomes((from) => [task, 'other'].slice(from), { journal: fileJournal(path) });
+    const outcomes$ = outcomesOn(pool, (from) => [task, 'other'].slice(from), { journal: fileJournal(path) });
     const outcomes = await lastValueFrom(outcomes$.pipe(toArray()));
     expect(outcomes).toMatchObject([{ status: 'failed', task }, { status: 'done' }]);
     expect(await firstValueFrom(pool.status$)).toMatchObject({ done: 1, failed: 1 });

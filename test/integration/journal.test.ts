@@ -8,6 +8,7 @@ import { lastValueFrom, of, takeWhile, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { acknowledged, copyJournal, folder, job, numbered, sql, type Task } from '../support/journaled.js';
+import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -237,9 +238,9 @@ describe('every way to consume goes on', () => {
     const pool = open();
     const kept = options();
     const first: { half: number }[] = [];
-    for await (const value of pool.iterate(tasks, kept)) if (first.push(value) === 4) break;
+    for await (const value of iterateOn(pool, tasks, kept)) if (first.push(value) === 4) break;
     const rest: { half: number }[] = [];
-    for await (const value of pool.iterate(tasks, kept)) rest.push(value);
+    for await (const value of iterateOn(pool, tasks, kept)) rest.push(value);
     // The result at the `break` comes again.
     expect([...halves(first.slice(0, -1)), ...halves(rest)]).toEqual(tasks.map((task) => task / 2));
     await pool.close();
@@ -262,12 +263,13 @@ describe('every way to consume goes on', () => {
   it('outcomes, with the facts of the run before', async () => {
     const pool = open();
     const kept = options();
-    const read = (journal = kept.journal) => lastValueFrom(pool.outcomes(tasks, { ...kept, journal }).pipe(toArray()));
+    const read = (journal = kept.journal) =>
+      lastValueFrom(outcomesOn(pool, tasks, { ...kept, journal }).pipe(toArray()));
     const facts = (outcomes: Awaited<ReturnType<typeof read>>) =>
       outcomes.map((each) => [each.task, each.status, each.status === 'done' && each.value.half, each.attempts]);
     const first = facts(await read());
     expect(first).toEqual(tasks.map((task) => [task, 'done', task / 2, 1]));
-    expect(await lastValueFrom(pool.outcomes(tasks, kept), { defaultValue: 'nothing' })).toBe('nothing');
+    expect(await lastValueFrom(outcomesOn(pool, tasks, kept), { defaultValue: 'nothing' })).toBe('nothing');
     expect(facts(await read(fileJournal(kept.journal.path, { replay: 'results' })))).toEqual(first);
     await pool.close();
   });
@@ -315,7 +317,7 @@ describe('what the consumer has taken is written down', () => {
     const copy = `${path}.copy`;
     copyJournal(path, copy);
     const pool = open();
-    const left = await lastValueFrom(pool.solve(tasks, { journal: fileJournal(copy), id: String }).pipe(toArray()));
+    const left = await lastValueFrom(solveOn(pool, tasks, { journal: fileJournal(copy), id: String }).pipe(toArray()));
     await pool.close();
     return left.sort((a, b) => a - b);
   };
@@ -328,7 +330,7 @@ describe('what the consumer has taken is written down', () => {
     onTestFinished(() => clock.mockRestore());
     const pool = open();
     let left: Promise<number[]> | undefined;
-    await pool.solve(tasks, { journal: fileJournal(path), id: String }).forEach((task) => {
+    await solveOn(pool, tasks, { journal: fileJournal(path), id: String }).forEach((task) => {
       if (task === 50) left = leftIn(path);
     });
     expect((await left)?.[0]).toBeGreaterThan(45);
@@ -350,7 +352,7 @@ describe('what the consumer has taken is written down', () => {
       return task;
     };
     const options = { journal: fileJournal(path), id: String, resultCapacity: 3_000, processResult };
-    await lastValueFrom(pool.solve(many, options));
+    await lastValueFrom(solveOn(pool, many, options));
     await pool.close();
     expect(notes.some((line) => line.includes('[['))).toBe(true);
     expect(Math.max(...notes.map(({ length }) => length))).toBeLessThan(200);
@@ -363,7 +365,7 @@ describe('what the consumer has taken is written down', () => {
     const pool = open();
     let left: Promise<number[]> | undefined;
     let isLocked: boolean | undefined;
-    const results$ = pool.solve(tasks, { journal: fileJournal(path), id: String });
+    const results$ = solveOn(pool, tasks, { journal: fileJournal(path), id: String });
     await results$.pipe(takeWhile((task) => task !== 50, true)).forEach((task) => {
       if (task !== 50) return;
       for (const listener of process.listeners('exit')) if (!before.includes(listener)) listener(0);
@@ -382,7 +384,7 @@ describe('what the consumer has taken is written down', () => {
     const endless = (function* () {
       for (let n = 0; ; n++) yield n;
     })();
-    for await (const task of pool.iterate(endless, { journal: fileJournal(path), id: String })) {
+    for await (const task of iterateOn(pool, endless, { journal: fileJournal(path), id: String })) {
       if (task !== 50) continue;
       await waitUntil(() => acknowledged(path) === 50);
       left = await leftIn(path);

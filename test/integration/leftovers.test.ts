@@ -6,6 +6,7 @@ import { lastValueFrom, NEVER, of, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { fixture } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 const worker = fixture('any.worker.mjs');
 const listeners = (signal: AbortSignal): number => getEventListeners(signal, 'abort').length;
@@ -34,7 +35,7 @@ describe('with threads', () => {
     for (const pool of pools) drainOnSignals(pool);
     const ends = Array.from({ length: 20 }, (_, i) => [
       (pools[i % 12] as Pool<unknown, unknown>).run({ do: 'untilAborted' }, { signal }),
-      lastValueFrom((pools[i % 12] as Pool<unknown, unknown>).solve(NEVER, { signal })),
+      lastValueFrom(solveOn(pools[i % 12] as Pool<unknown, unknown>, NEVER, { signal })),
     ]).flat();
     for (const end of ends) end.catch(() => undefined);
     expect(listeners(signal)).toBe(1);

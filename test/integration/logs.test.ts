@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, anyWorker, closed, open, until } from '../support/pools.js';
+import { iterateOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -95,7 +96,7 @@ describe('with several tasks at a time in a worker, a line names its own task', 
   it('in a generator that has waited for its consumer', async () => {
     const { pool, lines } = listening({ concurrencyPerWorker: 2 });
     const tasks = ['a', 'b'].map((name) => ({ do: 'printEach', count: 50, name }));
-    for await (const _ of pool.iterate(tasks, { resultCapacity: 2 }));
+    for await (const _ of iterateOn(pool, tasks, { resultCapacity: 2 }));
     expect([texts(lines, 0), texts(lines, 1)]).toEqual(
       ['a', 'b'].map((name) => Array.from({ length: 50 }, (_, i) => `${name} ${i + 1}`)),
     );

@@ -3,6 +3,7 @@ import { ReplaySubject, take, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Gate, gate, sharedCells, valuesOf } from '../support/gate.js';
 import { all, type Deed, echoes, typedFixture, until, workersIn } from '../support/pools.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 const upTo = (count: number): number[] => [...Array(count).keys()];
 const sorted = (values: unknown[]): number[] => (values as number[]).toSorted((a, b) => a - b);
@@ -23,7 +24,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     const pool = createPool(typedFixture<Deed, unknown>('neighbours.worker.mjs'), { isolation, ...options });
     onTestFinished(() => pool.terminate());
     await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === options.size);
-    await all(pool.solve(echoes(3_000)));
+    await all(solveOn(pool, echoes(3_000)));
     for (let burst = 0; burst < 10; burst++) await Promise.all(echoes(50).map((task) => pool.run(task)));
     return pool;
   }
@@ -37,7 +38,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
   /** Subscribes at once. `first(count)` resolves when so many results are there, `end` when all are. */
   function watch(pool: Pool<Deed, unknown>, tasks: Deed[], ordered = false) {
     const seen$ = new ReplaySubject<unknown>();
-    pool.solve(tasks, { ordered }).subscribe(seen$);
+    solveOn(pool, tasks, { ordered }).subscribe(seen$);
     return { first: (count: number) => all(seen$.pipe(take(count))), end: () => all(seen$) };
   }
 
@@ -102,9 +103,9 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
       const turnstile = closedGate();
       const slow = upTo(60).map(() => ({ do: 'turnstile', gate: turnstile.cells, ms: 30 }));
       // A slow task passes only when the one before has been heard of, so a busy main thread lets no more of them by.
-      const results$ = pool
-        .solve([...echoes(3_000), ...slow])
-        .pipe(tap((value) => value === 'slow' && turnstile.open()));
+      const results$ = solveOn(pool, [...echoes(3_000), ...slow]).pipe(
+        tap((value) => value === 'slow' && turnstile.open()),
+      );
       const stream = results$.subscribe({ error: () => undefined });
       onTestFinished(() => {
         stream.unsubscribe();
@@ -121,7 +122,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     it.each([false, true])('results before a failed task are delivered (ordered: %s)', async (ordered) => {
       const pool = await warmPool({ size: 1 });
       const results: unknown[] = [];
-      const results$ = pool.solve([...echoes(20), { do: 'throw' }, ...echoes(20)], { ordered });
+      const results$ = solveOn(pool, [...echoes(20), { do: 'throw' }, ...echoes(20)], { ordered });
       await expect(results$.forEach((value) => void results.push(value))).rejects.toBeInstanceOf(TaskError);
       expect(results).toEqual(upTo(20));
     });
@@ -150,7 +151,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
       it('with transferList', async () => {
         const pool = await warmPool({ size: 2 });
         const outcomes = await all(
-          pool.outcomes(withBuffers(), { transferList: ({ buffer }) => [buffer as ArrayBuffer] }),
+          outcomesOn(pool, withBuffers(), { transferList: ({ buffer }) => [buffer as ArrayBuffer] }),
         );
         const ends = outcomes
           .sort((a, b) => a.index - b.index)
@@ -165,7 +166,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
         const pool = await warmPool({ size: 1, batch: 16 });
         const cells = sharedCells(30, isolation);
         const tasks = upTo(30).map((value) => ({ do: value === 10 ? crash : 'count', cells, value }));
-        expect(sorted(await all(pool.solve(tasks)))).toEqual(upTo(30));
+        expect(sorted(await all(solveOn(pool, tasks)))).toEqual(upTo(30));
         expect(valuesOf(cells, 30)).toEqual(Array(30).fill(1).with(10, 0));
       },
     );

@@ -6,13 +6,14 @@ import {
   PeriodicExportingMetricReader,
 } from '@opentelemetry/sdk-metrics';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
-import { createPool, type WorkerSource, workerPool } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerSource, workerPool } from 'rearguard';
 import { type InstrumentOptions, instrument, traced } from 'rearguard/otel';
 import { inlineWorker } from 'rearguard/testing';
-import { take } from 'rxjs';
+import { lastValueFrom, take, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -171,7 +172,7 @@ it('spans and metrics name the solver, also of calls that began before the pool 
   await pool.call.a(1);
   instrument(pool, { name: 'sums', meter: provider.getMeter('test') });
   await pool.call.a(1);
-  await pool.map([1], { solver: 'b' });
+  await lastValueFrom(pullFrom([1]).pipe(solveWith(pool, { ordered: true, solver: 'b' }), toArray()));
   await provider.forceFlush();
   const metrics = metricExporter.getMetrics().at(-1)?.scopeMetrics[0]?.metrics ?? [];
   await Promise.all([provider.shutdown(), pool.close()]);
@@ -187,7 +188,7 @@ it('an iterable whose next means something else is read through its iterator', a
   const selection = { next: () => selection, [Symbol.iterator]: () => [1, 2].values() };
   const pool = createPool(inlineWorker(traced<number, unknown>(() => selection)), { size: 1 });
   instrument(pool);
-  const { value } = await within('caller', () => all(pool.solve([0]).pipe(take(3))));
+  const { value } = await within('caller', () => all(solveOn(pool, [0]).pipe(take(3))));
   await pool.close();
   expect(value).toEqual([1, 2]);
 });

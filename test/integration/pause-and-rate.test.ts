@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, closed, type Deed, echoes, latest, open, until, workersIn } from '../support/pools.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -25,7 +26,7 @@ it('pause() lets running tasks end, hands out no other, and lets workers go that
 it('close() of a pool that is paused finishes what was accepted', async () => {
   const pool = open();
   pool.pause();
-  const results = all(pool.solve(echoes(50)));
+  const results = all(solveOn(pool, echoes(50)));
   const call = pool.run({ do: 'echo', value: 1 });
   // The number of tasks pulled per turn depends on the clock, and tasks that were not pulled are not accepted.
   await until(pool.status$, ({ pulled }) => pulled === 51);
@@ -39,7 +40,7 @@ it('with a rate no more attempts are handed out in any time than its limit', asy
   const pool = open({ rate: { limit, interval } });
   const tasks: Deed[] = echoes(18);
   // An Observable has all tasks queued at one moment. An array may be pulled in several turns.
-  const handedOut = (await all(pool.outcomes(from(tasks)))).map(({ waitTime }) => waitTime).sort((a, b) => a - b);
+  const handedOut = (await all(outcomesOn(pool, from(tasks)))).map(({ waitTime }) => waitTime).sort((a, b) => a - b);
   for (let i = limit; i < handedOut.length; i++) {
     expect((handedOut[i] as number) - (handedOut[i - limit] as number)).toBeGreaterThanOrEqual(interval - 1e-6);
   }

@@ -4,6 +4,7 @@ import { bufferCount, count, filter, lastValueFrom, map, take, tap } from 'rxjs'
 import { afterEach, expect, test } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { counted } from '../support/pipes.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -46,12 +47,12 @@ test('an endless source is never far ahead of the end of a pipe with two pools',
 test('a generator and the stage behind it share one pool', async () => {
   const pool = opened();
   const files = [4000, 4000].map((rows): Task => ({ way: 'numbers', count: rows }));
-  expect(await lastValueFrom(pool.solve(files).pipe(map(one), solveWith(pool), count()))).toBe(8000);
+  expect(await lastValueFrom(solveOn(pool, files).pipe(map(one), solveWith(pool), count()))).toBe(8000);
 });
 
 test('downloads that are not read leave the pool to a call', async () => {
   const pool = opened();
-  const downloads = [1, 2].map(() => Readable.from(pool.solve([{ way: 'numbers' }])));
+  const downloads = [1, 2].map(() => Readable.from(solveOn(pool, [{ way: 'numbers' }])));
   await Promise.all(downloads.map((each) => new Promise((resolve) => each.once('readable', resolve))));
   expect(await pool.run(one('pong'))).toBe('pong');
   for (const each of downloads) each.destroy();

@@ -1,9 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { createPool, type PoolOptions, SpawnError, TaskTimeoutError } from 'rearguard';
+import { createPool, type PoolOptions, pullFrom, SpawnError, solveWith, TaskTimeoutError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeSolver } from 'rearguard/worker';
+import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runCommand } from '../support/command.js';
 import { gate } from '../support/gate.js';
@@ -81,7 +82,9 @@ it('takes what Piscina.move returns: a call moves it, and a stream copies it', a
   });
   const pool = open(plain);
   const bytes = new Uint8Array(2 ** 18);
-  const [copied] = (await pool.map([move(bytes)], { solver: 'fill' })) as Uint8Array[];
+  const [copied] = (await lastValueFrom(
+    pullFrom([move(bytes)]).pipe(solveWith(pool, { ordered: true, solver: 'fill' }), toArray<unknown>()),
+  )) as Uint8Array[];
   expect([copied?.at(-1), bytes.at(-1)]).toEqual([7, 0]);
   const moved = (await pool.run(move(bytes), { solver: 'fill' })) as Uint8Array;
   expect([moved.at(-1), bytes.length]).toEqual([7, 0]);

@@ -6,6 +6,7 @@ import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { all, anyWorker, type Deed, expectConservation, latest } from '../support/pools.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -22,8 +23,8 @@ it('run resolves with the result and rejects with the error', async () => {
 it('works through several streams and calls at once', async () => {
   await using pool = open();
   const [one, two, call] = await Promise.all([
-    all(pool.solve(echoes(300))),
-    all(pool.solve(from(echoes(200)))),
+    all(solveOn(pool, echoes(300))),
+    all(solveOn(pool, from(echoes(200)))),
     pool.run({ do: 'add', a: 40, b: 2 }),
   ]);
   expect([one.length, two.length, call]).toEqual([300, 200, 42]);
@@ -31,7 +32,7 @@ it('works through several streams and calls at once', async () => {
 
 it('an endless stream does not starve a call', async () => {
   const pool = open();
-  const endless = pool.solve(function* () {
+  const endless = solveOn(pool, function* () {
     for (let value = 0; ; value++) yield { do: 'echo', value };
   });
   const subscription = endless.subscribe();
@@ -47,7 +48,7 @@ it('outcomes tells of every task what became of it, and goes on after a failure'
     { do: 'throw', message: 'no' },
     { do: 'echo', value: 2 },
   ];
-  const outcomes = (await all(pool.outcomes(tasks))).sort((a, b) => a.index - b.index) as Outcome<Deed, unknown>[];
+  const outcomes = (await all(outcomesOn(pool, tasks))).sort((a, b) => a.index - b.index) as Outcome<Deed, unknown>[];
   expect(outcomes).toMatchObject([
     { status: 'done', value: undefined, task: tasks[0], index: 0, attempts: 1 },
     { status: 'failed', error: { name: 'TaskError' }, index: 1, attempts: 1 },
@@ -62,14 +63,14 @@ it('outcomes tells of every task what became of it, and goes on after a failure'
 
 it('an error of one stream leaves the pool as it was', async () => {
   await using pool = open();
-  await expect(all(pool.solve([{ do: 'throw', message: 'no' }, ...echoes(50)]))).rejects.toBeInstanceOf(TaskError);
-  expect(await all(pool.solve(echoes(50)))).toHaveLength(50);
+  await expect(all(solveOn(pool, [{ do: 'throw', message: 'no' }, ...echoes(50)]))).rejects.toBeInstanceOf(TaskError);
+  expect(await all(solveOn(pool, echoes(50)))).toHaveLength(50);
   expectConservation(latest(pool.status$));
 });
 
 it('solve is cold: each subscription is a stream of its own', async () => {
   await using pool = open();
-  const values$ = pool.solve(echoes(10));
+  const values$ = solveOn(pool, echoes(10));
   expect((await Promise.all([all(values$), all(values$)])).map((values) => values.length)).toEqual([10, 10]);
 });
 
@@ -78,17 +79,19 @@ it('close() finishes what was accepted, delivers what was pulled of an endless s
   let pulled = 0;
   const results: unknown[] = [];
   const stream = new Promise((resolve) => {
-    pool
-      .solve(function* () {
+    solveOn(
+      pool,
+      function* () {
         for (;;) yield { do: 'echo', value: pulled++ };
-      }, FAIL_IF_INTERRUPTED)
-      .subscribe({ next: (value) => results.push(value), error: resolve, complete: () => resolve('complete') });
+      },
+      FAIL_IF_INTERRUPTED,
+    ).subscribe({ next: (value) => results.push(value), error: resolve, complete: () => resolve('complete') });
   });
   const call = pool.run({ do: 'later', value: 'accepted' });
   await pool.run({ do: 'echo', value: 0 });
   const closed = pool.close();
   await expect(pool.run({ do: 'echo', value: 1 })).rejects.toBeInstanceOf(PoolClosedError);
-  await expect(all(pool.solve(echoes(1)))).rejects.toBeInstanceOf(PoolClosedError);
+  await expect(all(solveOn(pool, echoes(1)))).rejects.toBeInstanceOf(PoolClosedError);
   expect(await call).toBe('accepted');
   // The scheduler had not ended, so the stream fails: partial results must not look complete.
   expect(await stream).toMatchObject({ name: 'PoolClosedError', pulled, done: pulled });
@@ -103,7 +106,7 @@ it('terminate() cancels what runs and what waits, with its reason', async () => 
   const pool = open();
   const held = gate();
   const calls = Array.from({ length: 4 }, () => pool.run({ do: 'untilAborted', gate: held.cells }));
-  const stream = all(pool.solve(NEVER));
+  const stream = all(solveOn(pool, NEVER));
   await held.arrived(2);
   const reason = new Error('enough');
   const settled = Promise.allSettled([...calls, stream]);
@@ -149,10 +152,10 @@ it('cancels one call by its signal, whether it waits or runs', async () => {
 it('cancels a stream by its signal', async () => {
   await using pool = open();
   const controller = new AbortController();
-  const stream = all(pool.solve(NEVER, { signal: controller.signal }));
+  const stream = all(solveOn(pool, NEVER, { signal: controller.signal }));
   controller.abort('no more');
   await expect(stream).rejects.toBe('no more');
-  await expect(all(pool.solve(echoes(3), { signal: AbortSignal.abort('never') }))).rejects.toBe('never');
+  await expect(all(solveOn(pool, echoes(3), { signal: AbortSignal.abort('never') }))).rejects.toBe('never');
 });
 
 it('solveWith solves on a pool, or with a crew of its own', async () => {
@@ -185,9 +188,11 @@ it('calls next in the async context of the subscriber', async () => {
     'mine',
     () =>
       new Promise<void>((resolve, reject) => {
-        pool
-          .solve(echoes(20))
-          .subscribe({ next: () => seen.add(context.getStore()), error: reject, complete: resolve });
+        solveOn(pool, echoes(20)).subscribe({
+          next: () => seen.add(context.getStore()),
+          error: reject,
+          complete: resolve,
+        });
       }),
   );
   expect([...seen]).toEqual(['mine']);

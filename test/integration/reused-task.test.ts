@@ -8,6 +8,7 @@ import { from, Subject, switchMap, take } from 'rxjs';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { folder } from '../support/journaled.js';
 import { all } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 const warnOnce = vi.hoisted(() => vi.fn<(code: string, message: () => string) => void>());
 vi.mock('../../src/platform/node/process-warnings.js', () => ({ warnOnce, warn: vi.fn() }));
@@ -57,7 +58,7 @@ it.each<[string, () => Scheduler<unknown>]>([
   ['a change deep inside', () => reused([{ rows: [{ id: 0 }] }], ({ rows }, id) => rows.fill({ id }))],
   ['a rotation that begins late', () => afterMany(reused([{ id: 0 }, { id: 0 }, { id: 0 }], number, 1000))],
 ])('a task that is handed over again, changed, while it waits gets one warning: %s', async (_, make) => {
-  await all(open().solve(make()));
+  await all(solveOn(open(), make()));
   expect(codes()).toEqual(WARNED);
   expect(warnOnce.mock.calls[0]?.[1]()).toContain('Hand over a copy');
 });
@@ -70,7 +71,7 @@ it.each([
   const pool = open({ queueCapacity: 4 });
   pool.pause();
   warnOnce.mockImplementationOnce(() => queueMicrotask(() => pool.resume()));
-  await all(pool.solve(make()));
+  await all(solveOn(pool, make()));
   expect(codes()).toEqual(WARNED);
 });
 
@@ -80,7 +81,7 @@ it('so does one that is written to a transform', async () => {
 });
 
 it('so does one in a stream with a journal', async () => {
-  await all(open().solve((_from) => rows(), { journal: fileJournal(join(folder(), 'job.journal')) }));
+  await all(solveOn(open(), (_from) => rows(), { journal: fileJournal(join(folder(), 'job.journal')) }));
   expect(codes()).toEqual(WARNED);
 });
 
@@ -95,7 +96,7 @@ it.each<[string, () => Scheduler<unknown>, PoolOptions?]>([
   ['if the object is unchanged', () => reused([{ id: Number.NaN, list: [1] }], () => undefined, 1000)],
   ['for shared memory', () => reused([new Int32Array(new SharedArrayBuffer(4))], (cells, n) => cells.fill(n))],
 ])('there is no warning %s', async (_, make, options) => {
-  await all(open(options).solve(make()));
+  await all(solveOn(open(options), make()));
   expect(codes()).toEqual([]);
 });
 
@@ -103,7 +104,7 @@ it('there is no warning if the earlier task was sent', async () => {
   const pool = open();
   const tasks$ = new Subject<unknown>();
   const tasks = rows();
-  const results = pool.solve(tasks$).forEach(() => {
+  const results = solveOn(pool, tasks$).forEach(() => {
     const { done, value } = tasks.next();
     if (done) tasks$.complete();
     else tasks$.next(value);
@@ -124,7 +125,7 @@ it('there is no warning if the earlier task was cancelled, or passed over by a j
   await pool.run(Object.assign(row, { id: 1 }));
   const journal = fileJournal(join(folder(), 'job.journal'));
   const options = { journal, id: (task: unknown) => JSON.stringify(task) };
-  await all(pool.solve([{ id: 0 }, { id: 1 }], options));
-  expect(await all(pool.solve(later(rows(3)), options))).toEqual([{ id: 2 }]);
+  await all(solveOn(pool, [{ id: 0 }, { id: 1 }], options));
+  expect(await all(solveOn(pool, later(rows(3)), options))).toEqual([{ id: 2 }]);
   expect(codes()).toEqual([]);
 });

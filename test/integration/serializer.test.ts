@@ -22,6 +22,7 @@ import { Fuse, Money, serializer } from '../fixtures/serializer/serializer.mjs';
 import { echoSolver } from '../fixtures/serializer/solver.mjs';
 import { all, fixture, latest } from '../support/pools.js';
 import { ROOT, start, temporaryFolder } from '../support/programs.js';
+import { solveAll, solveOn } from '../support/solve-on.js';
 
 interface Echo {
   readonly way: string;
@@ -52,7 +53,7 @@ describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (
   it('brings instances across in tasks, results, child tasks and reports', async () => {
     const reports: unknown[] = [];
     const tasks = ['result', 'several', 'child', 'report'].map((way, at) => ({ way, value: order(10 + at) }));
-    const results = await all(pool.solve(tasks, { ordered: true, onProgress: (value) => reports.push(value) }));
+    const results = await all(solveOn(pool, tasks, { ordered: true, onProgress: (value) => reports.push(value) }));
     expect(results.map(centsOf)).toEqual([10, 1, 11, 2, undefined, undefined, 12]);
     expect(reports.map(centsOf)).toEqual([13]);
   });
@@ -67,7 +68,7 @@ describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (
     const tasks = [10, 10, 200_000].flatMap((size, fill) =>
       ['result', 'moved'].map((way) => ({ way, value: { bytes: Buffer.alloc(size, fill) } })),
     );
-    const results = (await pool.map(tasks)) as { bytes: Buffer }[];
+    const results = (await solveAll(pool, tasks)) as { bytes: Buffer }[];
     expect(results.map(({ bytes }, at) => tasks[at]?.value.bytes.equals(bytes))).not.toContain(false);
     expect(new Set(results.map(({ bytes }) => bytes.buffer)).size).toBe(6);
     const bytes = new Uint8Array(200_000).fill(7);
@@ -79,7 +80,7 @@ describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (
     const bad = [0, 1, 2, 3].map((left) => ({ way, value: new Fuse(left) }));
     const tasks = bad.flatMap((task) => [{ way: 'result', value: 'good' }, task]);
     const letters: DeadLetter<Echo>[] = [];
-    const results = await all(pool.solve(tasks, { deadLetters: (each) => letters.push(each), onProgress: () => 0 }));
+    const results = await all(solveOn(pool, tasks, { deadLetters: (each) => letters.push(each), onProgress: () => 0 }));
     expect(results.filter((result) => result !== 1)).toEqual(Array(4).fill('good'));
     expect(letters.map(({ task }) => bad.indexOf(task as never)).sort()).toEqual([0, 1, 2, 3]);
     for (const { error } of letters) expect(error.cause).toMatchObject({ message: 'the fuse has blown' });
@@ -153,7 +154,7 @@ it.each<[string, Serializer]>([
     { size: 1, serializer },
   );
   const tasks = [{ a: [1] }, undefined, null, 0, ''];
-  expect(await pool.map(tasks)).toEqual(tasks);
+  expect(await solveAll(pool, tasks)).toEqual(tasks);
 });
 
 describe.each(['encode', 'decode'] as const)('a promise from %s, only for some values', (method) => {
@@ -167,7 +168,7 @@ describe.each(['encode', 'decode'] as const)('a promise from %s, only for some v
     await using pool = createPool(worker, { size: 1, serializer });
     const errors: string[] = [];
     const tasks = ['a', 'long'.repeat(50), 'grow', 'bb'];
-    expect(await all(pool.solve(tasks, { deadLetters: ({ error }) => errors.push(error.message) }))).toEqual([1, 2]);
+    expect(await all(solveOn(pool, tasks, { deadLetters: ({ error }) => errors.push(error.message) }))).toEqual([1, 2]);
     expect(errors).toEqual(Array(2).fill(expect.stringContaining('serializer must be synchronous')));
   });
 });
@@ -184,7 +185,7 @@ describe('bytes that it writes over', () => {
     const worker = inlineWorker((task: number) => task, { serializer });
     await using pool = createPool(worker, { size: 1, batch: 4, serializer });
     const tasks = [...Array(12).keys()];
-    expect(await pool.map(tasks)).toEqual(tasks);
+    expect(await solveAll(pool, tasks)).toEqual(tasks);
   });
 });
 

@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { Rerun } from '../../src/base/types/pool-options.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all } from '../support/pools.js';
+import { iterateOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -33,7 +34,7 @@ describe('all results of a task, then those of the next', () => {
     ['batches are long', { resultCapacity: 40 }, { batch: 10 }],
   ])('where %s', async (_, options: SolveOptions<Way, unknown>, crew) => {
     pool = open(crew);
-    expect(await all(pool.solve(mixed, { ordered: true, ...options }))).toEqual(inOrder);
+    expect(await all(solveOn(pool, mixed, { ordered: true, ...options }))).toEqual(inOrder);
   });
 
   it('in every operator and consumer', async () => {
@@ -42,13 +43,13 @@ describe('all results of a task, then those of the next', () => {
     expect(await all(from(mixed).pipe(solveWith(pool, options)))).toEqual(inOrder);
     expect(await all(workerPool({ scheduler: mixed, worker, size: 2, ...options }))).toEqual(inOrder);
     const iterated: unknown[] = [];
-    for await (const result of pool.iterate(mixed, options)) iterated.push(result);
+    for await (const result of iterateOn(pool, mixed, options)) iterated.push(result);
     expect(iterated).toEqual(inOrder);
     const streamed: unknown[] = [];
     for await (const result of ReadableStream.from(mixed).pipeThrough(pool.transform(options))) streamed.push(result);
     expect(streamed).toEqual(inOrder);
     const processResult = async (result: unknown, { way }: Way): Promise<string> => `${way} ${result}`;
-    const processed = await all(pool.solve(mixed, { ...options, processResult, processConcurrency: 3 }));
+    const processed = await all(solveOn(pool, mixed, { ...options, processResult, processConcurrency: 3 }));
     expect(processed).toEqual(mixed.flatMap(({ way, count }) => numbers(count as number).map((n) => `${way} ${n}`)));
   });
 
@@ -60,7 +61,7 @@ describe('all results of a task, then those of the next', () => {
       { way: 'later', count: 0 },
       { way: 'later', count: 3 },
     ];
-    const results = await all(pool.solve(tasks, { ordered: true, resultCapacity: 3 }));
+    const results = await all(solveOn(pool, tasks, { ordered: true, resultCapacity: 3 }));
     expect(results).toEqual(['parent', 'single', 0, 1, 2, 0, 1]);
   });
 });
@@ -75,7 +76,7 @@ it.each<[Rerun, unknown[]]>([
     { way: 'slow', count: 6, ms: 50 },
     { way: 'crash', count: 5, after: 2, log },
   ];
-  const results = await all(pool.solve(tasks, { ordered: true, rerun }));
+  const results = await all(solveOn(pool, tasks, { ordered: true, rerun }));
   expect(results).toEqual(expected);
   expect(Atomics.load(log, 2)).toBe(2);
 });
@@ -90,7 +91,7 @@ it('with rerun: fail such a task is a dead letter, and what it gave before has i
     { way: 'numbers', count: 2 },
   ];
   const deadLetters = { next: (letter: DeadLetter<Way>) => letters.push(letter) };
-  const results = await all(pool.solve(tasks, { ordered: true, rerun: 'fail', deadLetters }));
+  const results = await all(solveOn(pool, tasks, { ordered: true, rerun: 'fail', deadLetters }));
   expect(results).toEqual([0, 1, 2, 0, 1, 0, 1]);
   expect(letters.map(({ index }) => index)).toEqual([1]);
 });
@@ -110,7 +111,7 @@ describe('the first task has to run again while a later one holds the only worke
       { way, count: 3, after: 0, log },
       { way: 'numbers', log },
     ];
-    const results$ = pool.solve(tasks, { ordered: true, resultCapacity: 8, retry });
+    const results$ = solveOn(pool, tasks, { ordered: true, resultCapacity: 8, retry });
     expect(await all(results$.pipe(take(5)))).toEqual([0, 1, 2, 0, 1]);
     expect(Atomics.load(log, 0)).toBeLessThan(50);
   });
@@ -122,7 +123,7 @@ describe('the first task has to run again while a later one holds the only worke
       { way: 'throws', count: 3, after: 0 },
       { way: 'numbers', count: 1_000, log },
     ];
-    const results = await all(pool.solve(tasks, { ordered: true, resultCapacity: 8, retry }));
+    const results = await all(solveOn(pool, tasks, { ordered: true, resultCapacity: 8, retry }));
     expect(results).toEqual([...numbers(3), ...numbers(1_000)]);
     expect(Atomics.load(log, 1)).toBe(1);
   });
@@ -131,6 +132,6 @@ describe('the first task has to run again while a later one holds the only worke
 it('a consumer that leaves leaves nothing behind', async () => {
   pool = open({ concurrencyPerWorker: 2 });
   const endless = numbers(8).map((): Way => ({ way: 'numbers' }));
-  const results = await all(pool.solve(endless, { ordered: true, resultCapacity: 4 }).pipe(take(50), toArray()));
+  const results = await all(solveOn(pool, endless, { ordered: true, resultCapacity: 4 }).pipe(take(50), toArray()));
   expect(results).toEqual([numbers(50)]);
 });

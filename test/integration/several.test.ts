@@ -3,6 +3,7 @@ import { Subject, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all } from '../support/pools.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
 import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -24,7 +25,7 @@ afterEach(() => pool?.close());
 describe.each(['numbers', 'later', 'observable', 'nested'])('a task whose results come from %s', (way) => {
   it.each([0, 1, 16, 17, 1_000])('has all %i of them delivered in order, and is one task', async (count) => {
     pool = open();
-    expect(await all(pool.solve([{ way, count }]))).toEqual(numbers(count));
+    expect(await all(solveOn(pool, [{ way, count }]))).toEqual(numbers(count));
     let done = 0;
     pool.status$
       .subscribe((status) => {
@@ -40,7 +41,7 @@ it('gives each of many tasks theirs', async () => {
   const tasks = numbers(300).map(
     (n): Way => ({ way: ['numbers', 'later', 'observable'][n % 3] as string, count: n % 7 }),
   );
-  const results = await all(pool.solve(tasks));
+  const results = await all(solveOn(pool, tasks));
   expect(sorted(results)).toEqual(sorted(tasks.flatMap(({ count }) => numbers(count as number))));
 });
 
@@ -66,7 +67,7 @@ it('mixes with tasks of one result and with children', async () => {
 
 it('streams them while the task runs', async () => {
   pool = open();
-  const first = await all(pool.solve([{ way: 'ticks', ms: 5 }]).pipe(take(3)));
+  const first = await all(solveOn(pool, [{ way: 'ticks', ms: 5 }]).pipe(take(3)));
   expect(first).toEqual([0, 1, 2]);
 });
 
@@ -74,7 +75,7 @@ it('lets results of a generator that computes leave while it goes on', async () 
   pool = open();
   const log = newLog();
   const processResult = () => Atomics.add(log, 0, 1);
-  expect(await all(pool.solve([{ way: 'slow', count: 8, ms: 20, log }], { processResult }))).toEqual(numbers(8));
+  expect(await all(solveOn(pool, [{ way: 'slow', count: 8, ms: 20, log }], { processResult }))).toEqual(numbers(8));
 });
 
 describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
@@ -82,12 +83,10 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
     pool = open();
     const log = newLog();
     const gate = new Subject<void>();
-    const subscription = pool
-      .solve([{ way, log }], {
-        resultCapacity: 40,
-        processResult: () => new Promise((resolve) => gate.subscribe({ complete: () => resolve(undefined) })),
-      })
-      .subscribe();
+    const subscription = solveOn(pool, [{ way, log }], {
+      resultCapacity: 40,
+      processResult: () => new Promise((resolve) => gate.subscribe({ complete: () => resolve(undefined) })),
+    }).subscribe();
     await waitUntil(() => (log[0] as number) >= 40);
     for (let turns = 0; turns < 200; turns++) await new Promise((resolve) => setImmediate(resolve));
     expect(log[0]).toBeLessThanOrEqual(41);
@@ -95,14 +94,14 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
     subscription.unsubscribe();
     await waitUntil(() => log[1] === 1);
     gate.complete();
-    expect(await all(pool.solve([{ way: 'one', value: 'next' }]))).toEqual(['next']);
+    expect(await all(solveOn(pool, [{ way: 'one', value: 'next' }]))).toEqual(['next']);
     expect(log[1]).toBe(1);
   });
 
   it('is closed when the consumer has had enough', async () => {
     pool = open();
     const log = newLog();
-    expect(await all(pool.solve([{ way, log }]).pipe(take(1_000)))).toEqual(numbers(1_000));
+    expect(await all(solveOn(pool, [{ way, log }]).pipe(take(1_000)))).toEqual(numbers(1_000));
     await waitUntil(() => log[1] === 1);
   });
 
@@ -111,7 +110,7 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
     const log = newLog();
     const controller = new AbortController();
     const options: SolveOptions<Way, unknown> = by === 'timeout' ? { timeout: 100 } : { signal: controller.signal };
-    const failed = all(pool.solve([{ way, log }], options)).catch((error: Error) => error.name);
+    const failed = all(solveOn(pool, [{ way, log }], options)).catch((error: Error) => error.name);
     // On a busy machine, the time may be up after the first result.
     await waitUntil(() => (log[0] as number) > (by === 'timeout' ? 0 : 100));
     if (by === 'signal') controller.abort();
@@ -128,7 +127,7 @@ it('does not hold time against a task in which it waits for its consumer', async
     resultCapacity: 1,
     processResult: (n: unknown) => new Promise((resolve) => setTimeout(resolve, 500, n)),
   };
-  expect(await all(pool.solve([{ way: 'numbers', count: 5 }], options))).toEqual(numbers(5));
+  expect(await all(solveOn(pool, [{ way: 'numbers', count: 5 }], options))).toEqual(numbers(5));
 });
 
 it('goes on in the other places of a worker while one waits', async () => {
@@ -138,9 +137,16 @@ it('goes on in the other places of a worker while one waits', async () => {
     release = resolve;
   });
   const stuck = all(
-    pool.solve([{ way: 'numbers', count: 100 }], { resultCapacity: 4, processResult: (n) => held.then(() => n) }),
+    solveOn(pool, [{ way: 'numbers', count: 100 }], { resultCapacity: 4, processResult: (n) => held.then(() => n) }),
   );
-  expect(await all(pool.solve(numbers(50).map((value) => ({ way: 'one', value }))))).toHaveLength(50);
+  expect(
+    await all(
+      solveOn(
+        pool,
+        numbers(50).map((value) => ({ way: 'one', value })),
+      ),
+    ),
+  ).toHaveLength(50);
   release();
   expect(await stuck).toEqual(numbers(100));
 });
@@ -154,7 +160,7 @@ describe('a worker that dies after 3 of 5 results', () => {
   ])('with %o: the next attempt delivers so that they are %j in all', async (options, expected) => {
     pool = open();
     const log = newLog();
-    expect(await all(pool.solve([crash(log)], options))).toEqual(expected);
+    expect(await all(solveOn(pool, [crash(log)], options))).toEqual(expected);
     expect(log[2]).toBe(2);
   });
 
@@ -163,9 +169,10 @@ describe('a worker that dies after 3 of 5 results', () => {
     const log = newLog();
     const results: unknown[] = [];
     const letters: Error[] = [];
-    await pool
-      .solve([crash(log)], { rerun: 'fail', deadLetters: { next: ({ error }) => letters.push(error) } })
-      .forEach((result) => void results.push(result));
+    await solveOn(pool, [crash(log)], {
+      rerun: 'fail',
+      deadLetters: { next: ({ error }) => letters.push(error) },
+    }).forEach((result) => void results.push(result));
     expect(results).toEqual([0, 1, 2]);
     expect(letters.map(({ name }) => name)).toEqual(['WorkerLostError']);
     expect(log[2]).toBe(1);
@@ -174,7 +181,7 @@ describe('a worker that dies after 3 of 5 results', () => {
 
 it('skips by retry too what was delivered', async () => {
   pool = open();
-  const results = await all(pool.solve([{ way: 'throws', count: 40, after: 25 }], { retry: { attempts: 2 } }));
+  const results = await all(solveOn(pool, [{ way: 'throws', count: 40, after: 25 }], { retry: { attempts: 2 } }));
   expect(results).toEqual(numbers(40));
 });
 
@@ -187,7 +194,7 @@ it('refuses several results where there is to be one', async () => {
   );
   expect(error).toBeInstanceOf(TaskError);
   expect(error.message).toContain('use solve() or iterate()');
-  expect(await all(pool.outcomes([{ way: 'observable', count: 3 }]).pipe(toArray()))).toMatchObject([
+  expect(await all(outcomesOn(pool, [{ way: 'observable', count: 3 }]).pipe(toArray()))).toMatchObject([
     [{ status: 'failed', attempts: 1 }],
   ]);
   expect([...log]).toEqual([0, 0, 0]);

@@ -7,6 +7,7 @@ import { RevocableTasks } from '../../src/base/protocol/task-claims.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { type Gate, gate } from '../support/gate.js';
 import { all, closed, type Deed, fixture, open } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -72,7 +73,7 @@ it.each<[string, PoolOptions, SolveOptions<Deed, unknown>]>([
   const { held, passed } = gates();
   const pool = open(options);
   const results = all(
-    pool.solve([{ do: 'gate', gate: held.cells, value: 'held' }, ...passing(passed, 60)] as Deed[], how),
+    solveOn(pool, [{ do: 'gate', gate: held.cells, value: 'held' }, ...passing(passed, 60)] as Deed[], how),
   );
   // The gate of the first task opens only after the other tasks are through.
   await passed.arrived(60);
@@ -87,7 +88,7 @@ it('tasks behind those that wait in both places of a worker are solved by anothe
   const { held, passed } = gates();
   const pool = open({ batch: 8, concurrencyPerWorker: 2, size: { min: 1, max: 2 } });
   const waiting: Deed[] = [1, 2].map(() => ({ do: 'waitThere', gate: held.cells }));
-  const results = all(pool.solve([...waiting, ...passing(passed, 30)]));
+  const results = all(solveOn(pool, [...waiting, ...passing(passed, 30)]));
   await passed.arrived(30);
   held.open();
   expect(await results).toHaveLength(32);
@@ -104,7 +105,7 @@ it('a worker is lost from which tasks were taken back: only the one that it ran 
       { do: 'echo', value: 'again' },
     ],
   };
-  const results = all(pool.solve([dies, ...passing(passed, 40)]));
+  const results = all(solveOn(pool, [dies, ...passing(passed, 40)]));
   await passed.arrived(40);
   held.open();
   expect(new Set(await results)).toEqual(new Set(['again', ...Array(40).keys()]));
@@ -117,7 +118,7 @@ it('workers die while tasks are taken back from them, and each task is solved on
     const done = { do: value % 50 === 0 ? 'busy' : 'echo', ms: 3, value };
     return value % 500 === 250 ? { do: 'inTurn', turns: [{ do: 'exit', code: 3 }, done] } : done;
   });
-  const results = (await all(pool.solve(deeds))) as number[];
+  const results = (await all(solveOn(pool, deeds))) as number[];
   expect(results.sort((a, b) => a - b)).toEqual([...Array(3_000).keys()]);
   expect(await closed(pool)).toMatchObject({ done: 3_000, retried: 6 });
 });

@@ -2,7 +2,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
-import { createPool, type Pool, type PoolOptions, solveWith, type TaskError, workerPool } from 'rearguard';
+import { createPool, type Pool, type PoolOptions, pullFrom, solveWith, type TaskError, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { of, take, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -43,7 +43,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
   describe('with a module', () => {
     let pool: Pool<unknown, unknown>;
     const run = (solver: string, ...args: unknown[]) => pool.run(args, { solver });
-    const solve = (solver: string, ...args: unknown[]) => pool.solve([args], { solver });
+    const solve = (solver: string, ...args: unknown[]) => pullFrom([args]).pipe(solveWith(pool, { solver }));
     const causeOf = (call: Promise<unknown>) =>
       call.then(
         () => expect.unreachable(),
@@ -241,7 +241,7 @@ describe('beside threads.js', () => {
   it('fails the task if a serializer cannot read one of several results', async () => {
     const pool = createPool(file('faults.worker.mjs'), { size: 1 });
     const seen: unknown[] = [];
-    const results$ = pool.solve([['not for reading', 'later']], { solver: 'each', maxCrashes: 1 });
+    const results$ = pullFrom([['not for reading', 'later']]).pipe(solveWith(pool, { solver: 'each', maxCrashes: 1 }));
     await expect(all(results$.pipe(tap((value) => seen.push(value))))).rejects.toMatchObject({
       name: 'TaskError',
       cause: expect.any(SyntaxError),

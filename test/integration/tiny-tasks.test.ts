@@ -2,6 +2,7 @@ import { createPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, latest, typedFixture } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -21,7 +22,7 @@ it('a task that differs from the thousands around it gets its own outcome', asyn
   tasks[5_000] = new Proxy({ id: 5_000, way: null }, {});
   const failed: number[] = [];
   const results = await all(
-    pool.solve(tasks, { maxCrashes: 1, deadLetters: { next: ({ index }) => failed.push(index) } }),
+    solveOn(pool, tasks, { maxCrashes: 1, deadLetters: { next: ({ index }) => failed.push(index) } }),
   );
   await pool.close();
   expect(failed.sort()).toEqual([1_111, 2_222, 5_000]);

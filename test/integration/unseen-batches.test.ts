@@ -7,6 +7,7 @@ import { carelessSerializer, carelessSolver, SHAPES, WAYS } from '../fixtures/ca
 import { type CarelessTask, Ledger, plainLoop, sharedBy, textOf } from '../support/plain-loop.js';
 import { all, fixture } from '../support/pools.js';
 import { runs, runsMs } from '../support/property-runs.js';
+import { solveAll, solveOn } from '../support/solve-on.js';
 
 type CarelessPool = Pool<CarelessTask, unknown>;
 
@@ -73,7 +74,7 @@ async function throughPool(pool: CarelessPool, tasks: CarelessTask[], program: P
     );
     return { ledger, results: (await Promise.all(calls)).flat() };
   }
-  const results$ = pool.solve(tasks, {
+  const results$ = solveOn(pool, tasks, {
     ordered,
     resultCapacity,
     deadLetters: { next: ({ error, task }) => fail(error, task) },
@@ -182,7 +183,7 @@ describe.each(POOLS)('$name gives what a plain loop with structuredClone gives',
   beforeAll(async () => {
     pool = open();
     const quick = { count: 500, way: 'return', shape: 'number', steps: 1, hasOptions: false };
-    await all(pool.solve(tasksOf({ stretches: [quick], consumer: 'results' })));
+    await all(solveOn(pool, tasksOf({ stretches: [quick], consumer: 'results' })));
   });
   afterAll(() => pool.close());
 
@@ -237,6 +238,6 @@ it.each([{ size: 2 }, { concurrencyPerWorker: 4 }])(
       { size: 1, ...options },
     );
     const tasks = [...Array(100).keys()];
-    expect((await pool.map(tasks)).map(([n]) => n)).toEqual(tasks);
+    expect((await solveAll(pool, tasks)).map(([n]) => n)).toEqual(tasks);
   },
 );

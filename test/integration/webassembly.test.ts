@@ -1,4 +1,4 @@
-import { createPool, type Pool } from 'rearguard';
+import { createPool, type Pool, pullFrom, solveWith } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { transfer } from 'rearguard/worker';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -25,7 +25,7 @@ describe('a view of the memory of WebAssembly', () => {
     // More than may be under way, so some have to wait in the worker.
     ['emitted', [NUMBERS.length]],
   ])('that is %s with `transfer` leaves the rest of the memory behind', async (solver, tasks) => {
-    expect(memoryOf(await all(pool.solve(tasks, { solver, ordered: true })))).toEqual(NUMBERS);
+    expect(memoryOf(await all(pullFrom(tasks).pipe(solveWith(pool, { solver, ordered: true }))))).toEqual(NUMBERS);
   });
 
   it('fails its task if the memory has grown since, and the error says so', async () => {

@@ -4,6 +4,7 @@ import type { TaskContext } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settle, sleep } from '../support/fake-time.js';
 import { all, latest } from '../support/pools.js';
+import { solveAll } from '../support/solve-on.js';
 
 const pools: { terminate(): Promise<void> }[] = [];
 
@@ -63,7 +64,7 @@ describe('resize', () => {
     ['with a short queue', { queueCapacity: 1 }, {}],
   ])('goes up and down under load, and runs each task once: %s', async (_, options, ofStream) => {
     const { pool, log } = open({ size: 2, ...options });
-    const results = pool.map(numbers(200), ofStream);
+    const results = solveAll(pool, numbers(200), ofStream);
     for (const size of [6, 1, 4, 3]) {
       pool.resize(size);
       await pass(500);
@@ -141,7 +142,7 @@ describe('resize', () => {
 describe('setRate', () => {
   it('sets a rate, lowers it, raises it and removes it, while tasks wait', async () => {
     const { pool, log } = open({ size: 2, batch: 20 }, 10);
-    const results = pool.map(numbers(200));
+    const results = solveAll(pool, numbers(200));
     const begunIn = async (ms: number, rate: Parameters<typeof pool.setRate>[0]): Promise<number> => {
       const before = log.begun.length;
       pool.setRate(rate);
@@ -165,7 +166,7 @@ describe('setRate', () => {
 
 it('with idleTimeout: Infinity, a pool grows and never shrinks', async () => {
   const { pool } = open({ size: { min: 0, max: 3 }, idleTimeout: Number.POSITIVE_INFINITY });
-  await settle('the stream', [pool.map(numbers(3))]);
+  await settle('the stream', [solveAll(pool, numbers(3))]);
   await pass(2 ** 32);
   expect(pool.size).toBe(3);
 });
@@ -181,7 +182,7 @@ describe('workers are recycled at different moments, never late', () => {
 
   it('by tasks', async () => {
     const { pool, log } = open({ size: 4, recycle: { maxTasks: 50 } });
-    await settle('the stream', [pool.map(numbers(240))]);
+    await settle('the stream', [solveAll(pool, numbers(240))]);
     const counts = [1, 2, 3, 4].map((id) => log.begun.filter(({ workerId }) => workerId === id).length);
     expect(new Set(counts).size).toBe(4);
     expect(Math.max(...counts)).toBeLessThanOrEqual(50);

@@ -15,6 +15,7 @@ import {
 } from '../support/model/arbitrary-pipe.js';
 import { after, inFakeTime } from '../support/model/fake-time.js';
 import { runs, scaled } from '../support/property-runs.js';
+import { iterateOn, solveOn } from '../support/solve-on.js';
 
 /** At the latest, a stage pauses what feeds it when so many values wait that it has not asked for. */
 const HIGH_MARK = 16;
@@ -232,9 +233,10 @@ test('a stream ends with all its results, however few bytes of them may wait', a
       await inFakeTime(async () => {
         const pool = createPool(worker, { size, concurrencyPerWorker });
         const all$ = range(tasks.length);
-        if (end === 'iterate') for await (const text of pool.iterate(all$, options)) await take(text);
-        else if (end === 'processResult') await pool.solve(all$, { ...options, processResult: take }).forEach(identity);
-        else await takeSlowly(pool.solve(all$, options), end, took);
+        if (end === 'iterate') for await (const text of iterateOn(pool, all$, options)) await take(text);
+        else if (end === 'processResult')
+          await solveOn(pool, all$, { ...options, processResult: take }).forEach(identity);
+        else await takeSlowly(solveOn(pool, all$, options), end, took);
         await pool.close();
       });
       const expected = tasks.flatMap((_, at) => textsOf(at).map((text) => text.trim()));

@@ -5,6 +5,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom } from 'rxjs';
 import { expect, test } from 'vitest';
 import { scaled } from '../support/property-runs.js';
+import { solveOn } from '../support/solve-on.js';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
@@ -25,7 +26,8 @@ test('thousands of recycled workers leave no worker behind in memory', async () 
   });
   const pool = createPool(worker, { size: 2, batch: 1, queueCapacity: 4, recycle: { maxTasks: 1 }, workerData: {} });
   await lastValueFrom(
-    pool.solve(
+    solveOn(
+      pool,
       (function* () {
         for (let task = 0; started < workers; task++) yield task;
       })(),

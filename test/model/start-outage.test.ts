@@ -4,6 +4,7 @@ import { Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settle, sleep } from '../support/fake-time.js';
 import { all, expectConservation, latest } from '../support/pools.js';
+import { solveAll, solveOn } from '../support/solve-on.js';
 import { warnings } from '../support/warnings.js';
 
 /** A database to which workers connect in `setup`. */
@@ -134,15 +135,15 @@ describe('when workers fail to start', () => {
     const db = database(false);
     const pool = open(db, { recycle });
     setTimeout(() => Object.assign(db, { isUp: true }), 500);
-    expect(await settle<unknown>('both', [pool.ready, pool.map([1, 2])])).toMatchObject([
+    expect(await settle<unknown>('both', [pool.ready, solveAll(pool, [1, 2])])).toMatchObject([
       { status: 'fulfilled' },
       { value: [2, 4] },
     ]);
     const quiet$ = new Subject<number>();
-    const quiet = all(pool.solve(quiet$));
+    const quiet = all(solveOn(pool, quiet$));
     db.isUp = false;
     const from = Date.now();
-    expect(await settle('the stream', [pool.map([1, 2, 3, 4, 5, 6])])).toMatchObject([refused]);
+    expect(await settle('the stream', [solveAll(pool, [1, 2, 3, 4, 5, 6])])).toMatchObject([refused]);
     expect(Date.now() - from).toBeGreaterThanOrEqual(5_000);
     expect(await settle('ready', [pool.ready])).toMatchObject([refused]);
     db.isUp = true;
@@ -160,7 +161,7 @@ describe('when workers fail to start', () => {
     );
     pools.push(pool);
     pool.broadcast('connect');
-    expect(await settle('the stream', [pool.map([1])])).toMatchObject([refused]);
+    expect(await settle('the stream', [solveAll(pool, [1])])).toMatchObject([refused]);
   });
 
   it.each([

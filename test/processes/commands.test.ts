@@ -6,6 +6,7 @@ import { createPool, type Pool } from 'rearguard';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { fixture, typedFixture } from '../support/pools.js';
 import { start } from '../support/programs.js';
+import { solveAll } from '../support/solve-on.js';
 
 interface Command {
   readonly port: string;
@@ -35,7 +36,7 @@ describe.runIf(process.platform !== 'win32')('a command and its child end', () =
   ])('%s', async (_, next, end) => {
     const { port, started, ended } = await listen();
     const pool = createPool(worker, { size: 1, isolation: 'process', stopTimeout: 10 });
-    const call = pool.map([{ port, next }], { maxCrashes: 1 }).catch(() => undefined);
+    const call = solveAll(pool, [{ port, next }], { maxCrashes: 1 }).catch(() => undefined);
     await started;
     await end(pool, call);
     await expect(ended).resolves.toEqual([false]);

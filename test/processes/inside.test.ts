@@ -8,6 +8,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
 import { all, closed, echoes, fixture, open, typedFixture, until } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -55,9 +56,9 @@ it('does not keep the process of the pool alive with what it has left behind', a
 it('is ended when it does not give up one of many tiny tasks, and the next task runs', async () => {
   const looping = gate();
   const pool = open({ size: 1, stopTimeout: 100 });
-  await all(pool.solve(echoes(3_000)));
+  await all(solveOn(pool, echoes(3_000)));
   const tasks = [...echoes(500), { do: 'spin', gate: looping.cells }, ...echoes(500)];
-  const stream = pool.solve(tasks).subscribe();
+  const stream = solveOn(pool, tasks).subscribe();
   await looping.arrived(1);
   stream.unsubscribe();
   expect(await pool.run({ do: 'echo', value: 'next' })).toBe('next');
@@ -67,9 +68,9 @@ it('is ended when it does not give up one of many tiny tasks, and the next task 
 it('sees in a loop that one of many tiny tasks was cancelled', async () => {
   const looping = gate();
   const pool = open({ size: 1 });
-  await all(pool.solve(echoes(3_000)));
+  await all(solveOn(pool, echoes(3_000)));
   const tasks = [...echoes(500), { do: 'spinUntilAborted', gate: looping.cells }, ...echoes(500)];
-  const stream = pool.solve(tasks).subscribe();
+  const stream = solveOn(pool, tasks).subscribe();
   await looping.arrived(1);
   stream.unsubscribe();
   await until(pool.status$, ({ inFlight }) => inFlight === 0);

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, echoes, open } from '../support/pools.js';
+import { outcomesOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -28,7 +29,7 @@ it.each([
 ])('%s costs its own task an attempt, and no other', async (_, deed, error) => {
   const pool = open({ resourceLimits: { maxOldGenerationSizeMb: 60 } });
   const turns = [deed, { do: 'echo', value: 'again' }];
-  const outcomes = await all(pool.outcomes([...bystanders, { do: 'inTurn', turns }, ...bystanders]));
+  const outcomes = await all(outcomesOn(pool, [...bystanders, { do: 'inTurn', turns }, ...bystanders]));
   const [hit, ...others] = outcomes.sort((a, b) => b.attempts - a.attempts);
   expect(hit).toMatchObject({ status: 'done', value: 'again', index: 40, attempts: 2 });
   expect(others).toHaveLength(80);

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, open } from '../support/pools.js';
+import { outcomesOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -15,7 +16,7 @@ it('large tasks and results arrive whole, whatever else travels with them, also 
     const echo = { do: 'echo', value: payloadOf(i) };
     return deaths.includes(i) ? { do: 'inTurn', turns: [{ do: 'kill', signal: 'SIGKILL' }, echo] } : echo;
   });
-  const outcomes = await all(pool.outcomes(tasks));
+  const outcomes = await all(outcomesOn(pool, tasks));
   expect(outcomes).toHaveLength(tasks.length);
   for (const { index, ...outcome } of outcomes) {
     const value = outcome.status === 'done' && (outcome.value as Uint8Array);

@@ -1,12 +1,12 @@
-import { createPool, type PoolObservable, solveWith, workerPool } from 'rearguard';
+import { createPool, type PoolObservable, pullFrom, solveWith, workerPool } from 'rearguard';
 import { lastValueFrom, type Observable, of } from 'rxjs';
 
 // What is emitted is never told by where it goes.
 const pool = createPool((text: string) => text.length);
 // @ts-expect-error: numbers come out
-const _solved$: Observable<string> = pool.solve(['a']);
+const _solved$: Observable<string> = pullFrom(['a']).pipe(solveWith(pool));
 // @ts-expect-error: numbers come out
-const _iterated: AsyncIterableIterator<string> = pool.iterate(['a']);
+const _iterated: AsyncIterableIterator<string> = pullFrom(pullFrom(['a']).pipe(solveWith(pool)));
 // @ts-expect-error: numbers come out
 const _pair: TransformStream<string, string> = pool.transform();
 // @ts-expect-error: numbers come out
@@ -16,6 +16,6 @@ const _onPool$: Observable<string> = of('a').pipe(solveWith(pool));
 // @ts-expect-error: numbers come out
 const _onCrew$: Observable<string> = of('a').pipe(solveWith((text: string) => text.length));
 // @ts-expect-error: numbers come out
-const _last: Promise<string> = lastValueFrom(pool.solve(['a']));
+const _last: Promise<string> = lastValueFrom(pullFrom(['a']).pipe(solveWith(pool)));
 // @ts-expect-error: numbers come out
-const _returned = (): Observable<string> => pool.solve(['a']);
+const _returned = (): Observable<string> => pullFrom(['a']).pipe(solveWith(pool));

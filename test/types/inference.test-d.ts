@@ -6,6 +6,7 @@ import {
   type Pool,
   type PoolObservable,
   type PoolStatus,
+  pullFrom,
   type Quorum,
   solveWith,
   type WorkerOf,
@@ -59,7 +60,7 @@ workerPool<number, number>({
 
 const pool = createPool<number, string>(url, { size: 2 });
 expectTypeOf(pool.run(1)).toEqualTypeOf<Promise<string>>();
-expectTypeOf(pool.solve([1])).toEqualTypeOf<PausableObservable<string>>();
+expectTypeOf(pullFrom([1]).pipe(solveWith(pool))).toEqualTypeOf<PausableObservable<string>>();
 expectTypeOf(pool.outcomes([1])).toEqualTypeOf<PausableObservable<Outcome<number, string>>>();
 expectTypeOf(pool.status$).toEqualTypeOf<Observable<PoolStatus>>();
 expectTypeOf(pool.quorum$).toEqualTypeOf<Observable<Quorum>>();
@@ -67,7 +68,7 @@ expectTypeOf(pool.close()).toEqualTypeOf<Promise<void>>();
 // @ts-expect-error: tasks are numbers
 pool.run('one');
 // @ts-expect-error: no such option
-pool.solve([1], { ordred: true });
+pullFrom([1]).pipe(solveWith(pool, { ordred: true }));
 
 expectTypeOf(of(1).pipe(solveWith(pool))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(of(1).pipe(solveWith<number, Date>(url))).toEqualTypeOf<Observable<Date>>();
@@ -136,6 +137,6 @@ expectTypeOf(
     ),
   ),
 ).toEqualTypeOf<Observable<string>>();
-pool.solve([1], { rerun: 'fail' });
+pullFrom([1]).pipe(solveWith(pool, { rerun: 'fail' }));
 // @ts-expect-error: no such way
-pool.solve([1], { rerun: 'always' });
+pullFrom([1]).pipe(solveWith(pool, { rerun: 'always' }));

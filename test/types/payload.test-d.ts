@@ -3,11 +3,12 @@ import {
   type Outcome,
   type PausableObservable,
   type PoolObservable,
+  pullFrom,
   solveWith,
   workerPool,
 } from 'rearguard';
 import { exposeSolvers } from 'rearguard/worker';
-import { type Observable, of } from 'rxjs';
+import { lastValueFrom, type Observable, of, toArray } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
 interface Message {
@@ -35,20 +36,24 @@ workerPool({
   onOutcome: ({ task }) => task.ack(),
   payload: ({ data }) => data,
 });
-expectTypeOf(pool.solve(messages, { payload: ({ data }) => data, onOutcome: ({ task }) => task.ack() })).toEqualTypeOf<
-  PausableObservable<number>
->();
+expectTypeOf(
+  pullFrom(messages).pipe(solveWith(pool, { payload: ({ data }) => data, onOutcome: ({ task }) => task.ack() })),
+).toEqualTypeOf<PausableObservable<number>>();
 expectTypeOf(pool.outcomes(messages, { payload: ({ data }) => data })).toEqualTypeOf<
   PausableObservable<Outcome<Message, number>>
 >();
-expectTypeOf(pool.iterate(messages, { payload: ({ data }) => data })).toEqualTypeOf<AsyncIterableIterator<number>>();
-expectTypeOf(pool.map(messages, { payload: ({ data }) => data })).toEqualTypeOf<Promise<number[]>>();
+expectTypeOf(pullFrom(pullFrom(messages).pipe(solveWith(pool, { payload: ({ data }) => data })))).toEqualTypeOf<
+  AsyncIterableIterator<number>
+>();
+expectTypeOf(
+  lastValueFrom(pullFrom(messages).pipe(solveWith(pool, { ordered: true, payload: ({ data }) => data }), toArray())),
+).toEqualTypeOf<Promise<number[]>>();
 expectTypeOf(pool.transform({ payload: ({ data }: Message) => data })).toEqualTypeOf<
   TransformStream<Message, number>
 >();
-expectTypeOf(named.solve(messages, { solver: 'length', payload: ({ data }) => data })).toEqualTypeOf<
-  PausableObservable<number>
->();
+expectTypeOf(
+  pullFrom(messages).pipe(solveWith(named, { solver: 'length', payload: ({ data }) => data })),
+).toEqualTypeOf<PausableObservable<number>>();
 expectTypeOf(of(message).pipe(solveWith(pool, { payload: ({ data }) => data }))).toEqualTypeOf<Observable<number>>();
 const inPipe$ = of(message).pipe(
   solveWith(length, { size: 2, payload: ({ data }) => data, onOutcome: ({ task }) => task.ack() }),
@@ -56,8 +61,8 @@ const inPipe$ = of(message).pipe(
 expectTypeOf(inPipe$).toEqualTypeOf<Observable<number>>();
 
 // @ts-expect-error without a payload, the message itself would reach the solver
-pool.solve(messages);
+pullFrom(messages).pipe(solveWith(pool));
 // @ts-expect-error the payload is not what the solver takes
-pool.solve(messages, { payload: ({ data }) => data.length });
+pullFrom(messages).pipe(solveWith(pool, { payload: ({ data }) => data.length }));
 // @ts-expect-error the payload is not what the solver takes
 workerPool({ scheduler: messages, worker: length, payload: ({ data }) => data.length });

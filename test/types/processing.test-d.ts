@@ -3,6 +3,7 @@ import {
   type DeadLetter,
   type PausableObservable,
   type PoolObservable,
+  pullFrom,
   solveWith,
   type WorkerOf,
   workerPool,
@@ -27,66 +28,84 @@ expectTypeOf(of('a').pipe(solveWith(length, { processResult: even }))).toEqualTy
 expectTypeOf(of('a').pipe(solveWith(length, { processResult: evenLater }))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(of('a').pipe(solveWith(pool, { processResult: even }))).toEqualTypeOf<Observable<boolean>>();
 expectTypeOf(of('a').pipe(solveWith(pool, { processResult: evenLater }))).toEqualTypeOf<Observable<string>>();
-expectTypeOf(pool.solve(['a'], { processResult: even })).toEqualTypeOf<PausableObservable<boolean>>();
-expectTypeOf(pool.iterate(['a'], { processResult: evenLater })).toEqualTypeOf<AsyncIterableIterator<string>>();
+expectTypeOf(pullFrom(['a']).pipe(solveWith(pool, { processResult: even }))).toEqualTypeOf<
+  PausableObservable<boolean>
+>();
+expectTypeOf(pullFrom(pullFrom(['a']).pipe(solveWith(pool, { processResult: evenLater })))).toEqualTypeOf<
+  AsyncIterableIterator<string>
+>();
 expectTypeOf(pool.transform({ processResult: even })).toEqualTypeOf<TransformStream<string, boolean>>();
-expectTypeOf(pool.solve(['a'], { processResult: () => undefined })).toEqualTypeOf<PausableObservable<undefined>>();
+expectTypeOf(pullFrom(['a']).pipe(solveWith(pool, { processResult: () => undefined }))).toEqualTypeOf<
+  PausableObservable<undefined>
+>();
 expectTypeOf(workerPool({ scheduler: [{ a: 1, b: 2 }], worker, processResult: (sum) => new Date(sum) })).toEqualTypeOf<
   PoolObservable<Date>
 >();
 
 // It sees the result and the task.
-pool.solve(['a'], {
-  processResult(result, task) {
-    expectTypeOf(result).toEqualTypeOf<number>();
-    expectTypeOf(task).toEqualTypeOf<string>();
-  },
-});
-createPool(worker).solve([{ a: 1, b: 2 }], {
-  processResult(result, task) {
-    expectTypeOf(result).toEqualTypeOf<string>();
-    expectTypeOf(task).toEqualTypeOf<{ a: number; b: number }>();
-  },
-});
+pullFrom(['a']).pipe(
+  solveWith(pool, {
+    processResult(result, task) {
+      expectTypeOf(result).toEqualTypeOf<number>();
+      expectTypeOf(task).toEqualTypeOf<string>();
+    },
+  }),
+);
+pullFrom([{ a: 1, b: 2 }]).pipe(
+  solveWith(createPool(worker), {
+    processResult(result, task) {
+      expectTypeOf(result).toEqualTypeOf<string>();
+      expectTypeOf(task).toEqualTypeOf<{ a: number; b: number }>();
+    },
+  }),
+);
 // Of a task with several results, each of them.
 expectTypeOf(
   workerPool({ scheduler: ['a'], worker: (text: string) => of(text.length), processResult: (each) => [each] }),
 ).toEqualTypeOf<PoolObservable<number[]>>();
 // @ts-expect-error: results are numbers
-pool.solve(['a'], { processResult: (result: string) => result });
+pullFrom(['a']).pipe(solveWith(pool, { processResult: (result: string) => result }));
 // @ts-expect-error: tasks are texts
 of('a').pipe(solveWith(pool, { processResult: (_: number, task: number) => task }));
 // @ts-expect-error: numbers come out, not texts
-const _texts$: Observable<string> = pool.solve(['a'], { processResult: (n) => n });
+const _texts$: Observable<string> = pullFrom(['a']).pipe(solveWith(pool, { processResult: (n) => n }));
 // @ts-expect-error: outcomes are for what consumes them
 const _flags$: Observable<boolean> = pool.outcomes(['a'], { processResult: even });
 
 // The other options see the task.
-pool.solve(['a'], {
-  key: (task) => expectTypeOf(task).toEqualTypeOf<string>(),
-  priority: (task) => task.length,
-  retry: { attempts: 2, when: (error, task) => error instanceof Error && task.length > 1, delay: (attempt) => attempt },
-  transferList(task) {
-    expectTypeOf(task).toEqualTypeOf<string>();
-    return [];
-  },
-  deadLetters: { next: (letter) => expectTypeOf(letter).toEqualTypeOf<DeadLetter<string>>() },
-});
+pullFrom(['a']).pipe(
+  solveWith(pool, {
+    key: (task) => expectTypeOf(task).toEqualTypeOf<string>(),
+    priority: (task) => task.length,
+    retry: {
+      attempts: 2,
+      when: (error, task) => error instanceof Error && task.length > 1,
+      delay: (attempt) => attempt,
+    },
+    transferList(task) {
+      expectTypeOf(task).toEqualTypeOf<string>();
+      return [];
+    },
+    deadLetters: { next: (letter) => expectTypeOf(letter).toEqualTypeOf<DeadLetter<string>>() },
+  }),
+);
 of('a').pipe(solveWith(length, { deadLetters: new Subject<DeadLetter<string>>(), key: (task) => task.length }));
-pool.solve(['a'], { retry: 3, deadLetters: (letter) => expectTypeOf(letter).toEqualTypeOf<DeadLetter<string>>() });
+pullFrom(['a']).pipe(
+  solveWith(pool, { retry: 3, deadLetters: (letter) => expectTypeOf(letter).toEqualTypeOf<DeadLetter<string>>() }),
+);
 pool.run('a', { retry: 3, maxCrashes: 1 });
 // @ts-expect-error: tasks are texts
-pool.solve(['a'], { key: (task: number) => task });
+pullFrom(['a']).pipe(solveWith(pool, { key: (task: number) => task }));
 // @ts-expect-error: a priority is a number
-pool.solve(['a'], { priority: (task) => task });
+pullFrom(['a']).pipe(solveWith(pool, { priority: (task) => task }));
 // @ts-expect-error: tasks are texts
-pool.solve(['a'], { deadLetters: new Subject<DeadLetter<number>>() });
+pullFrom(['a']).pipe(solveWith(pool, { deadLetters: new Subject<DeadLetter<number>>() }));
 // @ts-expect-error: yes or no
-pool.solve(['a'], { retry: { attempts: 2, when: () => 'yes' } });
+pullFrom(['a']).pipe(solveWith(pool, { retry: { attempts: 2, when: () => 'yes' } }));
 
 // What belongs to the crew is no option of a stream on a pool that is open.
 // @ts-expect-error: the pool has its size
-pool.solve(['a'], { size: 2 });
+pullFrom(['a']).pipe(solveWith(pool, { size: 2 }));
 // @ts-expect-error: the pool has its size
 of('a').pipe(solveWith(pool, { size: 2 }));
 of('a').pipe(solveWith(length, { size: 2 }));
@@ -95,4 +114,4 @@ of('a').pipe(solveWith(length, { siz: 2 }));
 // @ts-expect-error: no such option
 workerPool({ scheduler: ['a'], worker: length, processresult: even });
 // @ts-expect-error: no such strategy
-pool.solve(['a'], { overflow: { strategy: 'drop' } });
+pullFrom(['a']).pipe(solveWith(pool, { overflow: { strategy: 'drop' } }));

@@ -1,4 +1,4 @@
-import { createPool, type Pool, type PoolObservable, solveWith, workerPool } from 'rearguard';
+import { createPool, type Pool, type PoolObservable, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeSolver, type SolverModule } from 'rearguard/worker';
 import { EMPTY, from, interval, map, type Observable, of, throwError } from 'rxjs';
@@ -24,7 +24,9 @@ expectTypeOf(workerPool({ scheduler: ['a'], worker: letters })).toEqualTypeOf<Po
 expectTypeOf(of('a').pipe(solveWith(codes))).toEqualTypeOf<Observable<number>>();
 expectTypeOf(of('a').pipe(solveWith(lettersLater))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(of('a').pipe(solveWith(createPool(codes)))).toEqualTypeOf<Observable<number>>();
-expectTypeOf(createPool(codes).iterate(['a'])).toEqualTypeOf<AsyncIterableIterator<number>>();
+expectTypeOf(pullFrom(pullFrom(['a']).pipe(solveWith(createPool(codes))))).toEqualTypeOf<
+  AsyncIterableIterator<number>
+>();
 expectTypeOf(createPool(letters).transform()).toEqualTypeOf<TransformStream<string, string>>();
 expectTypeOf(exposeSolver(letters)).toEqualTypeOf<SolverModule<string, string>>();
 expectTypeOf(exposeSolver(lettersLater)).toEqualTypeOf<SolverModule<string, string>>();

@@ -5,6 +5,7 @@ import {
   type PausableObservable,
   type Pool,
   type PoolObservable,
+  pullFrom,
   sharedPool,
   solveWith,
   type WorkerOf,
@@ -45,10 +46,10 @@ expectTypeOf(of(new Date()).pipe(solveWith(pool, { solver: 'text', payload: (dat
 >();
 expectTypeOf(pool.call.text(1, { timeout: 1 })).toEqualTypeOf<Promise<string>>();
 expectTypeOf(pool.run('', { solver: 'words' })).toEqualTypeOf<Promise<string[]>>();
-expectTypeOf(pool.solve([''], { solver: 'digits' })).toEqualTypeOf<PausableObservable<number>>();
-expectTypeOf(pool.solve([1], { solver: 'text', processResult: (text, n) => text.length > n })).toEqualTypeOf<
-  PausableObservable<boolean>
->();
+expectTypeOf(pullFrom(['']).pipe(solveWith(pool, { solver: 'digits' }))).toEqualTypeOf<PausableObservable<number>>();
+expectTypeOf(
+  pullFrom([1]).pipe(solveWith(pool, { solver: 'text', processResult: (text, n) => text.length > n })),
+).toEqualTypeOf<PausableObservable<boolean>>();
 expectTypeOf(workerPool({ scheduler: [1], worker, solver: 'text' })).toEqualTypeOf<PoolObservable<string>>();
 expectTypeOf(
   workerPool({ scheduler: (from) => [from], worker, solver: 'text', processResult: (text) => text.length }),
@@ -66,9 +67,9 @@ void pool.run(1);
 // @ts-expect-error: the task of another solver
 void pool.run('', { solver: 'text' });
 // @ts-expect-error: no such solver
-pool.solve([1], { solver: 'other' });
+pullFrom([1]).pipe(solveWith(pool, { solver: 'other' }));
 // @ts-expect-error: the tasks of another solver
-pool.solve([1], { solver: 'words' });
+pullFrom([1]).pipe(solveWith(pool, { solver: 'words' }));
 // @ts-expect-error: no such solver
 workerPool({ scheduler: [1], worker, solver: 'other' });
 // @ts-expect-error: no such solver

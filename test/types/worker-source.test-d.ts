@@ -5,6 +5,7 @@ import {
   type PausableObservable,
   type Pool,
   type PoolObservable,
+  pullFrom,
   solveWith,
   type WorkerOf,
   type WorkerSource,
@@ -47,24 +48,24 @@ expectTypeOf(createPool(double)).toEqualTypeOf<Pool<Terms, string>>();
 // The pool of a file, wherever its tasks come from and its results go.
 const sums = createPool(worker);
 expectTypeOf(sums.run({ a: 1, b: 2 })).toEqualTypeOf<Promise<string>>();
-expectTypeOf(sums.solve(terms)).toEqualTypeOf<PausableObservable<string>>();
-expectTypeOf(sums.iterate(terms)).toEqualTypeOf<AsyncIterableIterator<string>>();
+expectTypeOf(pullFrom(terms).pipe(solveWith(sums))).toEqualTypeOf<PausableObservable<string>>();
+expectTypeOf(pullFrom(pullFrom(terms).pipe(solveWith(sums)))).toEqualTypeOf<AsyncIterableIterator<string>>();
 expectTypeOf(sums.transform()).toEqualTypeOf<TransformStream<Terms, string>>();
 expectTypeOf(of(...terms).pipe(solveWith(sums))).toEqualTypeOf<Observable<string>>();
 // @ts-expect-error: the worker file solves { a, b }
 sums.run(1);
 // @ts-expect-error: the worker file solves { a, b }
-sums.solve([1]);
+pullFrom([1]).pipe(solveWith(sums));
 // @ts-expect-error: the worker file solves { a, b }
 sums.outcomes(of('one'));
 // @ts-expect-error: the worker file solves { a, b }
-sums.iterate(new Set([1]));
+pullFrom(pullFrom(new Set([1])).pipe(solveWith(sums)));
 // @ts-expect-error: the worker file solves { a, b }
 new ReadableStream<number>().pipeThrough(sums.transform());
 // @ts-expect-error: the worker file solves { a, b }
 of(1).pipe(solveWith(sums));
 // @ts-expect-error: the scheduler file gives strings
-sums.solve(fromThread<string>(url));
+pullFrom(fromThread<string>(url)).pipe(solveWith(sums));
 
 // Task and result are given: for a URL and for a factory.
 expectTypeOf(createPool<number, Date>(url)).toEqualTypeOf<Pool<number, Date>>();

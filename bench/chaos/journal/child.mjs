@@ -37,7 +37,7 @@ const CONSUMERS = {
   processResult: () => results({ processResult: save, processConcurrency: job.saves }).forEach(() => {}),
   async iterate() {
     const pool = createPool(worker, poolOptions);
-    for await (const result of pool.iterate(scheduler, options)) await save(result);
+    for await (const result of pullFrom(scheduler).pipe(solveWith(pool, options))) await save(result);
     await pool.close();
   },
   mapAsync: () =>

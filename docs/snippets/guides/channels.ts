@@ -1,5 +1,5 @@
 import { subscribe } from 'node:diagnostics_channel';
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 
 subscribe('rearguard:worker:lost', (message) => {
   const { pool, workerId, reason } = message as { pool: string; workerId: number; reason: string };
@@ -11,8 +11,8 @@ const pool = createPool(worker, {
   size: 1,
   name: 'reports',
 });
-await pool
-  .solve(['poison'], { maxCrashes: 1, deadLetters: { next: ({ error }) => console.log(error.message) } })
+await pullFrom(['poison'])
+  .pipe(solveWith(pool, { maxCrashes: 1, deadLetters: { next: ({ error }) => console.log(error.message) } }))
   .forEach(() => {});
 
 await pool.close();

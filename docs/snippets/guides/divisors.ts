@@ -1,10 +1,10 @@
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, map, take, toArray } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./divisors.worker.js')> = new URL('./divisors.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 2 });
 
-const all$ = pool.solve([6, 28]).pipe(toArray());
+const all$ = pullFrom([6, 28]).pipe(solveWith(pool), toArray());
 const sums = new Map<number, number>();
 for (const { number, divisor } of await lastValueFrom(all$)) {
   sums.set(number, (sums.get(number) ?? 0) + divisor);
@@ -12,7 +12,8 @@ for (const { number, divisor } of await lastValueFrom(all$)) {
 console.log(sums.get(6), sums.get(28));
 
 // After five results, `take` unsubscribes, and the generator in the worker is closed.
-const first$ = pool.solve([2 ** 40]).pipe(
+const first$ = pullFrom([2 ** 40]).pipe(
+  solveWith(pool),
   map(({ divisor }) => divisor),
   take(5),
   toArray(),

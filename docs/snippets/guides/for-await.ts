@@ -1,4 +1,4 @@
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 2, queueCapacity: 10 });
@@ -14,7 +14,7 @@ function* texts() {
 }
 
 let words = 0;
-for await (const count of pool.iterate(texts, { resultCapacity: 20 })) {
+for await (const count of pullFrom(pullFrom(texts).pipe(solveWith(pool, { resultCapacity: 20 })))) {
   words += count;
   if (words >= 300) break;
 }

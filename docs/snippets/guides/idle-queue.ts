@@ -1,5 +1,5 @@
 import { EventEmitter, once } from 'node:events';
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 
 const queue = new EventEmitter();
 
@@ -15,7 +15,7 @@ async function* messages(_from: number, signal: AbortSignal) {
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
 const pool = createPool(worker);
 
-for await (const count of pool.iterate(messages)) {
+for await (const count of pullFrom(pullFrom(messages).pipe(solveWith(pool)))) {
   console.log(`${count} words`);
   break;
 }

@@ -1,4 +1,4 @@
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./printing.worker.js')> = new URL('./printing.worker.js', import.meta.url);
 const pool = createPool(worker, {
@@ -7,16 +7,18 @@ const pool = createPool(worker, {
 });
 pool.logs$.subscribe(({ workerId, taskId, text }) => console.log(`worker ${workerId}, task ${taskId}: ${text}`));
 
-await pool
-  .solve(['a', 'b', 'c'], {
-    maxCrashes: 1,
-    deadLetters: {
-      next({ error, history }) {
-        const lines = history.flatMap(({ logs = [] }) => logs.map(({ text }) => text));
-        console.log(`${error.message}. Its last lines: ${lines.join(', ')}`);
+await pullFrom(['a', 'b', 'c'])
+  .pipe(
+    solveWith(pool, {
+      maxCrashes: 1,
+      deadLetters: {
+        next({ error, history }) {
+          const lines = history.flatMap(({ logs = [] }) => logs.map(({ text }) => text));
+          console.log(`${error.message}. Its last lines: ${lines.join(', ')}`);
+        },
       },
-    },
-  })
+    }),
+  )
   .forEach(() => {});
 
 await pool.close();

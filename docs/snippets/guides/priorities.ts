@@ -1,4 +1,4 @@
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
@@ -7,9 +7,11 @@ const pool = createPool(worker, {
 });
 pool.pause();
 
-const counts$ = pool.solve(['a', 'b b', 'c c c', 'd d d d'], {
-  priority: (text) => (text.startsWith('c') ? 2 : text.startsWith('d') ? 1 : 0),
-});
+const counts$ = pullFrom(['a', 'b b', 'c c c', 'd d d d']).pipe(
+  solveWith(pool, {
+    priority: (text) => (text.startsWith('c') ? 2 : text.startsWith('d') ? 1 : 0),
+  }),
+);
 const counts = lastValueFrom(counts$.pipe(toArray()));
 pool.resume();
 

@@ -1,5 +1,5 @@
 import { subscribe } from 'node:diagnostics_channel';
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./sleep.worker.js')> = new URL('./sleep.worker.js', import.meta.url);
@@ -10,7 +10,7 @@ const pool = createPool(worker, {
 
 const startTimes: number[] = [];
 subscribe('rearguard:task:start', () => startTimes.push(performance.now()));
-await lastValueFrom(pool.solve([1, 1, 1, 1, 1]));
+await lastValueFrom(pullFrom([1, 1, 1, 1, 1]).pipe(solveWith(pool)));
 
 startTimes.slice(2).forEach((ms, i) => {
   console.log(`task ${i + 3} began 100 ms or more after task ${i + 1}: ${ms - (startTimes[i] ?? 0) >= 99.999}`);

@@ -1,4 +1,4 @@
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./row.worker.js')> = new URL('./row.worker.js', import.meta.url);
@@ -19,5 +19,5 @@ function* rows() {
   for (const row of parsed()) yield { ...row };
 }
 
-console.log(await lastValueFrom(pool.solve(rows).pipe(toArray())));
+console.log(await lastValueFrom(pullFrom(rows).pipe(solveWith(pool), toArray())));
 await pool.close();

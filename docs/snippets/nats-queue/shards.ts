@@ -1,4 +1,4 @@
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { createNatsQueue } from 'rearguard/nats';
 import { lastValueFrom, merge } from 'rxjs';
 
@@ -14,7 +14,9 @@ const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.wo
 const pool = createPool(worker);
 const streams = shards.map((shard) => {
   const { scheduler, ...hooks } = shard.consume({ untilEmpty: true });
-  return pool.solve(scheduler, { ...hooks, processResult: (words, { data }) => console.log(`${data}: ${words}`) });
+  return pullFrom(scheduler).pipe(
+    solveWith(pool, { ...hooks, processResult: (words, { data }) => console.log(`${data}: ${words}`) }),
+  );
 });
 await lastValueFrom(merge(...streams), { defaultValue: undefined });
 await Promise.all([pool.close(), ...shards.map((shard) => shard.close())]);

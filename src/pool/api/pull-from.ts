@@ -6,7 +6,7 @@ import { Outlet } from '../../pipeline/outlet.js';
 import { callable, checkAll, or } from '../../platform/option-rules.js';
 import { PausableEmitter } from '../../scheduler/pausable-emitter.js';
 import { overflowRule } from '../options/solve-option-rules.js';
-import { SOURCE, sourceFor } from '../streams/definition.js';
+import { SCHEDULER, SOURCE, sourceFor } from '../streams/definition.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
 
 /** Options of `pullFrom`. */
@@ -71,5 +71,10 @@ export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<N
     emitter.open(open);
     asapScheduler.schedule(() => emitter.start());
   });
+  if (options === undefined) {
+    Object.defineProperty(values$, SCHEDULER, { value: scheduler });
+    if (scheduler instanceof PausableObservable)
+      values$[Symbol.asyncIterator] = () => scheduler[Symbol.asyncIterator]();
+  }
   return onDropped ? values$ : Object.defineProperty(values$, SOURCE, { value: open });
 }

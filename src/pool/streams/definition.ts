@@ -20,15 +20,21 @@ export interface StreamDefinition extends StreamInfo {
 
 /** @throws OptionError: `scheduler` is not a scheduler, or the journal does not support the stream. */
 export function defineStream(
-  scheduler: unknown,
+  given: unknown,
   options: StreamOptions,
   poolOptions: StreamDefinition['poolOptions'],
-  open: OpenSource<unknown> = sourceFor(scheduler as Scheduler<unknown>, options.overflow),
+  open: OpenSource<unknown> = sourceFor(schedulerOf(given), options.overflow),
 ): StreamDefinition {
   const middleware = (options.journal ?? ('wrapStream' in open ? open : undefined)) as StreamMiddleware | undefined;
-  const stream = { scheduler, open, options, poolOptions };
+  const stream = { scheduler: schedulerOf(given), open, options, poolOptions };
   return { ...stream, createSession: middleware?.wrapStream(stream) };
 }
+
+/** Holds the argument of `pullFrom(…)`. A pool that follows directly uses it as its own scheduler. */
+export const SCHEDULER: unique symbol = Symbol('scheduler');
+
+const schedulerOf = (given: unknown): Scheduler<unknown> =>
+  ((given as { [SCHEDULER]?: unknown } | undefined)?.[SCHEDULER] ?? given) as Scheduler<unknown>;
 
 /** Holds the source of a scheduler such as `pullFrom(…)`. The pool reads it directly, so that a drain loses nothing. */
 export const SOURCE: unique symbol = Symbol('source');

@@ -31,7 +31,7 @@ export class ResultStreams {
   /** Returns an Observable that a graceful shutdown completes. */
   observable<V>(wanted: 'values' | 'outcomes', scheduler: unknown, options: StreamOptions): PausableObservable<V> {
     const definition = this.define(scheduler, options);
-    return new PausableObservable((subscriber) => {
+    const results$ = new PausableObservable<V>((subscriber) => {
       const { closing } = this.pool.shutdown;
       if (closing) {
         const stop = {
@@ -44,6 +44,8 @@ export class ResultStreams {
       } else this.enclosing.accepted(subscriber);
       return this.subscribe(definition, subscriber, wanted, true);
     });
+    if (wanted === 'values') results$[Symbol.asyncIterator] = () => this.iterator(scheduler, options);
+    return results$;
   }
 
   /** Returns an Observable that errors unless it has emitted every result. */

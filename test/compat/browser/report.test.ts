@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
-import { createPool } from 'rearguard';
+import { createPool, pullFrom, solveWith } from 'rearguard';
 import { report } from 'rearguard/report';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { ROOT } from './support/app.js';
@@ -24,8 +24,8 @@ async function write(name: string, count: number): Promise<void> {
   const end = report(pool, join(HOME, `${name}.html`));
   const tasks = Array.from({ length: count }, (_, value) => ({ do: 'echo', value: `<b>${value}</b></script>` }));
   const poor = { do: 'print', lines: ['last words'], next: { do: 'throw', message: '</script><i>no' } };
-  await pool
-    .solve([poor, { do: 'exit', code: 3 }, ...tasks], { deadLetters: { next: () => undefined } })
+  await pullFrom([poor, { do: 'exit', code: 3 }, ...tasks])
+    .pipe(solveWith(pool, { deadLetters: { next: () => undefined } }))
     .forEach(() => {});
   end();
   await pool.close();

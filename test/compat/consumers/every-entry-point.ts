@@ -1,4 +1,4 @@
-import { createPool, type Pool } from 'rearguard';
+import { createPool, type Pool, pullFrom, solveWith } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { createNatsQueue } from 'rearguard/nats';
 import { instrument } from 'rearguard/otel';
@@ -11,7 +11,7 @@ import { exposeSolver } from 'rearguard/worker';
 const square = exposeSolver((task: number) => task * task);
 const pool: Pool<number, number> = createPool(inlineWorker(square.solve), { size: 1 });
 instrument(pool);
-pool.solve((from) => [from], { journal: fileJournal('squares.journal') });
+pullFrom((from) => [from]).pipe(solveWith(pool, { journal: fileJournal('squares.journal') }));
 showProgress(pool);
 report(pool, 'run.html');
 createNatsQueue({ connection: 'nats://127.0.0.1:4222', name: 'squares' });

@@ -50,8 +50,8 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const other$ = film.show('other tasks', letters('xy', 1).pipe(delay(1 * FRAME_MS)));
     const worker = film.workers(2, { a: 4, b: 4, c: 4, x: 4, y: 4 });
     const pool = createPool(worker, { size: 2, batch: 1 });
-    film.show('solve(tasks)', pool.solve(one$)).subscribe();
-    film.show('solve(other)', pool.solve(other$)).subscribe();
+    film.show('solve(tasks)', one$.pipe(solveWith(pool))).subscribe();
+    film.show('solve(other)', other$.pipe(solveWith(pool))).subscribe();
     return film.develop('Two streams share one crew', 20);
   },
 

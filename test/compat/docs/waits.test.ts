@@ -1,6 +1,6 @@
 // Makes the table of the guide on consuming: each place where a pool waits for user code, with each way to end.
 import { fileURLToPath } from 'node:url';
-import { createPool, mapAsync, type Pool, type SolveOptions, workerPool } from 'rearguard';
+import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { identity, type OperatorFunction, Subscription } from 'rxjs';
 import { expect, it, vi } from 'vitest';
@@ -55,7 +55,7 @@ const PLACES: Record<string, (hang: Hang) => Place> = {
   'a later stage of the pipe': (hang) => ({ stage: mapAsync(hang) }),
   'a loop over `iterate`': (hang) => ({
     pull(pool, options) {
-      const results = pool.iterate(counted(Infinity), options);
+      const results = pullFrom(pullFrom(counted(Infinity)).pipe(solveWith(pool, options)));
       results.next().then(hang, () => undefined);
       return () => results.return?.();
     },
@@ -94,9 +94,8 @@ function start(place: Place, ending: Ending): { end(): Promise<unknown>; termina
   const subscription = new Subscription(pull?.(pool, options));
   if (!pull)
     subscription.add(
-      pool
-        .solve(scheduler, options)
-        .pipe(stage)
+      pullFrom(scheduler)
+        .pipe(solveWith(pool, options), stage)
         .subscribe({ error: () => undefined }),
     );
   const ends = {

@@ -1,4 +1,5 @@
 import { type Outcome, type Pool, type SolveOptions, TaskError } from 'rearguard';
+import { iterateOn, outcomesOn, solveOn } from '../../support/solve-on.js';
 import { wait } from '../../support/virtual-time.js';
 import type { Client, Job } from './scenario.js';
 
@@ -104,15 +105,17 @@ export async function runClient(pool: Pool<Job, string>, client: Client): Promis
     const deadLetters = onFailure;
     switch (api) {
       case 'solve':
-        return pool.solve(tasks, { ...options, deadLetters }).forEach(onResult);
+        return solveOn(pool, tasks, { ...options, deadLetters }).forEach(onResult);
       case 'outcomes':
-        return pool.outcomes(tasks, { ...options, onDropped: ({ id }) => trace.cancelled.push(id) }).forEach(onOutcome);
+        return outcomesOn(pool, tasks, { ...options, onDropped: ({ id }) => trace.cancelled.push(id) }).forEach(
+          onOutcome,
+        );
       case 'processResult':
-        return pool.solve(tasks, { ...options, deadLetters, processResult: slowly(onResult) }).forEach(ignore);
+        return solveOn(pool, tasks, { ...options, deadLetters, processResult: slowly(onResult) }).forEach(ignore);
       case 'onOutcome':
-        return pool.solve(tasks, { ...options, onOutcome: slowly(onOutcome) }).forEach(ignore);
+        return solveOn(pool, tasks, { ...options, onOutcome: slowly(onOutcome) }).forEach(ignore);
       default:
-        for await (const value of pool.iterate(tasks, { ...options, deadLetters })) await slowly(onResult)(value);
+        for await (const value of iterateOn(pool, tasks, { ...options, deadLetters })) await slowly(onResult)(value);
     }
   }
 

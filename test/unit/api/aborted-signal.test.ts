@@ -8,6 +8,7 @@ import { createPool } from '../../../src/pool/api/create-pool.js';
 import { solveWith } from '../../../src/pool/api/solve-with.js';
 import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { browserObservable } from '../../support/foreign.js';
+import { iterateOn, outcomesOn, solveOn } from '../../support/solve-on.js';
 
 const reason = new Error('not any more');
 const worker = inlineWorker((n: number) => n);
@@ -38,9 +39,9 @@ const why = (ended: Promise<unknown>): Promise<unknown> =>
 
 /** All entry points that take a scheduler and a signal. */
 const ENTRIES: [string, (scheduler: Scheduler<number>, signal: AbortSignal) => Promise<unknown>][] = [
-  ['solve', (scheduler, signal) => onPool((pool) => lastValueFrom(pool.solve(scheduler, { signal })))],
-  ['outcomes', (scheduler, signal) => onPool((pool) => lastValueFrom(pool.outcomes(scheduler, { signal })))],
-  ['iterate', (scheduler, signal) => onPool((pool) => pool.iterate(scheduler, { signal }).next())],
+  ['solve', (scheduler, signal) => onPool((pool) => lastValueFrom(solveOn(pool, scheduler, { signal })))],
+  ['outcomes', (scheduler, signal) => onPool((pool) => lastValueFrom(outcomesOn(pool, scheduler, { signal })))],
+  ['iterate', (scheduler, signal) => onPool((pool) => iterateOn(pool, scheduler, { signal }).next())],
   ['workerPool', (scheduler, signal) => lastValueFrom(workerPool({ scheduler, worker, size: 1, signal }))],
 ];
 
@@ -111,7 +112,7 @@ describe('with a signal that is aborted already', () => {
 
   it('a scheduler in a thread is not started', async () => {
     const tasks = vi.fn(() => [1]);
-    await onPool((pool) => why(lastValueFrom(pool.solve(fromThread({ tasks }), { signal }))));
+    await onPool((pool) => why(lastValueFrom(solveOn(pool, fromThread({ tasks }), { signal }))));
     expect(tasks).not.toHaveBeenCalled();
   });
 
@@ -143,7 +144,7 @@ describe('with a signal that is aborted already', () => {
   it('a pool that is closed says that it is closed, to streams', async () => {
     const pool = createPool(worker, { size: 1 });
     await pool.close();
-    expect(await why(lastValueFrom(pool.solve([1], { signal })))).toMatchObject({ name: 'PoolClosedError' });
+    expect(await why(lastValueFrom(solveOn(pool, [1], { signal })))).toMatchObject({ name: 'PoolClosedError' });
   });
 });
 
@@ -152,7 +153,7 @@ describe.each([
   [
     'solve',
     (scheduler: Scheduler<number>, signal: AbortSignal) =>
-      onPool((pool) => lastValueFrom(pool.solve(scheduler, { signal }))),
+      onPool((pool) => lastValueFrom(solveOn(pool, scheduler, { signal }))),
   ],
   [
     'workerPool',

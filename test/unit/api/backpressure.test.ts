@@ -4,6 +4,7 @@ import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { createPool, OptionError, type Pool, PoolClosedError } from '../../../src/index.js';
 import type { Solve } from '../../../src/worker.js';
+import { iterateOn, outcomesOn, solveOn } from '../../support/solve-on.js';
 import { settled } from '../scheduler/settled.js';
 
 const pools: Pool<never, unknown>[] = [];
@@ -48,13 +49,21 @@ function numbers(count = Number.POSITIVE_INFINITY) {
 
 describe('iterate', () => {
   test('gives the results one by one, to the last', async () => {
-    const results = await all(pool((n: number) => n * 2).iterate([1, 2, 3]));
+    const results = await all(
+      iterateOn(
+        pool((n: number) => n * 2),
+        [1, 2, 3],
+      ),
+    );
     expect(results.sort()).toEqual([2, 4, 6]);
   });
 
   test('asks the scheduler for nothing before the first next()', async () => {
     const { seen, scheduler } = numbers();
-    const results = pool((n: number) => n).iterate(scheduler);
+    const results = iterateOn(
+      pool((n: number) => n),
+      scheduler,
+    );
     await settled();
     expect(seen.pulled).toBe(0);
     await results.next();
@@ -64,7 +73,11 @@ describe('iterate', () => {
 
   test('stops pulling while nothing is taken', async () => {
     const { seen, scheduler } = numbers();
-    const results = pool((n: number) => n, { queueCapacity: 3 }).iterate(scheduler, { resultCapacity: 4 });
+    const results = iterateOn(
+      pool((n: number) => n, { queueCapacity: 3 }),
+      scheduler,
+      { resultCapacity: 4 },
+    );
     await results.next();
     await turns(30);
     // Results in the buffer, the one that was taken, and the capacity of the queue and the workers.
@@ -74,7 +87,7 @@ describe('iterate', () => {
 
   test('gives results in order if that is wanted', async () => {
     const slowFirst = pool((n: number) => turns(n === 0 ? 20 : 0).then(() => n));
-    expect(await all(slowFirst.iterate([0, 1, 2, 3, 4], { ordered: true, resultCapacity: 2 }))).toEqual([
+    expect(await all(iterateOn(slowFirst, [0, 1, 2, 3, 4], { ordered: true, resultCapacity: 2 }))).toEqual([
       0, 1, 2, 3, 4,
     ]);
   });
@@ -87,7 +100,11 @@ describe('iterate', () => {
       processConcurrency: 2,
       ordered: true,
     };
-    const results = pool((n: number) => n, { queueCapacity: 1 }).iterate(scheduler, options);
+    const results = iterateOn(
+      pool((n: number) => n, { queueCapacity: 1 }),
+      scheduler,
+      options,
+    );
     expect((await results.next()).value).toBe('n0');
     await turns(20);
     expect(seen.pulled).toBeLessThanOrEqual(2 + 1 + 1 + 2);
@@ -102,7 +119,7 @@ describe('iterate', () => {
       },
       { size: 1 },
     );
-    const results = fails.iterate([0, 1, 2]);
+    const results = iterateOn(fails, [0, 1, 2]);
     expect(await results.next()).toEqual({ done: false, value: 0 });
     await expect(results.next()).rejects.toThrow('task 1 failed: Error: one');
     expect(await results.next()).toEqual({ done: true, value: undefined });
@@ -118,20 +135,24 @@ describe('iterate', () => {
         released = true;
       }
     }
-    for await (const _ of pool((n: number) => n).iterate(scheduler)) break;
+    for await (const _ of iterateOn(
+      pool((n: number) => n),
+      scheduler,
+    ))
+      break;
     expect(released).toBe(true);
   });
 
   test('is refused on a closed pool', async () => {
     const closed = pool((n: number) => n);
     await closed.close();
-    await expect(closed.iterate([1]).next()).rejects.toThrow(PoolClosedError);
+    await expect(iterateOn(closed, [1]).next()).rejects.toThrow(PoolClosedError);
   });
 
   test('refuses wrong options at the call', () => {
     const given = pool((n: number) => n);
-    expect(() => given.iterate([1], { ordered: 'yes' as never })).toThrow(OptionError);
-    expect(() => given.iterate([1], { ordered: true, priority: () => 1 })).toThrow(
+    expect(() => iterateOn(given, [1], { ordered: 'yes' as never })).toThrow(OptionError);
+    expect(() => iterateOn(given, [1], { ordered: true, priority: () => 1 })).toThrow(
       'ordered must be left out where there is a priority',
     );
     expect(() => given.transform({ processConcurrency: 0 })).toThrow(OptionError);
@@ -251,7 +272,7 @@ describe('solve', () => {
       { size: 3 },
     );
     const tasks = Array.from({ length: 20 }, (_, n) => ({ key: n % 3 === 0 ? 'b' : 'a', n }));
-    await lastValueFrom(solver.solve(tasks, { key: ({ key }) => key }).pipe(toArray()));
+    await lastValueFrom(solveOn(solver, tasks, { key: ({ key }) => key }).pipe(toArray()));
     for (const key of ['a', 'b']) expect(order[key]).toEqual(order[key]?.toSorted((x, y) => x - y));
   });
 
@@ -261,7 +282,7 @@ describe('solve', () => {
       return n;
     });
     const ordered = { ordered: true, resultCapacity: 2, key: (n: number) => n % 2 };
-    const results = await lastValueFrom(solver.solve([1, 3, 5, 7, 2, 4, 9], ordered).pipe(toArray()));
+    const results = await lastValueFrom(solveOn(solver, [1, 3, 5, 7, 2, 4, 9], ordered).pipe(toArray()));
     expect(results).toEqual([1, 3, 5, 7, 2, 4, 9, 100]);
   });
 
@@ -273,7 +294,7 @@ describe('solve', () => {
     });
     const solver = pool((n: number) => (n === 0 ? first.then(() => 0) : n), { queueCapacity: 3 });
     const results: number[] = [];
-    const done = solver.solve(scheduler, { ordered: true, resultCapacity: 4 }).forEach((n) => void results.push(n));
+    const done = solveOn(solver, scheduler, { ordered: true, resultCapacity: 4 }).forEach((n) => void results.push(n));
     await turns(30);
     // Places for task 0 and the three results behind it, and the capacity of the queue and the workers.
     expect(seen.pulled).toBeLessThanOrEqual(4 + 3 + 2);
@@ -291,7 +312,7 @@ describe('solve', () => {
       throw new Error('not yet');
     });
     const options = { ordered: true, resultCapacity: 1, retry: { attempts: 2 } };
-    const results = await lastValueFrom(solver.solve([3, 1, 2], options).pipe(toArray()));
+    const results = await lastValueFrom(solveOn(solver, [3, 1, 2], options).pipe(toArray()));
     expect(results).toEqual([3, 1, 2]);
   });
 
@@ -303,7 +324,7 @@ describe('solve', () => {
     });
     const deadLetters = { next: ({ task }: { task: number }) => void letters.push(task) };
     const results = await lastValueFrom(
-      solver.solve([0, 1, 2, 3, 4, 5], { ordered: true, resultCapacity: 2, deadLetters }).pipe(toArray()),
+      solveOn(solver, [0, 1, 2, 3, 4, 5], { ordered: true, resultCapacity: 2, deadLetters }).pipe(toArray()),
     );
     expect(results).toEqual([1, 3, 5]);
     expect(letters.toSorted()).toEqual([0, 2, 4]);
@@ -311,7 +332,7 @@ describe('solve', () => {
 
   test('gives the outcomes of what is done in order too', async () => {
     const solver = pool((n: number) => turns(5 - n).then(() => n));
-    const outcomes = await lastValueFrom(solver.outcomes([0, 1, 2, 3], { ordered: true }).pipe(toArray()));
+    const outcomes = await lastValueFrom(outcomesOn(solver, [0, 1, 2, 3], { ordered: true }).pipe(toArray()));
     expect(outcomes.map(({ index }) => index)).toEqual([0, 1, 2, 3]);
   });
 
@@ -319,7 +340,9 @@ describe('solve', () => {
     const cancel = new AbortController();
     const solver = pool((n: number) => (n === 0 ? new Promise<number>(() => undefined) : n), { stopTimeout: 10 });
     const results: number[] = [];
-    const done = solver.solve([0, 1, 2], { ordered: true, signal: cancel.signal }).forEach((n) => void results.push(n));
+    const done = solveOn(solver, [0, 1, 2], { ordered: true, signal: cancel.signal }).forEach(
+      (n) => void results.push(n),
+    );
     await turns(10);
     cancel.abort('enough');
     await expect(done).rejects.toBe('enough');
@@ -329,7 +352,7 @@ describe('solve', () => {
   test('begins higher priorities first', async () => {
     const begun: number[] = [];
     const solver = pool((n: number) => void begun.push(n), { size: 1 });
-    await lastValueFrom(solver.solve([1, 2, 3, 4, 5], { priority: (n) => n }).pipe(toArray()));
+    await lastValueFrom(solveOn(solver, [1, 2, 3, 4, 5], { priority: (n) => n }).pipe(toArray()));
     expect(begun).toEqual([5, 4, 3, 2, 1]);
   });
 
@@ -340,7 +363,7 @@ describe('solve', () => {
     const key = () => {
       throw broken;
     };
-    await expect(lastValueFrom(solver.solve([1, 2], { key }))).rejects.toBe(broken);
+    await expect(lastValueFrom(solveOn(solver, [1, 2], { key }))).rejects.toBe(broken);
     expect(begun).toEqual([]);
   });
 
@@ -350,6 +373,6 @@ describe('solve', () => {
     const processResult = () => {
       throw broken;
     };
-    await expect(lastValueFrom(solver.solve([1, 2, 3, 4, 5, 6], { processResult }))).rejects.toBe(broken);
+    await expect(lastValueFrom(solveOn(solver, [1, 2, 3, 4, 5, 6], { processResult }))).rejects.toBe(broken);
   });
 });

@@ -4,6 +4,7 @@ import type { TaskContext } from 'rearguard/worker';
 import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settled } from '../../support/fake-time.js';
+import { solveOn } from '../../support/solve-on.js';
 
 type Solver = (task: number, context: Pick<TaskContext, 'workerId' | 'recycleWorker'>) => unknown;
 
@@ -46,7 +47,9 @@ function open(solve: Solver, options: PoolOptions, setup: () => unknown = () => 
 async function solveAll(pool: Pool<number, unknown>, count: number, options: SolveOptions<number, unknown> = {}) {
   const letters: DeadLetter<number>[] = [];
   const deadLetters = { next: (letter: DeadLetter<number>) => void letters.push(letter) };
-  const [results] = await settled(lastValueFrom(pool.solve(range(count), { ...options, deadLetters }).pipe(toArray())));
+  const [results] = await settled(
+    lastValueFrom(solveOn(pool, range(count), { ...options, deadLetters }).pipe(toArray())),
+  );
   expect(results).toHaveLength(count - letters.length);
   return { results, letters, failed: letters.map(({ task }) => task) };
 }
@@ -80,7 +83,7 @@ describe('a broken worker', () => {
 
   it('fails no head of an ordered stream while the others wait for it', async () => {
     const solve: Solver = (_, { workerId }) => (workerId === 1 ? sleep(10).then(fail) : range(20).values());
-    const results$ = open(solve, { size: 3 }).solve(range(4), { retry, ordered: true, resultCapacity: 8 });
+    const results$ = solveOn(open(solve, { size: 3 }), range(4), { retry, ordered: true, resultCapacity: 8 });
     expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(4).flatMap(() => range(20))]);
     expect(Date.now()).toBeLessThan(1_000);
   });
@@ -144,7 +147,7 @@ describe('a healthy worker', () => {
   it('finishes an ordered stream of generators if no spare worker can start', async () => {
     const solve: Solver = (task) => (task === 0 && Date.now() < 100 ? fail() : range(600).values());
     const pool = open(solve, { size: 1 }, () => started > 1 && fail());
-    const results$ = pool.solve(range(3), { retry: { ...retry, delay: 100 }, ordered: true, resultCapacity: 8 });
+    const results$ = solveOn(pool, range(3), { retry: { ...retry, delay: 100 }, ordered: true, resultCapacity: 8 });
     expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(3).flatMap(() => range(600))]);
   });
 
@@ -177,7 +180,7 @@ describe('a healthy worker', () => {
     }
     let failures = 1;
     const pool = open((task) => (task === 0 ? ticks() : failures-- > 0 ? fail() : Date.now()), { size: 2 });
-    const long = lastValueFrom(pool.solve([0]));
+    const long = lastValueFrom(solveOn(pool, [0]));
     await pass(100);
     expect(await settled(pool.run(1, { retry }), long)).toEqual([expect.closeTo(2_000, -3), 59]);
   });
@@ -224,7 +227,7 @@ describe('a spoiled worker', () => {
     );
     const deadLetters = { next: vi.fn() };
     const [results] = await settled(
-      lastValueFrom(pool.solve(range(15), { ordered: true, deadLetters }).pipe(toArray())),
+      lastValueFrom(solveOn(pool, range(15), { ordered: true, deadLetters }).pipe(toArray())),
     );
     expect(results).toEqual(range(15).flatMap((task) => (task === 10 ? '10a' : [`${task}a`, `${task}b`])));
     expect(deadLetters.next).toHaveBeenCalledOnce();

@@ -11,6 +11,7 @@ import { folder } from '../../support/journaled.js';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
 import { latest } from '../../support/pools.js';
 import { runs, runsMs } from '../../support/property-runs.js';
+import { outcomesOn, solveOn } from '../../support/solve-on.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
 
@@ -246,7 +247,7 @@ describe('onOutcome', () => {
       contexts.add(storage.getStore());
       if (status === 'cancelled') throw NO;
     };
-    const subscription = storage.run('mine', () => pool.solve([1, 1, 500, 1, 1], { onOutcome }).subscribe());
+    const subscription = storage.run('mine', () => solveOn(pool, [1, 1, 500, 1, 1], { onOutcome }).subscribe());
     await vi.advanceTimersByTimeAsync(100);
     subscription.unsubscribe();
     await settle(pool.close());
@@ -339,7 +340,7 @@ it('ordered outcomes have failed tasks in their turn', async () => {
     inlineWorker((n: number) => (n === 0 ? wait(50) : Promise.reject(NO))),
     { size: 2, batch: 1 },
   );
-  const run = collect(pool.outcomes([0, 1, 2], { ordered: true }));
+  const run = collect(outcomesOn(pool, [0, 1, 2], { ordered: true }));
   await settle(pool.close());
   expect(run.values.map(({ status, index }) => `${index} ${status}`)).toEqual(['0 done', '1 failed', '2 failed']);
 });

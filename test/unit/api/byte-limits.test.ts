@@ -1,8 +1,9 @@
-import { createPool, mapAsync, type Pool } from 'rearguard';
+import { createPool, mapAsync, type Pool, pullFrom, solveWith } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { Observable } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { all } from '../../support/pools.js';
+import { iterateOn, outcomesOn, solveOn } from '../../support/solve-on.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 const BYTES = 32 * 1024;
@@ -47,24 +48,30 @@ const peakOfTasks = (consume: Consume, task: (id: number) => Upload, queueBytes:
     return peak;
   });
 
-const processing: Consume = (pool, tasks, processResult) => pool.solve(tasks, { processResult });
+const processing: Consume = (pool, tasks, processResult) => solveOn(pool, tasks, { processResult });
 
 describe('queueBytes counts a task', () => {
   test.each<[string, Consume, Partial<Upload>?]>([
     ['processResult', processing],
-    ['processResult, with ordered', (pool, tasks, save) => pool.solve(tasks, { processResult: save, ordered: true })],
-    ['onOutcome', (pool, tasks, onOutcome) => pool.solve(tasks, { onOutcome })],
-    ['onOutcome, with payload', (pool, tasks, onOutcome) => pool.solve(tasks, { onOutcome, payload: (task) => task })],
-    ['deadLetters', (pool, tasks, deadLetters) => pool.solve(tasks, { deadLetters }), { fails: true }],
+    [
+      'processResult, with ordered',
+      (pool, tasks, save) => solveOn(pool, tasks, { processResult: save, ordered: true }),
+    ],
+    ['onOutcome', (pool, tasks, onOutcome) => solveOn(pool, tasks, { onOutcome })],
+    [
+      'onOutcome, with payload',
+      (pool, tasks, onOutcome) => pullFrom(tasks).pipe(solveWith(pool, { onOutcome, payload: (task) => task })),
+    ],
+    ['deadLetters', (pool, tasks, deadLetters) => solveOn(pool, tasks, { deadLetters }), { fails: true }],
     [
       'deadLetters, with ordered',
-      (pool, tasks, deadLetters) => pool.solve(tasks, { deadLetters, ordered: true }),
+      (pool, tasks, deadLetters) => solveOn(pool, tasks, { deadLetters, ordered: true }),
       { fails: true },
     ],
-    ['the consumer of outcomes()', (pool, tasks, save) => pool.outcomes(tasks).pipe(mapAsync(save))],
+    ['the consumer of outcomes()', (pool, tasks, save) => outcomesOn(pool, tasks).pipe(mapAsync(save))],
     [
       'the consumer of failed outcomes()',
-      (pool, tasks, save) => pool.outcomes(tasks).pipe(mapAsync(save)),
+      (pool, tasks, save) => outcomesOn(pool, tasks).pipe(mapAsync(save)),
       { fails: true },
     ],
   ])('that waits for %s', async (_, consume, rest = {}) => {
@@ -94,7 +101,7 @@ describe.each(['returned', 'yielded'] as const)('resultBytes counts a %s result'
         for (let part = 0; part < COUNT / 2; part++) yield returned();
       }
       const pool = createPool(inlineWorker<number, unknown>({ returned, yielded }[solver]), { size: 2 });
-      for await (const _ of pool.iterate(Array(solver === 'returned' ? COUNT : 2).keys(), { resultBytes: LIMIT })) {
+      for await (const _ of iterateOn(pool, Array(solver === 'returned' ? COUNT : 2).keys(), { resultBytes: LIMIT })) {
         await wait(5);
         expect(held--).toBeLessThanOrEqual(MAX_HELD);
       }

@@ -1,5 +1,6 @@
 import { type CreatePoolOptions, createPool, QueueFullError } from 'rearguard';
 import { afterEach, describe, expect, test } from 'vitest';
+import { solveOn } from '../../support/solve-on.js';
 import { settled } from '../scheduler/settled.js';
 
 /** A pool on this thread whose tasks run until `finish` is called. */
@@ -45,7 +46,7 @@ describe('maxQueue', () => {
 
   test('does not count tasks of streams', async () => {
     const { pool, finish } = held({ size: 1, maxQueue: 0 });
-    pool.solve([1, 2, 3]).subscribe();
+    solveOn(pool, [1, 2, 3]).subscribe();
     await settled();
     const call = pool.run(4);
     for (let turn = 0; turn < 4; turn++) await finish();
@@ -112,7 +113,7 @@ describe('idle', () => {
     await finish();
     expect(log).toEqual(['calls']);
 
-    const stream = pool.solve([1, 2]).subscribe();
+    const stream = solveOn(pool, [1, 2]).subscribe();
     reported(pool.idle, 'stream', log);
     await finish();
     stream.unsubscribe();

@@ -3,6 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { firstValueFrom, lastValueFrom, noop, switchMap, take, timer } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { latest, until } from '../../support/pools.js';
+import { solveAll, solveOn } from '../../support/solve-on.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 const FOREVER = 1_000_000;
@@ -58,7 +59,7 @@ describe.each([true, false])('a worker that ignores a cancellation (shared memor
     withPool(options, async (pool) => {
       const results$ = timer(0, CANCEL_AT).pipe(
         take(2),
-        switchMap((query) => pool.solve<undefined>(query === 0 ? Array(20).fill(FOREVER) : [1])),
+        switchMap((query) => solveOn(pool, query === 0 ? Array(20).fill(FOREVER) : [1])),
       );
       expectSoonAfter(await firstValueFrom(results$), CANCEL_AT + 250);
     }),
@@ -66,7 +67,7 @@ describe.each([true, false])('a worker that ignores a cancellation (shared memor
 
   test('is replaced if a task was prefetched behind the cancelled one', () =>
     withPool({ batch: 4 }, async (pool) => {
-      const [, startedAt] = await Promise.all([runAndCancel(pool, FOREVER), lastValueFrom(pool.solve([1]))]);
+      const [, startedAt] = await Promise.all([runAndCancel(pool, FOREVER), lastValueFrom(solveOn(pool, [1]))]);
       expectSoonAfter(startedAt, CANCEL_AT + 250);
     }));
 
@@ -105,7 +106,7 @@ describe.each([true, false])('a worker that ignores a cancellation (shared memor
 
   test('is kept while it makes progress with other tasks', () =>
     withPool({ concurrencyPerWorker: 2 }, async (pool) => {
-      await Promise.all([runAndCancel(pool, 2_000), pool.map(Array(10).fill(400))]);
+      await Promise.all([runAndCancel(pool, 2_000), solveAll(pool, Array(10).fill(400))]);
       expect(latest(pool.status$).lostWorkers).toBe(0);
     }));
 });
@@ -118,8 +119,7 @@ test.each(['unsubscribing', 'aborting'])('%s starts no queued task of a paused s
       { size: 1 },
     );
     const controller = new AbortController();
-    const subscription = pool
-      .solve(Array(100).fill(0), { resultCapacity: 4, signal: controller.signal })
+    const subscription = solveOn(pool, Array(100).fill(0), { resultCapacity: 4, signal: controller.signal })
       .pipe(mapAsync(() => wait(10 * CANCEL_AT)))
       .subscribe({ error: noop });
     await wait(CANCEL_AT);

@@ -3,6 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { EMPTY, expand, mergeMap, of, range, takeUntil, timer } from 'rxjs';
 import { expect, test } from 'vitest';
 import { all, latest } from '../../support/pools.js';
+import { solveAll, solveOn } from '../../support/solve-on.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 /** A task is its duration, and its result is the time at which it ended. */
@@ -12,7 +13,7 @@ test.each([5, 6])('%i tasks start at once on two workers with three slots each',
   inVirtualTime(async () => {
     const pool = createPool(inlineWorker(sleep), { size: 2, concurrencyPerWorker: 3 });
     await pool.ready;
-    expect(Math.max(...(await pool.map(Array(count).fill(100))))).toBeLessThan(200);
+    expect(Math.max(...(await solveAll(pool, Array(count).fill(100))))).toBeLessThan(200);
     await pool.close();
   }),
 );
@@ -23,7 +24,7 @@ test.each([
 ])('tasks that wait for %s start no further workers', (_, poolOptions, options) =>
   inVirtualTime(async () => {
     const pool = createPool(inlineWorker(sleep), { size: { min: 0, max: 4 }, ...poolOptions });
-    await pool.map([10, 10, 10, 10], options);
+    await solveAll(pool, [10, 10, 10, 10], options);
     expect(pool.size).toBe(1);
     await pool.close();
   }),
@@ -32,8 +33,8 @@ test.each([
 test('a succession of short streams does not starve a long one', () =>
   inVirtualTime(async () => {
     const pool = createPool(inlineWorker(sleep), { size: 1 });
-    const chain$ = of(0).pipe(expand((now) => (now < 2_000 ? pool.solve([10]) : EMPTY)));
-    const [ends] = await Promise.all([pool.map(Array(20).fill(10)), all(range(3).pipe(mergeMap(() => chain$)))]);
+    const chain$ = of(0).pipe(expand((now) => (now < 2_000 ? solveOn(pool, [10]) : EMPTY)));
+    const [ends] = await Promise.all([solveAll(pool, Array(20).fill(10)), all(range(3).pipe(mergeMap(() => chain$)))]);
     expect(ends.at(-1)).toBeLessThan(1_200);
     await pool.close();
   }));
@@ -43,7 +44,7 @@ test('a task that must run alone after a crash is not starved by a busy stream',
     const faults = [{ worker: 1, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
     const pool = createPool(inlineWorker(sleep, {}, { faults }), { size: 1, concurrencyPerWorker: 3 });
     const durations = Array.from({ length: 300 }, (_, i) => 7 + (i % 5));
-    const [end] = await Promise.all([pool.run(5), pool.map(durations)]);
+    const [end] = await Promise.all([pool.run(5), solveAll(pool, durations)]);
     expect(end).toBeLessThan(Date.now() / 2);
     expect(latest(pool.status$).lostWorkers).toBe(1);
     await pool.close();
@@ -57,7 +58,7 @@ test('endless generators share a small result buffer, with each other and with n
     const pool = createPool(worker, { size: 3 });
     const processResult = (name: string) => wait(10).then(() => name);
     const names = await all(
-      pool.solve(['a', 'b', 'c'], { resultCapacity: 1, processResult }).pipe(takeUntil(timer(400))),
+      solveOn(pool, ['a', 'b', 'c'], { resultCapacity: 1, processResult }).pipe(takeUntil(timer(400))),
     );
     expect(new Set(names.slice(-10)).size).toBe(3);
     await pool.close();
@@ -89,7 +90,7 @@ test.each(['key', 'priority'])('a stream errors with what `%s` throws for a chil
     if (depth > 0) throw new Error('not a root');
     return 0;
   };
-  await expect(all(pool.solve([0, 0], option === 'key' ? { key: ofRoot } : { priority: ofRoot }))).rejects.toThrow(
+  await expect(all(solveOn(pool, [0, 0], option === 'key' ? { key: ofRoot } : { priority: ofRoot }))).rejects.toThrow(
     'not a root',
   );
   await pool.close();
@@ -107,7 +108,7 @@ test("close({ waiting: 'cancel' }) finishes running tasks, but not their retries
       return name;
     });
     const pool = createPool(worker, { size: 1, concurrencyPerWorker: 2, batch: 4 });
-    const results = all(pool.solve(['parent', 'fails', 'a', 'b'], { retry: 1 }));
+    const results = all(solveOn(pool, ['parent', 'fails', 'a', 'b'], { retry: 1 }));
     await wait(50);
     await pool.close({ waiting: 'cancel' });
     expect(await results).toEqual(['parent']);

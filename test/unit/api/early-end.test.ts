@@ -34,6 +34,7 @@ import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest'
 import { folder } from '../../support/journaled.js';
 import { collect, counted, FAIL_IF_INTERRUPTED, fakeTimeForEach, settle } from '../../support/pipes.js';
 import { latest } from '../../support/pools.js';
+import { iterateOn, solveOn } from '../../support/solve-on.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
 
@@ -158,8 +159,8 @@ describe('a drain', () => {
   it('of an open pool lists them in the error of the stream, or completes it', async () => {
     const pool = createPool(worker, { size: 1, queueCapacity: 8 });
     const [short, long] = [
-      collect(pool.solve(range(0, 50), FAIL_IF_INTERRUPTED)),
-      collect(pool.solve(range(0, 2000), FAIL_IF_INTERRUPTED)),
+      collect(solveOn(pool, range(0, 50), FAIL_IF_INTERRUPTED)),
+      collect(solveOn(pool, range(0, 2000), FAIL_IF_INTERRUPTED)),
     ];
     await settle(pool.close());
     expect([short.values.length, short.ending]).toEqual([50, 'complete']);
@@ -320,7 +321,7 @@ describe('a scheduler is closed', () => {
     it('is thrown at a loop that breaks', async () => {
       const pool = createPool(worker, { size: 1 });
       const loop = async () => {
-        for await (const _ of pool.iterate(throwing)) break;
+        for await (const _ of iterateOn(pool, throwing)) break;
       };
       await settle(expect(loop()).rejects.toThrow('JSON'));
       await settle(pool.close());
@@ -494,7 +495,7 @@ describe('close', () => {
 
   it('says nothing while it makes progress, and names what it waits for once it does not', async () => {
     const pool = createPool(worker, { size: 1 });
-    collect(pool.solve(counted(11), { processResult: (n) => (n < 10 ? wait(4000) : new Promise(() => undefined)) }));
+    collect(solveOn(pool, counted(11), { processResult: (n) => (n < 10 ? wait(4000) : new Promise(() => undefined)) }));
     void pool.close();
     await vi.advanceTimersByTimeAsync(40_000);
     expect(warnings).not.toHaveBeenCalled();

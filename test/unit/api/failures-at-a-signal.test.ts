@@ -6,6 +6,7 @@ import { filter, firstValueFrom, lastValueFrom, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
 import { temporaryFolder } from '../../support/programs.js';
+import { solveOn } from '../../support/solve-on.js';
 
 const signals = ['SIGUSR2'];
 const signal = (): void => void process.emit('SIGUSR2', 'SIGUSR2');
@@ -55,7 +56,7 @@ describe('a task that fails when a signal comes', () => {
     drainOnSignals(pool, { signals, waiting });
     const outcomes: unknown[] = [];
     const end = lastValueFrom(
-      pool.solve(['a'], { ...FAIL_IF_INTERRUPTED, onOutcome: (outcome) => outcomes.push(outcome) }),
+      solveOn(pool, ['a'], { ...FAIL_IF_INTERRUPTED, onOutcome: (outcome) => outcomes.push(outcome) }),
     );
     await firstValueFrom(pool.status$.pipe(filter(({ waitingRetry, failed }) => waitingRetry + failed > 0)));
     signal();

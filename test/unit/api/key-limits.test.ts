@@ -2,6 +2,7 @@ import { type CreatePoolOptions, OptionError, type SolveOptions } from 'rearguar
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { all, expectConservation, latest } from '../../support/pools.js';
 import { scaled } from '../../support/property-runs.js';
+import { solveAll, solveOn } from '../../support/solve-on.js';
 import { after, finish, open } from './virtual-pool.js';
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
@@ -41,7 +42,7 @@ describe.each(['a stream', 'calls'])('in %s', (way) => {
     const results =
       way === 'calls'
         ? Promise.all(tasks.map((task) => pool.run(task, { key: initial(task), retry })))
-        : all(pool.solve(tasks, { key: initial, perKey, retry }));
+        : all(solveOn(pool, tasks, { key: initial, perKey, retry }));
     const [values] = await finish(
       results,
       after(10, () => pool.resume()),
@@ -77,7 +78,7 @@ describe('perKey', () => {
   test('lets a key with a higher priority have more turns, and counts child tasks', async () => {
     const { pool, begun } = await open({ size: 1 });
     const priority = (task: string) => (initial(task) === 'b' ? 1.5 : 0);
-    await finish(all(pool.solve(['x>a1>a2>b1>b2>b3>b4'], { key: initial, perKey: fair, priority })));
+    await finish(all(solveOn(pool, ['x>a1>a2>b1>b2>b3>b4'], { key: initial, perKey: fair, priority })));
     expect(begun()).toMatch(/ b1@1 b2@2 b3@3 a1@4 b4@5 a2@6$/);
   });
 });
@@ -85,21 +86,24 @@ describe('perKey', () => {
 describe('map', () => {
   test('returns results in the order of their tasks, and nothing for no tasks', async () => {
     const { pool } = await open({ size: 3 });
-    expect(await finish(pool.map(new Set(['a++', 'b', 'c+'])), pool.map([]))).toEqual([['A++', 'B', 'C+'], []]);
+    expect(await finish(solveAll(pool, new Set(['a++', 'b', 'c+'])), solveAll(pool, []))).toEqual([
+      ['A++', 'B', 'C+'],
+      [],
+    ]);
   });
 
   test('goes on behind a slow task', async () => {
     const { pool, begun } = await open({ size: 1, concurrencyPerWorker: 600 });
-    await finish(pool.map(['a+++', ...Array<string>(1100).fill('b')]));
+    await finish(solveAll(pool, ['a+++', ...Array<string>(1100).fill('b')]));
     expect(begun()).toMatch(/b@1$/);
   });
 
   test('rejects with the first error and drops the rest, unless there are dead letters', async () => {
     const { pool, begun } = await open({ size: 1 });
-    expect(await finish(pool.map(['a!', 'b', 'c']))).toMatchObject([{ name: 'TaskError', task: 'a!' }]);
+    expect(await finish(solveAll(pool, ['a!', 'b', 'c']))).toMatchObject([{ name: 'TaskError', task: 'a!' }]);
     expect(begun()).not.toContain('c');
-    expect(await finish(pool.map(['a!', 'b'], { deadLetters: { next: () => undefined } }))).toEqual([['B']]);
-    expect(await finish(pool.map(['a'], { signal: AbortSignal.abort('gone') }))).toEqual(['gone']);
+    expect(await finish(solveAll(pool, ['a!', 'b'], { deadLetters: { next: () => undefined } }))).toEqual([['B']]);
+    expect(await finish(solveAll(pool, ['a'], { signal: AbortSignal.abort('gone') }))).toEqual(['gone']);
   });
 });
 
@@ -117,7 +121,7 @@ test.each<[SolveOptions<string, string>, RegExp]>([
   [{ journal: { wrapStream: true } as never }, /^journal must be left out of map/],
 ])('refuses %o', async (options, message) => {
   const { pool } = await open({ size: 1 });
-  const [error] = await finish(pool.map(['a'], options));
+  const [error] = await finish(solveAll(pool, ['a'], options));
   expect(error).toBeInstanceOf(OptionError);
   expect((error as Error).message).toMatch(message);
 });

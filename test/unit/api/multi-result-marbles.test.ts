@@ -4,6 +4,7 @@ import { concat, delay, interval, map, NEVER, of, take, throwError, timer } from
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it } from 'vitest';
 import { all } from '../../support/pools.js';
+import { solveOn } from '../../support/solve-on.js';
 
 function marbles(test: (helpers: Parameters<Parameters<TestScheduler['run']>[0]>[0]) => void): void {
   new TestScheduler((actual, expected) => expect(actual).toEqual(expected)).run(test);
@@ -107,7 +108,7 @@ it('has room for no more results than resultCapacity, of many tasks at once', as
   );
   const tasks = [...Array(60).keys()].map((n) => (n * 7) % 12);
   const results = await all(
-    pool.solve(tasks, {
+    solveOn(pool, tasks, {
       resultCapacity: 8,
       async processResult() {
         await new Promise((resolve) => setImmediate(resolve));
@@ -131,8 +132,7 @@ it('starts other tasks while endless ones wait for a slow consumer', async () =>
     return result;
   };
   const seen = new Set<string>();
-  await pool
-    .solve(concat(of('endless', ...singles), NEVER), { resultCapacity: 4, processResult: slowly })
+  await solveOn(pool, concat(of('endless', ...singles), NEVER), { resultCapacity: 4, processResult: slowly })
     .pipe(take(300))
     .forEach((result) => void seen.add(result));
   expect([...seen].filter((result) => result.startsWith('single'))).toHaveLength(20);

@@ -1,8 +1,8 @@
-import { createPool, sharedPool, solveWith, workerPool } from 'rearguard';
+import { createPool, pullFrom, sharedPool, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { exposeSolvers } from 'rearguard/worker';
-import { of } from 'rxjs';
+import { lastValueFrom, of, toArray } from 'rxjs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { all, latest } from '../../support/pools.js';
 
@@ -25,7 +25,7 @@ test('calls, streams and child tasks reach the solver that they name', async () 
   const pool = open();
   const { double } = await Promise.resolve(pool.call);
   expect(await Promise.all([double(2), pool.run('[1]', { solver: 'parse' })])).toEqual([4, [1]]);
-  expect(await all(pool.solve([2], { solver: 'countDown' }))).toEqual([2, 2, 1, 1]);
+  expect(await all(pullFrom([2]).pipe(solveWith(pool, { solver: 'countDown' })))).toEqual([2, 2, 1, 1]);
   expect(await all(of(3).pipe(solveWith(pool, { solver: 'double' })))).toEqual([6]);
   expect(await all(workerPool({ scheduler: [4], worker: exposeSolvers(solvers), solver: 'double' }))).toEqual([8]);
 });
@@ -39,7 +39,11 @@ test.each([
   const options = { solver: name as 'double' };
   for (let round = 0; round < 2; round++) {
     const refused = { reason: { name: 'OptionError', option: 'solver', message } };
-    const ends = await Promise.allSettled([pool.run(1, options), pool.map([1], options), pool.call.double(1)]);
+    const ends = await Promise.allSettled([
+      pool.run(1, options),
+      lastValueFrom(pullFrom([1]).pipe(solveWith(pool, { ...options, ordered: true }), toArray())),
+      pool.call.double(1),
+    ]);
     expect(ends).toMatchObject([refused, refused, { value: 2 }]);
   }
 });
@@ -63,10 +67,10 @@ test('the status counts and measures each solver apart', async () => {
   const measuring = pool.status$.subscribe();
   await Promise.allSettled([
     pool.call.double(1),
-    pool.map([1, 2], { solver: 'double' }),
+    lastValueFrom(pullFrom([1, 2]).pipe(solveWith(pool, { ordered: true, solver: 'double' }), toArray())),
     pool.call.parse('{', { retry: { attempts: 2 } }),
   ]);
-  await pool.map([], { solver: 'countDown' });
+  await lastValueFrom(pullFrom([]).pipe(solveWith(pool, { ordered: true, solver: 'countDown' }), toArray()));
   measuring.unsubscribe();
   expect(latest(pool.status$)).toMatchObject({
     total: 4,

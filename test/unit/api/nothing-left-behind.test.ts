@@ -12,6 +12,7 @@ import { solveWith } from '../../../src/pool/api/solve-with.js';
 import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { type Behind, browserObservable, draftObservable, oldRxObservable } from '../../support/foreign.js';
+import { iterateOn, outcomesOn, solveOn } from '../../support/solve-on.js';
 
 /** An object of the user that outlives the stream. */
 interface Thing {
@@ -174,24 +175,25 @@ const uncloneable = (): void => undefined;
 
 /** The ways in which a stream can end. */
 const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
-  ['it was empty', ({ pool, signal, scheduler }) => over(pool.solve(scheduler([]), { signal }))],
-  ['it was solved', ({ pool, signal, scheduler }) => over(pool.solve(scheduler([1, 2, 3]), { signal }))],
-  ['its outcomes came', ({ pool, signal, scheduler }) => over(pool.outcomes(scheduler([1, 'throw']), { signal }))],
+  ['it was empty', ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([]), { signal }))],
+  ['it was solved', ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1, 2, 3]), { signal }))],
+  ['its outcomes came', ({ pool, signal, scheduler }) => over(outcomesOn(pool, scheduler([1, 'throw']), { signal }))],
   [
     'its results came in order',
-    ({ pool, signal, scheduler }) => over(pool.solve(scheduler([1, 2]), { signal, ordered: true })),
+    ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1, 2]), { signal, ordered: true })),
   ],
-  ['it was empty, with outcomes', ({ pool, signal, scheduler }) => over(pool.outcomes(scheduler([]), { signal }))],
-  ['its scheduler broke', ({ pool, signal, scheduler }) => over(pool.solve(scheduler([1], 'fails'), { signal }))],
+  ['it was empty, with outcomes', ({ pool, signal, scheduler }) => over(outcomesOn(pool, scheduler([]), { signal }))],
+  ['its scheduler broke', ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1], 'fails'), { signal }))],
   [
     'its scheduler broke at once',
-    ({ pool, signal, scheduler }) => over(pool.solve(scheduler([], 'fails'), { signal })),
+    ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([], 'fails'), { signal })),
   ],
   [
     'the function that makes its scheduler throws',
     ({ pool, signal }) =>
       over(
-        pool.solve(
+        solveOn(
+          pool,
           () => {
             throw broken;
           },
@@ -201,18 +203,18 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
   ],
   [
     'a task cannot be cloned',
-    ({ pool, signal, scheduler }) => over(pool.solve(scheduler([uncloneable], 'stays'), { signal })),
+    ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([uncloneable], 'stays'), { signal })),
   ],
   [
     'a task cannot be cloned, with dead letters',
     ({ pool, signal, scheduler }) =>
-      over(pool.solve(scheduler([uncloneable]), { signal, deadLetters: { next: () => undefined } })),
+      over(solveOn(pool, scheduler([uncloneable]), { signal, deadLetters: { next: () => undefined } })),
   ],
   [
     'the observer of dead letters throws',
     ({ pool, signal, scheduler }) =>
       over(
-        pool.solve(scheduler(['throw'], 'stays'), {
+        solveOn(pool, scheduler(['throw'], 'stays'), {
           signal,
           deadLetters: {
             next() {
@@ -222,12 +224,15 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
         }),
       ),
   ],
-  ['the solver throws', ({ pool, signal, scheduler }) => over(pool.solve(scheduler(['throw'], 'stays'), { signal }))],
+  [
+    'the solver throws',
+    ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler(['throw'], 'stays'), { signal })),
+  ],
   [
     'processResult throws',
     ({ pool, signal, scheduler }) =>
       over(
-        pool.solve(scheduler([1], 'stays'), {
+        solveOn(pool, scheduler([1], 'stays'), {
           signal,
           processResult() {
             throw broken;
@@ -238,13 +243,13 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
   [
     'processResult rejects',
     ({ pool, signal, scheduler }) =>
-      over(pool.solve(scheduler([1], 'stays'), { signal, processResult: () => Promise.reject(broken) })),
+      over(solveOn(pool, scheduler([1], 'stays'), { signal, processResult: () => Promise.reject(broken) })),
   ],
   [
     'key throws',
     ({ pool, signal, scheduler }) =>
       over(
-        pool.solve(scheduler([1], 'stays'), {
+        solveOn(pool, scheduler([1], 'stays'), {
           signal,
           key() {
             throw broken;
@@ -255,17 +260,19 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
   [
     'its subscriber left in the step in which it came',
     ({ pool, signal, scheduler }) =>
-      pool
-        .solve(scheduler([1], 'stays'), { signal })
+      solveOn(pool, scheduler([1], 'stays'), { signal })
         .subscribe()
         .unsubscribe(),
   ],
-  ['take(0)', ({ pool, signal, scheduler }) => over(pool.solve(scheduler([1], 'stays'), { signal }).pipe(take(0)))],
-  ['take(1)', ({ pool, signal, scheduler }) => over(pool.solve(scheduler([1, 2], 'stays'), { signal }).pipe(take(1)))],
+  ['take(0)', ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1], 'stays'), { signal }).pipe(take(0)))],
+  [
+    'take(1)',
+    ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1, 2], 'stays'), { signal }).pipe(take(1))),
+  ],
   [
     'its subscriber left when a task ran',
     async ({ pool, signal, scheduler }) => {
-      const subscription = pool.solve(scheduler(['wait'], 'stays'), { signal }).subscribe();
+      const subscription = solveOn(pool, scheduler(['wait'], 'stays'), { signal }).subscribe();
       await turn();
       subscription.unsubscribe();
     },
@@ -274,14 +281,15 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
     'the signal was aborted before',
     ({ pool, signal, controller, scheduler }) => {
       controller.abort();
-      return over(pool.solve(scheduler([1], 'stays'), { signal }));
+      return over(solveOn(pool, scheduler([1], 'stays'), { signal }));
     },
   ],
   [
     'the signal was aborted by the function that makes the scheduler',
     ({ pool, signal, controller, scheduler }) =>
       over(
-        pool.solve(
+        solveOn(
+          pool,
           () => {
             controller.abort();
             return scheduler([1], 'stays') as Iterable<unknown>;
@@ -293,7 +301,7 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
   [
     'the signal was aborted while tasks ran',
     async ({ pool, signal, controller, scheduler }) => {
-      const end = over(pool.solve(scheduler(['wait'], 'stays'), { signal }));
+      const end = over(solveOn(pool, scheduler(['wait'], 'stays'), { signal }));
       await turn();
       controller.abort();
       await end;
@@ -304,7 +312,7 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
     ({ pool, signal, controller, scheduler }) =>
       new Promise<void>((resolve) => {
         const end = { complete: resolve, error: () => resolve() };
-        pool.solve(scheduler([1], 'stays'), { signal }).subscribe({ next: () => controller.abort(), ...end });
+        solveOn(pool, scheduler([1], 'stays'), { signal }).subscribe({ next: () => controller.abort(), ...end });
       }),
   ],
   [
@@ -312,13 +320,13 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
     ({ pool, signal, controller, scheduler }) =>
       new Promise<void>((resolve) => {
         const end = { complete: resolve, error: () => resolve() };
-        pool.solve(scheduler([1]), { signal }).subscribe({ next: () => controller.abort(), ...end });
+        solveOn(pool, scheduler([1]), { signal }).subscribe({ next: () => controller.abort(), ...end });
       }),
   ],
   [
     'the pool was closed',
     async ({ pool, signal, scheduler }) => {
-      const end = over(pool.solve(scheduler([1], 'stays'), { signal }));
+      const end = over(solveOn(pool, scheduler([1], 'stays'), { signal }));
       await turn();
       await pool.close();
       await end;
@@ -328,13 +336,13 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
     'the pool was closed before',
     async ({ pool, signal, scheduler }) => {
       await pool.close();
-      await over(pool.solve(scheduler([1], 'stays'), { signal }));
+      await over(solveOn(pool, scheduler([1], 'stays'), { signal }));
     },
   ],
   [
     'the pool was terminated',
     async ({ pool, signal, scheduler }) => {
-      const end = over(pool.solve(scheduler(['wait'], 'stays'), { signal }));
+      const end = over(solveOn(pool, scheduler(['wait'], 'stays'), { signal }));
       await turn();
       await pool.terminate();
       await end;
@@ -384,20 +392,20 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
   [
     'iterate to the end',
     async ({ pool, signal, scheduler }) => {
-      for await (const _ of pool.iterate(scheduler([1, 2]), { signal }));
+      for await (const _ of iterateOn(pool, scheduler([1, 2]), { signal }));
     },
   ],
   [
     'iterate and break',
     async ({ pool, signal, scheduler }) => {
-      for await (const _ of pool.iterate(scheduler([1, 2], 'stays'), { signal })) break;
+      for await (const _ of iterateOn(pool, scheduler([1, 2], 'stays'), { signal })) break;
     },
   ],
   [
     'iterate and throw',
     async ({ pool, signal, scheduler }) => {
       try {
-        for await (const _ of pool.iterate(scheduler([1], 'stays'), { signal })) throw broken;
+        for await (const _ of iterateOn(pool, scheduler([1], 'stays'), { signal })) throw broken;
       } catch {
         // The error is expected.
       }
@@ -406,17 +414,17 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
   [
     'iterate with return() while next() is awaited',
     async ({ pool, signal, scheduler }) => {
-      const iterator = pool.iterate(scheduler(['wait'], 'stays'), { signal });
+      const iterator = iterateOn(pool, scheduler(['wait'], 'stays'), { signal });
       const next = iterator.next();
       await iterator.return?.();
       await next;
     },
   ],
-  ['iterate without a next()', ({ pool, signal, scheduler }) => pool.iterate(scheduler([1]), { signal }).return?.()],
+  ['iterate without a next()', ({ pool, signal, scheduler }) => iterateOn(pool, scheduler([1]), { signal }).return?.()],
   [
     'iterate and abort',
     async ({ pool, signal, controller, scheduler }) => {
-      const next = pool.iterate(scheduler(['wait'], 'stays'), { signal }).next();
+      const next = iterateOn(pool, scheduler(['wait'], 'stays'), { signal }).next();
       controller.abort();
       await next.catch(() => undefined);
     },

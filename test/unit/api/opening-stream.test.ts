@@ -1,6 +1,7 @@
 import { Observable } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { collect, fakeTimeForEach } from '../../support/pipes.js';
+import { solveOn } from '../../support/solve-on.js';
 import { open } from './virtual-pool.js';
 
 fakeTimeForEach();
@@ -16,7 +17,7 @@ describe('a scheduler that ends its pool while it is being subscribed to', () =>
       void (method === 'close' ? pool.close() : pool.terminate(reason)).then(stopped);
       return teardown;
     });
-    const results = collect(pool.solve(tasks$, { onInterrupted() {} }));
+    const results = collect(solveOn(pool, tasks$, { onInterrupted() {} }));
     await vi.runAllTimersAsync();
     expect(teardown).toHaveBeenCalledOnce();
     expect(stopped).toHaveBeenCalledOnce();

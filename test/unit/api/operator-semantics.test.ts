@@ -6,6 +6,7 @@ import * as rx from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
 import { latest } from '../../support/pools.js';
+import { iterateOn, solveOn } from '../../support/solve-on.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
 
@@ -228,7 +229,7 @@ describe('a graceful shutdown', () => {
     drainOnSignals(pool, { signals: ['SIGUSR2'] });
     const run = rx
       .concat(rx.of(1), rx.NEVER)
-      .pipe(mapAsync((n) => pool.solve([n])))
+      .pipe(mapAsync((n) => solveOn(pool, [n])))
       .subscribe();
     await settle();
     await settle(pool.close());
@@ -323,7 +324,7 @@ describe('with redux-observable', () => {
   it('imports finish although they dispatch progress while others wait', async () => {
     const pool = createPool(quick, SMALL);
     const importRows = () =>
-      pool.solve(numbers(5)).pipe(
+      solveOn(pool, numbers(5)).pipe(
         rx.tap(() => void store.dispatch({ type: 'progress' })),
         rx.ignoreElements(),
         rx.endWith({ type: 'imported' }),
@@ -431,7 +432,7 @@ describe('like a for await loop', () => {
     ['a fast pool before mapAsync', rx.pipe(solveWith(instant, { size: 2 }), mapAsync(taking(300)))],
     [
       'a loop over iterate',
-      (tasks$) => pullFrom(createPool(instant, { size: 2 }).iterate(tasks$)).pipe(mapAsync(taking(300))),
+      (tasks$) => pullFrom(iterateOn(createPool(instant, { size: 2 }), tasks$)).pipe(mapAsync(taking(300))),
     ],
   ])('%s that consumes steadily does not trip an upstream timeout', async (_, consume) => {
     const error = vi.fn();

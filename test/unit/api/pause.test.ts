@@ -4,6 +4,7 @@ import type { Solve } from 'rearguard/worker';
 import { NEVER } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { all, expectConservation, latest, until } from '../../support/pools.js';
+import { solveOn } from '../../support/solve-on.js';
 import { withoutStall } from '../../support/without-stall.js';
 import { settled } from '../scheduler/settled.js';
 
@@ -41,7 +42,7 @@ describe('pause()', () => {
     const { pool, begun, letGo } = held();
     const results: number[] = [];
     const over = new Promise<void>((complete) => {
-      pool.solve([1, 2, 3]).subscribe({ next: (n) => results.push(n), complete });
+      solveOn(pool, [1, 2, 3]).subscribe({ next: (n) => results.push(n), complete });
     });
     await settled();
     pool.pause();
@@ -66,7 +67,7 @@ describe('pause()', () => {
     const { pool, begun, letGo } = held({ queueCapacity: 3 });
     pool.pause();
     let pulled = 0;
-    const endless$ = pool.solve(function* () {
+    const endless$ = solveOn(pool, function* () {
       for (;;) yield pulled++;
     });
     const endless = withoutStall(() => endless$.subscribe());

@@ -1,6 +1,7 @@
 import { Builder, ByteBuffer } from 'flatbuffers';
-import { createPool } from 'rearguard';
+import { createPool, pullFrom, solveWith } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
+import { lastValueFrom, toArray } from 'rxjs';
 import { expect, test } from 'vitest';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
@@ -31,7 +32,11 @@ test.each<[string, (id: number) => unknown, (payload: never) => unknown]>([
     inlineWorker((value: unknown) => decode(value as never)),
     { size: 2, batch: 16 },
   );
-  expect(await pool.map(ids, { payload }).finally(() => pool.close())).toEqual(ids);
+  expect(
+    await lastValueFrom(pullFrom(ids).pipe(solveWith(pool, { ordered: true, payload }), toArray())).finally(() =>
+      pool.close(),
+    ),
+  ).toEqual(ids);
 });
 
 test.each([true, false])(
@@ -54,7 +59,9 @@ test.each([true, false])(
           encoded.push(id);
           return Object.assign(row, { id });
         };
-        expect(await pool.map(ids, { payload, retry: 1 })).toEqual(ids);
+        expect(
+          await lastValueFrom(pullFrom(ids).pipe(solveWith(pool, { ordered: true, payload, retry: 1 }), toArray())),
+        ).toEqual(ids);
         expect(encoded.sort()).toEqual(started.sort());
         await pool.close();
       },
@@ -74,7 +81,12 @@ test('a payload that throws or cannot be cloned fails alone, and none in its bat
     inlineWorker((id: unknown) => id),
     { size: 1, batch: 16 },
   );
-  const results = await pool.map(ids, { payload, retry: 2, deadLetters: ({ index }) => failed.push(index) });
+  const results = await lastValueFrom(
+    pullFrom(ids).pipe(
+      solveWith(pool, { ordered: true, payload, retry: 2, deadLetters: ({ index }) => failed.push(index) }),
+      toArray(),
+    ),
+  );
   await pool.close();
   expect({ encoded, failed }).toEqual({ encoded: ids, failed: [50, 90] });
   expect(results).toEqual(ids.filter((id) => !failed.includes(id)));

@@ -1,6 +1,7 @@
 import * as rx from 'rxjs';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
+import { solveOn } from '../../support/solve-on.js';
 
 const { warnings } = vi.hoisted(() => ({ warnings: [] as string[] }));
 // Each warning is given once in a process. Here it is given once in a test.
@@ -166,7 +167,7 @@ it("waits for the pool's stopTimeout when it stops a pipeline that opens a strea
   const pool = createPool(worker, { size: 1, stopTimeout: 200 });
   const source$ = new rx.Subject<number>();
   const neverCompleting$ = pullFrom(source$).pipe(rx.concatWith(rx.NEVER));
-  const run = collect(neverCompleting$.pipe(mapAsync((n) => pool.solve([n]))));
+  const run = collect(neverCompleting$.pipe(mapAsync((n) => solveOn(pool, [n]))));
   source$.next(1);
   await vi.advanceTimersByTimeAsync(10);
   const closed = pool.close();

@@ -18,6 +18,7 @@ import * as rx from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
+import { iterateOn, outcomesOn, solveOn } from '../../support/solve-on.js';
 import { wait } from './virtual-pool.js';
 
 fakeTimeForEach();
@@ -44,11 +45,8 @@ const EMITTERS: Record<string, (tasks: Iterable<number>) => Numbers> = {
   workerPool: (scheduler) => workerPool({ scheduler, worker: same(), ...SMALL }),
   'workerPool with processResult': (scheduler) =>
     workerPool({ scheduler, worker: same(), ...SMALL, processResult: async (n: number) => n }),
-  solve: (tasks) => opened().solve(tasks, { resultCapacity: 8, ordered: true }),
-  outcomes: (tasks) =>
-    opened()
-      .outcomes(tasks, { resultCapacity: 8 })
-      .pipe(rx.map(({ task }) => task)),
+  solve: (tasks) => solveOn(opened(), tasks, { resultCapacity: 8, ordered: true }),
+  outcomes: (tasks) => outcomesOn(opened(), tasks, { resultCapacity: 8 }).pipe(rx.map(({ task }) => task)),
   solveWith: (tasks) => pullFrom(tasks).pipe(solveWith(same(), SMALL)),
   mapAsync: (tasks) => pullFrom(tasks).pipe(mapAsync(async (n) => n, { concurrency: 3 })),
 };
@@ -168,7 +166,7 @@ describe('a pause reaches a pool', () => {
       { queueCapacity: 8, size: 2 },
     );
     const end = stuck<unknown>();
-    const run = collect(pool.outcomes(source, { resultCapacity: 8 }).pipe(mapAsync(end.pass)));
+    const run = collect(outcomesOn(pool, source, { resultCapacity: 8 }).pipe(mapAsync(end.pass)));
     await settle();
     expect(source.pulled).toBeLessThan(BOUND);
     end.release();
@@ -260,9 +258,10 @@ describe('a pause is no deadlock', () => {
   it.each<[string, (found$: Numbers) => Numbers]>([
     [
       'iterate',
-      (found$) => workerPool({ scheduler: opened().iterate(found$, { resultCapacity: 8 }), worker: same(), ...SMALL }),
+      (found$) =>
+        workerPool({ scheduler: iterateOn(opened(), found$, { resultCapacity: 8 }), worker: same(), ...SMALL }),
     ],
-    ['a generator', (found$) => pullFrom(copy(opened().solve(found$, { resultCapacity: 8 })))],
+    ['a generator', (found$) => pullFrom(copy(solveOn(opened(), found$, { resultCapacity: 8 })))],
   ])('if results are fed back through %s', async (_, stages) => {
     const found$ = new rx.ReplaySubject<number>();
     found$.next(0);

@@ -1,8 +1,9 @@
-import { type CreatePoolOptions, createPool, fromDemand, type SolveOptions } from 'rearguard';
+import { type CreatePoolOptions, createPool, fromDemand, pullFrom, type SolveOptions, solveWith } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { concatAll, concatMap, take, takeWhile } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { all } from '../../support/pools.js';
+import { solveOn } from '../../support/solve-on.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 type Message = { id: number; fetchedAt: number };
@@ -44,8 +45,10 @@ function consume(source: string, consumer: Consumer) {
     const messages = source === 'fromDemand' ? pages : oneByOne();
     await all(
       hook === 'onOutcome'
-        ? pool.solve(messages, { ...options, onOutcome: ({ task }) => acknowledge(task) })
-        : pool.solve(messages, { payload: (task: Message) => task, processResult: (_, task) => acknowledge(task) }),
+        ? solveOn(pool, messages, { ...options, onOutcome: ({ task }) => acknowledge(task) })
+        : pullFrom(messages).pipe(
+            solveWith(pool, { payload: (task: Message) => task, processResult: (_, task) => acknowledge(task) }),
+          ),
     );
     await pool.close();
     expect(heldMs).toHaveLength(count);
@@ -98,7 +101,7 @@ test.each([
       ),
     );
     const pool = createPool(inlineWorker(wait), { size: 2 });
-    expect(await all(pool.solve(rows, { onOutcome: () => undefined }))).toHaveLength(count);
+    expect(await all(solveOn(pool, rows, { onOutcome: () => undefined }))).toHaveLength(count);
     expect(Date.now()).toBeLessThan(2_000);
     await pool.close();
   }),

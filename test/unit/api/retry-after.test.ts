@@ -6,6 +6,7 @@ import { RetryAfterError } from 'rearguard/worker';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { pass, settled } from '../../support/fake-time.js';
 import { all, expectConservation, latest } from '../../support/pools.js';
+import { solveAll, solveOn } from '../../support/solve-on.js';
 
 /** A service that refuses the tasks with a `!` until the time 1,000. `begun` has each task with the second of its start. */
 function service() {
@@ -47,10 +48,10 @@ describe('RetryAfterError', () => {
     const { begun, solve } = service();
     const pool = open(solve, ofPool);
     const when = vi.fn(() => false);
-    const resting = all(pool.solve(['a', 'b!', 'c', 'd'], { ...options, retry: { attempts: 2, when } }));
+    const resting = all(solveOn(pool, ['a', 'b!', 'c', 'd'], { ...options, retry: { attempts: 2, when } }));
     await pass(100);
     expect(latest(pool.status$)).toMatchObject({ done: 1, waitingRetry: 1, queued: 2, inFlight: 0, retried: 0 });
-    expect(await settled(resting, pool.map(['x']))).toEqual([['a', 'b!', 'c', 'd'], ['x']]);
+    expect(await settled(resting, solveAll(pool, ['x']))).toEqual([['a', 'b!', 'c', 'd'], ['x']]);
     expect(begun).toEqual(['a@0', 'b!@0', 'x@0', 'b!@1', 'c@1', 'd@1']);
     expect(when).not.toHaveBeenCalled();
   });
@@ -60,7 +61,9 @@ describe('RetryAfterError', () => {
     async (concurrency) => {
       const { begun, solve } = service();
       const tasks = ['a1!', 'b1', 'a2', 'b2', 'a3'];
-      expect(await settled(open(solve, { batch: 10 }).map(tasks, { key, perKey: { concurrency } }))).toEqual([tasks]);
+      expect(await settled(solveAll(open(solve, { batch: 10 }), tasks, { key, perKey: { concurrency } }))).toEqual([
+        tasks,
+      ]);
       expect(begun).toEqual(['a1!@0', 'b1@0', 'b2@0', 'a1!@1', 'a2@1', 'a3@1']);
     },
   );
@@ -109,7 +112,7 @@ describe('RetryAfterError', () => {
       },
       { concurrencyPerWorker: 3, batch: 1 },
     );
-    await settled(pool.map(['100', '300', '200']));
+    await settled(solveAll(pool, ['100', '300', '200']));
     expect(times).toEqual([0, 0, 0, 310, 310, 310]);
   });
 
@@ -132,9 +135,9 @@ describe('RetryAfterError', () => {
       if (Date.now() < 100) throw new RetryAfterError(100);
       yield 'second';
     });
-    expect(await settled(all(pool.solve(['a'])))).toEqual([['first', 'second']]);
+    expect(await settled(all(solveOn(pool, ['a'])))).toEqual([['first', 'second']]);
     vi.setSystemTime(0);
-    const [error] = await settled(all(pool.solve(['a'], { rerun: 'fail' })));
+    const [error] = await settled(all(solveOn(pool, ['a'], { rerun: 'fail' })));
     expect(error).toMatchObject({ name: 'TaskError', cause: { name: 'RetryAfterError' } });
   });
 
@@ -152,7 +155,10 @@ describe('RetryAfterError', () => {
     ])('%s', async (_how, end) => {
       const pool = open(() => Promise.reject(new RetryAfterError(ms)));
       const controller = new AbortController();
-      const work = [pool.map(['a', 'b'], { signal: controller.signal }), pool.run('c', { signal: controller.signal })];
+      const work = [
+        solveAll(pool, ['a', 'b'], { signal: controller.signal }),
+        pool.run('c', { signal: controller.signal }),
+      ];
       const ends = Promise.allSettled(work);
       await pass(20);
       await settled(ends, Promise.resolve(end(pool, controller)));
@@ -165,7 +171,7 @@ describe('RetryAfterError', () => {
 describe('short forms', () => {
   test.each([0, 3])('retry: %d counts retries', async (retry) => {
     const pool = open(() => Promise.reject(new Error()));
-    expect(await settled(pool.run('a', { retry }), pool.map(['a'], { retry }))).toMatchObject(
+    expect(await settled(pool.run('a', { retry }), solveAll(pool, ['a'], { retry }))).toMatchObject(
       Array(2).fill({ attempts: retry + 1 }),
     );
   });
@@ -173,6 +179,6 @@ describe('short forms', () => {
   test('deadLetters may be a function, which is awaited', async () => {
     const pool = open(() => Promise.reject(new Error()));
     const deadLetters = () => new Promise((_, reject) => setTimeout(reject, 100, 'not stored'));
-    expect(await settled(pool.map(['a'], { deadLetters }))).toEqual(['not stored']);
+    expect(await settled(solveAll(pool, ['a'], { deadLetters }))).toEqual(['not stored']);
   });
 });

@@ -10,6 +10,7 @@ import { drainOnSignals } from '../../../src/pool/api/drain-on-signals.js';
 import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
+import { iterateOn, outcomesOn, solveOn } from '../../support/solve-on.js';
 
 const abortable = inlineWorker(
   (_task: unknown, { signal }) =>
@@ -46,9 +47,9 @@ it('twenty calls, streams, iterations and missions on one signal have one listen
   const pool = createPool(abortable, { size: 1, stopTimeout: 50 });
   const ends = [
     ...many((i) => pool.run(i, { signal })),
-    ...many((i) => lastValueFrom(pool.solve([i], { signal }))),
-    ...many((i) => lastValueFrom(pool.outcomes([i], { signal }))),
-    ...many((i) => pool.iterate([i], { signal }).next()),
+    ...many((i) => lastValueFrom(solveOn(pool, [i], { signal }))),
+    ...many((i) => lastValueFrom(outcomesOn(pool, [i], { signal }))),
+    ...many((i) => iterateOn(pool, [i], { signal }).next()),
     ...many((i) => lastValueFrom(workerPool({ scheduler: [i], worker: abortable, size: 1, stopTimeout: 50, signal }))),
   ].map(why);
   expect(listenersOf(signal)).toBe(1);

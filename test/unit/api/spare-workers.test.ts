@@ -2,6 +2,7 @@ import { type CreatePoolOptions, createPool, type Pool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { interval, take } from 'rxjs';
 import { expect, test } from 'vitest';
+import { iterateOn } from '../../support/solve-on.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 type Task = 'rows' | 'rows after a retry' | 'lookup' | 'ticks';
@@ -31,7 +32,7 @@ const workerStarts = (options: CreatePoolOptions, use: (pool: Pool<Task, number>
 
 async function read(pool: Pool<Task, number>, tasks: Task[], onRow: () => unknown, options = {}): Promise<void> {
   let count = 0;
-  for await (const _ of pool.iterate(tasks, { resultCapacity: 4, ...options })) {
+  for await (const _ of iterateOn(pool, tasks, { resultCapacity: 4, ...options })) {
     count++;
     await onRow();
   }
@@ -82,7 +83,7 @@ test.each<CreatePoolOptions>([{}, { batch: 4 }, { size: { min: 0, max: 1 } }])(
 
 test('an Observable that keeps emitting does not hide a deadlock', async () => {
   const starts = await workerStarts({}, async (pool) => {
-    for await (const _ of pool.iterate(['ticks'], { resultCapacity: 4 })) await pool.run('lookup');
+    for await (const _ of iterateOn(pool, ['ticks'], { resultCapacity: 4 })) await pool.run('lookup');
   });
   expect(starts[1]).toBeLessThan(2_000);
 });
@@ -90,7 +91,7 @@ test('an Observable that keeps emitting does not hide a deadlock', async () => {
 test('a long stream on another worker hides a deadlock for ten seconds at most', async () => {
   const starts = await workerStarts({ size: 2 }, async (pool) => {
     const readTicks = async () => {
-      for await (const _ of pool.iterate(['ticks'], { resultCapacity: 4 })) await wait(500);
+      for await (const _ of iterateOn(pool, ['ticks'], { resultCapacity: 4 })) await wait(500);
     };
     await Promise.all([readTicks(), read(pool, ['rows'], () => pool.run('lookup'))]);
   });

@@ -1,6 +1,7 @@
 import { OptionError, QueueFullError, type TaskOptions, TaskTimeoutError } from 'rearguard';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { all, expectConservation, latest } from '../../support/pools.js';
+import { solveAll, solveOn } from '../../support/solve-on.js';
 import { after, finish, open } from './virtual-pool.js';
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
@@ -39,7 +40,7 @@ it.each<[string, Record<string, TaskOptions>, string]>([
 it('urgent calls leave a stream its share', async () => {
   const { pool, begun } = await open({ size: 1 });
   const calls = [...'abcdefgh'].map((task) => pool.run(task, { priority: 99 }));
-  await finish(...calls, pool.run('k', { key: 1 }), pool.map(['x', 'y']));
+  await finish(...calls, pool.run('k', { key: 1 }), solveAll(pool, ['x', 'y']));
   expect(begun()).toMatch(/y.*h.*k/);
   await finish(pool.close());
 });
@@ -74,7 +75,7 @@ describe('timeout as a function', () => {
     const { pool } = await open({ size: 1 });
     const limits: Record<string, number> = { a: 500, 'b>c>d!': 5000, c: 300 };
     const failed: unknown[] = [];
-    const results = pool.map(['a', 'b>c>d!', 'e++++++'], {
+    const results = solveAll(pool, ['a', 'b>c>d!', 'e++++++'], {
       timeout: (task) => limits[task],
       retry: { attempts: 2, when: (error) => !(error instanceof TaskTimeoutError) },
       deadLetters: { next: ({ error }) => failed.push(error) },
@@ -86,7 +87,7 @@ describe('timeout as a function', () => {
 
   it('errors the stream if it returns no time', async () => {
     const { pool } = await open({ size: 1 });
-    const [error] = await finish(all(pool.solve(['a'], { timeout: () => 0 })), pool.close());
+    const [error] = await finish(all(solveOn(pool, ['a'], { timeout: () => 0 })), pool.close());
     expect(error).toBeInstanceOf(OptionError);
   });
 });

@@ -2,6 +2,7 @@ import { createPool, TaskError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { Solve } from 'rearguard/worker';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { solveAll } from '../../support/solve-on.js';
 import { finish, wait } from './virtual-pool.js';
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
@@ -58,7 +59,7 @@ it('a stream gets the last report of each tiny task, with the task', async () =>
   );
   const last: unknown[] = [];
   await finish(
-    pool.map(BURST, {
+    solveAll(pool, BURST, {
       onProgress: (value, task) => {
         last[task] = value;
       },
@@ -80,7 +81,7 @@ it('what onProgress throws ends its call or stream, and aborts the task', async 
   const onProgress = () => {
     throw 'no';
   };
-  expect(await finish(pool.run(0, { onProgress }), pool.map([0], { onProgress }))).toEqual(['no', 'no']);
+  expect(await finish(pool.run(0, { onProgress }), solveAll(pool, [0], { onProgress }))).toEqual(['no', 'no']);
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
   await finish(pool.close());
 });

@@ -8,6 +8,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
 import { latest } from '../../support/pools.js';
+import { iterateOn } from '../../support/solve-on.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
 
@@ -34,7 +35,7 @@ describe('results that wait are bounded by their bytes', () => {
       inlineWorker<number, string>(() => (parts > 1 ? several() : make())),
       { size: 2 },
     );
-    const results = pool.iterate(counted(COUNT / parts), { resultBytes, ordered });
+    const results = iterateOn(pool, counted(COUNT / parts), { resultBytes, ordered });
     await settle(results.next());
     expect(made).toBeGreaterThanOrEqual(20);
     expect(made).toBeLessThanOrEqual(32);
@@ -115,7 +116,7 @@ describe('a task that waits for its consumer', () => {
     onTestFinished(() => warnings.mockRestore());
     /** Begins a stream of rows, and reads only its first. */
     const download = async () => {
-      const results = pool.iterate([{ rows: 1000 }], { resultCapacity: 8 });
+      const results = iterateOn(pool, [{ rows: 1000 }], { resultCapacity: 8 });
       await settle(results.next());
       return results;
     };

@@ -3,6 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import type { Observable } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { expect } from 'vitest';
+import { solveOn } from '../../support/solve-on.js';
 
 type Helpers = Parameters<Parameters<TestScheduler['run']>[0]>[0];
 type Worker = ReturnType<typeof inlineWorker<string, string>>;
@@ -22,7 +23,7 @@ export const WAYS: [string, Way][] = [
   ['solveWith(pool)', (source$, worker, crew, options) => source$.pipe(solveWith(createPool(worker, crew), options))],
   ['solveWith(worker)', (source$, worker, crew, options) => source$.pipe(solveWith(worker, { ...crew, ...options }))],
   ['workerPool()', (source$, worker, crew, options) => workerPool({ ...crew, ...options, scheduler: source$, worker })],
-  ['pool.solve()', (source$, worker, crew, options) => createPool(worker, crew).solve(source$, options)],
+  ['pool.solve()', (source$, worker, crew, options) => solveOn(createPool(worker, crew), source$, options)],
 ];
 
 /** Creates a solver that works like the projection of `mergeMap`: each task names the Observable of its results. */

@@ -3,6 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { ignoreElements, map, type Observable, of, take, tap, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { Overflow } from '../../../src/base/types/source.js';
+import { solveOn } from '../../support/solve-on.js';
 import { error, marbles, WAYS } from './four-ways.js';
 
 /** Takes three milliseconds for each task. */
@@ -61,7 +62,7 @@ describe.each(WAYS)('more than %s can take', (_, solve) => {
 
 describe.each<[string, (tasks: Iterable<string>, options?: SolveOptions<string, string>) => Observable<string>]>([
   ['workerPool()', (scheduler, options) => workerPool({ ...crew, ...options, scheduler, worker: slow })],
-  ['pool.solve()', (tasks, options) => createPool(slow, crew).solve(tasks, options)],
+  ['pool.solve()', (tasks, options) => solveOn(createPool(slow, crew), tasks, options)],
 ])('from what can be asked, %s pulls no more', (_, solve) => {
   /** Yields ten letters and logs those that were pulled. */
   function* letters(log: string[]): Generator<string> {

@@ -4,6 +4,7 @@ import type { SchedulerUpFrame } from '../../../src/base/protocol/scheduler-fram
 import { createPool } from '../../../src/pool/api/create-pool.js';
 import * as now from '../../../src/workers/link/inline/eager-inline.js';
 import * as later from '../../../src/workers/link/inline/lazy-inline.js';
+import { solveOn } from '../../support/solve-on.js';
 import { broadcast, stop, tasks } from '../worker/manual-solver-runtime.js';
 import { fault, watch } from './watched-inline-link.js';
 
@@ -53,7 +54,7 @@ test('a pool of such workers solves what it was given before any was there', asy
   const pool = createPool<number, number>({ solve: (n: number) => n * n, hooks: {}, links } as never, { size: 2 });
   const [one, all] = await Promise.all([
     pool.run(9),
-    firstValueFrom(pool.solve([1, 2, 3], { ordered: true }).pipe(toArray())),
+    firstValueFrom(solveOn(pool, [1, 2, 3], { ordered: true }).pipe(toArray())),
   ]);
   expect([one, all]).toEqual([81, [1, 4, 9]]);
   await pool.close();

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { MsgHdrs } from '@nats-io/transport-node';
-import { createPool, mapAsync, OptionError, pullFrom, workerPool } from 'rearguard';
+import { createPool, mapAsync, OptionError, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { createNatsQueue, type NatsQueueOptions } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
@@ -124,7 +124,11 @@ it('acknowledges a task only after its result was taken', async () => {
   const pool = createPool(sleeper(1), { size: 1 });
   ends.push(() => pool.close());
   const { scheduler, ...hooks } = queue.consume();
-  watch(pool.solve(scheduler, { ...hooks, processResult: () => new Promise((saved) => setTimeout(saved, 2_000)) }));
+  watch(
+    pullFrom(scheduler).pipe(
+      solveWith(pool, { ...hooks, processResult: () => new Promise((saved) => setTimeout(saved, 2_000)) }),
+    ),
+  );
   await pass(1_500);
   expect(await counts()).toEqual({ ...EMPTY, held: 1 });
   await pass(1_000);
@@ -147,7 +151,7 @@ it.for([
   const { scheduler, ...options } = { ...queue.consume({ untilEmpty: true }), ordered };
   const results =
     loop === 'iterate'
-      ? pool.iterate(scheduler, options)
+      ? pullFrom(pullFrom(scheduler).pipe(solveWith(pool, options)))
       : workerPool({ ...options, scheduler, worker: sleeper(1), size: 2 });
   const saved: number[] = [];
   const save = async () => {

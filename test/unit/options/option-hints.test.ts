@@ -2,6 +2,7 @@ import { createPool, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { afterAll, expect, test } from 'vitest';
 import { optionHint } from '../../../src/pool/options/option-hints.js';
+import { solveOn } from '../../support/solve-on.js';
 
 const worker = inlineWorker((n: number) => n);
 const pool = createPool(worker, { size: 1 });
@@ -13,7 +14,7 @@ const as = (options: object): never => options as never;
 
 const places: Record<string, (options: object) => unknown> = {
   createPool: (options) => createPool(worker, as(options)),
-  solve: (options) => pool.solve([], as(options)),
+  solve: (options) => solveOn(pool, [], as(options)),
   run: (options) => pool.run(1, as(options)),
   workerPool: (options) => workerPool({ scheduler: [], worker, ...options } as never),
 };

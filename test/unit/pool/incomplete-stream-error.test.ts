@@ -12,6 +12,7 @@ import { asyncScheduler, concat, NEVER, type Observable, of, range, Subject } fr
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { drainOnSignals } from '../../../src/pool/api/drain-on-signals.js';
 import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
+import { iterateOn, outcomesOn, solveAll, solveOn } from '../../support/solve-on.js';
 import { withoutStall } from '../../support/without-stall.js';
 
 const twice = inlineWorker((n: number) => n * 2);
@@ -54,9 +55,9 @@ function* numbers(count: number): Generator<number> {
 
 describe('a pool that is closed while a stream is on', () => {
   const ways: Record<string, (own: Doubles, enough: () => unknown) => Promise<Report>> = {
-    solve: (own, enough) => taken(own.solve(numbers(5_000), FAIL_IF_INTERRUPTED), enough),
-    outcomes: (own, enough) => taken(own.outcomes(numbers(5_000), FAIL_IF_INTERRUPTED), enough),
-    iterate: (own, enough) => read(own.iterate(numbers(5_000)), enough),
+    solve: (own, enough) => taken(solveOn(own, numbers(5_000), FAIL_IF_INTERRUPTED), enough),
+    outcomes: (own, enough) => taken(outcomesOn(own, numbers(5_000), FAIL_IF_INTERRUPTED), enough),
+    iterate: (own, enough) => read(iterateOn(own, numbers(5_000)), enough),
     'solveWith(pool)': (own, enough) =>
       taken(concat(range(1, 100), NEVER).pipe(solveWith(own, FAIL_IF_INTERRUPTED)), enough),
     transform: (own, enough) => {
@@ -108,7 +109,7 @@ describe('a pool that is closed while a stream is on', () => {
     );
     let count = 0;
     const { error } = await taken(
-      own.solve(numbers(50), {
+      solveOn(own, numbers(50), {
         ...FAIL_IF_INTERRUPTED,
         deadLetters: {
           next() {
@@ -127,7 +128,7 @@ describe('a pool that is closed while a stream is on', () => {
 
   test('ends in the reason where it is terminated', async () => {
     const own = pool();
-    const { error } = await taken(own.solve(numbers(5_000)), () => own.terminate(new Error('enough')));
+    const { error } = await taken(solveOn(own, numbers(5_000)), () => own.terminate(new Error('enough')));
     expect(error).toMatchObject({ message: 'enough' });
   });
 
@@ -138,7 +139,7 @@ describe('a pool that is closed while a stream is on', () => {
       yield 1;
       throw new Error('broken');
     }
-    const ended = withoutStall(() => taken(own.solve(broken())));
+    const ended = withoutStall(() => taken(solveOn(own, broken())));
     await own.close();
     expect((await ended).error).toMatchObject({ name: 'SourceError' });
   });
@@ -152,7 +153,7 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
   const close = async (scheduler: Scheduler<number>): Promise<Report> => {
     const own = pool({ size: 1, queueCapacity: 1 });
     own.pause();
-    const ended = withoutStall(() => taken(own.solve(scheduler, FAIL_IF_INTERRUPTED)));
+    const ended = withoutStall(() => taken(solveOn(own, scheduler, FAIL_IF_INTERRUPTED)));
     await own.close();
     return ended;
   };
@@ -192,7 +193,10 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
         inlineWorker((text: string) => text[0]),
         { size: 1 },
       );
-      const results = own.map([...'abc'].map((letter) => letter.repeat(size)));
+      const results = solveAll(
+        own,
+        [...'abc'].map((letter) => letter.repeat(size)),
+      );
       const closed = own.close();
       clock.mockRestore();
       expect(await results).toEqual([...'abc']);
@@ -210,7 +214,8 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
     const own = pool({ size: 1, queueCapacity: 1_000 });
     let count = 0;
     const { results, error } = await taken(
-      own.solve(
+      solveOn(
+        own,
         (function* () {
           for (let n = 1; n <= 200; n++) {
             for (const until = performance.now() + 0.2; performance.now() < until; );
@@ -257,7 +262,7 @@ describe('a pool that a signal ends', () => {
     const before = listenersBefore('SIGUSR2');
     drainOnSignals(own, { signals: ['SIGUSR2'] });
     const errors = process.listeners('uncaughtException');
-    const outcomes = taken(own.outcomes([1, 2, 3], FAIL_IF_INTERRUPTED));
+    const outcomes = taken(outcomesOn(own, [1, 2, 3], FAIL_IF_INTERRUPTED));
     const { promise: isBegun, resolve } = deferred();
     const look = own.status$.subscribe(({ inFlight }) => inFlight > 0 && begun.length > 0 && resolve(undefined));
     await isBegun;

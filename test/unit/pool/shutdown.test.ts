@@ -4,6 +4,7 @@ import { firstValueFrom, noop, Observable, Subject } from 'rxjs';
 import { expect, it, vi } from 'vitest';
 import { collect, fakeTimeForEach, settle } from '../../support/pipes.js';
 import { latest } from '../../support/pools.js';
+import { solveOn } from '../../support/solve-on.js';
 
 fakeTimeForEach();
 
@@ -45,7 +46,7 @@ it('a scheduler that closes an idle pool while it is being subscribed to still g
     subscriber.next(1);
     void pool.close();
   });
-  const run = collect(pool.solve(tasks$, { onInterrupted: noop }));
+  const run = collect(solveOn(pool, tasks$, { onInterrupted: noop }));
   await settle();
   expect([run.values, run.ending, latest(pool.status$).phase]).toEqual([[1], 'complete', 'stopped']);
 });

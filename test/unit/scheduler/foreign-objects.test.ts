@@ -15,6 +15,7 @@ import {
   OldController,
   oldRxObservable,
 } from '../../support/foreign.js';
+import { solveOn } from '../../support/solve-on.js';
 import { record, watchRecordings } from './recording-sink.js';
 
 watchRecordings();
@@ -124,7 +125,7 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
       { size: 1 },
     );
     await new Promise<void>((resolve) => {
-      const subscription = pool.solve([0]).subscribe(() => {
+      const subscription = solveOn(pool, [0]).subscribe(() => {
         queueMicrotask(() => subscription.unsubscribe());
         resolve();
       });
@@ -179,7 +180,7 @@ describe('refuses, and says what to do,', () => {
       inlineWorker((n: number) => n),
       { size: 1 },
     );
-    expect(() => pool.solve([1], { signal: signal as AbortSignal })).toThrow(text);
+    expect(() => solveOn(pool, [1], { signal: signal as AbortSignal })).toThrow(text);
     await expect(pool.run(1, { signal: signal as AbortSignal })).rejects.toThrow(text);
     await pool.close();
   });
@@ -341,7 +342,7 @@ describe('a signal without a reason', () => {
     );
     const ways = [
       (signal: AbortSignal) => pool.run(1, { signal }),
-      (signal: AbortSignal) => lastValueFrom(pool.solve([1], { signal })),
+      (signal: AbortSignal) => lastValueFrom(solveOn(pool, [1], { signal })),
       (signal: AbortSignal) =>
         lastValueFrom(
           workerPool({

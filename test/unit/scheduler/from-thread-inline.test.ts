@@ -5,6 +5,7 @@ import { lastValueFrom, take, timer, toArray } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it } from 'vitest';
 import { latest } from '../../support/pools.js';
+import { solveOn } from '../../support/solve-on.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const double = inlineWorker((n: number) => n * 2);
@@ -115,7 +116,7 @@ describe('what exposeScheduler returned, given to fromThread', () => {
       }
     });
     const pool = createPool(double, { size: 1 });
-    expect(await lastValueFrom(pool.solve(fromThread(module)).pipe(take(2), toArray()))).toEqual([0, 2]);
+    expect(await lastValueFrom(solveOn(pool, fromThread(module)).pipe(take(2), toArray()))).toEqual([0, 2]);
     await pool.close();
     log.push('closed');
     expect(log).toEqual(['released', 'closed']);

@@ -1,4 +1,5 @@
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import { lastValueFrom, toArray } from 'rxjs';
 import { whatTravels } from './travellers.js';
 
 const namedWorker: WorkerOf<typeof import('./workers/named.worker.js')> = () =>
@@ -23,7 +24,12 @@ export async function travels(): Promise<Record<string, string>> {
 /** Counts the results that are those of another task. */
 export async function reusesResult(): Promise<number> {
   const pool = openAny(1);
-  const results = await pool.map(Array.from({ length: 2_000 }, (_, n) => ({ do: 'reuse', n }) as const));
+  const results = await lastValueFrom(
+    pullFrom(Array.from({ length: 2_000 }, (_, n) => ({ do: 'reuse', n }) as const)).pipe(
+      solveWith(pool, { ordered: true }),
+      toArray(),
+    ),
+  );
   await pool.close();
   return results.filter((result, n) => (result as Int32Array)[0] !== n).length;
 }

@@ -1,4 +1,4 @@
-import { createPool } from 'rearguard';
+import { createPool, pullFrom, solveWith } from 'rearguard';
 import { registerSerializer, Transfer } from 'rearguard/threads';
 import { Money, serializer } from '../../../../test/fixtures/threads-js/money.mjs';
 import url from './calls.worker.js?worker&url';
@@ -11,7 +11,8 @@ async function tryAll(worker) {
   const fault = (solver, options) => pool.run([], { solver, maxCrashes: 1, ...options }).catch(String);
   const buffer = new ArrayBuffer(2 ** 18);
   const values = [];
-  for await (const value of pool.solve([[[0, false, '', null]]], { solver: 'values' })) values.push(value);
+  for await (const value of pullFrom([[[0, false, '', null]]]).pipe(solveWith(pool, { solver: 'values' })))
+    values.push(value);
   const seen = {
     values,
     cents: (await run('double', new Money(21))).cents,

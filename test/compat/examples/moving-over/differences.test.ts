@@ -1,5 +1,14 @@
 // What docs/start/moving-over says of rearguard.
-import { type CreatePoolOptions, createPool, type Pool, QueueFullError, TaskError, type WorkerSource } from 'rearguard';
+import {
+  type CreatePoolOptions,
+  createPool,
+  type Pool,
+  pullFrom,
+  QueueFullError,
+  solveWith,
+  TaskError,
+  type WorkerSource,
+} from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { gate } from '../../../support/gate.js';
@@ -25,7 +34,7 @@ describe('a task ends its worker', () => {
 
   test('rearguard lets the next call wait for the new worker', async () => {
     const pool = rearguard();
-    await expect(lastValueFrom(pool.solve([task()], { maxCrashes: 1 }))).rejects.toMatchObject({
+    await expect(lastValueFrom(pullFrom([task()]).pipe(solveWith(pool, { maxCrashes: 1 })))).rejects.toMatchObject({
       name: 'WorkerLostError',
     });
     expect(await pool.run({ do: 'thread' })).toBeTypeOf('number');
@@ -62,8 +71,8 @@ test('a list is read on when there is room', async () => {
     while (read < 1_000) yield { do: 'thread', n: read++ };
   }
   let atFirst: number | undefined;
-  await rearguard({ queueCapacity: 4 })
-    .solve(list())
+  await pullFrom(list())
+    .pipe(solveWith(rearguard({ queueCapacity: 4 })))
     .forEach(() => {
       atFirst ??= read;
     });

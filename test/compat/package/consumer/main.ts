@@ -5,6 +5,7 @@ import {
   type Outcome,
   type PoolOptions,
   type PoolStatus,
+  pullFrom,
   type Quorum,
   RearguardError,
   type SolveOptions,
@@ -33,7 +34,7 @@ const quorum$: Observable<Quorum> = pool.quorum$;
 void [status$, quorum$];
 
 const one: number = await pool.run(1);
-const two: number[] = await lastValueFrom(pool.solve([2], solveOptions).pipe(toArray()));
+const two: number[] = await lastValueFrom(pullFrom([2]).pipe(solveWith(pool, solveOptions), toArray()));
 const three: number[] = await lastValueFrom(from([3]).pipe(solveWith(pool), toArray()));
 const four: Outcome<number, number>[] = await lastValueFrom(pool.outcomes([4]).pipe(toArray()));
 await pool.close();

@@ -1,4 +1,4 @@
-import { createPool, fromThread, mapAsync } from 'rearguard';
+import { createPool, fromThread, mapAsync, pullFrom, solveWith } from 'rearguard';
 import { firstValueFrom, lastValueFrom, map, range, take, toArray } from 'rxjs';
 import { copies, create, instancesIn, isOpen, MIB, openBitmaps, transferListOf } from './media.js';
 
@@ -43,7 +43,7 @@ export function streamRoundTrip() {
 /** Returns how many results arrive for a consumer that takes only the first. */
 export async function waitingResults(kind) {
   const count = () => instancesIn(copies, kind).length;
-  const results$ = pool.solve(Array(60).fill(kind), { solver: 'make', resultBytes: 4 * MIB });
+  const results$ = pullFrom(Array(60).fill(kind)).pipe(solveWith(pool, { solver: 'make', resultBytes: 4 * MIB }));
   const subscription = results$.pipe(mapAsync(never)).subscribe();
   let arrived;
   while (!arrived || arrived !== count()) {
@@ -58,15 +58,23 @@ export async function waitingResults(kind) {
 }
 
 export const overflow = (kind) =>
-  pool
-    .map(range(40).pipe(map(create[kind])), { solver: 'openBitmaps', overflow: { bytes: 4 * MIB } })
-    .catch((error) => String(error));
+  lastValueFrom(
+    pullFrom(range(40).pipe(map(create[kind]))).pipe(
+      solveWith(pool, { ordered: true, solver: 'openBitmaps', overflow: { bytes: 4 * MIB } }),
+      toArray(),
+    ),
+  ).catch((error) => String(error));
 
 export const leaks = async () => ({ worker: await run('openBitmaps'), page: openBitmaps() });
 
 export function retryWithPayload() {
   const bitmap = create.ImageBitmap();
-  return pool.map([1, 2, 3, 4], { solver: 'failOnce', payload: () => ({ bitmap }), retry: 2 });
+  return lastValueFrom(
+    pullFrom([1, 2, 3, 4]).pipe(
+      solveWith(pool, { ordered: true, solver: 'failOnce', payload: () => ({ bitmap }), retry: 2 }),
+      toArray(),
+    ),
+  );
 }
 
 /** Cancels a running task and a queued one. Returns whether the bitmap of the queued one is still open. */
@@ -83,7 +91,9 @@ export async function cancel() {
 
 export function incrementShared() {
   const shared = { count: 0 };
-  return pool.map(Array(8).fill({ shared }), { solver: 'increment' });
+  return lastValueFrom(
+    pullFrom(Array(8).fill({ shared })).pipe(solveWith(pool, { ordered: true, solver: 'increment' }), toArray()),
+  );
 }
 
 export async function reusedHeap() {
@@ -93,9 +103,15 @@ export async function reusedHeap() {
 }
 
 export const reusedPayload = (reused = {}) =>
-  pool.map([1, 2, 3, 4], { solver: 'echo', payload: (n) => Object.assign(reused, { n }) });
+  lastValueFrom(
+    pullFrom([1, 2, 3, 4]).pipe(
+      solveWith(pool, { ordered: true, solver: 'echo', payload: (n) => Object.assign(reused, { n }) }),
+      toArray(),
+    ),
+  );
 
-export const resultBeforeEndlessTask = () => firstValueFrom(pool.solve([false, true, true, true], { solver: 'block' }));
+export const resultBeforeEndlessTask = () =>
+  firstValueFrom(pullFrom([false, true, true, true]).pipe(solveWith(pool, { solver: 'block' })));
 
 export const cloneErrorMessage = () => run('echo', { list: [() => 1] }).catch(({ cause }) => cause.message);
 
@@ -108,8 +124,13 @@ export async function afterDeepValues(depth) {
 }
 
 export const streams = async () => ({
-  returned: await firstThree(pool.solve([0], { solver: 'counter' })),
+  returned: await firstThree(pullFrom([0]).pipe(solveWith(pool, { solver: 'counter' }))),
   cancelled: await run('cancelledStreams'),
-  inThread: await firstThree(pool.solve(fromThread(startWorker), { solver: 'echo' })),
-  inPage: await pool.map(new Blob(['text']).stream().pipeThrough(new TextDecoderStream()), { solver: 'echo' }),
+  inThread: await firstThree(pullFrom(fromThread(startWorker)).pipe(solveWith(pool, { solver: 'echo' }))),
+  inPage: await lastValueFrom(
+    pullFrom(new Blob(['text']).stream().pipeThrough(new TextDecoderStream())).pipe(
+      solveWith(pool, { ordered: true, solver: 'echo' }),
+      toArray(),
+    ),
+  ),
 });

@@ -1,5 +1,5 @@
-import { createPool, mapAsync, solveWith, type WorkerOf } from 'rearguard';
-import { filter, firstValueFrom, lastValueFrom, noop } from 'rxjs';
+import { createPool, mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import { filter, firstValueFrom, lastValueFrom, noop, toArray } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./rows.worker.js')> = () => new Worker('/rows.worker.js', { type: 'module' });
 const pool = createPool(worker, { size: 1, batch: 300 });
@@ -18,33 +18,51 @@ async function done(count: number): Promise<void> {
 }
 
 const consumers: Record<string, (show: () => void) => Promise<unknown>> = {
-  subscribe: (show) => pool.solve(rows, { solver }).forEach(show),
+  subscribe: (show) => pullFrom(rows).pipe(solveWith(pool, { solver })).forEach(show),
   outcomes: (show) => pool.outcomes(rows, { solver: 'fail' }).forEach(show),
-  generator: (show) => pool.solve([rows.length], { solver: 'count' }).forEach(show),
-  processResult: (show) => pool.map(rows, { solver, processResult: show }),
-  onOutcome: (show) => pool.solve(rows, { solver, onOutcome: show }).forEach(noop),
-  deadLetters: (show) => pool.solve(rows, { solver: 'fail', deadLetters: { next: show } }).forEach(noop),
-  'two stages': (show) => pool.solve(rows, { solver }).pipe(solveWith(pool, { solver })).forEach(show),
-  'many streams': (show) => Promise.all(rows.map((row) => pool.solve([row], { solver }).forEach(show))),
+  generator: (show) =>
+    pullFrom([rows.length])
+      .pipe(solveWith(pool, { solver: 'count' }))
+      .forEach(show),
+  processResult: (show) =>
+    lastValueFrom(pullFrom(rows).pipe(solveWith(pool, { ordered: true, solver, processResult: show }), toArray())),
+  onOutcome: (show) =>
+    pullFrom(rows)
+      .pipe(solveWith(pool, { solver, onOutcome: show }))
+      .forEach(noop),
+  deadLetters: (show) =>
+    pullFrom(rows)
+      .pipe(solveWith(pool, { solver: 'fail', deadLetters: { next: show } }))
+      .forEach(noop),
+  'two stages': (show) => pullFrom(rows).pipe(solveWith(pool, { solver }), solveWith(pool, { solver })).forEach(show),
+  'many streams': (show) =>
+    Promise.all(rows.map((row) => pullFrom([row]).pipe(solveWith(pool, { solver })).forEach(show))),
   'before an error': (show) =>
-    pool
-      .solve([...rows, -1], { solver: 'failBelowZero' })
+    pullFrom([...rows, -1])
+      .pipe(solveWith(pool, { solver: 'failBelowZero' }))
       .forEach(show)
       .catch(noop),
   'ordered release'(show) {
     // The first task fails, and its retry keeps the results of the others waiting.
     const options = { ordered: true, retry: { attempts: 2, delay: 200 }, deadLetters: { next: noop } } as const;
-    return pool.solve([-1, ...rows], { solver: 'failBelowZero', ...options }).forEach(show);
+    return pullFrom([-1, ...rows])
+      .pipe(solveWith(pool, { solver: 'failBelowZero', ...options }))
+      .forEach(show);
   },
   'after a pause'(show) {
     const buffered = done(rows.length);
-    return lastValueFrom(pool.solve(rows, { solver }).pipe(mapAsync(() => buffered.then(show))));
+    return lastValueFrom(
+      pullFrom(rows).pipe(
+        solveWith(pool, { solver }),
+        mapAsync(() => buffered.then(show)),
+      ),
+    );
   },
   async iterate(show) {
-    for await (const _ of pool.iterate(rows, { solver })) show();
+    for await (const _ of pullFrom(pullFrom(rows).pipe(solveWith(pool, { solver })))) show();
   },
   async 'for await'(show) {
-    for await (const _ of pool.solve(rows, { solver })) show();
+    for await (const _ of pullFrom(rows).pipe(solveWith(pool, { solver }))) show();
   },
   run(show) {
     for (const row of rows) void pool.call.echo(row).then(show);
@@ -90,6 +108,9 @@ export async function resultsAfterAbort() {
     if (row === 200) queueMicrotask(abort);
     if (hasAborted) late++;
   };
-  await pool.solve(rows, { solver, signal: controller.signal }).forEach(show).catch(noop);
+  await pullFrom(rows)
+    .pipe(solveWith(pool, { solver, signal: controller.signal }))
+    .forEach(show)
+    .catch(noop);
   return late;
 }

@@ -3,7 +3,7 @@ import 'zone.js/plugins/fake-async-test';
 import 'zone.js/plugins/zone-patch-message-port';
 import { createPool, mapAsync, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { lastValueFrom, noop, tap } from 'rxjs';
+import { lastValueFrom, noop, tap, toArray } from 'rxjs';
 
 const { Zone } = globalThis;
 const worker = () => new Worker('/echo.worker.js', { type: 'module' });
@@ -36,8 +36,8 @@ export async function callbacksByZone() {
   void inZone('status', () => observe(pool.status$));
   inZone('quorum', () => pool.quorum$.subscribe(note('next')));
   await Promise.all([
-    inZone('options', () => observe(pool.solve(['report', 'fail'], options))),
-    inZone('failure', () => observe(pool.solve(['fail']))),
+    inZone('options', () => observe(pullFrom(['report', 'fail']).pipe(solveWith(pool, options)))),
+    inZone('failure', () => observe(pullFrom(['fail']).pipe(solveWith(pool)))),
     inZone('first', () => observe(shared$)),
     inZone('second', () => observe(shared$)),
     inZone('pipe', () =>
@@ -54,10 +54,10 @@ export async function callbacksByZone() {
     inZone('run', () => pool.run('report', { onProgress }).then(note('then'))),
     inZone('rejection', () => pool.run('fail', { retry }).catch(note('catch'))),
     inZone('loop', async () => {
-      for await (const _ of pool.iterate([1, 2])) note('body')();
+      for await (const _ of pullFrom([1, 2]).pipe(solveWith(pool))) note('body')();
     }),
   ]);
-  await inZone('crash', () => observe(pool.solve(['crash'], { maxCrashes: 2 })));
+  await inZone('crash', () => observe(pullFrom(['crash']).pipe(solveWith(pool, { maxCrashes: 2 }))));
   await pool.close();
   return seen;
 }
@@ -100,7 +100,7 @@ export async function entriesOfOwner() {
   const pool = zone.run(() => createPool(worker, { size: 1 }));
   await pool.ready;
   entries = 0;
-  await pool.map([1, 2, 'report']);
+  await lastValueFrom(pullFrom([1, 2, 'report']).pipe(solveWith(pool, { ordered: true }), toArray()));
   await pool.close();
   return entries;
 }

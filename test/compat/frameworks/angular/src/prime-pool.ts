@@ -1,6 +1,6 @@
 import { DestroyRef, Injectable, inject } from '@angular/core';
 import { toSignal } from '@angular/core/rxjs-interop';
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import type { Observable } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./primes.worker')> = () =>
@@ -17,6 +17,8 @@ export class PrimePool {
   }
 
   countBelow(limits: Iterable<number>): Observable<{ limit: number; primes: number }> {
-    return this.pool.solve(limits, { processResult: (primes, limit) => ({ limit, primes }) });
+    return pullFrom(limits).pipe(
+      solveWith(this.pool, { processResult: (primes, limit) => ({ limit, primes }) }),
+    );
   }
 }

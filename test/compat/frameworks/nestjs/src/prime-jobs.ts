@@ -4,7 +4,7 @@ import {
   type OnApplicationBootstrap,
   type OnApplicationShutdown,
 } from '@nestjs/common';
-import { createPool, drainOnSignals, type WorkerOf } from 'rearguard';
+import { createPool, drainOnSignals, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 
 /** Simulates a queue of jobs that is never empty. */
 async function* jobs() {
@@ -26,10 +26,12 @@ export class PrimeJobs implements OnApplicationBootstrap, OnApplicationShutdown 
     // On SIGTERM: take no new jobs, and finish those already taken within 20 s.
     drainOnSignals(this.pool, { timeout: 20_000, waiting: 'finish' });
 
-    this.pool
-      .solve(jobs(), {
-        onInterrupted: ({ pulled }) => this.logger.log(`${pulled} jobs taken, ${this.done} done`),
-      })
+    pullFrom(jobs())
+      .pipe(
+        solveWith(this.pool, {
+          onInterrupted: ({ pulled }) => this.logger.log(`${pulled} jobs taken, ${this.done} done`),
+        }),
+      )
       .subscribe({ next: () => this.done++, error: (error) => this.logger.error(error) });
   }
 

@@ -1,5 +1,5 @@
 import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import type { Observable } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
@@ -16,7 +16,7 @@ export class PrimePool implements OnApplicationShutdown {
   }
 
   countBelowEach(limits: Iterable<number>): Observable<number> {
-    return this.pool.solve(limits, { ordered: true });
+    return pullFrom(limits).pipe(solveWith(this.pool, { ordered: true }));
   }
 
   // Nest calls this when every request has been answered.

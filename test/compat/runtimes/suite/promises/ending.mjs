@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { createPool, drainOnSignals, PoolClosedError, workerPool } from 'rearguard';
+import { createPool, drainOnSignals, PoolClosedError, pullFrom, solveWith, workerPool } from 'rearguard';
 import { deeds, errorOf, gate, status, withPool } from '../support.mjs';
 
 const echo = (value) => ({ do: 'echo', value });
@@ -31,9 +31,11 @@ export const promises = {
     withPool({ queueCapacity: 4 }, async (pool) => {
       let results = 0;
       let error;
-      await pool.solve(endless, { onInterrupted: (reason) => (error = reason) }).forEach(() => {
-        if (++results === 5) void pool.close();
-      });
+      await pullFrom(endless)
+        .pipe(solveWith(pool, { onInterrupted: (reason) => (error = reason) }))
+        .forEach(() => {
+          if (++results === 5) void pool.close();
+        });
       assert.ok(error instanceof PoolClosedError);
       assert.deepEqual([error.done, error.pulled, error.failed, error.cancelled], [results, results, 0, 0]);
     }),

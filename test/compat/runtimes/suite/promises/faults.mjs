@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { TaskError, WorkerLostError, workerPool } from 'rearguard';
+import { pullFrom, solveWith, TaskError, WorkerLostError, workerPool } from 'rearguard';
 import { config } from 'rxjs';
 import {
   all,
@@ -20,7 +20,7 @@ const harmless = Array.from({ length: 20 }, (_, n) => echo(n));
 async function lostWith(task) {
   const letters = collector();
   const results = await withPool({}, (pool) =>
-    all(pool.solve([...harmless, task, ...harmless], { maxCrashes: 1, deadLetters: letters })),
+    all(pullFrom([...harmless, task, ...harmless]).pipe(solveWith(pool, { maxCrashes: 1, deadLetters: letters }))),
   );
   assert.equal(results.length, 40);
   assert.equal(letters.values.length, 1);
@@ -55,14 +55,16 @@ export const promises = {
 
   'without deadLetters the first failed task ends the stream': () =>
     withSharedPool(async (pool) => {
-      const error = await errorOf(all(pool.solve([echo(1), { do: 'throw' }, echo(2)])));
+      const error = await errorOf(all(pullFrom([echo(1), { do: 'throw' }, echo(2)]).pipe(solveWith(pool))));
       assert.ok(error instanceof TaskError);
     }),
 
   'with deadLetters failed tasks go there, and the others go on': () =>
     withSharedPool(async (pool) => {
       const letters = collector();
-      const results = await all(pool.solve([echo(1), { do: 'throw' }, echo(2)], { deadLetters: letters }));
+      const results = await all(
+        pullFrom([echo(1), { do: 'throw' }, echo(2)]).pipe(solveWith(pool, { deadLetters: letters })),
+      );
       assert.deepEqual(results.sort(), [1, 2]);
       assert.deepEqual(
         letters.values.map(({ task, index, attempts }) => [task.do, index, attempts]),
@@ -115,7 +117,11 @@ export const promises = {
   'a task that ends every worker fails with a WorkerLostError, and the others go on': async () => {
     const letters = collector();
     const results = await withPool({}, (pool) =>
-      all(pool.solve([...harmless, { do: 'exit', code: 7 }, ...harmless], { maxCrashes: 2, deadLetters: letters })),
+      all(
+        pullFrom([...harmless, { do: 'exit', code: 7 }, ...harmless]).pipe(
+          solveWith(pool, { maxCrashes: 2, deadLetters: letters }),
+        ),
+      ),
     );
     assert.equal(results.length, 40);
     const [{ error, history }] = letters.values;
@@ -151,13 +157,15 @@ export const promises = {
       });
       let results = 0;
       await new Promise((resolve, reject) =>
-        pool.solve(harmless).subscribe({
-          next() {
-            if (++results === 1) throw new RangeError('of the handler');
-          },
-          error: reject,
-          complete: resolve,
-        }),
+        pullFrom(harmless)
+          .pipe(solveWith(pool))
+          .subscribe({
+            next() {
+              if (++results === 1) throw new RangeError('of the handler');
+            },
+            error: reject,
+            complete: resolve,
+          }),
       );
       assert.equal((await reported).message, 'of the handler');
       config.onUnhandledError = null;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { pullFrom, solveWith } from 'rearguard';
 import { all, gate, sharedCells, status, withPool, withSharedPool } from '../support.mjs';
 
 const echo = (value) => ({ do: 'echo', value });
@@ -8,15 +9,15 @@ export const promises = {
   'with ordered, results come in the order of their tasks': () =>
     withSharedPool(async (pool) => {
       const tasks = [30, 1, 10, 1, 1].map((ms, value) => ({ do: 'sleep', ms, value }));
-      assert.deepEqual(await all(pool.solve(tasks, { ordered: true })), [0, 1, 2, 3, 4]);
+      assert.deepEqual(await all(pullFrom(tasks).pipe(solveWith(pool, { ordered: true }))), [0, 1, 2, 3, 4]);
     }),
 
   'without ordered, a result does not wait for an earlier task': () =>
     withSharedPool(async (pool) => {
       const slow = gate();
       const results = [];
-      await pool
-        .solve([{ do: 'holdWithoutBlocking', gate: slow.cells, value: 'slow' }, echo('quick')])
+      await pullFrom([{ do: 'holdWithoutBlocking', gate: slow.cells, value: 'slow' }, echo('quick')])
+        .pipe(solveWith(pool))
         .forEach((result) => {
           results.push(result);
           slow.open();
@@ -28,13 +29,15 @@ export const promises = {
     withSharedPool(async (pool) => {
       const cells = sharedCells(2);
       const tasks = Array.from({ length: 10 }, () => ({ do: 'together', cells }));
-      assert.deepEqual(await all(pool.solve(tasks, { key: () => 'one' })), Array(10).fill(1));
+      assert.deepEqual(await all(pullFrom(tasks).pipe(solveWith(pool, { key: () => 'one' }))), Array(10).fill(1));
     }),
 
   'tasks with a higher priority run first': () =>
     withPool({ batch: 1 }, async (pool) => {
       pool.pause();
-      const values = all(pool.solve(['a', 'b', 'c'].map(echo), { priority: ({ value }) => 'acb'.indexOf(value) }));
+      const values = all(
+        pullFrom(['a', 'b', 'c'].map(echo)).pipe(solveWith(pool, { priority: ({ value }) => 'acb'.indexOf(value) })),
+      );
       await status(pool, ({ queued }) => queued === 3);
       pool.resume();
       assert.deepEqual(await values, ['b', 'c', 'a']);
@@ -57,7 +60,7 @@ export const promises = {
         if (name === 'rate') starts.push(performance.now());
       };
       subscribe('rearguard:task:start', heard);
-      assert.equal((await all(pool.solve([1, 2, 3, 4, 5].map(echo)))).length, 5);
+      assert.equal((await all(pullFrom([1, 2, 3, 4, 5].map(echo)).pipe(solveWith(pool)))).length, 5);
       unsubscribe('rearguard:task:start', heard);
       assert.equal(starts.length, 5);
       for (const [i, at] of starts.slice(2).entries()) assert.ok(at - starts[i] >= 49.9, `${at - starts[i]} ms`);
@@ -91,8 +94,8 @@ export const promises = {
       function* endless() {
         for (;;) yield echo('endless');
       }
-      const first = pool.solve(endless).subscribe();
-      assert.equal((await all(pool.solve(Array(20).fill(echo('second'))))).length, 20);
+      const first = pullFrom(endless).pipe(solveWith(pool)).subscribe();
+      assert.equal((await all(pullFrom(Array(20).fill(echo('second'))).pipe(solveWith(pool)))).length, 20);
       first.unsubscribe();
     }),
 
@@ -106,7 +109,9 @@ export const promises = {
         await both;
         return result;
       };
-      const results$ = pool.solve([1, 2].map(echo), { processResult, processConcurrency: 2, ordered: true });
+      const results$ = pullFrom([1, 2].map(echo)).pipe(
+        solveWith(pool, { processResult, processConcurrency: 2, ordered: true }),
+      );
       assert.deepEqual(await all(results$), [1, 2]);
     }),
 };

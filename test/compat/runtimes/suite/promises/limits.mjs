@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { TaskTimeoutError } from 'rearguard';
+import { pullFrom, solveWith, TaskTimeoutError } from 'rearguard';
 import { take } from 'rxjs';
 import { all, collector, errorOf, gate, status, withPool, withSharedPool } from '../support.mjs';
 
@@ -12,7 +12,7 @@ export const promises = {
       const tasks = [echo(1), { do: 'endless' }, echo(2)];
       // On a busy machine even an echo may take long.
       const timeout = (task) => (task.do === 'echo' ? 60_000 : 250);
-      assert.deepEqual(await all(pool.solve(tasks, { timeout, deadLetters: letters })), [1, 2]);
+      assert.deepEqual(await all(pullFrom(tasks).pipe(solveWith(pool, { timeout, deadLetters: letters }))), [1, 2]);
       const [{ error }] = letters.values;
       assert.ok(error instanceof TaskTimeoutError);
       assert.deepEqual([error.timeout, error.task.do], [250, 'endless']);
@@ -30,7 +30,7 @@ export const promises = {
   'a generator ends between two steps at its time limit, and keeps its worker': () =>
     withPool({ gracePeriod: 60_000 }, async (pool) => {
       const letters = collector();
-      await all(pool.solve([{ do: 'plod', ms: 150 }], { timeout: 500, deadLetters: letters }));
+      await all(pullFrom([{ do: 'plod', ms: 150 }]).pipe(solveWith(pool, { timeout: 500, deadLetters: letters })));
       assert.ok(letters.values[0].error instanceof TaskTimeoutError);
       assert.equal(await pool.run(echo(1)), 1);
       assert.equal((await status(pool)).lostWorkers, 0);
@@ -84,7 +84,7 @@ export const promises = {
         return [echo(1)];
       };
       assert.equal((await errorOf(pool.run(echo(1), { signal }))).message, 'too late');
-      assert.equal((await errorOf(all(pool.solve(scheduler, { signal })))).message, 'too late');
+      assert.equal((await errorOf(all(pullFrom(scheduler).pipe(solveWith(pool, { signal }))))).message, 'too late');
       assert.equal(wasRead, false);
     }),
 
@@ -98,7 +98,7 @@ export const promises = {
     withPool({}, async (pool) => {
       const [running, heard] = [gate(), gate()];
       const task = { do: 'waitForAbort', gate: running.cells, heard: heard.cells };
-      const stream = pool.solve([task, task]).subscribe();
+      const stream = pullFrom([task, task]).pipe(solveWith(pool)).subscribe();
       await running.arrived(1);
       stream.unsubscribe();
       await heard.arrived(1);
@@ -112,7 +112,7 @@ export const promises = {
       function* endless() {
         for (;;) yield echo(1);
       }
-      assert.deepEqual(await all(pool.solve(endless).pipe(take(3))), [1, 1, 1]);
+      assert.deepEqual(await all(pullFrom(endless).pipe(solveWith(pool), take(3))), [1, 1, 1]);
     }),
 
   'a cancelled task that does not stop loses its worker after stopTimeout': () =>

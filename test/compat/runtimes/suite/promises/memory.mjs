@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { WorkerLostError } from 'rearguard';
+import { pullFrom, solveWith, WorkerLostError } from 'rearguard';
 import { all, collector, errorOf, status, withPool } from '../support.mjs';
 
 const isNode = !process.versions.bun && !process.versions.deno;
@@ -21,7 +21,7 @@ export const promises = {
       const first = await pool.run({ do: 'facts' });
       // More than the heap of any worker at its start, so the first answers lead to a replacement.
       await status(pool, ({ workers }) => workers.every(({ id }) => id > first.workerId));
-      assert.equal((await all(pool.solve([echo(1)])))[0], 1);
+      assert.equal((await all(pullFrom([echo(1)]).pipe(solveWith(pool))))[0], 1);
       assert.equal((await status(pool)).lostWorkers, 0);
     }),
 
@@ -35,7 +35,7 @@ export const promises = {
     const letters = collector();
     const tasks = [echo(1), { do: 'outgrow', by: 'a map' }, echo(2), { do: 'outgrow', by: 'lists' }, echo(3)];
     const results = await withPool({ resourceLimits }, (pool) =>
-      all(pool.solve(tasks, { maxCrashes: 1, deadLetters: letters })),
+      all(pullFrom(tasks).pipe(solveWith(pool, { maxCrashes: 1, deadLetters: letters }))),
     );
     assert.deepEqual(results.sort(), [1, 2, 3]);
     assert.equal(letters.values.length, 2);

@@ -1,7 +1,16 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { threadId } from 'node:worker_threads';
-import { fromDemand, fromThread, OptionError, OverflowError, SourceError, workerPool } from 'rearguard';
+import {
+  fromDemand,
+  fromThread,
+  OptionError,
+  OverflowError,
+  pullFrom,
+  SourceError,
+  solveWith,
+  workerPool,
+} from 'rearguard';
 import { concatMap, from, Observable, Subject, take } from 'rxjs';
 import { all, collector, deeds, errorOf, gate, status, withPool, withSharedPool } from '../support.mjs';
 
@@ -12,7 +21,7 @@ const twoCells = () => new Int32Array(new SharedArrayBuffer(8));
 
 /** Solves all tasks of a scheduler, in order. */
 const solved = (scheduler, options) =>
-  withSharedPool((pool) => all(pool.solve(scheduler, { ordered: true, ...options })));
+  withSharedPool((pool) => all(pullFrom(scheduler).pipe(solveWith(pool, { ordered: true, ...options }))));
 
 /** A generator that counts what is taken from it, and how often it is closed. */
 function counted(task, to = Number.POSITIVE_INFINITY) {
@@ -62,7 +71,7 @@ export const promises = {
     withPool({ size: 2, queueCapacity: 3 }, async (pool) => {
       const full = gate();
       const { counts, scheduler } = counted({ do: 'hold', gate: full.cells });
-      const stream = pool.solve(scheduler).subscribe();
+      const stream = pullFrom(scheduler).pipe(solveWith(pool)).subscribe();
       await full.arrived(2);
       await status(pool, ({ queued, inFlight }) => queued + inFlight === 5);
       assert.equal(counts.pulled, 5);
@@ -76,13 +85,15 @@ export const promises = {
       let mostAhead = 0;
       const { counts, scheduler } = counted(echo(1), 100);
       const results = await all(
-        pool.solve(scheduler, {
-          resultCapacity: 4,
-          async processResult() {
-            await new Promise((resolve) => setImmediate(resolve));
-            mostAhead = Math.max(mostAhead, counts.pulled - consumed++);
-          },
-        }),
+        pullFrom(scheduler).pipe(
+          solveWith(pool, {
+            resultCapacity: 4,
+            async processResult() {
+              await new Promise((resolve) => setImmediate(resolve));
+              mostAhead = Math.max(mostAhead, counts.pulled - consumed++);
+            },
+          }),
+        ),
       );
       assert.equal(results.length, 100);
       assert.ok(mostAhead <= 4 + 2 + 1, `${mostAhead} tasks were pulled ahead of the consumer`);
@@ -91,11 +102,11 @@ export const promises = {
   'a scheduler is closed exactly once: at its end, after unsubscribing, and after an error': () =>
     withSharedPool(async (pool) => {
       const finished = counted(echo(1), 3);
-      await all(pool.solve(finished.scheduler));
+      await all(pullFrom(finished.scheduler).pipe(solveWith(pool)));
       const left = counted(echo(1));
-      await all(pool.solve(left.scheduler).pipe(take(2)));
+      await all(pullFrom(left.scheduler).pipe(solveWith(pool), take(2)));
       const failed = counted({ do: 'throw' });
-      await errorOf(all(pool.solve(failed.scheduler)));
+      await errorOf(all(pullFrom(failed.scheduler).pipe(solveWith(pool))));
       assert.deepEqual(
         [finished, left, failed].map(({ counts }) => counts.closed),
         [1, 1, 1],
@@ -109,7 +120,11 @@ export const promises = {
         yield* tasks;
         throw new RangeError('the list is torn');
       }
-      const error = await errorOf(pool.solve(torn, { ordered: true }).forEach(results.next));
+      const error = await errorOf(
+        pullFrom(torn)
+          .pipe(solveWith(pool, { ordered: true }))
+          .forEach(results.next),
+      );
       assert.ok(error instanceof SourceError);
       assert.ok(error.cause instanceof RangeError);
       assert.deepEqual(results.values, [1, 2, 3]);
@@ -119,7 +134,7 @@ export const promises = {
     withPool({ queueCapacity: 1 }, async (pool) => {
       const fast$ = new Subject();
       const results = collector();
-      const stream$ = pool.solve(fast$, { overflow: { strategy: 'error', limit: 5 } });
+      const stream$ = fast$.pipe(solveWith(pool, { overflow: { strategy: 'error', limit: 5 } }));
       const end = errorOf(stream$.forEach(results.next));
       for (let n = 0; n < 50; n++) fast$.next(echo(n));
       const error = await end;
@@ -131,7 +146,7 @@ export const promises = {
   'with drop-oldest only the newest values wait, and the others are counted': () =>
     withPool({ queueCapacity: 1 }, async (pool) => {
       const fast$ = new Subject();
-      const results = all(pool.solve(fast$, { overflow: { strategy: 'drop-oldest', limit: 3 } }));
+      const results = all(fast$.pipe(solveWith(pool, { overflow: { strategy: 'drop-oldest', limit: 3 } })));
       for (let n = 0; n < 50; n++) fast$.next(echo(n));
       fast$.complete();
       assert.deepEqual(await results, [0, 47, 48, 49]);
@@ -153,16 +168,18 @@ export const promises = {
           take(20),
         ),
       );
-      await pool.solve(rows).forEach(() => {
-        settled++;
-      });
+      await pullFrom(rows)
+        .pipe(solveWith(pool))
+        .forEach(() => {
+          settled++;
+        });
       assert.equal(settled, 20);
       assert.ok(mostAhead <= 3, `${mostAhead} tasks were asked for ahead of the results`);
     }),
 
   'a text is no scheduler, and is refused at once': () =>
     withSharedPool((pool) => {
-      assert.throws(() => pool.solve('abc'), OptionError);
+      assert.throws(() => pullFrom('abc').pipe(solveWith(pool)), OptionError);
     }),
 
   'a run can be repeated if its scheduler can, or else it ends with a SourceError': async () => {
@@ -187,7 +204,7 @@ export const promises = {
   'a scheduler in its own thread is closed when nobody needs its tasks': () =>
     withPool({ queueCapacity: 4 }, async (pool) => {
       const cells = twoCells();
-      const some$ = pool.solve(fromThread(inThread, { cells, to: 1e9 })).pipe(take(3));
+      const some$ = pullFrom(fromThread(inThread, { cells, to: 1e9 })).pipe(solveWith(pool), take(3));
       assert.equal((await all(some$)).length, 3);
       await pool.close();
       assert.equal(cells[1], 1);
@@ -197,7 +214,7 @@ export const promises = {
     withSharedPool(async (pool) => {
       const results = collector();
       const torn = fromThread(inThread, { cells: twoCells(), to: 3, failing: true });
-      const error = await errorOf(pool.solve(torn).forEach(results.next));
+      const error = await errorOf(pullFrom(torn).pipe(solveWith(pool)).forEach(results.next));
       assert.ok(error instanceof SourceError);
       assert.ok(error.cause instanceof RangeError);
       assert.equal(error.cause.message, 'the list is torn');

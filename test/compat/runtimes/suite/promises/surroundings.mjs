@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createRequire } from 'node:module';
-import { workerPool } from 'rearguard';
+import { pullFrom, solveWith, workerPool } from 'rearguard';
 import { all, deeds, errorOf, status, withPool, withSharedPool } from '../support.mjs';
 
 const require = createRequire(import.meta.url);
@@ -54,8 +54,8 @@ export const promises = {
           stores.scheduler = context.getStore();
           yield echo(1);
         }
-        return pool
-          .solve(tasks)
+        return pullFrom(tasks)
+          .pipe(solveWith(pool))
           .forEach(() => {
             stores.next = context.getStore();
           })

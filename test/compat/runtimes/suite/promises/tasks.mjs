@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Duplex, Readable } from 'node:stream';
 import { threadId } from 'node:worker_threads';
-import { createPool, OptionError, PoolClosedError, QueueFullError, solveWith, workerPool } from 'rearguard';
+import { createPool, OptionError, PoolClosedError, pullFrom, QueueFullError, solveWith, workerPool } from 'rearguard';
 import { filter, firstValueFrom, from, lastValueFrom, toArray } from 'rxjs';
 import { all, deeds, errorOf, gate, isolation, status, withPool, withSharedPool } from '../support.mjs';
 
@@ -37,7 +37,7 @@ export const promises = {
 
   'a stream has a result for each task, and then completes': () =>
     withSharedPool(async (pool) => {
-      const results = await all(pool.solve(numbers.map(echo)));
+      const results = await all(pullFrom(numbers.map(echo)).pipe(solveWith(pool)));
       assert.deepEqual(
         results.sort((a, b) => a - b),
         numbers,
@@ -47,12 +47,12 @@ export const promises = {
   'undefined, null, false, zero and an empty text are results like any other': () =>
     withSharedPool(async (pool) => {
       const values = [undefined, null, false, 0, ''];
-      assert.deepEqual(await all(pool.solve(values.map(echo), { ordered: true })), values);
+      assert.deepEqual(await all(pullFrom(values.map(echo)).pipe(solveWith(pool, { ordered: true }))), values);
     }),
 
   'a stream without tasks completes': () =>
     withSharedPool(async (pool) => {
-      assert.deepEqual(await all(pool.solve([])), []);
+      assert.deepEqual(await all(pullFrom([]).pipe(solveWith(pool))), []);
     }),
 
   'workerPool starts nothing before someone subscribes': async () => {
@@ -125,7 +125,7 @@ export const promises = {
         }
       }
       const taken = [];
-      for await (const result of pool.iterate(tasks, { resultCapacity: 4 })) {
+      for await (const result of pullFrom(tasks).pipe(solveWith(pool, { resultCapacity: 4 }))) {
         taken.push(result);
         if (taken.length === 10) break;
       }
@@ -171,15 +171,17 @@ export const promises = {
     withSharedPool(async (pool) => {
       let running = 0;
       let most = 0;
-      const saved$ = pool.solve([1, 2, 3, 4].map(echo), {
-        ordered: true,
-        async processResult(result) {
-          most = Math.max(most, ++running);
-          await new Promise((resolve) => setImmediate(resolve));
-          running--;
-          return `saved ${result}`;
-        },
-      });
+      const saved$ = pullFrom([1, 2, 3, 4].map(echo)).pipe(
+        solveWith(pool, {
+          ordered: true,
+          async processResult(result) {
+            most = Math.max(most, ++running);
+            await new Promise((resolve) => setImmediate(resolve));
+            running--;
+            return `saved ${result}`;
+          },
+        }),
+      );
       assert.deepEqual(await all(saved$), ['saved 1', 'saved 2', 'saved 3', 'saved 4']);
       assert.equal(most, 1);
     }),
@@ -223,6 +225,6 @@ export const promises = {
     withPool({}, async (pool) => {
       await pool.close();
       assert.ok((await errorOf(pool.run(echo(1)))) instanceof PoolClosedError);
-      assert.ok((await errorOf(all(pool.solve([echo(1)])))) instanceof PoolClosedError);
+      assert.ok((await errorOf(all(pullFrom([echo(1)]).pipe(solveWith(pool))))) instanceof PoolClosedError);
     }),
 };

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { pullFrom, solveWith } from 'rearguard';
 import { all, errorOf, withPool, withSharedPool } from '../support.mjs';
 
 const echo = (value) => ({ do: 'echo', value });
@@ -49,7 +50,9 @@ export const promises = {
   'transferList moves the buffers of a stream': () =>
     withSharedPool(async (pool) => {
       const tasks = [1, 2, 3].map((n) => ({ do: 'invert', bytes: new Uint8Array(LARGE).fill(n) }));
-      const results$ = pool.solve(tasks, { ordered: true, transferList: ({ bytes }) => [bytes.buffer] });
+      const results$ = pullFrom(tasks).pipe(
+        solveWith(pool, { ordered: true, transferList: ({ bytes }) => [bytes.buffer] }),
+      );
       assert.deepEqual(
         (await all(results$)).map(([n]) => n),
         [254, 253, 252],

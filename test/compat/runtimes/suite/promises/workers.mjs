@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { Worker } from 'node:worker_threads';
-import { createPool, OptionError, SpawnError, workerPool } from 'rearguard';
+import { createPool, OptionError, pullFrom, SpawnError, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { take, toArray } from 'rxjs';
 import { read } from '../../../../fixtures/shared-cells.mjs';
@@ -163,23 +163,31 @@ export const promises = {
 
   'a solver adds tasks, and the stream ends after the last of them': () =>
     withSharedPool(async (pool) => {
-      const depths = await all(pool.solve([{ do: 'tree', depth: 4 }]));
+      const depths = await all(pullFrom([{ do: 'tree', depth: 4 }]).pipe(solveWith(pool)));
       assert.equal(depths.length, 31);
     }),
 
   'a generator and an async generator give several results': () =>
     withSharedPool(async (pool) => {
       const tasks = ['count', 'countSlowly'].map((name) => ({ do: name, to: 3 }));
-      assert.deepEqual(await all(pool.solve(tasks, { ordered: true })), [1, 2, 3, 1, 2, 3]);
+      assert.deepEqual(await all(pullFrom(tasks).pipe(solveWith(pool, { ordered: true }))), [1, 2, 3, 1, 2, 3]);
     }),
 
   'an Observable gives several results': () =>
-    withPool({}, async (pool) => assert.deepEqual(await all(pool.solve([3])), [1, 2, 3]), file('observable.mjs')),
+    withPool(
+      {},
+      async (pool) => assert.deepEqual(await all(pullFrom([3]).pipe(solveWith(pool))), [1, 2, 3]),
+      file('observable.mjs'),
+    ),
 
   'a generator that is no longer needed is closed, and its worker stays': () =>
     withSharedPool(async (pool) => {
       const closed = gate();
-      const some$ = pool.solve([{ do: 'countUntilClosed', closed: closed.cells }]).pipe(take(5), toArray());
+      const some$ = pullFrom([{ do: 'countUntilClosed', closed: closed.cells }]).pipe(
+        solveWith(pool),
+        take(5),
+        toArray(),
+      );
       assert.deepEqual(await all(some$), [[1, 2, 3, 4, 5]]);
       await closed.arrived(1);
       assert.equal(await pool.run({ do: 'double', value: 2 }), 4);

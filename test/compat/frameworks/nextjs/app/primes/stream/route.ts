@@ -1,4 +1,5 @@
 import * as web from 'node:stream/web';
+import { pullFrom, solveWith } from 'rearguard';
 import { pool } from '../pool';
 
 function* limits() {
@@ -7,10 +8,14 @@ function* limits() {
 
 /** Sends a line for each result, as fast as the client reads, until it disconnects. */
 export function GET() {
-  const lines = pool.iterate(limits, {
-    ordered: true,
-    processResult: (primes, limit) => `${primes} primes below ${limit}\n`,
-  });
+  const lines = pullFrom(
+    pullFrom(limits).pipe(
+      solveWith(pool, {
+        ordered: true,
+        processResult: (primes, limit) => `${primes} primes below ${limit}\n`,
+      }),
+    ),
+  );
   // TypeScript's types of the global `ReadableStream` do not have `from` yet.
   const body = web.ReadableStream.from(lines) as ReadableStream<string>;
   return new Response(body.pipeThrough(new TextEncoderStream()));
