@@ -60,6 +60,8 @@ export async function dial(
         const nc = await connectWithoutLeaks({
           name,
           ...DEFAULTS,
+          // The client would capture two stack traces for each request, which is half the CPU time of a publisher.
+          noAsyncTraces: true,
           ...loginIn(options),
           ...own,
           ...tls,
