@@ -44,7 +44,7 @@ function startFeed(pool, stream, name, ledger) {
     const options = {
       maxCrashes,
       timeout,
-      retry: { attempts: errors, delay },
+      retry: { count: errors - 1, delay },
       signal: cancel?.how === 'signal' ? controller.signal : undefined,
     };
     const observer = {

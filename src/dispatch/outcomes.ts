@@ -10,6 +10,7 @@ import type { LeaseId, Task } from '../base/types/task.js';
 import type { Loss } from '../workers/link/link.js';
 import { recordRunTime } from './batching.js';
 import type { DispatchState } from './dispatch-state.js';
+import { retryOrFail } from './retries.js';
 import { useCredit } from './streaming-results.js';
 import { taskError, workerLostError } from './task-errors.js';
 import {
@@ -20,14 +21,12 @@ import {
   endLease,
   enqueueChildren,
   fail,
-  failUnlessSignalled,
+  failStream,
   failWithoutRetry,
+  park,
   recordFailure,
   reportRetry,
   requeue,
-  retry,
-  settleCancelled,
-  settleReturned,
   succeed,
 } from './task-lifecycle.js';
 import type { TaskStream } from './task-stream.js';
@@ -176,34 +175,6 @@ function decodeThrown({ serializer }: DispatchState, encoded: EncodedError): unk
   }
 }
 
-/** Asks the retry rule about an attempt that has ended in `thrown`. */
-export function retryOrFail(state: DispatchState, task: Task, error: Error, thrown: unknown, runTime: number): void {
-  const stream = state.streamOf(task);
-  let delay: number | undefined;
-  try {
-    delay = stream.handlers.retryAfter(task, thrown);
-  } catch (ruleError) {
-    return failStream(state, task, ruleError);
-  }
-  recordFailure(state, task, error, runTime);
-  // Only this pool knows which results of a streaming task were already delivered.
-  if (!task.streamed && stream.handlers.source.broker?.redeliver(task.value, task.attempts, delay, thrown)) {
-    stream.counters.retried++;
-    reportRetry(state, task, delay ?? 0);
-    return settleReturned(state, stream, [task]);
-  }
-  if (delay === undefined || !stream.canRerun(task)) return failUnlessSignalled(state, task);
-  stream.counters.retried++;
-  retry(state, task, delay);
-}
-
-/** Ends a stream because one of its options has thrown for a task. */
-function failStream(state: DispatchState, task: Task, error: unknown): void {
-  const stream = state.streamOf(task);
-  state.effects.push(() => stream.handlers.fatal(error));
-  settleCancelled(state, stream, [task], error);
-}
-
 /** Handles a `RetryAfterError`. It does not count as an attempt, and holds back all tasks with the same key. */
 function backOff(state: DispatchState, task: Task, cause: unknown, ms: number, runTime: number): void {
   const stream = state.streamOf(task);
@@ -214,7 +185,8 @@ function backOff(state: DispatchState, task: Task, cause: unknown, ms: number, r
     for (const worker of state.workers) if (worker.tasks.some(hasSameKey)) revoke(state, worker, worker.load);
   }
   if (!stream.canRerun(task)) return failWithoutRetry(state, task, cause, runTime);
-  retry(state, task, delay, {
+  park(state, task, 'retry', delay);
+  reportRetry(state, task, delay, {
     attempt: task.attempts + 1,
     error: taskError(task, cause),
     workerId: task.worker,

@@ -1,22 +1,51 @@
+import { from, noop, Observable, type ObservableInput, throwError } from 'rxjs';
+import { captureContext } from '#platform';
 import { describeValue } from '../base/errors/describe-value.js';
 import { OptionError } from '../base/errors/error-classes.js';
+import { isThenable } from '../base/interop/is-thenable.js';
 import type { Retry } from '../base/types/pool-options.js';
 import type { Task } from '../base/types/task.js';
-import { isDuration } from '../platform/option-rules.js';
+import { isDuration, LONGEST_MS } from '../platform/option-rules.js';
+import type { RetryDelay } from './types.js';
 
 /**
- * Returns the milliseconds until the next attempt of a task whose present attempt ended in `thrown`, or undefined if
- * there is none.
- * Attempts that ended with the loss of their worker do not count.
+ * Returns what the next attempt of a task waits for after the current one has ended in `thrown`, or undefined if the
+ * task is not retried. Attempts that ended with the loss of their worker do not count.
  *
- * @throws what `when` or `delay` throw, and an OptionError if `delay` returns no valid duration
+ * @throws what `shouldRetry` throws, and an OptionError if `delay` returns an invalid value
  */
-export function retryAfter<T>(rule: Retry<T> | undefined, task: Task, thrown: unknown): number | undefined {
-  if (!rule || task.attempts + 1 - task.losses >= rule.attempts) return undefined;
-  if (rule.when && !rule.when(thrown, task.value as T)) return undefined;
-  const { delay = 0 } = rule;
+export function retryAfter<T>(rule: Retry<T> | undefined, task: Task, thrown: unknown): RetryDelay | undefined {
+  if (!rule) return undefined;
+  const { count = Infinity, delay = 0, shouldRetry } = rule;
+  const retryCount = task.attempts + 1 - task.losses;
+  if (retryCount > count || (shouldRetry && !shouldRetry(thrown, task.value as T))) return undefined;
   if (typeof delay === 'number') return delay;
-  const ms = delay(task.attempts + 1, thrown);
-  if (isDuration(ms)) return ms;
-  throw new OptionError('retry.delay', ms, `retry.delay must return milliseconds from 0: got ${describeValue(ms)}`);
+  let returned: unknown;
+  try {
+    returned = delay(thrown, retryCount);
+  } catch (error) {
+    return throwError(() => error);
+  }
+  return isDuration(returned) ? returned : toNotifier(returned);
 }
+
+function toNotifier(input: unknown): Observable<unknown> {
+  // RxJS would iterate over a string such as '1s', and so retry immediately.
+  if (typeof input === 'string') throw invalidDelay(input);
+  // A task that is cancelled before the subscription must not leave an unhandled rejection.
+  if (isThenable(input)) Promise.resolve(input).catch(noop);
+  const inContext = captureContext();
+  try {
+    const notifier$ = from(input as ObservableInput<unknown>);
+    return new Observable((subscriber) => inContext(() => notifier$.subscribe(subscriber)));
+  } catch {
+    throw invalidDelay(input);
+  }
+}
+
+const invalidDelay = (returned: unknown): OptionError =>
+  new OptionError(
+    'retry.delay',
+    returned,
+    `retry.delay must return an Observable, a promise, or milliseconds from 0 to ${LONGEST_MS}: got ${describeValue(returned)}`,
+  );

@@ -13,6 +13,9 @@ import { type ParkReason, releasePayload, type TaskStream } from './task-stream.
 import type { CallSettings } from './types.js';
 import type { AbandonedLease, WorkerLeases } from './worker-leases.js';
 
+/** A task that is retried indefinitely keeps only this many of its failures. */
+const MAX_HISTORY = 100;
+
 function createTask(state: DispatchState, stream: TaskStream, value: unknown, marks?: Marks, parent?: Task): Task {
   const { counters, config } = stream;
   // The children of a call inherit its limits.
@@ -116,8 +119,8 @@ export function restore(state: DispatchState, stream: TaskStream, { values, resu
   }
   const first = tasks[0] as Task;
   if (history) {
-    first.attempts = history.length;
     first.history = history;
+    first.attempts = lastFailure(first).attempt;
     fail(state, first);
   } else if (results.length === tasks.length) succeed(state, stream, tasks, results, times, stream.resultBytes);
   else {
@@ -134,10 +137,11 @@ export function park(state: DispatchState, task: Task, reason: ParkReason, ms?: 
   if (reason === 'delay') stream.delayed++;
 }
 
-function removeParked(state: DispatchState, stream: TaskStream, task: Task): ParkReason | undefined {
+export function removeParked(state: DispatchState, stream: TaskStream, task: Task): ParkReason | undefined {
   const parked = stream.parked.get(task);
   stream.parked.delete(task);
   state.timers.cancel(parked?.timer);
+  if (parked?.onRemoved) state.effects.push(parked.onRemoved);
   if (parked?.reason === 'delay') stream.delayed--;
   return parked?.reason;
 }
@@ -270,24 +274,18 @@ export function recordFailure(
     worker.isHealthy = false;
   }
   releasePayload(task);
-  task.history = [...(task.history ?? []), { attempt: ++task.attempts, error, workerId, runTime }];
+  task.history = [
+    ...(task.history?.slice(1 - MAX_HISTORY) ?? []),
+    { attempt: ++task.attempts, error, workerId, runTime },
+  ];
 }
 
-const lastFailure = ({ history }: Task): FailedAttempt => history?.at(-1) as FailedAttempt;
-
-/** Runs a task again after `ms`. */
-export function retry(state: DispatchState, task: Task, ms: number, failure: FailedAttempt = lastFailure(task)): void {
-  const stream = state.streamOf(task);
-  park(state, task, 'retry', ms);
-  // The timer is due in the next round at the earliest, so observers hear of the failure before the next attempt.
-  reportRetry(state, task, ms, failure);
-  if (ms === 0) state.effects.push(() => state.touch(stream));
-}
+export const lastFailure = ({ history }: Task): FailedAttempt => history?.at(-1) as FailedAttempt;
 
 export function reportRetry(
   state: DispatchState,
   task: Task,
-  ms: number,
+  ms: number | undefined,
   failure: FailedAttempt = lastFailure(task),
 ): void {
   state.effects.push(() => {
@@ -295,12 +293,12 @@ export function reportRetry(
   });
 }
 
-/** Settles a task with its last recorded failure. */
-export function fail(state: DispatchState, task: Task): void {
+/** Settles a task with its last recorded failure. `observed` is what the observers are told. */
+export function fail(state: DispatchState, task: Task, observed: FailedAttempt = lastFailure(task)): void {
   const stream = state.touch(state.streamOf(task));
   stream.settle([task], 'failed');
   state.effects.push(() => {
-    for (const observer of state.observers.all) observer.failed?.(task, lastFailure(task), state.now);
+    for (const observer of state.observers.all) observer.failed?.(task, observed, state.now);
     stream.handlers.fail(task, lastFailure(task));
   });
 }
@@ -311,17 +309,24 @@ export function failWithoutRetry(state: DispatchState, task: Task, cause: unknow
 }
 
 /** Like `fail`, but cancels the task instead if a process signal turns out to be the cause. See `drainOnSignals`. */
-export function failUnlessSignalled(state: DispatchState, task: Task): void {
+export function failUnlessSignalled(state: DispatchState, task: Task, observed?: FailedAttempt): void {
   const stream = state.streamOf(task);
   const doubt = stream.handlers.keepsFailures && state.observers.doubter?.doubt;
-  if (!doubt) return fail(state, task);
+  if (!doubt) return fail(state, task, observed);
   const decide = (reason: Error | undefined): void => {
     if (!removeParked(state, stream, task)) return;
     if (reason) settleCancelled(state, stream, [task], reason);
-    else fail(state, task);
+    else fail(state, task, observed);
   };
   park(state, task, 'signal');
   state.effects.push(() => doubt(lastFailure(task).error, (reason) => state.post(() => decide(reason))));
+}
+
+/** Ends a stream because one of its options has thrown for a task. */
+export function failStream(state: DispatchState, task: Task, error: unknown): void {
+  const stream = state.streamOf(task);
+  state.effects.push(() => stream.handlers.fatal(error));
+  settleCancelled(state, stream, [task], error);
 }
 
 /** Cancels unsettled tasks, wherever they are. */

@@ -17,6 +17,13 @@ import type { StreamConfig, StreamHandlers, TaskCounters } from './types.js';
  */
 export type ParkReason = 'delay' | 'retry' | 'key' | 'worker' | 'signal';
 
+interface Parked {
+  readonly reason: ParkReason;
+  readonly timer: Timer | undefined;
+  /** Unsubscribes from the notifier of a retry. */
+  readonly onRemoved?: () => void;
+}
+
 /** Time constant of the completion rate, in ms. */
 const RATE_WINDOW_MS = 500;
 
@@ -47,7 +54,7 @@ export class TaskStream {
   received = 0;
   readonly queue: TaskQueue;
   lastQueuedAt = 0;
-  readonly parked: Map<Task, { readonly reason: ParkReason; readonly timer: Timer | undefined }> = new Map();
+  readonly parked: Map<Task, Parked> = new Map();
   /** Number of tasks that are parked for their `delay`. Users see them as queued. */
   delayed = 0;
   inFlight = 0;

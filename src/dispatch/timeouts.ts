@@ -5,7 +5,7 @@ import type { LeaseId, Task } from '../base/types/task.js';
 import { fairClock, wallClock } from '../platform/clocks.js';
 import { DEFAULT_GRACE_MS } from '../platform/default-timeouts.js';
 import type { DispatchState } from './dispatch-state.js';
-import { retryOrFail } from './outcomes.js';
+import { retryOrFail } from './retries.js';
 import { timeoutError } from './task-errors.js';
 import { abort } from './task-lifecycle.js';
 import { TimerQueue } from './timer-queue.js';

@@ -1,4 +1,4 @@
-import type { SchedulerLike } from 'rxjs';
+import type { Observable, SchedulerLike } from 'rxjs';
 import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
 import type { RunningLease } from '../base/protocol/shared-lease-state.js';
 import type { Revoked } from '../base/protocol/task-claims.js';
@@ -90,8 +90,8 @@ export interface StreamHandlers extends TaskSink {
   readonly keepsFailures?: boolean | undefined;
   /** Called for each task of the source. */
   readonly onQueued?: ((task: Task) => void) | undefined;
-  /** Returns the delay in ms before the next attempt, or undefined for none. If it throws, the stream fails. */
-  retryAfter(task: Task, thrown: unknown): number | undefined;
+  /** Returns the delay before the next attempt, or undefined for none. If it throws, the stream fails. */
+  retryAfter(task: Task, thrown: unknown): RetryDelay | undefined;
   /** If it throws, the stream fails. */
   readonly progress?: ((task: Task, value: unknown) => void) | undefined;
   /** The input has ended, and every task is settled. */
@@ -112,3 +112,6 @@ export interface CallSettings {
 }
 
 export type TaskCounters = Record<'pulled' | 'enqueued' | 'done' | 'failed' | 'cancelled' | 'retried', number>;
+
+/** Milliseconds until the next attempt, or a notifier whose first value starts it. */
+export type RetryDelay = number | Observable<unknown>;

@@ -13,7 +13,7 @@ import type { StreamId, Task, WorkerId } from '../base/types/task.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observer-hub.js';
 import { retryAfter } from '../dispatch/retry-policy.js';
-import type { StreamHandlers } from '../dispatch/types.js';
+import type { RetryDelay, StreamHandlers } from '../dispatch/types.js';
 import type { TimeSlicer } from '../platform/platform-types.js';
 import { EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
 import { type Caller, rejectCaller } from './caller-stack.js';
@@ -265,7 +265,7 @@ class CallStream implements StreamHandlers {
     else if (from > 0) this.pool.changed();
   }
 
-  retryAfter(task: Task, thrown: unknown): number | undefined {
+  retryAfter(task: Task, thrown: unknown): RetryDelay | undefined {
     const call = this.calls.get(task.index);
     try {
       return call?.inContext?.(() => retryAfter(call.options.retry, task, thrown));

@@ -36,7 +36,7 @@ describe('a signal loses nothing', () => {
 
   it.each([
     ['SIGINT', 130, []],
-    ['SIGHUP', 129, ['--retry', '2']],
+    ['SIGHUP', 129, ['--retry', '1']],
     ['SIGTERM', 143, ['--isolation', 'process']],
   ])('if %s goes to the group of a worker file', async (name, code, options) => {
     const folder = temporaryFolder();

@@ -26,7 +26,7 @@ describeContract((hire) => {
   it('reports outcomes with their facts', async () => {
     const tasks: Job[] = [{ n: 7 }, { n: 8, fault: 'throw' }];
     const facts = { workerId: expect.any(Number), waitTime: expect.any(Number), runTime: expect.any(Number) };
-    expect(await all(outcomesOn(hire().open(), tasks, { retry: { attempts: 2 } }))).toEqual([
+    expect(await all(outcomesOn(hire().open(), tasks, { retry: 1 }))).toEqual([
       { ...facts, status: 'done', value: 7, task: tasks[0], index: 0, attempts: 1 },
       { ...facts, status: 'failed', error: expect.any(TaskError), task: tasks[1], index: 1, attempts: 2 },
     ]);
@@ -36,7 +36,7 @@ describeContract((hire) => {
     const pool = hire().open();
     await expect(pool.run({ n: 0, fault: 'throw' })).rejects.toThrow(TaskError);
     await expect(pool.run({ n: 1, values: 2 })).rejects.toThrow(TaskError);
-    expect(await pool.run({ n: 2, fault: 'throw', times: 1 }, { retry: { attempts: 2 } })).toBe(2);
+    expect(await pool.run({ n: 2, fault: 'throw', times: 1 }, { retry: 1 })).toBe(2);
   });
 
   it('aborts the solver of a cancelled call, and never starts one that waited', async () => {

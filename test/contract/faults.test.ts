@@ -45,9 +45,9 @@ describeContract((hire) => {
     const deadLetters = letterBox();
     const delays: string[] = [];
     const retry = {
-      attempts: 3,
-      when: (_: unknown, { n }: Job) => n !== 2,
-      delay: (attempt: number, error: unknown) => delays.push(`${(error as Error).message} at ${attempt}`),
+      count: 2,
+      shouldRetry: (_: unknown, { n }: Job) => n !== 2,
+      delay: (error: unknown, attempt: number) => delays.push(`${(error as Error).message} at ${attempt}`),
     };
     const tasks: Job[] = [
       { n: 0, fault: 'throw', times: 1, answer: 'context' },
@@ -65,7 +65,7 @@ describeContract((hire) => {
   });
 
   it('gives no worker to a task that waits for its retry', async () => {
-    const pool$ = hire().mission([{ n: 0, fault: 'throw' }, { n: 1 }], { retry: { attempts: 2, delay: 3_600_000 } });
+    const pool$ = hire().mission([{ n: 0, fault: 'throw' }, { n: 1 }], { retry: { count: 1, delay: 3_600_000 } });
     const subscription = pool$.subscribe();
     expect(await until(pool$.status$, ({ done }) => done === 1)).toMatchObject({ waitingRetry: 1, inFlight: 0 });
     subscription.unsubscribe();
@@ -100,7 +100,7 @@ describeContract((hire) => {
   it('aborts a task after its timeout, and ignores its late answer', async () => {
     const crew = hire();
     const deadLetters = letterBox();
-    const options = { timeout: () => 30, gracePeriod: 20_000, retry: { attempts: 2 }, deadLetters };
+    const options = { timeout: () => 30, gracePeriod: 20_000, retry: 1, deadLetters };
     expect(await report(crew.mission(jobs(1, { fault: 'hang' }), options))).toMatchObject({
       results: [],
       status: { lostWorkers: 0 },

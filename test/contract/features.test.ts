@@ -77,9 +77,7 @@ describeContract((hire) => {
 
   it('keeps the order of a key through retries', async () => {
     const crew = hire({ concurrencyPerWorker: 2 });
-    await all(
-      crew.mission(jobs(3, { fault: 'throw', times: 1 }), { key: () => 'one', retry: { attempts: 2, delay: 2 } }),
-    );
+    await all(crew.mission(jobs(3, { fault: 'throw', times: 1 }), { key: () => 'one', retry: { count: 1, delay: 2 } }));
     expect(crew.all('start')).toEqual([0, 0, 1, 1, 2, 2]);
   });
 
@@ -114,7 +112,7 @@ describeContract((hire) => {
 
   it('runs the children of the attempt that succeeds', async () => {
     const parent: Job = { n: 0, fault: 'throw', times: 1, children: [{ n: 1, children: [{ n: 3 }] }, { n: 2 }] };
-    const ended = await report(hire().mission([parent], { retry: { attempts: 2 } }));
+    const ended = await report(hire().mission([parent], { retry: 1 }));
     expect(ended).toMatchObject({ results: range(4), status: { pulled: 1, enqueued: 3 } });
   });
 
@@ -168,7 +166,7 @@ describeContract((hire) => {
   });
 
   it('tells an observer what happens', async () => {
-    const pool$ = hire().mission(jobs(1, { fault: 'throw', times: 1 }), { retry: { attempts: 2 } });
+    const pool$ = hire().mission(jobs(1, { fault: 'throw', times: 1 }), { retry: 1 });
     const expected = ['workerReady', 'started', 'retried', 'started', 'done', 'workerStopped'];
     const events: string[] = [];
     pool$.observe(Object.fromEntries(expected.map((event) => [event, () => events.push(event)])));

@@ -12,7 +12,7 @@ interface Behavior {
   readonly results?: number;
 }
 
-const retry = { attempts: 3 };
+const retry = { count: 2 };
 const tasks = [...Array(200).keys()];
 
 function open(behavior: Behavior, options: PoolOptions) {

@@ -23,7 +23,7 @@ it.each([
 it('are forgotten with a parent that fails, and with each of its attempts', async () => {
   const fails = { do: 'parentThen', children, next: { do: 'throw', message: 'no' } };
   const { results, status } = await mission([{ do: 'inTurn', turns: [fails, fails, parent] }], {
-    retry: { attempts: 3 },
+    retry: 2,
   });
   expect(results.sort()).toEqual(all6);
   expect(status).toMatchObject({ pulled: 1, enqueued: 5, done: 6, retried: 2 });
@@ -32,7 +32,7 @@ it('are forgotten with a parent that fails, and with each of its attempts', asyn
 it('are forgotten with a parent that takes too long', async () => {
   const pool = open({ gracePeriod: 300 });
   const turns = [{ do: 'parentThen', children, next: { do: 'never' } }, parent];
-  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
+  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: 1 }));
   expect(outcomes).toHaveLength(6);
   expect(await closed(pool)).toMatchObject({ pulled: 1, enqueued: 5, done: 6, retried: 1 });
 });

@@ -31,8 +31,8 @@ const then = <V>(work: () => void, value: V): V => {
 /** Places from which the pool calls user code. */
 const places: Record<string, (end: () => void) => Place> = {
   next: (end) => ({ onNext: end }),
-  'retry.when': (end) => ({ retry: { attempts: 3, when: () => then(end, true) } }),
-  'retry.delay': (end) => ({ retry: { attempts: 3, delay: () => then(end, 5) } }),
+  'retry.shouldRetry': (end) => ({ retry: { count: 2, shouldRetry: () => then(end, true) } }),
+  'retry.delay': (end) => ({ retry: { count: 2, delay: () => then(end, 5) } }),
   deadLetters: (end) => ({ deadLetters: { next: end } }),
   processResult: (end) => ({ processResult: (result) => then(end, result) }),
   transferList: (end) => ({ transferList: () => then(end, []) }),

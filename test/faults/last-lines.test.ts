@@ -52,7 +52,7 @@ it('has the lines of each attempt, whether it threw or cost its worker', async (
     { do: 'print', lines: ['second'], next: { do: 'throw', message: 'no' } },
     { do: 'print', lines: ['third'], next: { do: 'exit', code: 1 } },
   ];
-  const limits = { maxCrashes: 2, retry: { attempts: 2 } };
+  const limits = { maxCrashes: 2, retry: 1 };
   expect(await lastLines({ do: 'inTurn', turns }, {}, limits)).toEqual([
     [...LINES.slice(-19), 'no line breakfirst'],
     [...LINES.slice(-19), 'no line breaksecond'],

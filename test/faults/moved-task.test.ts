@@ -11,7 +11,7 @@ const LARGE = 2 ** 17;
 async function failsFirst(first: object, size: number) {
   const bytes = new Uint8Array(size);
   const task = { do: 'inTurn', turns: [first, { do: 'echo', value: 1 }], bytes };
-  const run = await mission([task], { size: 1, transferList: () => [bytes.buffer], retry: { attempts: 2 } });
+  const run = await mission([task], { size: 1, transferList: () => [bytes.buffer], retry: 1 });
   return { ...run, left: bytes.length };
 }
 

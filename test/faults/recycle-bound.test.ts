@@ -37,7 +37,7 @@ it('attempts that fail count, too', async () => {
   const pool = open({ size: 1, recycle: { maxTasks: 1 } });
   const turns = [{ do: 'throw', message: 'not yet' }, { do: 'context' }];
   for (let i = 0; i < 3; i++) {
-    const { workerId } = (await pool.run({ do: 'inTurn', turns }, { retry: { attempts: 2 } })) as { workerId: number };
+    const { workerId } = (await pool.run({ do: 'inTurn', turns }, { retry: 1 })) as { workerId: number };
     seen.push(workerId);
   }
   expect(seen).toEqual([2, 4, 6]);

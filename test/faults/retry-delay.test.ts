@@ -18,7 +18,7 @@ it('does not hold up the others, and counts as unsettled', async () => {
   const values: unknown[] = [];
   const ended = new Promise((resolve) => {
     solveOn(pool, [second, ...echoes(10)], {
-      retry: { attempts: 2, delay: HOUR },
+      retry: { count: 1, delay: HOUR },
       signal: controller.signal,
     }).subscribe({ next: (value) => values.push(value), error: resolve });
   });
@@ -38,7 +38,7 @@ it('is finished by close(), which loses nothing that waits', async () => {
     countUp(waiting.cells, 1);
     return 150;
   };
-  const results = all(solveOn(pool, [...echoes(5), second], { retry: { attempts: 2, delay } }));
+  const results = all(solveOn(pool, [...echoes(5), second], { retry: { count: 1, delay } }));
   await waiting.arrived(1);
   expect(await closed(pool)).toMatchObject({ pulled: 6, done: 6, cancelled: 0, retried: 1 });
   expect(await results).toContain('second');
@@ -47,7 +47,7 @@ it('is finished by close(), which loses nothing that waits', async () => {
 it('is cut short by terminate(), and by a second one too', async () => {
   const pool = open();
   const reason = new Error('enough');
-  const results = expect(all(solveOn(pool, [second], { retry: { attempts: 2, delay: HOUR } }))).rejects.toBe(reason);
+  const results = expect(all(solveOn(pool, [second], { retry: { count: 1, delay: HOUR } }))).rejects.toBe(reason);
   await until(pool.status$, ({ waitingRetry }) => waitingRetry === 1);
   await Promise.all([pool.terminate(reason), pool.terminate(new Error('once more'))]);
   await pool.terminate();
@@ -69,7 +69,7 @@ it('is waited for by drain(), which takes no more from the scheduler', async () 
     worker: anyWorker,
     size: 2,
     queueCapacity: 8,
-    retry: { attempts: 2, delay: 100 },
+    retry: { count: 1, delay: 100 },
   });
   const ended = report(pool$);
   await until(pool$.status$, ({ retried }) => retried === 1);
@@ -96,7 +96,7 @@ it('counts in the bound on what is pulled', async () => {
             yield throws;
           }
         },
-        { retry: { attempts: 2, delay: HOUR }, signal: controller.signal },
+        { retry: { count: 1, delay: HOUR }, signal: controller.signal },
       ),
     ),
   ).rejects.toBe('enough');

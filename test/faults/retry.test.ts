@@ -10,10 +10,10 @@ const throws = { do: 'throw', message: 'not yet', code: 'E_AGAIN' };
 const exits = { do: 'exit', code: 3 };
 const inTurn = (...turns: Deed[]): Deed => ({ do: 'inTurn', turns });
 
-it('does a task again as often as retry.attempts says, beside all others', async () => {
+it('does a task again as often as retry.count says, beside all others', async () => {
   const pool = open();
   const tasks = [...echoes(20), inTurn(throws, throws, { do: 'context' }), ...echoes(20)];
-  const outcomes = await all(outcomesOn(pool, tasks, { retry: { attempts: 3 } }));
+  const outcomes = await all(outcomesOn(pool, tasks, { retry: 2 }));
   expect(outcomes).toHaveLength(41);
   expect(outcomes.filter(({ attempts }) => attempts > 1)).toMatchObject([
     { index: 20, status: 'done', attempts: 3, value: { attempt: 3 } },
@@ -24,7 +24,7 @@ it('does a task again as often as retry.attempts says, beside all others', async
 it('fails a task when its attempts are used up, with every one of them in the history', async () => {
   const letters: DeadLetter<Deed>[] = [];
   const { results, status } = await mission([throws, ...echoes(20)], {
-    retry: { attempts: 3, delay: 5 },
+    retry: { count: 2, delay: 5 },
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(results).toHaveLength(20);
@@ -43,9 +43,9 @@ it('fails a task when its attempts are used up, with every one of them in the hi
 
 it('asks delay with the attempt that failed and what was thrown', async () => {
   const asked: [number, unknown][] = [];
-  const delay = (attempt: number, error: unknown) => asked.push([attempt, error]);
+  const delay = (error: unknown, attempt: number) => asked.push([attempt, error]);
   const { results } = await mission([inTurn(throws, throws, { do: 'echo', value: 'at last' })], {
-    retry: { attempts: 5, delay },
+    retry: { count: 4, delay },
   });
   expect(results).toEqual(['at last']);
   expect(asked).toMatchObject([
@@ -57,12 +57,12 @@ it('asks delay with the attempt that failed and what was thrown', async () => {
 it('asks when whether it is worth another attempt', async () => {
   const final = { do: 'throw', message: 'never', code: 'E_FINAL' };
   const asked: unknown[] = [];
-  const when = (error: unknown, task: Deed): boolean => {
+  const shouldRetry = (error: unknown, task: Deed): boolean => {
     asked.push(task);
     return (error as { code?: string }).code === 'E_AGAIN';
   };
   const task = inTurn(throws, final, { do: 'echo', value: 'not reached' });
-  const { failure, status } = await mission([task], { retry: { attempts: 5, when } });
+  const { failure, status } = await mission([task], { retry: { count: 4, shouldRetry } });
   expect(failure?.error).toMatchObject({ name: 'TaskError', attempts: 2, cause: { code: 'E_FINAL' } });
   expect(asked).toEqual([task, task]);
   expect(status).toMatchObject({ failed: 1, retried: 1 });
@@ -71,7 +71,7 @@ it('asks when whether it is worth another attempt', async () => {
 it('counts lost workers and errors apart', async () => {
   const pool = open();
   const task = inTurn(throws, exits, throws, exits, { do: 'echo', value: 'after four' });
-  const options = { retry: { attempts: 3 }, maxCrashes: 3 };
+  const options = { retry: 2, maxCrashes: 3 };
   expect(await all(outcomesOn(pool, [task], options))).toMatchObject([
     { status: 'done', value: 'after four', attempts: 5 },
   ]);
@@ -82,7 +82,7 @@ it('writes lost workers and errors into one history', async () => {
   const letters: DeadLetter<Deed>[] = [];
   const { status } = await mission([inTurn(throws, exits, throws)], {
     size: 1,
-    retry: { attempts: 2 },
+    retry: 1,
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(letters[0]?.history).toMatchObject([
@@ -105,10 +105,8 @@ const breaks = (): never => {
   throw broken;
 };
 
-it.each([
-  ['when', { attempts: 3, when: breaks }],
-  ['delay', { attempts: 3, delay: breaks }],
-])('ends the run with what %s throws', async (_, retry) => {
+it('ends the run with what shouldRetry throws', async () => {
+  const retry = { count: 2, shouldRetry: breaks };
   const { failure } = await mission([throws, ...echoes(20)], { retry, deadLetters: { next: () => undefined } });
   expect(failure?.error).toBe(broken);
 });
@@ -116,7 +114,7 @@ it.each([
 it.each([Number.NaN, -1, Number.POSITIVE_INFINITY, '10', undefined])(
   'ends the run when delay returns %s',
   async (ms) => {
-    const { failure } = await mission([throws], { retry: { attempts: 3, delay: () => ms as number } });
+    const { failure } = await mission([throws], { retry: { count: 2, delay: () => ms as number } });
     expect(failure?.error).toBeInstanceOf(OptionError);
     expect(failure?.error).toMatchObject({ option: 'retry.delay' });
   },
@@ -125,7 +123,7 @@ it.each([Number.NaN, -1, Number.POSITIVE_INFINITY, '10', undefined])(
 it('ends nothing but its own stream when its rule throws', async () => {
   const pool = open();
   const other = all(solveOn(pool, echoes(200)));
-  await expect(all(solveOn(pool, [throws], { retry: { attempts: 2, when: breaks } }))).rejects.toBe(broken);
+  await expect(all(solveOn(pool, [throws], { retry: { count: 1, shouldRetry: breaks } }))).rejects.toBe(broken);
   expect(await other).toHaveLength(200);
   await closed(pool);
 });
@@ -133,8 +131,8 @@ it('ends nothing but its own stream when its rule throws', async () => {
 it('does a single task again as its own rule says', async () => {
   const pool = open();
   const task = inTurn(throws, throws, { do: 'context' });
-  await expect(pool.run(task, { retry: { attempts: 3, delay: 5 } })).resolves.toMatchObject({ attempt: 3 });
-  await expect(pool.run(throws, { retry: { attempts: 2 } })).rejects.toMatchObject({ name: 'TaskError', attempts: 2 });
+  await expect(pool.run(task, { retry: { count: 2, delay: 5 } })).resolves.toMatchObject({ attempt: 3 });
+  await expect(pool.run(throws, { retry: 1 })).rejects.toMatchObject({ name: 'TaskError', attempts: 2 });
   await expect(pool.run(throws)).rejects.toMatchObject({ name: 'TaskError', attempts: 1 });
   expect(await closed(pool)).toMatchObject({ pulled: 3, done: 1, failed: 2, retried: 3 });
 });
@@ -143,12 +141,12 @@ it('rejects a single task with what its rule throws', async () => {
   const pool = open();
   const broken = new RangeError('no rule');
   const retry = {
-    attempts: 2,
-    when: () => {
+    count: 1,
+    shouldRetry: () => {
       throw broken;
     },
   };
   await expect(pool.run(throws, { retry })).rejects.toBe(broken);
-  await expect(pool.run(throws, { retry: { attempts: 2, delay: () => -1 } })).rejects.toBeInstanceOf(OptionError);
+  await expect(pool.run(throws, { retry: { count: 1, delay: () => -1 } })).rejects.toBeInstanceOf(OptionError);
   expect(await closed(pool)).toMatchObject({ failed: 2 });
 });

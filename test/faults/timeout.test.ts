@@ -115,7 +115,7 @@ it.each(['untilAborted', 'spinUntilAborted', 'never', 'spin'])(
     // On a busy machine, a solver that gives up may need longer than a short gracePeriod.
     const pool = open({ size: 1, gracePeriod: lostWorkers ? 800 : 30_000 });
     const turns = [{ do: deed }, { do: 'context' }];
-    const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
+    const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: 1 }));
     expect(outcomes).toMatchObject([{ status: 'done', attempts: 2, value: { attempt: 2 } }]);
     expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers });
   },
@@ -128,7 +128,7 @@ it('fences a late answer off', async () => {
     { do: 'gate', gate: held.cells, value: 'too late' },
     { do: 'echo', value: 'second' },
   ];
-  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: { attempts: 2 } }));
+  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: 1 }));
   held.open();
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === 2);
   expect(outcomes).toMatchObject([{ status: 'done', value: 'second', attempts: 2 }]);
@@ -154,7 +154,7 @@ it('writes every attempt that took too long into the history', async () => {
   // On a busy machine a worker may notice its abort late. The long `gracePeriod` gives it all the time it needs.
   const pool = open({ size: 1, gracePeriod: 30_000, stopTimeout: 20 });
   const deadLetters = { next: (letter: DeadLetter<Deed>) => letters.push(letter) };
-  await all(solveOn(pool, [{ do: 'inTurn', turns }], { timeout: 40, retry: { attempts: 3 }, deadLetters }));
+  await all(solveOn(pool, [{ do: 'inTurn', turns }], { timeout: 40, retry: 2, deadLetters }));
   expect(latest(pool.status$)).toMatchObject({ failed: 1, retried: 2, lostWorkers: 0 });
   await pool.terminate();
   expect(letters).toMatchObject([{ attempts: 3, error: { name: 'TaskTimeoutError', attempts: 3, timeout: 40 } }]);
@@ -172,7 +172,7 @@ it('blames a task for its time alone when its worker dies of the abort', async (
     { do: 'onAbort', next: { do: 'exit', code: 1 } },
     { do: 'echo', value: 'second' },
   ];
-  const options = { timeout: 400, retry: { attempts: 2 }, maxCrashes: 1 };
+  const options = { timeout: 400, retry: 1, maxCrashes: 1 };
   const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], options));
   expect(outcomes).toMatchObject([{ status: 'done', value: 'second', attempts: 2 }]);
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers: 1 });

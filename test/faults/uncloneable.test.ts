@@ -60,7 +60,7 @@ it('does not try a task again that cannot be cloned, whatever retry says', async
   const pool = open();
   const tasks = [{ do: 'echo', value: Symbol('of nothing') }, ...bystanders];
   const outcomes = await all(
-    outcomesOn(pool, tasks, { retry: { attempts: 5, when: (error) => asked.push(error) > 0 } }),
+    outcomesOn(pool, tasks, { retry: { count: 4, shouldRetry: (error) => asked.push(error) > 0 } }),
   );
   expect(outcomes.filter(({ status }) => status === 'failed')).toMatchObject([{ index: 0, attempts: 1 }]);
   expect(outcomes).toHaveLength(61);
@@ -71,7 +71,7 @@ it('does not try a task again that cannot be cloned, whatever retry says', async
 it('tries a task again whose result could not be cloned, where retry says so', async () => {
   const pool = open();
   const turns = [{ do: 'uncloneable' }, { do: 'echo', value: 'better' }];
-  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { retry: { attempts: 2 } }));
+  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { retry: 1 }));
   expect(outcomes).toMatchObject([{ status: 'done', value: 'better', attempts: 2 }]);
   await closed(pool);
 });

@@ -88,7 +88,7 @@ it('while results come in', async () => {
 it('while a task waits for its retry', async () => {
   const { pool$, leave } = start({
     scheduler: () => endless(() => ({ do: 'throw', message: 'no' })),
-    retry: { attempts: 2, delay: 3_600_000 },
+    retry: { count: 1, delay: 3_600_000 },
   });
   await until(pool$.status$, ({ waitingRetry }) => waitingRetry === 10);
   expect(await leave()).toMatchObject({ pulled: 10, cancelled: 10, retried: 10 });

@@ -34,7 +34,7 @@ describe('the async context of the caller is there', () => {
       ['a', 'b'].map((name) =>
         context.run(name, async () => {
           const delay = (): number => Number(see()) - 1;
-          await pool.run(FAILS, { retry: { attempts: 2, when: see, delay } }).catch(() => see());
+          await pool.run(FAILS, { retry: { count: 1, shouldRetry: see, delay } }).catch(() => see());
         }),
       ),
     );
@@ -56,13 +56,19 @@ describe('the async context of the caller is there', () => {
         solveOn(pool, [FAILS, { do: 'echo', value: 1 }], {
           deadLetters: { next: see('deadLetters', undefined) },
           processResult: see('processResult', 1),
-          retry: { attempts: 2, when: see('when', true), delay: see('delay', 0) },
+          retry: { count: 1, shouldRetry: see('shouldRetry', true), delay: see('delay', 0) },
           key: see('key', 1),
         }),
       ),
     );
     await closed(pool);
-    expect(seen).toEqual({ deadLetters: 'mine', processResult: 'mine', when: 'mine', delay: 'mine', key: 'mine' });
+    expect(seen).toEqual({
+      deadLetters: 'mine',
+      processResult: 'mine',
+      shouldRetry: 'mine',
+      delay: 'mine',
+      key: 'mine',
+    });
   });
 
   it('with every status, on subscription and later', async () => {

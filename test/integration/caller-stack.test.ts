@@ -51,7 +51,7 @@ const full = (): AnyPool => {
 const CALLS: [string, string, () => Promise<unknown>][] = [
   ['TaskError', 'run', () => open().run('throw')],
   ['TaskError', 'run with a signal', () => open().run('throw', { signal: new AbortController().signal })],
-  ['TaskError', 'run with retries', () => open().run('throw', { retry: { attempts: 2, delay: 0 } })],
+  ['TaskError', 'run with retries', () => open().run('throw', { retry: { count: 1, delay: 0 } })],
   [
     'TaskError',
     'call',
@@ -62,8 +62,8 @@ const CALLS: [string, string, () => Promise<unknown>][] = [
   ['QueueFullError', 'run', () => full().run('')],
   ['PoolClosedError', 'run', () => closed().run('')],
   ['PoolClosedError', 'map', () => closed().map([''])],
-  ['OptionError', 'run', () => open().run('', { retry: { attempts: -1 } })],
-  ['OptionError', 'map', () => solveAll(open(), [''], { retry: { attempts: -1 } })],
+  ['OptionError', 'run', () => open().run('', { retry: { count: -2 } })],
+  ['OptionError', 'map', () => solveAll(open(), [''], { retry: { count: -2 } })],
 ];
 
 describe.each([

@@ -39,7 +39,7 @@ it('tell of the start and the end of every task, with its running time', async (
 it('tell of attempts that fail, and of tasks that do', async () => {
   const [retries, failures, ends] = [told('task:retry'), told('task:failed'), told('task:end')];
   const pool = open({ size: 1 });
-  await expect(pool.run({ do: 'no such deed' }, { retry: { attempts: 3 } })).rejects.toThrow();
+  await expect(pool.run({ do: 'no such deed' }, { retry: 2 })).rejects.toThrow();
   await closed(pool);
   expect(retries.map(({ attempt, delay }) => [attempt, delay])).toEqual([
     [1, 0],

@@ -64,7 +64,7 @@ describe('rearguard run', () => {
   it('prints tasks with their outcomes, for jq', async () => {
     const good = echo(5);
     const bad = { do: 'throw', message: 'no' };
-    const { code, stdout } = await solve([good, bad], '--outcomes', '--retry', '2', '--size', '1');
+    const { code, stdout } = await solve([good, bad], '--outcomes', '--retry', '1', '--size', '1');
     expect(code).toBe(1);
     expect(parse(stdout)).toEqual([
       { task: good, result: 5 },

@@ -123,7 +123,7 @@ describe('keys', () => {
       return value % 80 === 47 ? throwsOnce(value) : { do: 'echo', value };
     };
     const keyOf = (n: number): number => n % 7;
-    const options = { key: ({ value }: Deed) => keyOf(value as number), retry: { attempts: 2, delay: 10 } };
+    const options = { key: ({ value }: Deed) => keyOf(value as number), retry: { count: 1, delay: 10 } };
     const results = (await all(solveOn(pool, numbers(400).map(deedOf), options))) as number[];
     expect(results).toHaveLength(400);
     for (const key of numbers(7)) {

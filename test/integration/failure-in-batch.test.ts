@@ -90,7 +90,7 @@ it('dead letters, outcomes and calls keep their place among the results', async 
 
 it.each<[string, Options]>([
   ['deadLetters', { deadLetters: { next: throwNo } }],
-  ['a retry rule', { retry: { attempts: 2, when: throwNo } }],
+  ['a retry rule', { retry: { count: 1, shouldRetry: throwNo } }],
 ])('the error of %s comes after the results before its task', async (_, options) => {
   expect(await seen(subscribe, open(), { ...options, processResult: nextTurn })).toEqual([...before, 'no']);
 });

@@ -25,7 +25,7 @@ describe.each(['thread', 'process'] as const)('a pool with isolation %s', (isola
     expect(await started).toBe('start in attempt 1');
     await expect(pool.run('exit')).rejects.toMatchObject({ name: 'WorkerLostError' });
     await expect(pool.run('block', { timeout: 10 })).rejects.toMatchObject({ name: 'TaskTimeoutError' });
-    expect(await solveAll(pool, ['throw'], { retry: { attempts: 2, delay: 10 } })).toEqual(['throw in attempt 2']);
+    expect(await solveAll(pool, ['throw'], { retry: { count: 1, delay: 10 } })).toEqual(['throw in attempt 2']);
     await pool.close();
   });
 

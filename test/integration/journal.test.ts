@@ -131,7 +131,7 @@ describe.each([
     const { run, path } = job({ ...kind, solve });
     const first = await run({ killAfter: 3 });
     expect(first.letters.map(({ task }) => task)).toEqual([1]);
-    const second = await run({ retry: { attempts: 2 } });
+    const second = await run({ retry: 1 });
     expect(second.letters.map(({ task }) => task).slice(-2)).toEqual([4, 7]);
     expect(second.ran.toSorted()).toEqual([4, 4, 5, 6, 7, 7]);
     expect(await run()).toMatchObject({ ran: [], letters: [], results: [] });

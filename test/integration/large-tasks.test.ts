@@ -95,7 +95,7 @@ it.each([
 it('large tasks that wait for a retry do not hold up the others', async () => {
   const worker = inlineWorker(({ id }: Job) => (id < 20 ? Promise.reject(new Error('later')) : id));
   const scheduler = large(21).map((_, id) => ({ id, bytes: new Uint8Array(MEMORY) }));
-  const retry = { attempts: 2, delay: 3_600_000 };
+  const retry = { count: 1, delay: 3_600_000 };
   expect(await firstValueFrom(workerPool({ size: 2, worker, scheduler, retry }))).toBe(20);
 });
 

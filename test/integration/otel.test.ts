@@ -88,7 +88,7 @@ describe('spans', () => {
   it('of attempts that fail say so, each one', async () => {
     const pool = createPool(worker, { size: 1 });
     instrument(pool);
-    await expect(pool.run('throw', { retry: { attempts: 2 } })).rejects.toThrow('as told');
+    await expect(pool.run('throw', { retry: 1 })).rejects.toThrow('as told');
     await pool.close();
     expect(
       spans().map(({ status, attributes }) => [
@@ -126,7 +126,7 @@ describe('metrics', () => {
     const pool = createPool(worker, { size: 1 });
     instrument(pool, { spans: 'none', meter: provider.getMeter('test'), name: 'sums' });
     await Promise.all(['make', 'make', 'make'].map((task) => pool.run(task)));
-    await expect(pool.run('throw', { retry: { attempts: 3 } })).rejects.toThrow();
+    await expect(pool.run('throw', { retry: 2 })).rejects.toThrow();
     await provider.forceFlush();
     const told = Object.fromEntries(
       (metricExporter.getMetrics().at(-1)?.scopeMetrics[0]?.metrics ?? []).map(({ descriptor, dataPoints }) => [

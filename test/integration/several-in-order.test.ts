@@ -97,7 +97,7 @@ it('with rerun: fail such a task is a dead letter, and what it gave before has i
 });
 
 describe('the first task has to run again while a later one holds the only worker', () => {
-  const retry = { attempts: 2, delay: 200 };
+  const retry = { count: 1, delay: 200 };
 
   it.each([
     ['a retry', 'throws', {}],

@@ -181,7 +181,7 @@ describe('a worker that dies after 3 of 5 results', () => {
 
 it('skips by retry too what was delivered', async () => {
   pool = open();
-  const results = await all(solveOn(pool, [{ way: 'throws', count: 40, after: 25 }], { retry: { attempts: 2 } }));
+  const results = await all(solveOn(pool, [{ way: 'throws', count: 40, after: 25 }], { retry: 1 }));
   expect(results).toEqual(numbers(40));
 });
 

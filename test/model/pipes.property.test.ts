@@ -224,7 +224,7 @@ test('a stream ends with all its results, however few bytes of them may wait', a
       );
       const options = {
         ...limits,
-        retry: { attempts: 3, delay },
+        retry: { count: 2, delay },
         ...(keyed && { key: (at: number) => taskAt(at).key }),
       };
       const names: string[] = [];

@@ -7,7 +7,7 @@ test.concurrent.for(MODES)('%s survives kills of a consumer, the caller and the 
   const settings = { ...settingsOf(mode, 1), ackWait: 1_000, limitMs: Number.POSITIVE_INFINITY };
   const plan = planOf(settings, ['kill-consumer', 'kill-caller', 'kill-server']).map((fault) => ({
     ...fault,
-    maxAge: 0,
+    delay: 0,
   }));
   const { struck, complaints, logs } = await runSeed(settings, plan);
   expect({ struck, complaints, logs }).toEqual({ struck: 3, complaints: [], logs: undefined });

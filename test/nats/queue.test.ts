@@ -117,7 +117,7 @@ describe('a queue', () => {
       ...queue.consume({ untilEmpty: true }),
       worker,
       size: 1,
-      retry: { attempts: 3, delay: 20 },
+      retry: { count: 2, delay: 20 },
       processResult: (_, { deliveries }) => deliveries,
     });
     expect(sorted(await lastValueFrom(deliveries$.pipe(toArray())))).toEqual([1, 3]);

@@ -78,9 +78,9 @@ pullFrom(['a']).pipe(
     key: (task) => expectTypeOf(task).toEqualTypeOf<string>(),
     priority: (task) => task.length,
     retry: {
-      attempts: 2,
-      when: (error, task) => error instanceof Error && task.length > 1,
-      delay: (attempt) => attempt,
+      count: 1,
+      shouldRetry: (error, task) => error instanceof Error && task.length > 1,
+      delay: (_error: unknown, attempt: number) => attempt,
     },
     transferList(task) {
       expectTypeOf(task).toEqualTypeOf<string>();
@@ -101,7 +101,7 @@ pullFrom(['a']).pipe(solveWith(pool, { priority: (task) => task }));
 // @ts-expect-error: tasks are texts
 pullFrom(['a']).pipe(solveWith(pool, { deadLetters: new Subject<DeadLetter<number>>() }));
 // @ts-expect-error: yes or no
-pullFrom(['a']).pipe(solveWith(pool, { retry: { attempts: 2, when: () => 'yes' } }));
+pullFrom(['a']).pipe(solveWith(pool, { retry: { count: 1, shouldRetry: () => 'yes' } }));
 
 // What belongs to the crew is no option of a stream on a pool that is open.
 // @ts-expect-error: the pool has its size

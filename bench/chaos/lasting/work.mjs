@@ -8,7 +8,7 @@ const STALL_MS = 30_000;
 const HEAL_MS = 330_000;
 const CALLERS = 64;
 
-export const RETRY = { attempts: 3 };
+export const RETRY = 2;
 
 /** The ways to hand tasks to a pool, as options of a stream. `run` makes a call for each task. */
 export const WAYS = { run: undefined, stream: {}, ordered: { ordered: true }, keyed: { key: ({ id }) => id % 37 } };
@@ -27,7 +27,7 @@ export const textOf = (error) => (error ? `${error}${error.cause ? ` ← ${textO
  * @param {object} job
  * @param {number} job.count
  * @param {keyof typeof WAYS} [job.way]
- * @param {{ attempts: number }} [job.retry]
+ * @param {number} [job.retry]
  * @param {(n: number) => object | undefined} [job.taskAt] what the nth task does, from 0: see the worker
  * @param {(settled: number) => void} [job.onSettled] is called after each outcome
  * @returns {Promise<{ failures: Map<number, Error>, workers: Set<string> }>} the errors by n, and who gave results

@@ -37,5 +37,5 @@ export const queueOptionsOf = (settings) => ({ ...addressOf(settings), ackWait: 
 
 export const retryOf = ({ features }) =>
   features.includes('retry')
-    ? { attempts: 10, delay: 30, when: ({ message }) => !message.includes(PERMANENT_FAILURE) }
+    ? { count: 9, delay: 30, shouldRetry: ({ message }) => !message.includes(PERMANENT_FAILURE) }
     : undefined;

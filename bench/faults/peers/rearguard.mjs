@@ -10,7 +10,7 @@ export default async function rearguard(resourceLimits) {
   });
   return {
     submit(tasks, settled) {
-      pool.outcomes(tasks, { timeout: TIMEOUT_MS, retry: { attempts: 2 } }).subscribe({
+      pool.outcomes(tasks, { timeout: TIMEOUT_MS, retry: 1 }).subscribe({
         next({ task, status, value, error }) {
           settled(task, status === 'done' ? { value } : { error });
         },

@@ -15,7 +15,7 @@ export function readPages(
     solveWith(worker, {
       size: 2,
       timeout: 1_000,
-      retry: { attempts: 3, delay: (attempt) => 100 * 2 ** attempt },
+      retry: { count: 2, delay: (_error, retryCount) => 100 * 2 ** retryCount },
       deadLetters: { next: report },
     }),
   );

@@ -8,9 +8,9 @@ const pages$ = workerPool({
   scheduler: ['calm', 'busy', 'down', 'missing'],
   worker,
   retry: {
-    attempts: 3,
-    delay: (attempt) => 10 * 2 ** attempt,
-    when: (error) => (error as { status?: number }).status === 503,
+    count: 2,
+    delay: (_error, retryCount) => 10 * 2 ** retryCount,
+    shouldRetry: (error) => (error as { status?: number }).status === 503,
   },
   deadLetters: { next: (letter) => letters.push(letter) },
 });

@@ -20,7 +20,7 @@ const pages$ = workerPool({
   concurrencyPerWorker: 4,
   rate: { limit: 20, interval: 1_000 },
   timeout: 10_000,
-  retry: { attempts: 3, delay: 500 },
+  retry: { count: 2, delay: 500 },
   workerData: claimed,
 });
 

@@ -24,9 +24,9 @@ const customers$ = workerPool({
   rate: { limit: 10, interval: 250 },
   timeout: 5_000,
   retry: {
-    attempts: 4,
-    when: (error) => ![400, 401, 403, 404].includes((error as Refusal).status ?? 0),
-    delay: (attempt) => 100 * 2 ** attempt * Math.random(),
+    count: 3,
+    shouldRetry: (error) => ![400, 401, 403, 404].includes((error as Refusal).status ?? 0),
+    delay: (_error, retryCount) => 100 * 2 ** retryCount * Math.random(),
   },
   deadLetters: ({ task, error }) => console.log(`${task.replace(api.url, '')}: ${error.cause}`),
 });

@@ -16,7 +16,7 @@ export function pricedLots(
     solveWith(worker, {
       size: 1,
       timeout: 500,
-      retry: { attempts: 2, delay: 1_000 },
+      retry: { count: 1, delay: 1_000 },
       deadLetters: { next: report },
     }),
     bufferCount(2),

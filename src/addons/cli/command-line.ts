@@ -18,6 +18,11 @@ export function wholeNumber(text: string, name: string): number {
   throw refusal(name, 'a whole number from 1', text);
 }
 
+export function nonNegativeInteger(text: string, name: string): number {
+  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw refusal(name, 'a non-negative integer', text);
+}
+
 export const oneOf =
   <W extends string>(...words: W[]): Read<W> =>
   (text, name) => {

@@ -50,6 +50,6 @@ export interface DeadLetter<T> {
   readonly error: Error;
   /** Number of attempts that the task had. */
   readonly attempts: number;
-  /** All failed attempts, oldest first. */
+  /** The failed attempts, oldest first. Only the last 100 are kept. */
   readonly history: readonly FailedAttempt[];
 }

@@ -33,8 +33,8 @@ export interface Observer {
    */
   readonly doubt?: (error: Error, end: (reason?: Error) => void) => void;
   failed?(task: Task, last: FailedAttempt, at: number): void;
-  /** An attempt failed or threw a `RetryAfterError`, and the task is retried after `delay`. */
-  retried?(task: Task, last: FailedAttempt, delay: number, at: number): void;
+  /** An attempt failed or threw a `RetryAfterError`, and the task is retried after `delay`; undefined: when a notifier emits. */
+  retried?(task: Task, last: FailedAttempt, delay: number | undefined, at: number): void;
   cancelled?(tasks: readonly Task[], reason: unknown, at: number): void;
   over?(stream: StreamId): void;
   workerReady?(worker: WorkerId): void;

@@ -1,4 +1,4 @@
-import type { NextObserver } from 'rxjs';
+import type { NextObserver, ObservableInput } from 'rxjs';
 import type { PoolClosedError } from '../errors/error-classes.js';
 import type { Serializer } from '../serialization/serializer.js';
 import type { Journal } from './journal.js';
@@ -84,21 +84,29 @@ export interface Recycle {
  */
 export interface Retry<T> {
   /**
-   * Maximum number of attempts that may end in an error or a timeout, a whole number from 1. With 1, a failed task is
-   * not retried.
+   * Maximum number of retries after an error or a timeout: a non-negative integer or `Infinity`. With 3, a task has up
+   * to four attempts. Default `Infinity`, as in RxJS.
    */
-  readonly attempts: number;
+  readonly count?: number | undefined;
   /**
-   * Milliseconds to wait before the next attempt, from 0, or a function that returns them. The function receives the
-   * number of the failed attempt, from 1, and its error. A waiting task counts as unsettled but occupies no worker.
-   * Default 0.
+   * Milliseconds to wait before each retry, from 0, or a function as in RxJS:
+   * `(error, retryCount) => timer(100 * 2 ** retryCount)`. `retryCount` starts at 1. Default 0.
+   *
+   * The function returns a notifier, such as an Observable or a promise:
+   * - Its first value starts the retry.
+   * - If it errors, or the function throws, the task fails with a `TaskError` whose `cause` is that error.
+   * - If it completes without a value, or rethrows `error`, the task fails with the error of its last attempt.
+   * - It is unsubscribed when the task is cancelled.
+   *
+   * The function may also return milliseconds. Anything else errors the stream or rejects the call with an `OptionError`.
+   * A waiting task counts as unsettled but occupies no worker.
    */
-  readonly delay?: number | ((attempt: number, error: unknown) => number) | undefined;
+  readonly delay?: number | ((error: unknown, retryCount: number) => ObservableInput<unknown> | number) | undefined;
   /**
    * Returns whether the task should be retried. `error` is what the solver threw, or a `TaskTimeoutError` after a
    * timeout. Default: always retry.
    */
-  readonly when?: ((error: unknown, task: T) => boolean) | undefined;
+  readonly shouldRetry?: ((error: unknown, task: T) => boolean) | undefined;
 }
 
 /** Limits how fast attempts are handed to workers: at most `limit` of them in any period of `interval` milliseconds. */
@@ -572,7 +580,7 @@ export interface SolveOptions<T, R, P = R, U = T> {
   onInterrupted?(reason: PoolClosedError): void;
   /**
    * Whether and how failed tasks are retried. A whole number from 0 counts retries, as in `retry(3)` of RxJS: 3 is short
-   * for `{ attempts: 4 }`, and 0 means none. What `delay` or `when` throws errors the stream. A `RetryAfterError` does not
+   * for `{ count: 3 }`, and 0 means none. What `shouldRetry` throws errors the stream. A `RetryAfterError` does not
    * count, and needs no `retry`. Default: failed tasks are not retried.
    *
    * ```marbles
@@ -679,7 +687,7 @@ export interface TaskOptions<T = unknown> {
   readonly timeout?: number | undefined;
   /**
    * Whether and how the task is retried if it fails. `run` rejects with the error of the last attempt, or with what
-   * `delay` or `when` throws. Works like `SolveOptions.retry`: 3 means three retries, so four attempts. Default: it is
+   * `shouldRetry` throws. Works like `SolveOptions.retry`: 3 means three retries, so four attempts. Default: it is
    * not retried.
    */
   readonly retry?: number | Retry<T> | undefined;

@@ -88,8 +88,10 @@ export interface Source {
 export interface Broker {
   /** Returns the number of attempts that failed in earlier deliveries of the task. */
   earlierAttempts(task: unknown): number;
+  /** Called as soon as an attempt has failed, which may be long before `redeliver`. */
+  attemptFailed(task: unknown, error: unknown): void;
   /** Offers a task that has failed. `delay` is undefined if no retry is due. Returns whether the broker takes it. */
-  redeliver(task: unknown, attempts: number, delay: number | undefined, error: unknown): boolean;
+  redeliver(task: unknown, attempts: number, delay: number | undefined): boolean;
   /** Receives the tasks that `Stage.returnQueued` has removed from the pool. */
   takeBack(tasks: readonly unknown[]): void;
 }

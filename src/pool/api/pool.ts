@@ -206,7 +206,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * - `PoolClosedError`: the pool was closed.
    * - `QueueFullError`: `maxQueue` calls are waiting already.
    * - `OptionError`: an option is unknown or invalid.
-   * - the reason of the signal, or what `retry.when`, `retry.delay` or `onProgress` threw.
+   * - the reason of the signal, or what `retry.shouldRetry` or `onProgress` threw.
    *
    * The stack of such an error names the caller of `run`. Results of child tasks are not returned.
    * @example

@@ -53,7 +53,10 @@ addAliases(
   RECYCLE_HINT,
   'aftertasks afterms aboveheapmb maxtasksperworker maxtasks maxmemorylimitbeforerecycle maxtasksperchild',
 );
-addAliases('retry, { attempts, delay, when }', 'attempts delay when retries maxretries retrylimit retrycount backoff');
+addAliases(
+  'retry, { count, delay, shouldRetry }',
+  'attempts delay when retries maxretries retrylimit retrycount backoff',
+);
 addAliases('rate, { limit, interval }', 'limit perms ratelimit interval intervalcap');
 addAliases('overflow, { strategy, bytes, limit }', 'strategy buffersize');
 addAliases(

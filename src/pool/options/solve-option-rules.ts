@@ -57,22 +57,24 @@ const abortSignal: Rule<AbortSignal> = (given, option) => {
   throw refusal(option, given, wanted);
 };
 
+const isCount = (given: unknown): given is number => given === Infinity || isWhole(given, 0);
+
 const retry = <T>(): Rule<Retry<T>> => {
   const rule = nested<Retry<T>>({
-    attempts: whole(1),
+    count: or(need<number>('a non-negative integer or Infinity', isCount), Infinity),
     delay: or(
       need<NonNullable<Retry<T>['delay']>>(
-        `a number of milliseconds from 0, up to ${LONGEST_MS}, or a function that returns one`,
+        `a number of milliseconds from 0, up to ${LONGEST_MS}, or a function`,
         (given) => typeof given === 'function' || isDuration(given),
       ),
       0,
     ),
-    when: or(callable<NonNullable<Retry<T>['when']>>()),
+    shouldRetry: or(callable<NonNullable<Retry<T>['shouldRetry']>>()),
   });
   return (given, option) => {
     if (isRecord(given)) return rule(given, option);
-    if (isWhole(given, 0)) return { attempts: given + 1, delay: 0, when: undefined };
-    throw refusal(option, given, 'a whole number of retries from 0, or { attempts, delay, when }');
+    if (isCount(given)) return { count: given, delay: 0, shouldRetry: undefined };
+    throw refusal(option, given, 'a non-negative integer, Infinity, or { count, delay, shouldRetry }');
   };
 };
 

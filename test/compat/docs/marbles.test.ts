@@ -65,7 +65,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
   retry: (film) => {
     const scheduler = film.show('scheduler', letters('abc', 2));
     const worker = film.workers(1, { a: 2, b: 2, c: 3 }, (task, attempt) => task === 'b' && attempt < 3);
-    const retry = { attempts: 3, delay: (attempt: number) => 3 * attempt * FRAME_MS };
+    const retry = { count: 2, delay: (_error: unknown, attempt: number) => 3 * attempt * FRAME_MS };
     film.show('pool$', workerPool({ scheduler, worker, size: 1, batch: 1, retry })).subscribe();
     return film.develop('retry: b fails twice, and waits without a worker', 24);
   },

@@ -23,7 +23,7 @@ export async function runClient(pool: Pool<Job, string>, client: Client): Promis
   const { api, jobs, startAt, produceMs, consumeMs, abortAfter, order, perKey, timeout, maxCrashes } = client;
   const trace: ClientTrace = { client, pulled: [], results: [], failed: [], cancelled: [], isSourceOpen: false };
   const controller = new AbortController();
-  const retry = { attempts: (client.retries ?? 0) + 1, delay: client.retryDelay };
+  const retry = { count: client.retries ?? 0, delay: client.retryDelay };
 
   function abort(): void {
     trace.abortedAt ??= Date.now();

@@ -311,7 +311,7 @@ describe('solve', () => {
       seen.add(n);
       throw new Error('not yet');
     });
-    const options = { ordered: true, resultCapacity: 1, retry: { attempts: 2 } };
+    const options = { ordered: true, resultCapacity: 1, retry: 1 };
     const results = await lastValueFrom(solveOn(solver, [3, 1, 2], options).pipe(toArray()));
     expect(results).toEqual([3, 1, 2]);
   });

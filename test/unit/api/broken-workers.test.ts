@@ -10,7 +10,7 @@ type Solver = (task: number, context: Pick<TaskContext, 'workerId' | 'recycleWor
 
 declare const WebAssembly: { readonly RuntimeError: ErrorConstructor };
 
-const retry = { attempts: 3 };
+const retry = { count: 2 };
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
 const fail = (error: unknown = new Error('no')): never => {

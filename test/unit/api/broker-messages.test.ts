@@ -42,7 +42,7 @@ describe('payload', () => {
         worker: inlineWorker((n: number) => 2 * n),
         batch: 3,
         ordered: true,
-        retry: { attempts: 3 },
+        retry: 2,
         payload: ({ data }) => JSON.parse(data) as number,
         key: (message) => seen.add(message) && message,
         processResult: (result, message) => seen.add(message) && result,

@@ -14,7 +14,7 @@ const rate = { limit: 2, interval: 5000 };
 const fair = { fair: true, concurrency: Number.POSITIVE_INFINITY };
 
 describe.each(['a stream', 'calls'])('in %s', (way) => {
-  const retry = { attempts: 2 };
+  const retry = { count: 1 };
   test.each<[string, CreatePoolOptions, string, string]>([
     ['one task of a key runs at a time by default', { size: 3, perKey: {} }, 'a1 a2 b1', 'a1@0 b1@0 a2@1'],
     [

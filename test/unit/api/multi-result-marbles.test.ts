@@ -60,7 +60,7 @@ describe('tasks that give an Observable, in virtual time', () => {
             )
           : concat(first$, of('a2'));
       });
-      const pool$ = workerPool({ scheduler: ['a'], worker, size: 1, retry: { attempts: 2, delay: 3 } });
+      const pool$ = workerPool({ scheduler: ['a'], worker, size: 1, retry: { count: 1, delay: 3 } });
       expectObservable(pool$).toBe('-(ab)(c|)', VALUES);
     }));
 });

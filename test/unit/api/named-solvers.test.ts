@@ -68,7 +68,7 @@ test('the status counts and measures each solver apart', async () => {
   await Promise.allSettled([
     pool.call.double(1),
     lastValueFrom(pullFrom([1, 2]).pipe(solveWith(pool, { ordered: true, solver: 'double' }), toArray())),
-    pool.call.parse('{', { retry: { attempts: 2 } }),
+    pool.call.parse('{', { retry: 1 }),
   ]);
   await lastValueFrom(pullFrom([]).pipe(solveWith(pool, { ordered: true, solver: 'countDown' }), toArray()));
   measuring.unsubscribe();

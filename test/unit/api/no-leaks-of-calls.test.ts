@@ -23,14 +23,14 @@ const CALLS: [string, (scene: Scene) => Promise<unknown>][] = [
   ['it was solved', ({ pool, signal }) => pool.run(1, { signal })],
   ['its solver throws', ({ pool, signal }) => pool.run('throw', { signal })],
   ['it cannot be cloned', ({ pool, signal }) => pool.run(() => 1, { signal })],
-  ['it is tried again', ({ pool, signal }) => pool.run('throw', { signal, retry: { attempts: 2, delay: 1 } })],
+  ['it is tried again', ({ pool, signal }) => pool.run('throw', { signal, retry: { count: 1, delay: 1 } })],
   [
     'its retry rule throws',
     ({ pool, signal }) => {
-      const when = (): never => {
+      const shouldRetry = (): never => {
         throw new Error('no rule');
       };
-      return pool.run('throw', { signal, retry: { attempts: 2, when } });
+      return pool.run('throw', { signal, retry: { count: 1, shouldRetry } });
     },
   ],
   ['its time is over', ({ pool, signal }) => pool.run('wait', { signal, timeout: 1 })],
@@ -63,7 +63,7 @@ const CALLS: [string, (scene: Scene) => Promise<unknown>][] = [
   [
     'the signal was aborted while it waited for its next attempt',
     async ({ pool, signal, abort }) => {
-      const call = pool.run('throw', { signal, retry: { attempts: 2, delay: 60_000 } });
+      const call = pool.run('throw', { signal, retry: { count: 1, delay: 60_000 } });
       call.catch(() => undefined);
       await turn();
       await turn();

@@ -47,13 +47,13 @@ describe('RetryAfterError', () => {
   ])('costs no attempt, and rests the tasks of its stream %s, but no other stream', async (_which, ofPool, options) => {
     const { begun, solve } = service();
     const pool = open(solve, ofPool);
-    const when = vi.fn(() => false);
-    const resting = all(solveOn(pool, ['a', 'b!', 'c', 'd'], { ...options, retry: { attempts: 2, when } }));
+    const shouldRetry = vi.fn(() => false);
+    const resting = all(solveOn(pool, ['a', 'b!', 'c', 'd'], { ...options, retry: { count: 1, shouldRetry } }));
     await pass(100);
     expect(latest(pool.status$)).toMatchObject({ done: 1, waitingRetry: 1, queued: 2, inFlight: 0, retried: 0 });
     expect(await settled(resting, solveAll(pool, ['x']))).toEqual([['a', 'b!', 'c', 'd'], ['x']]);
     expect(begun).toEqual(['a@0', 'b!@0', 'x@0', 'b!@1', 'c@1', 'd@1']);
-    expect(when).not.toHaveBeenCalled();
+    expect(shouldRetry).not.toHaveBeenCalled();
   });
 
   test.each([1, 2, Number.POSITIVE_INFINITY])(
@@ -126,7 +126,7 @@ describe('RetryAfterError', () => {
     onTestFinished(() => void unsubscribe('rearguard:task:retry', reported));
     const [error] = await settled(open(() => Promise.reject(errors.shift())).run('a'));
     expect(error).toMatchObject({ name: 'TaskError', attempts: 1, cause: { name: 'RetryAfterError' } });
-    expect(reported.mock.calls).toMatchObject([[{ maxAge: 5, attempt: 1 }, 'rearguard:task:retry']]);
+    expect(reported.mock.calls).toMatchObject([[{ delay: 5, attempt: 1 }, 'rearguard:task:retry']]);
   });
 
   test('does not repeat the results that a generator has given', async () => {

@@ -99,7 +99,7 @@ test('a long stream on another worker hides a deadlock for ten seconds at most',
 });
 
 test('the head of an ordered stream gets a spare at once', async () => {
-  const options = { ordered: true, retry: { attempts: 2, delay: 100 } };
+  const options = { ordered: true, retry: { count: 1, delay: 100 } };
   const starts = await workerStarts({}, (pool) => read(pool, ['rows after a retry', 'rows'], () => 0, options));
   expect(starts).toEqual([0, expect.closeTo(100, -1)]);
 });

@@ -29,7 +29,7 @@ it.each<[string, Record<string, TaskOptions>, string]>([
     { 'a++++': {}, b: { delay: 4000, priority: 1 }, c: {} },
     'a++++@0 c@5 b@6',
   ],
-  ['a retry is not delayed again', { 'a!': { delay: 2000, retry: { attempts: 2 } } }, 'a!@2 a!@3'],
+  ['a retry is not delayed again', { 'a!': { delay: 2000, retry: 1 } }, 'a!@2 a!@3'],
 ])('%s', async (_name, calls, expected) => {
   const { pool, begun } = await open({ size: 1 });
   await finish(...Object.entries(calls).map(([task, options]) => pool.run(task, options)), pool.close());
@@ -77,7 +77,7 @@ describe('timeout as a function', () => {
     const failed: unknown[] = [];
     const results = solveAll(pool, ['a', 'b>c>d!', 'e++++++'], {
       timeout: (task) => limits[task],
-      retry: { attempts: 2, when: (error) => !(error instanceof TaskTimeoutError) },
+      retry: { count: 1, shouldRetry: (error) => !(error instanceof TaskTimeoutError) },
       deadLetters: { next: ({ error }) => failed.push(error) },
     });
     expect(await finish(results)).toEqual([['B>C>D!', 'E++++++', 'D!']]);

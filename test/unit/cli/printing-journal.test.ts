@@ -62,7 +62,7 @@ describe.each([
     }
     const { run } = printingJob((task, { attempt }) => (attempt === 1 && task === 1 ? failing() : task), {
       ...options,
-      retry: { attempts: 2 },
+      retry: 1,
       rerun: 'repeat',
     });
     const { printed } = await run(3);

@@ -23,7 +23,7 @@ describe('the arguments of rearguard run', () => {
         concurrencyPerWorker: 3,
         isolation: 'process',
         recycle: { maxTasks: 4 },
-        retry: { attempts: 5 },
+        retry: 5,
         timeout: 90_000,
         rate: { limit: 20, interval: 60_000 },
       },

@@ -48,7 +48,7 @@ const long = inlineWorker((task: string, { attempt }) => {
   if (attempt === 1 || task.startsWith('x')) throw Number(task.slice(1));
   return task.slice(0, 1);
 });
-const retry = { attempts: 2, delay: (_: number, length: unknown) => length as number };
+const retry = { count: 1, delay: (length: unknown) => length as number };
 const TASKS = { a: 'a6', b: 'b1', c: 'c3', x: 'x2' };
 
 describe.each(WAYS)('the order of %s', (_, solve) => {

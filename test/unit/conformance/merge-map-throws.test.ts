@@ -20,8 +20,7 @@ const CALLED: [string, Options][] = [
 ];
 /** Callbacks that the pool calls after `x` has failed. */
 const CALLED_AFTER_FAILURE: [string, Options][] = [
-  ['retry.when', { retry: { attempts: 2, when: (_, task) => unlessX(task, true) } }],
-  ['retry.delay', { retry: { attempts: 2, delay: () => unlessX('x', 1) } }],
+  ['retry.shouldRetry', { retry: { count: 1, shouldRetry: (_, task) => unlessX(task, true) } }],
   ['deadLetters.next', { deadLetters: { next: ({ task }) => unlessX(task, undefined) } }],
 ];
 
@@ -54,7 +53,7 @@ describe.each(WAYS)('what %s calls', (_, solve) => {
   );
 
   it.each<[string, string, Options]>([
-    ['retry.delay', 'retry.delay', { retry: { attempts: 2, delay: () => -1 } }],
+    ['retry.delay', 'retry.delay', { retry: { count: 1, delay: () => -1 } }],
     ['priority', 'priority', { priority: (task) => (task === 'x' ? Number.NaN : 0) }],
   ])('returns what is none: %s. Errors with an OptionError in that frame', (_option, option, options) => {
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {

@@ -22,7 +22,7 @@ describe.each(WAYS)('another attempt of %s', (_, solve) => {
       const first = cold<string>(' -i-#');
       const second = cold<string>('       --i-j|');
       const worker = attempts({ a: first }, { a: second });
-      const result$ = solve(source, worker, { size: 1 }, { retry: { attempts: 2, delay: 4 }, rerun });
+      const result$ = solve(source, worker, { size: 1 }, { retry: { count: 1, delay: 4 }, rerun });
       expectObservable(result$).toBe(expected.trim(), undefined, error('TaskError', { attempts: 1 }));
       expectSubscriptions(first.subscriptions).toBe('-^--!');
       expectSubscriptions(second.subscriptions).toBe(secondSubscribed);
@@ -34,7 +34,7 @@ describe.each(WAYS)('another attempt of %s', (_, solve) => {
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-x-a--------|');
       const expected = '          ---A------#';
-      const retry = { attempts: 3, delay: (attempt: number) => 3 * attempt };
+      const retry = { count: 2, delay: (_error: unknown, attempt: number) => 3 * attempt };
       const failure = error('TaskError', { task: 'x', attempts: 3 });
       expectObservable(solve(source, noX, { size: 1 }, { retry })).toBe(expected, undefined, failure);
       expectSubscriptions(source.subscriptions).toBe('^---------!');
@@ -45,7 +45,7 @@ describe.each(WAYS)('another attempt of %s', (_, solve) => {
     'is not had where it is not worth it: errors at once',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-x-a-|');
-      const retry = { attempts: 3, delay: 3, when: (thrown: unknown) => !(thrown instanceof RangeError) };
+      const retry = { count: 2, delay: 3, shouldRetry: (thrown: unknown) => !(thrown instanceof RangeError) };
       expectObservable(solve(source, noX, { size: 1 }, { retry })).toBe('-#', undefined, error('TaskError'));
       expectSubscriptions(source.subscriptions).toBe('^!');
     }),
@@ -59,7 +59,7 @@ describe.each(WAYS)('another attempt of %s', (_, solve) => {
       const second = cold<string>('     j|');
       const leave = '             -----!';
       const worker = attempts({ a: first }, { a: second });
-      expectObservable(solve(source, worker, { size: 1 }, { retry: { attempts: 2, delay: 4 } }), leave).toBe('--i--');
+      expectObservable(solve(source, worker, { size: 1 }, { retry: { count: 1, delay: 4 } }), leave).toBe('--i--');
       expectSubscriptions(source.subscriptions).toBe('^----!');
       expectSubscriptions(second.subscriptions).toBe([]);
     }),
@@ -71,7 +71,7 @@ describe.each(WAYS)('another attempt of %s', (_, solve) => {
       const source = hot<string>('-a---b-----|');
       const first = cold<string>(' -i#');
       const second = cold<string>('     j|');
-      const retry = { attempts: 2, delay: 4, when: (_error: unknown, task: string) => task === 'a' };
+      const retry = { count: 1, delay: 4, shouldRetry: (_error: unknown, task: string) => task === 'a' };
       const worker = attempts({ a: first, b: cold('#') }, { a: second });
       const expected = '          --i--#';
       expectObservable(solve(source, worker, { size: 1 }, { retry })).toBe(expected, undefined, error('TaskError'));
@@ -89,7 +89,7 @@ describe.each(WAYS)('another attempt of %s', (_, solve) => {
       const b = cold<string>('       -x|');
       const worker = attempts({ a: first, b }, { a: second });
       const expected = '          ---x---j|';
-      expectObservable(solve(source, worker, { size: 1 }, { retry: { attempts: 2, delay: 4 } })).toBe(expected);
+      expectObservable(solve(source, worker, { size: 1 }, { retry: { count: 1, delay: 4 } })).toBe(expected);
       expectSubscriptions(b.subscriptions).toBe('     --^-!');
       expectSubscriptions(second.subscriptions).toBe('------^-!');
     }),
@@ -143,7 +143,7 @@ describe.each(WAYS)('the time limit of %s', (_, solve) => {
       const c = cold<string>('                  ---y|');
       const expected = '          -------x-----i---y----|';
       const worker = attempts({ a: first, b, c }, { a: second });
-      const result$ = solve(source, worker, { size: 1 }, { timeout: 5, retry: { attempts: 2, delay: 6 } });
+      const result$ = solve(source, worker, { size: 1 }, { timeout: 5, retry: { count: 1, delay: 6 } });
       expectObservable(result$).toBe(expected);
     }),
   );
@@ -156,7 +156,7 @@ describe.each(WAYS)('the time limit of %s', (_, solve) => {
       const second = cold<string>('        --j|');
       const expected = '          ----------j|';
       const worker = attempts({ a: first }, { a: second });
-      const result$ = solve(source, worker, { size: 1 }, { timeout: 5, retry: { attempts: 2, delay: 2 } });
+      const result$ = solve(source, worker, { size: 1 }, { timeout: 5, retry: { count: 1, delay: 2 } });
       expectObservable(result$).toBe(expected);
       expectSubscriptions(first.subscriptions).toBe(' -^----!');
       expectSubscriptions(second.subscriptions).toBe('--------^--!');

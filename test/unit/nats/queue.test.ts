@@ -114,7 +114,7 @@ it('fetches more at a time as tasks are done faster, but no more than the pool h
 it('leaves no worker idle for a task that waits for its retry', async () => {
   const { queue } = await queueOf([0, 1]);
   const worker = inlineWorker((n: number) => n || Promise.reject(new Error('later')));
-  const run = watch(workerPool({ ...queue.consume(), worker, size: 1, retry: { attempts: 2, delay: 60_000 } }));
+  const run = watch(workerPool({ ...queue.consume(), worker, size: 1, retry: { count: 1, delay: 60_000 } }));
   await pass(1_000);
   expect(run.values).toEqual([1]);
 });
@@ -540,10 +540,10 @@ it('makes no dead letter when a loop breaks at a different task each time', asyn
 });
 
 it.for([
-  { options: { retry: { attempts: 3 } }, maxDead: 1 },
-  { options: { retry: { attempts: 3 }, concurrencyPerWorker: 16 }, maxDead: 1 },
-  { options: { retry: { attempts: 3 }, key: ({ data }: { data: number }) => data }, maxDead: 3 },
-  { options: { retry: { attempts: 3 }, ordered: true }, maxDead: 10 },
+  { options: { retry: 2 }, maxDead: 1 },
+  { options: { retry: 2, concurrencyPerWorker: 16 }, maxDead: 1 },
+  { options: { retry: 2, key: ({ data }: { data: number }) => data }, maxDead: 3 },
+  { options: { retry: 2, ordered: true }, maxDead: 10 },
   { options: { concurrencyPerWorker: 16 }, maxDead: 5 },
 ])('leaves the tasks to others while everything fails in one consumer: $options', async ({ options, maxDead }) => {
   const { queue, counts } = await queueOf(numbers(100));
@@ -579,7 +579,7 @@ it('counts attempts across consumers, and does not count a task that was only re
       worker,
       size: 1,
       deadLetters,
-      retry: { attempts: 3, delay: 1_000 },
+      retry: { count: 2, delay: 1_000 },
     });
     const run = watch(pool$);
     await pass(200);
@@ -646,4 +646,17 @@ it('pauses an Observable while the server is away, and unsubscribes when the que
   await after(4_000, queue.close());
   expect(await added).toMatchObject(Array(2).fill({ reason: { message: 'the queue q is closed' } }));
   expect(silent$.observed).toBe(false);
+});
+
+it('holds a task until the notifier of its retry emits, then retries through the server', async () => {
+  const { queue, letters } = await queueOf([0]);
+  const attempts: number[] = [];
+  const worker = inlineWorker((_: number, { attempt }) => Promise.reject(attempts.push(attempt)));
+  const retry = { count: 2, delay: (_error: unknown, retryCount: number) => wait(1_000 * retryCount) };
+  watch(workerPool({ ...queue.consume(), worker, size: 1, retry, deadLetters: () => undefined }));
+  await pass(2_900);
+  expect(attempts).toEqual([1, 2]);
+  await pass(3_000);
+  expect(attempts).toEqual([1, 2, 3]);
+  expect(await letters()).toMatchObject([{ deliveries: 3 }]);
 });

@@ -130,7 +130,9 @@ describe('failures', () => {
     const solve = vi.fn((n: number) => (n === 1 ? fail() : n));
     machine(solve);
     const deadLetters = vi.fn();
-    expect(await settled(solveAll(3, { retry: 2, deadLetters }))).toEqual([0, 2]);
+    expect(await settled(solveAll(3, { retry: { count: 2, delay: () => delayed(10, 0) }, deadLetters }))).toEqual([
+      0, 2,
+    ]);
     expect(deadLetters.mock.calls).toMatchObject([[{ task: 1, attempts: 3, error: { cause: { message: 'broken' } } }]]);
     expect(solve).toHaveBeenCalledTimes(5);
   });

@@ -186,7 +186,7 @@ describe('good options', () => {
       total: 12,
       maxCrashes: 1,
       timeout: 0.5,
-      retry: { attempts: 1, delay: () => 5, when: () => true },
+      retry: { count: 0, delay: () => 5, shouldRetry: () => true },
       ordered: true,
       key: () => 'a',
       perKey: undefined,
@@ -211,8 +211,8 @@ describe('good options', () => {
   });
 
   test('a retry without delay and when is at once and always', () => {
-    expect(solve({ retry: { attempts: 3 } }).retry).toStrictEqual({ attempts: 3, delay: 0, when: undefined });
-    expect(solve({ retry: { attempts: 3, delay: 0 } }).retry).toMatchObject({ delay: 0 });
+    expect(solve({ retry: { count: 2 } }).retry).toStrictEqual({ count: 2, delay: 0, shouldRetry: undefined });
+    expect(solve({ retry: { count: 2, delay: 0 } }).retry).toMatchObject({ delay: 0 });
   });
 
   test('a recycle without a limit means never', () => {
@@ -244,8 +244,7 @@ describe('good options', () => {
 const SIZE = 'size must be a whole number from 1, or { min, max }: got';
 const MS = 'must be a number of milliseconds above 0, up to 2147483647: got';
 const MS_0 = 'must be a number of milliseconds from 0, up to 2147483647: got';
-const DELAY =
-  'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function that returns one: got';
+const DELAY = 'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function: got';
 const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-oldest, buffer: got';
 const POOL_NAMES =
   'size, spareWorkers, concurrencyPerWorker, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, outageTimeout, gracePeriod, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, spread, workerData, serializer, checkClones';
@@ -438,28 +437,18 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
     [{ timeout: 0 }, 'timeout', `timeout ${MS} 0`],
     [{ timeout: Number.POSITIVE_INFINITY }, 'timeout', `timeout ${MS} Infinity`],
     [{ timeout: '5s' }, 'timeout', `timeout ${MS} "5s"`],
-    ...[-1, 1.5, Number.NaN, Number.POSITIVE_INFINITY, true].map((retry): [object, string, string] => [
+    ...[-1, 1.5, Number.NaN, Number.NEGATIVE_INFINITY, true].map((retry): [object, string, string] => [
       { retry },
       'retry',
-      `retry must be a whole number of retries from 0, or { attempts, delay, when }: got ${retry}`,
+      `retry must be a non-negative integer, Infinity, or { count, delay, shouldRetry }: got ${retry}`,
     ]),
-    [{ retry: {} }, 'retry.attempts', 'retry.attempts must be a whole number from 1: got undefined'],
-    [{ retry: { attempts: 0 } }, 'retry.attempts', 'retry.attempts must be a whole number from 1: got 0'],
-    [
-      { retry: { attempts: Number.POSITIVE_INFINITY } },
-      'retry.attempts',
-      'retry.attempts must be a whole number from 1: got Infinity',
-    ],
-    [{ retry: { attempts: 2, delay: -1 } }, 'retry.delay', `${DELAY} -1`],
-    [{ retry: { attempts: 2, delay: Number.NaN } }, 'retry.delay', `${DELAY} NaN`],
-    [{ retry: { attempts: 2, delay: 2 ** 31 } }, 'retry.delay', `${DELAY} 2147483648`],
-    [{ retry: { attempts: 2, delay: '1s' } }, 'retry.delay', `${DELAY} "1s"`],
-    [{ retry: { attempts: 2, when: true } }, 'retry.when', 'retry.when must be a function: got true'],
-    [
-      { retry: { attempts: 2, delays: 5 } },
-      'retry.delays',
-      'unknown option "retry.delays": did you mean "retry.delay"?',
-    ],
+    [{ retry: { count: -1 } }, 'retry.count', 'retry.count must be a non-negative integer or Infinity: got -1'],
+    [{ retry: { count: 1, delay: -1 } }, 'retry.delay', `${DELAY} -1`],
+    [{ retry: { count: 1, delay: Number.NaN } }, 'retry.delay', `${DELAY} NaN`],
+    [{ retry: { count: 1, delay: 2 ** 31 } }, 'retry.delay', `${DELAY} 2147483648`],
+    [{ retry: { count: 1, delay: '1s' } }, 'retry.delay', `${DELAY} "1s"`],
+    [{ retry: { count: 1, shouldRetry: true } }, 'retry.shouldRetry', 'retry.shouldRetry must be a function: got true'],
+    [{ retry: { count: 1, delays: 5 } }, 'retry.delays', 'unknown option "retry.delays": did you mean "retry.delay"?'],
     [{ total: -1 }, 'total', 'total must be a whole number from 0: got -1'],
     [{ total: '9' }, 'total', 'total must be a whole number from 0: got "9"'],
     [false, 'options', 'options must be an object: got false'],
@@ -501,7 +490,7 @@ describe('the options of one task', () => {
 
   test('come back as given', () => {
     expect(task(undefined)).toEqual({});
-    const retry = { attempts: 2, delay: 5, when: () => true };
+    const retry = { count: 1, delay: 5, shouldRetry: () => true };
     const given = {
       solver: 'hash',
       signal: AbortSignal.abort(),
@@ -526,8 +515,8 @@ describe('the options of one task', () => {
     ],
     [{ timeout: 0 }, 'timeout', `timeout ${MS} 0`],
     [{ timeout: AbortSignal.timeout }, 'timeout', `timeout ${MS} a function`],
-    [{ retry: { attempts: 0 } }, 'retry.attempts', 'retry.attempts must be a whole number from 1: got 0'],
-    [{ retries: 2 }, 'retries', 'unknown option "retries": use retry, { attempts, delay, when }'],
+    [{ retry: { count: -1 } }, 'retry.count', 'retry.count must be a non-negative integer or Infinity: got -1'],
+    [{ retries: 2 }, 'retries', 'unknown option "retries": use retry, { count, delay, shouldRetry }'],
     [
       { colour: 2 },
       'colour',

@@ -1,6 +1,15 @@
 import type { PoolOptions, SolveOptions, TaskOptions } from '../../../base/types/pool-options.js';
 import type { FileJournalOptions } from '../../journal/file-journal.js';
-import { asText, duration, fileUrl, oneOf, rateOf, UsageError, wholeNumber } from '../command-line.js';
+import {
+  asText,
+  duration,
+  fileUrl,
+  nonNegativeInteger,
+  oneOf,
+  rateOf,
+  UsageError,
+  wholeNumber,
+} from '../command-line.js';
 import { flag, type Given, helpOf, parseCommandLine, toggle } from '../flags.js';
 import { CONNECTION_FLAGS, type ConnectionFlags } from '../queue/connection-flags.js';
 
@@ -15,11 +24,7 @@ const FLAGS = {
   isolation: flag(oneOf('thread', 'process')),
   recycle: flag((text, name) => ({ maxTasks: wholeNumber(text, name) })),
   spread: toggle(),
-  retry: flag(
-    (text, name) => ({ attempts: wholeNumber(text, name) }),
-    'N',
-    'attempts of a task that fails (default 1)',
-  ),
+  retry: flag(nonNegativeInteger, 'N', 'retries of a task that fails (default 0)'),
   timeout: flag(duration, 'TIME', 'longest time of an attempt: 500ms, 10s, 5m'),
   rate: flag(rateOf, 'N/UNIT', 'begin at most so many attempts: 100/s, 20/m'),
   key: flag(asText, 'FIELD', 'one task at a time for each value (--priority FIELD)'),

@@ -26,7 +26,7 @@ import type { NatsQueue, NatsQueueOptions, QueueCodec, QueueMessage } from './ty
  * ```
  *
  * Spread `queue.consume()` into the options of `workerPool`. A task is acknowledged once its result is processed: `processResult` and each `mapAsync` have finished, or a `for await` loop asks for the next. With any other consumer, it is acknowledged when the result is handed over.
- * The pool's `retry` goes through the server, so another machine can make the next attempt. With `ordered`, `key` or a `journal`, retries are local. A task becomes a dead letter if it has no attempts left, cannot be decoded, or repeatedly crashes or fails its consumer. If no handler sees that, there is a process warning.
+ * The pool's `retry` goes through the server, so another machine can make the next attempt. A delay in milliseconds passes on the server. With an Observable or a promise, this consumer holds the task until that emits. With `ordered`, `key` or a `journal`, retries are local. A task becomes a dead letter if it has no attempts left, cannot be decoded, or repeatedly crashes or fails its consumer. If no handler sees that, there is a process warning.
  *
  * **Backpressure** A consumer fetches one task per free slot, less the results that wait downstream. It also prefetches as many short tasks as it acknowledged in the last 100 ms, up to 256, and returns them if it slows down and other consumers exist. A fetch is limited to 8 MiB, or one message if that is larger. After three consecutive failures, fetching backs off.
  *

@@ -130,12 +130,15 @@ export class QueueSource implements Source, Broker {
     return Message.deliveryOf(task).history.attempts;
   }
 
-  redeliver(task: unknown, attempts: number, delay: number | undefined, error: unknown): boolean {
+  attemptFailed(task: unknown, error: unknown): void {
+    this.loop.backoff.failed(error);
+    Message.deliveryOf(task).isFailureCounted = true;
+  }
+
+  redeliver(task: unknown, attempts: number, delay: number | undefined): boolean {
     const { backoff } = this.loop;
     const { key, retry } = this.context.streamOptions ?? {};
     const delivery = Message.deliveryOf(task);
-    backoff.failed(error);
-    delivery.isFailureCounted = true;
     // The failures of a batch are offered before its successes are reported, so they may only seem consecutive.
     const isBroken = backoff.isUnhealthy && performance.now() - this.solvedAt > PACE_WINDOW_MS;
     // A retry through the server would let later tasks with the same key overtake this one.

@@ -44,7 +44,7 @@ const consumers: Record<string, (show: () => void) => Promise<unknown>> = {
       .catch(noop),
   'ordered release'(show) {
     // The first task fails, and its retry keeps the results of the others waiting.
-    const options = { ordered: true, retry: { attempts: 2, delay: 200 }, deadLetters: { next: noop } } as const;
+    const options = { ordered: true, retry: { count: 1, delay: 200 }, deadLetters: { next: noop } } as const;
     return pullFrom([-1, ...rows])
       .pipe(solveWith(pool, { solver: 'failBelowZero', ...options }))
       .forEach(show);

@@ -23,7 +23,7 @@ export async function callbacksByZone() {
     for (let task = 0; task < 5000; task++) yield note('scheduler')(task);
   }
   const onProgress = note('onProgress');
-  const retry = { attempts: 2, delay: 1, when: note('retry') };
+  const retry = { count: 1, delay: 1, shouldRetry: note('retry') };
   const options = {
     onProgress,
     retry,
@@ -75,7 +75,7 @@ export async function tasksInZone() {
   await zone.run(async () => {
     const pool = createPool(worker, { size: { min: 0, max: 1 }, gracePeriod: 1 });
     pool.status$.subscribe();
-    await pool.run('fail', { retry: { attempts: 2, delay: 1 } }).catch(noop);
+    await pool.run('fail', { retry: { count: 1, delay: 1 } }).catch(noop);
     await pool.run('hang', { timeout: 10 }).catch(noop);
     await lastValueFrom(pullFrom(Array(5000).keys()).pipe(mapAsync(String), solveWith(pool)));
     await pool.close();

@@ -74,19 +74,19 @@ export const promises = {
 
   'a failed task is tried again as often as retry says': () =>
     withSharedPool(async (pool) => {
-      assert.equal(await pool.run({ do: 'throwUntil', attempt: 3 }, { retry: { attempts: 3 } }), 3);
-      const error = await errorOf(pool.run({ do: 'throwUntil', attempt: 3 }, { retry: { attempts: 2, delay: 1 } }));
+      assert.equal(await pool.run({ do: 'throwUntil', attempt: 3 }, { retry: 2 }), 3);
+      const error = await errorOf(pool.run({ do: 'throwUntil', attempt: 3 }, { retry: { count: 1, delay: 1 } }));
       assert.deepEqual([error.attempts, error.cause.message], [2, 'attempt 2']);
     }),
 
   'retry can ask about each error': () =>
     withSharedPool(async (pool) => {
       const asked = [];
-      const when = (error, task) => {
+      const shouldRetry = (error, task) => {
         asked.push([error.name, task.do]);
         return false;
       };
-      assert.equal((await errorOf(pool.run({ do: 'throw' }, { retry: { attempts: 9, when } }))).attempts, 1);
+      assert.equal((await errorOf(pool.run({ do: 'throw' }, { retry: { count: 8, shouldRetry } }))).attempts, 1);
       assert.deepEqual(asked, [['RangeError', 'throw']]);
     }),
 

@@ -47,7 +47,7 @@ export const promises = {
   'the time limit holds for each attempt': () =>
     withSharedPool(async (pool) => {
       const task = { do: 'sleepUnlessAborted', ms: 60_000 };
-      const error = await errorOf(pool.run(task, { timeout: 20, retry: { attempts: 2 } }));
+      const error = await errorOf(pool.run(task, { timeout: 20, retry: 1 }));
       assert.ok(error instanceof TaskTimeoutError);
       assert.equal(error.attempts, 2);
     }),
