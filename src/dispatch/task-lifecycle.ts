@@ -16,6 +16,8 @@ import type { AbandonedLease, WorkerLeases } from './worker-leases.js';
 /** A task that is retried indefinitely keeps only this many of its failures. */
 const MAX_HISTORY = 100;
 
+const finite = (timeout: number | undefined): number | undefined => (timeout === Infinity ? undefined : timeout);
+
 function createTask(state: DispatchState, stream: TaskStream, value: unknown, marks?: Marks, parent?: Task): Task {
   const { counters, config } = stream;
   // The children of a call inherit its limits.
@@ -30,7 +32,7 @@ function createTask(state: DispatchState, stream: TaskStream, value: unknown, ma
     value,
     key: marks ? marks.key : NO_KEY,
     priority: marks ? marks.priority : 0,
-    timeout: marks?.timeout ?? limits.timeout,
+    timeout: finite(marks?.timeout ?? limits.timeout),
     maxCrashes: limits.maxCrashes,
     transferList: undefined,
     payload: undefined,
@@ -80,7 +82,7 @@ export function enqueueCall(state: DispatchState, stream: TaskStream, value: unk
   const wrapper = unwrapMove(value);
   const marked = wrapper?.list ?? movedArguments(value);
   const task = createTask(state, stream, wrapper ? wrapper.value : value, settings.marks);
-  task.timeout = settings.timeout;
+  task.timeout = finite(settings.timeout);
   task.maxCrashes = settings.maxCrashes ?? task.maxCrashes;
   if (marked || transferList?.length)
     setTransferList(state, stream, task, [...(marked ?? []), ...(transferList ?? [])]);

@@ -70,6 +70,11 @@ export const milliseconds: Rule<number> = need(
   (given) => typeof given === 'number' && given > 0 && given <= LONGEST_MS,
 );
 
+export const millisecondsOrInfinity: Rule<number> = need(
+  `a number of milliseconds above 0, up to ${LONGEST_MS}, or Infinity`,
+  (given) => given === Number.POSITIVE_INFINITY || (isDuration(given) && given > 0),
+);
+
 /** A time that a timer can wait, including 0. */
 export const nonNegativeMs: Rule<number> = need(`a number of milliseconds from 0, up to ${LONGEST_MS}`, isDuration);
 

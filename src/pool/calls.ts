@@ -26,7 +26,7 @@ import type { Ending } from './streams/stream.js';
 /** The stream of calls without a solver name or a key. */
 const DEFAULT_STREAM: StreamId = 0;
 
-const DEFAULT_MAX_ATTEMPTS = 3;
+const DEFAULT_MAX_CRASHES = 3;
 /** Cancelled calls are rejected in chunks of this size, so that their handlers do not block the event loop. */
 const REJECTIONS_PER_TURN = 2000;
 const QUEUE_CHECK_MS = 25;
@@ -90,7 +90,7 @@ export class Calls {
     return new Promise((resolve, reject) => {
       const { pool } = this;
       const { solver, signal, key } = options;
-      const inContext = (options.retry ?? options.onProgress) && captureContext();
+      const inContext = (options.retry ?? pool.options.taskDefaults?.retry ?? options.onProgress) && captureContext();
       const call: Call = { resolve, reject, origin, signal, options, inContext, childTaskError };
       const rejection = abortedBy(signal) ?? pool.rejection() ?? pool.checkSolver(solver) ?? this.checkCapacity();
       if (rejection) return rejectCaller(call, rejection.error);
@@ -208,7 +208,7 @@ class CallStream implements StreamHandlers {
         kind: 'calls',
         queue: { ranked: false, ordered: false, keyRules },
         resultCapacity: Infinity,
-        maxCrashes: DEFAULT_MAX_ATTEMPTS,
+        maxCrashes: DEFAULT_MAX_CRASHES,
         // Listed, so that they are not inherited from `Object.prototype`.
         resultBytes: undefined,
         timeout: undefined,
@@ -231,7 +231,7 @@ class CallStream implements StreamHandlers {
     dispatcher.call(this.id, value, {
       marks:
         key !== NO_KEY || priority !== 0 ? { key, priority, timeout: undefined, transferList: undefined } : undefined,
-      timeout,
+      timeout: timeout ?? this.pool.options.taskDefaults?.timeout,
       transferList,
       delay,
       maxCrashes,
@@ -268,7 +268,9 @@ class CallStream implements StreamHandlers {
   retryAfter(task: Task, thrown: unknown): RetryDelay | undefined {
     const call = this.calls.get(task.index);
     try {
-      return call?.inContext?.(() => retryAfter(call.options.retry, task, thrown));
+      return call?.inContext?.(() =>
+        retryAfter(call.options.retry ?? this.pool.options.taskDefaults?.retry, task, thrown),
+      );
     } catch (error) {
       this.reject(task, error);
       return undefined;

@@ -23,7 +23,7 @@ const MODES = {
         processResult: (result) => write(folder, 'results', `${name} ${outcomeOf(result, settings)} ${now()}`),
       }),
     ),
-  remote: () => serve(createPool(worker, poolOptions), { ...addressOf(settings), ackWait, timeout }).closed,
+  remote: () => serve(createPool(worker, { ...poolOptions, timeout }), { ...addressOf(settings), ackWait }).closed,
 };
 
 process.send('ready');

@@ -380,6 +380,16 @@ export interface PoolOptions {
 /** Options of `createPool`. */
 export interface CreatePoolOptions extends PoolOptions {
   /**
+   * Default `timeout` of all calls and streams, in milliseconds above 0: see `SolveOptions.timeout`. They can override
+   * it, or switch it off with `Infinity`. Default: no limit.
+   */
+  readonly timeout?: number | undefined;
+  /**
+   * Default `retry` of all calls and streams: see `SolveOptions.retry`. Their own option replaces it as a whole, and
+   * `retry: 0` switches it off. Default: no retries.
+   */
+  readonly retry?: number | Retry<unknown> | undefined;
+  /**
    * Maximum number of `run()` calls that wait for a worker, a whole number from 0. At most `size × concurrencyPerWorker +
    * maxQueue` calls are unsettled at any time; `run` rejects further ones with a `QueueFullError`. To wait instead, use
    * `await pool.room` before the call. Streams of tasks do not count: `queueCapacity` limits them. Default: no limit.
@@ -543,8 +553,9 @@ export interface SolveOptions<T, R, P = R, U = T> {
    */
   readonly overflow?: Overflow | undefined;
   /**
-   * Maximum running time of one attempt in milliseconds, above 0. The time in the queue does not count. Default: no
-   * limit. It does not apply while Node is open for a debugger, unless `NODE_ENV` is `production`.
+   * Maximum running time of one attempt in milliseconds, above 0. The time in the queue does not count.
+   * `Infinity` means no limit. Default: the `timeout` of the pool, if it has one.
+   * It does not apply while Node is open for a debugger, unless `NODE_ENV` is `production`.
    *
    * When the time has passed, the attempt fails with a `TaskTimeoutError`, and `context.signal` is aborted. If the
    * solver does not give up within `PoolOptions.gracePeriod`, its worker is terminated and replaced, even if the solver
@@ -553,7 +564,7 @@ export interface SolveOptions<T, R, P = R, U = T> {
    * If memory can be shared with the workers, the time that a task with several results waits for its consumer does not
    * count.
    *
-   * A function returns the limit of each task, child tasks included, or `undefined` for none. It is called once, when the
+   * A function returns the limit of each task, child tasks included, or `undefined` for the default. It is called once, when the
    * task is queued. If it throws or returns anything else, the stream errors.
    */
   readonly timeout?: number | { limit(task: T): number | undefined }['limit'] | undefined;
@@ -581,7 +592,7 @@ export interface SolveOptions<T, R, P = R, U = T> {
   /**
    * Whether and how failed tasks are retried. A whole number from 0 counts retries, as in `retry(3)` of RxJS: 3 is short
    * for `{ count: 3 }`, and 0 means none. What `shouldRetry` throws errors the stream. A `RetryAfterError` does not
-   * count, and needs no `retry`. Default: failed tasks are not retried.
+   * count, and needs no `retry`. Default: the `retry` of the pool, if it has one.
    *
    * ```marbles
    * retry: b fails twice, and waits without a worker
@@ -682,13 +693,14 @@ export interface TaskOptions<T = unknown> {
   readonly transferList?: TransferList | undefined;
   /**
    * Maximum running time of an attempt in milliseconds, above 0. After that it fails with a `TaskTimeoutError`. The
-   * time in the queue does not count. Works like `SolveOptions.timeout`. Default: no limit.
+   * time in the queue does not count. Works like `SolveOptions.timeout`. `Infinity` means no limit.
+   * Default: the `timeout` of the pool.
    */
   readonly timeout?: number | undefined;
   /**
    * Whether and how the task is retried if it fails. `run` rejects with the error of the last attempt, or with what
-   * `shouldRetry` throws. Works like `SolveOptions.retry`: 3 means three retries, so four attempts. Default: it is
-   * not retried.
+   * `shouldRetry` throws. Works like `SolveOptions.retry`: 3 means three retries, so four attempts. Default: the
+   * `retry` of the pool.
    */
   readonly retry?: number | Retry<T> | undefined;
   /**

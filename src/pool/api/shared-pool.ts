@@ -76,7 +76,9 @@ function originOf({ worker, options: given }: Recipe): unknown {
   const serializer = given.serializer && [given.serializer.encode, given.serializer.decode].map(String);
   // The default is an object that remembers whether its pool has warned.
   const checkClones = typeof given.checkClones === 'boolean' ? given.checkClones : undefined;
-  const options = { ...given, checkClones, serializer };
+  const { timeout, retry } = given.taskDefaults ?? {};
+  const taskDefaults = [timeout, retry?.count, retry?.delay, retry?.shouldRetry].map(String);
+  const options = { ...given, checkClones, serializer, taskDefaults };
   if (worker.kind === 'url') return { file: worker.url.href, version: fileVersion(worker.url), options };
   if (worker.kind === 'external') return { name: worker.name, options };
   const { setup, teardown, onBroadcast } = worker.kind === 'inline' ? worker.hooks : {};

@@ -46,7 +46,8 @@ export function checkCreatePoolOptions(
   options: CreatePoolOptions | undefined,
   defaults: { size: number },
 ): CheckedPoolOptions {
-  return checkAll(options, { ...poolRules(defaults), ...callRules() }, hint);
+  const { timeout, retry, ...checked } = checkAll(options, { ...poolRules(defaults), ...callRules() }, hint);
+  return { ...checked, taskDefaults: { timeout, retry } };
 }
 
 /**

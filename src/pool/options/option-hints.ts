@@ -27,7 +27,7 @@ addAliases(
   'min max minthreads maxthreads numthreads threads threadcount nthreads minworkers maxworkers numworkers numberofworkers workers workercount poolsize maxpoolsize minpoolsize parallelism jobs processes',
 );
 addAliases(
-  'concurrencyPerWorker, how many tasks each worker has in hand at a time (how many workers there are is size)',
+  'concurrencyPerWorker (tasks at a time in each worker) or size (number of workers)',
   'concurrenttasksperworker tasksperworker workerconcurrency concurrency maxconcurrency maxconcurrent',
 );
 addAliases(
@@ -47,17 +47,18 @@ addAliases(
   'queueCapacity (how far the pool pulls ahead of the workers) or, with createPool, maxQueue (how many run() calls may wait)',
   'maxqueuesize queuesize queuelimit maxqueuedtasks maxqueuedjobs highwatermark',
 );
-addAliases('workerData, which setup of the worker file is given', 'workerdata initdata data context');
+addAliases('workerData', 'initdata data context');
 addAliases('recycle: { maxTasks: 1 }', 'isolateworkers');
 addAliases(
   RECYCLE_HINT,
-  'aftertasks afterms aboveheapmb maxtasksperworker maxtasks maxmemorylimitbeforerecycle maxtasksperchild',
+  'maxage maxheapmb maxrssmb maxtasksperworker maxtasks maxmemorylimitbeforerecycle maxtasksperchild',
 );
 addAliases(
   'retry, { count, delay, shouldRetry }',
-  'attempts delay when retries maxretries retrylimit retrycount backoff',
+  'count delay shouldretry retrydelay retries maxretries retrylimit retrycount backoff',
 );
-addAliases('rate, { limit, interval }', 'limit perms ratelimit interval intervalcap');
+addAliases('retry (retries after an error) or maxCrashes (workers that one task may crash)', 'attempts maxattempts');
+addAliases('rate, { limit, interval }', 'limit ratelimit interval intervalcap');
 addAliases('overflow, { strategy, bytes, limit }', 'strategy buffersize');
 addAliases(
   'resourceLimits, { maxOldGenerationSizeMb, … }',

@@ -2,18 +2,17 @@ import { DEVELOPMENT } from '#development';
 import { nodeRules } from '#node-option-rules';
 import { isDevelopment, warn } from '#platform';
 import { type CloneCheck, CloneWarning } from '../../base/serialization/clone-warning.js';
-import type { CreatePoolOptions, PoolOptions, Recycle } from '../../base/types/pool-options.js';
+import type { CreatePoolOptions, PoolOptions, Recycle, Retry } from '../../base/types/pool-options.js';
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import {
   byteCount,
   type Checked,
   flag,
-  isDuration,
   isRecord,
   isWhole,
-  LONGEST_MS,
   megabytes,
   milliseconds,
+  millisecondsOrInfinity,
   need,
   nested,
   nonNegativeMs,
@@ -27,6 +26,7 @@ import {
 import { serializerRule } from '../../workers/check-worker.js';
 import { type KeyOptions, keyOptionRules, rateRule } from './key-option-rules.js';
 import type { CheckedNodeOptions } from './node-option-rules.js';
+import { retryRule } from './solve-option-rules.js';
 
 type Times = 'startTimeout' | 'stopTimeout' | 'idleTimeout' | 'outageTimeout';
 
@@ -44,6 +44,7 @@ export type CheckedPoolOptions = Checked<
   CheckedNodeOptions & {
     /** Only for pools that take `run()` calls. Undefined: no limit. */
     readonly maxQueue?: number | undefined;
+    readonly taskDefaults?: TaskDefaults;
     /** Only with an `ExternalWorker`: the most that it may raise its concurrency to. Undefined: no limit. */
     readonly maxConcurrency?: number | undefined;
     readonly checkClones: CloneCheck;
@@ -60,11 +61,6 @@ export const sizeRule: Rule<CheckedPoolOptions['size']> = (given, option) => {
   if (max < min) throw refusal(`${option}.max`, max, `at least ${option}.min, ${min}`);
   return { min, max };
 };
-
-const timeOrNever: Rule<number> = need(
-  `a number of milliseconds above 0, up to ${LONGEST_MS}, or Infinity`,
-  (given) => given === Number.POSITIVE_INFINITY || (isDuration(given) && given > 0),
-);
 
 const NEVER: CheckedPoolOptions['recycle'] = {
   maxTasks: undefined,
@@ -88,8 +84,8 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   rate: rateRule,
   startTimeout: or(milliseconds, DEFAULT_TIMEOUTS.startTimeout),
   stopTimeout: or(milliseconds, DEFAULT_TIMEOUTS.stopTimeout),
-  idleTimeout: or(timeOrNever, 10_000),
-  outageTimeout: or(timeOrNever, 5_000),
+  idleTimeout: or(millisecondsOrInfinity, 10_000),
+  outageTimeout: or(millisecondsOrInfinity, 5_000),
   gracePeriod: or(nonNegativeMs),
   recycle: or(
     nested<CheckedPoolOptions['recycle']>({
@@ -117,8 +113,16 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
     given === undefined ? DEVELOPMENT && isDevelopment() && new CloneWarning(warnOfCloneLoss) : flag(given, option),
 });
 
-/** The rules for what an open pool has beyond that: the limits of its calls. */
-export const callRules = (): Rules<Checked<Omit<CreatePoolOptions, keyof PoolOptions>, never>> => ({
+/** The options that the calls and streams of a pool inherit. */
+export interface TaskDefaults {
+  readonly timeout: number | undefined;
+  readonly retry: Retry<unknown> | undefined;
+}
+
+/** The rules for the options that only `createPool` has. */
+export const callRules = (): Rules<Checked<Omit<CreatePoolOptions, keyof PoolOptions>, never> & TaskDefaults> => ({
+  timeout: or(millisecondsOrInfinity),
+  retry: or(retryRule()),
   maxQueue: or(whole(0)),
   ...keyOptionRules(),
 });

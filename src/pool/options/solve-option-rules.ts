@@ -13,6 +13,7 @@ import {
   isWhole,
   LONGEST_MS,
   milliseconds,
+  millisecondsOrInfinity,
   need,
   nested,
   nonNegativeMs,
@@ -59,7 +60,7 @@ const abortSignal: Rule<AbortSignal> = (given, option) => {
 
 const isCount = (given: unknown): given is number => given === Infinity || isWhole(given, 0);
 
-const retry = <T>(): Rule<Retry<T>> => {
+export const retryRule = <T>(): Rule<Retry<T>> => {
   const rule = nested<Retry<T>>({
     count: or(need<number>('a non-negative integer or Infinity', isCount), Infinity),
     delay: or(
@@ -85,10 +86,12 @@ const observer = <V>(given: unknown, option: string): NextObserver<V> => {
 };
 
 /** A time, or a function that returns one. The function is wrapped, so that what it returns is checked too. */
-const timeLimit =
+const timeoutRule =
   <T>(): Rule<NonNullable<SolveOptions<T, unknown>['timeout']>> =>
   (given, option) =>
-    typeof given === 'function' ? (task: T) => or(milliseconds)(given(task), option) : milliseconds(given, option);
+    typeof given === 'function'
+      ? (task: T) => or(millisecondsOrInfinity)(given(task), option)
+      : millisecondsOrInfinity(given, option);
 
 /**
  * Refuses options that are valid alone but not together.
@@ -134,8 +137,8 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   signal: or(abortSignal),
   total: or(whole(0)),
   maxCrashes: or(whole(1), 3),
-  timeout: or(timeLimit<T>()),
-  retry: or(retry<T>()),
+  timeout: or(timeoutRule<T>()),
+  retry: or(retryRule<T>()),
   ordered: or(flag, false),
   key: or(callable()),
   ...keyOptionRules(),
@@ -164,8 +167,8 @@ const value = /* @__PURE__ */ need('a value, as only streams take a function', (
 export const taskRules = (): Rules<CheckedTaskOptions> => ({
   solver: or(text),
   signal: or(abortSignal),
-  timeout: or(milliseconds),
-  retry: or(retry()),
+  timeout: or(millisecondsOrInfinity),
+  retry: or(retryRule()),
   transferList: or(
     need(
       'an array of what can be transferred',

@@ -7,6 +7,7 @@ import { Outlet } from '../../pipeline/outlet.js';
 import { interruptionWarning } from '../../quorum/interruption.js';
 import type { Consumer } from '../../results/result-sink.js';
 import { fromWritableStream } from '../../scheduler/adapters/from-writable-stream.js';
+import type { CheckedPoolOptions, TaskDefaults } from '../options/pool-option-rules.js';
 import type { PoolEngine } from '../pool-engine.js';
 import { defineStream, type StreamDefinition } from './definition.js';
 import type { StreamOptions } from './middleware.js';
@@ -14,7 +15,8 @@ import { PausableObservable } from './pausable-observable.js';
 import { ResultIterator } from './result-iterator.js';
 import type { Destination, Ending, Stream } from './stream.js';
 
-export type StreamPoolOptions = StreamDefinition['poolOptions'] & { readonly stopTimeout: number };
+export type StreamPoolOptions = StreamDefinition['poolOptions'] &
+  Pick<CheckedPoolOptions, 'stopTimeout' | 'taskDefaults'>;
 
 /** The forms in which an open pool returns results. Each subscription, iteration or pair of web streams is one `Stream`. */
 export class ResultStreams {
@@ -109,7 +111,7 @@ export class ResultStreams {
   private define(scheduler: unknown, options: StreamOptions, open?: StreamDefinition['open']): StreamDefinition {
     const { worker } = this.poolOptions;
     if (worker.kind === 'external') worker.checkOptions(options);
-    return defineStream(scheduler, options, this.poolOptions, open);
+    return defineStream(scheduler, withDefaults(options, this.poolOptions.taskDefaults), this.poolOptions, open);
   }
 
   private subscribe(
@@ -169,4 +171,13 @@ function reportUnstarted(why: string, { scheduler, options }: StreamDefinition, 
   const reason = new PoolClosedError(`${why} before this stream was started`, { cancelledTasks });
   if (onInterrupted) onInterrupted(reason);
   else if (shouldWarn) warn(interruptionWarning(reason));
+}
+
+function withDefaults(options: StreamOptions, defaults: TaskDefaults | undefined): StreamOptions {
+  const { timeout = defaults?.timeout, retry = defaults?.retry } = options;
+  return {
+    ...options,
+    retry,
+    timeout: typeof timeout === 'function' ? (task) => timeout(task) ?? defaults?.timeout : timeout,
+  };
 }

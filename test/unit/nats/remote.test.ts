@@ -138,7 +138,7 @@ describe('failures', () => {
   });
 
   it('reports a timeout, an unknown solver and values that cannot be cloned', async () => {
-    machine((n) => (n === 0 ? delayed(200, n) : new SharedArrayBuffer(1)), {}, { timeout: 50 });
+    machine((n) => (n === 0 ? delayed(200, n) : new SharedArrayBuffer(1)), { timeout: 50 });
     const pool = createPool(remote(WHERE));
     const calls = [pool.run(0), pool.run(1), pool.run(fail), pool.run(2, { solver: 'other' } as never)];
     const names = await settled(Promise.all(calls.map((call) => call.catch(({ cause }) => cause.name))));
@@ -262,6 +262,6 @@ it('rejects unsupported options by name', async () => {
   expect(() => workerPool({ worker, scheduler: [1] }).resize(2)).toThrow('size is not supported');
   expect(() => pool.resize(2)).toThrow('size is not supported');
   expect(() => pool.broadcast(1)).toThrow('broadcast is not supported');
-  await expect(pool.run(1, { timeout: 5 })).rejects.toThrow('pass it to serve()');
+  await expect(pool.run(1, { timeout: 5 })).rejects.toThrow('set it on the pool of each machine');
   expect(() => serve(worker as never, WHERE)).toThrow('pool must be what createPool returned');
 });

@@ -243,6 +243,7 @@ describe('good options', () => {
 
 const SIZE = 'size must be a whole number from 1, or { min, max }: got';
 const MS = 'must be a number of milliseconds above 0, up to 2147483647: got';
+const TIMEOUT = 'must be a number of milliseconds above 0, up to 2147483647, or Infinity: got';
 const MS_0 = 'must be a number of milliseconds from 0, up to 2147483647: got';
 const DELAY = 'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function: got';
 const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-oldest, buffer: got';
@@ -434,9 +435,8 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
     [{ signal: { aborted: false } }, 'signal', 'signal must be an AbortSignal: got { aborted: false }'],
     [{ maxCrahes: 2 }, 'maxCrahes', 'unknown option "maxCrahes": did you mean "maxCrashes"?'],
     [{ colour: 2 }, 'colour', `unknown option "colour": allowed are ${SOLVE_NAMES}`],
-    [{ timeout: 0 }, 'timeout', `timeout ${MS} 0`],
-    [{ timeout: Number.POSITIVE_INFINITY }, 'timeout', `timeout ${MS} Infinity`],
-    [{ timeout: '5s' }, 'timeout', `timeout ${MS} "5s"`],
+    [{ timeout: 0 }, 'timeout', `timeout ${TIMEOUT} 0`],
+    [{ timeout: '5s' }, 'timeout', `timeout ${TIMEOUT} "5s"`],
     ...[-1, 1.5, Number.NaN, Number.NEGATIVE_INFINITY, true].map((retry): [object, string, string] => [
       { retry },
       'retry',
@@ -513,8 +513,8 @@ describe('the options of one task', () => {
       'transferList',
       'transferList must be an array of what can be transferred: got ["buffer"]',
     ],
-    [{ timeout: 0 }, 'timeout', `timeout ${MS} 0`],
-    [{ timeout: AbortSignal.timeout }, 'timeout', `timeout ${MS} a function`],
+    [{ timeout: 0 }, 'timeout', `timeout ${TIMEOUT} 0`],
+    [{ timeout: AbortSignal.timeout }, 'timeout', `timeout ${TIMEOUT} a function`],
     [{ retry: { count: -1 } }, 'retry.count', 'retry.count must be a non-negative integer or Infinity: got -1'],
     [{ retries: 2 }, 'retries', 'unknown option "retries": use retry, { count, delay, shouldRetry }'],
     [

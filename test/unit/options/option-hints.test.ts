@@ -10,6 +10,7 @@ afterAll(() => pool.close());
 
 const POOLS = 'createPool, workerPool and solveWith(worker)';
 const STREAMS = 'solve, outcomes, iterate, transform, solveWith and workerPool';
+const CONCURRENCY = 'concurrencyPerWorker (tasks at a time in each worker) or size (number of workers)';
 const as = (options: object): never => options as never;
 
 const places: Record<string, (options: object) => unknown> = {
@@ -20,8 +21,9 @@ const places: Record<string, (options: object) => unknown> = {
 };
 
 test.each([
-  ['createPool', 'timeout', `it is an option of ${STREAMS}, and of run`],
-  ['createPool', 'retry', `it is an option of ${STREAMS}, and of run`],
+  ['createPool', 'concurrency', `use ${CONCURRENCY}`],
+  ['createPool', 'concurrentTasksPerWorker', `use ${CONCURRENCY}`],
+  ['run', 'maxAttempts', 'use retry (retries after an error) or maxCrashes (workers that one task may crash)'],
   ['solve', 'size', `it is an option of ${POOLS}`],
   ['run', 'concurrencyPerWorker', `it is an option of ${POOLS}`],
   ['workerPool', 'transfer', 'use transferList'],
@@ -31,11 +33,10 @@ test.each([
   ['createPool', 'numThreads', 'use size, a number or { min, max }'],
   ['workerPool', 'maxWorkers', 'use size, a number or { min, max }'],
   ['solve', 'maxWorkers', `use size, a number or { min, max }; an option of ${POOLS}`],
-  ['createPool', 'maxExecutionTime', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
+  ['createPool', 'maxExecutionTime', 'use timeout, in milliseconds'],
   ['run', 'taskTimeout', 'use timeout, in milliseconds'],
-  ['createPool', 'taskTimeout', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
-  ['createPool', 'jobTimeout', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
-  ['createPool', 'timeoutMs', `use timeout, in milliseconds; an option of ${STREAMS}, and of run`],
+  ['createPool', 'taskTimeout', 'use timeout, in milliseconds'],
+  ['createPool', 'jobTimeout', 'use timeout, in milliseconds'],
   ['run', 'timeoutMs', 'did you mean "timeout"?'],
   ['createPool', 'spawnTimeout', 'use startTimeout, in milliseconds'],
   ['createPool', 'isolateWorkers', 'use recycle: { maxTasks: 1 }'],
@@ -60,5 +61,5 @@ test.each([
 });
 
 test('functions that are no pools have names of their own', () => {
-  expect(optionHint('signal', ['signals', 'within'])).toBeUndefined();
+  expect(optionHint('signal', ['signals', 'timeout'])).toBeUndefined();
 });

@@ -21,6 +21,7 @@ export async function serveCallers(
     isolation,
     recycle,
     rate,
+    timeout,
     spread,
     logs: 'capture',
   });
@@ -35,7 +36,7 @@ export async function serveCallers(
   try {
     // A machine whose worker file does not load must not take any tasks.
     await pool.ready;
-    const server = serve(pool, { connection, name, replicas, timeout });
+    const server = serve(pool, { connection, name, replicas });
     await Promise.race([server.ready, server.closed]);
     if (pool.isOpen) log(`serving ${name} with ${pool.size} ${pool.size === 1 ? 'worker' : 'workers'}`);
     screen.watch(pool);

@@ -48,6 +48,7 @@ const UNSUPPORTED: readonly (readonly [advice: string, options: readonly string[
     'set it on the pool of each machine',
     [
       'size',
+      'timeout',
       'spareWorkers',
       'batch',
       'recycle',
@@ -66,7 +67,7 @@ const UNSUPPORTED: readonly (readonly [advice: string, options: readonly string[
       'lingerTimeout',
     ],
   ],
-  ['pass it to serve() on each machine', ['timeout', 'maxCrashes']],
+  ['pass it to serve() on each machine', ['maxCrashes']],
   ['cancel the call with its signal instead', ['queueTimeout']],
   ['call it on the pool of each machine', ['broadcast']],
   ['values are always cloned, so send plain data', ['serializer', 'transferList']],

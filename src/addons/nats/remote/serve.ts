@@ -1,4 +1,4 @@
-import { checkAll, milliseconds, or, refusal, whole } from '../../../platform/option-rules.js';
+import { checkAll, or, refusal, whole } from '../../../platform/option-rules.js';
 import { CHILD_TASK_ERROR, type Pool } from '../../../pool/extension.js';
 import { ackWaitRule, type NatsOptions, natsRules } from '../options.js';
 import { Broker } from './broker.js';
@@ -15,8 +15,6 @@ export interface ServeOptions extends NatsOptions {
    * machine that serves a name sets it for all. Default 10,000.
    */
   readonly ackWait?: number | undefined;
-  /** Maximum running time of a task in milliseconds, above 0, as for `Pool.run`. Default: no limit. */
-  readonly timeout?: number | undefined;
   /** Number of workers that one task may crash on this machine, a positive integer, as for `Pool.run`. Default 3. */
   readonly maxCrashes?: number | undefined;
 }
@@ -36,7 +34,8 @@ export interface PoolServer {
 
 /**
  * Runs the tasks of all `remote` workers with the same `name` in a pool. Call it on each machine. It starts at once,
- * reconnects after outages, and keeps the process alive until it is closed.
+ * reconnects after outages, and keeps the process alive until it is closed. The pool's `timeout` and `retry` apply to
+ * each task on this machine.
  *
  * **Backpressure** It fetches a task for each free slot of the pool, and about 40 ms of short tasks in advance. Tasks
  * that have not started after 100 ms go to other machines.
@@ -54,17 +53,13 @@ export interface PoolServer {
  */
 export function serve<T, R, S>(pool: Pool<T, R, S>, options: ServeOptions): PoolServer {
   if (typeof pool?.run !== 'function' || !pool.status$) throw refusal('pool', pool, 'what createPool returned');
-  const { ackWait, timeout, maxCrashes, ...where } = checkAll(options, {
+  const { ackWait, maxCrashes, ...where } = checkAll(options, {
     ...natsRules(),
     ackWait: or(ackWaitRule),
-    timeout: or(milliseconds),
     maxCrashes: or(whole(1)),
   });
   const runner = new Runner((task, { solver, signal, queueTimeout }) =>
-    pool.run(
-      task as never,
-      { solver, signal, queueTimeout, timeout, maxCrashes, [CHILD_TASK_ERROR]: NO_CHILD_TASKS } as never,
-    ),
+    pool.run(task as never, { solver, signal, queueTimeout, maxCrashes, [CHILD_TASK_ERROR]: NO_CHILD_TASKS } as never),
   );
   const machine = new Machine(new Broker(where), runner, pool.status$, ackWait);
   // A promise of its own, so that a fatal error is an unhandled rejection unless the user observes it.
