@@ -8,6 +8,7 @@ import { AppendedFile, type OutputFile, ReplayedFile } from './output-files.js';
 import type { RunArguments } from './run-arguments.js';
 import { hasContent, noteOf } from './run-files.js';
 import type { RunScreen } from './run-screen.js';
+import { statOf } from './stat.js';
 import type { BrokenLine } from './task-reader.js';
 
 /** Failures that are named on stderr. The others are only counted there. */
@@ -114,7 +115,7 @@ function openDeadFile(path: string, given: RunArguments): DeadFile {
   const { journal, output } = given;
   const goesOn = journal !== undefined && !journal.retryFailed && hasContent(journal.file);
   // A pipe, such as >(gzip > dead.gz), holds nothing old.
-  const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() ?? true;
+  const isFile = statOf(path)?.isFile() ?? true;
   // For `--output`, the journal delivers all failures again.
   if (isFile && goesOn && output !== undefined) return new ReplayedFile(path, () => undefined);
   const note = isFile ? noteOf(given, 'dead') : undefined;

@@ -1,11 +1,12 @@
 // Threads share the file descriptors of their process, and Node cannot move one (it has no `dup2`). So a run with
 // threads goes on in a second process. There, descriptor 0 is empty and 1 is standard error. Tasks and results have other
 // numbers, which no program inherits and no logger knows.
-import { createReadStream, existsSync, fstatSync, writeFileSync } from 'node:fs';
+import { createReadStream, existsSync, writeFileSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { setImmediate } from 'node:timers';
 import { UsageError } from '../command-line.js';
 import type { RunArguments } from './run-arguments.js';
+import { statOf } from './stat.js';
 
 /** Tells the second process the descriptors of its input, its output and its lifeline. */
 const VARIABLE = 'REARGUARD_RUN_FDS';
@@ -48,7 +49,7 @@ export async function withOwnStdio(given: RunArguments, args: readonly string[])
   const [input, output, lifeline] = fds.split(',').map(Number) as [number, number, number];
   inputFd = input;
   // On one terminal the two are the same, and Node's own stream follows the size of the window.
-  if (!process.stderr.isTTY || fstatSync(output).rdev !== fstatSync(2).rdev) {
+  if (!process.stderr.isTTY || statOf(output)?.rdev !== statOf(2)?.rdev) {
     const value = Object.defineProperty(writerOf(output), 'fd', { value: output, writable: true });
     Object.defineProperty(process, 'stdout', { get: () => value });
   }
@@ -119,8 +120,8 @@ function followParent(lifeline: Readable & { unref?(): void }): void {
 }
 
 function isPipe(fd: number): boolean {
-  const stats = fstatSync(fd);
-  return stats.isFIFO() || stats.isSocket();
+  const stats = statOf(fd);
+  return stats !== undefined && (stats.isFIFO() || stats.isSocket());
 }
 
 function readerOf(fd: number): Readable {

@@ -1,4 +1,4 @@
-import { type BigIntStats, fstatSync, lstatSync, readlinkSync, realpathSync, rmSync, statSync } from 'node:fs';
+import { type BigIntStats, lstatSync, readlinkSync, realpathSync, rmSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { UsageError } from '../command-line.js';
@@ -6,6 +6,7 @@ import { STDIN } from './input-files.js';
 import { AppendedFile, type Note, type OutputFile, ReplayedFile } from './output-files.js';
 import { stdinFd } from './redirect-stdio.js';
 import type { RunArguments } from './run-arguments.js';
+import { statOf } from './stat.js';
 
 /** A file of a run, and what a message calls it. */
 interface Use {
@@ -54,10 +55,7 @@ export function checkDistinct({ files, worker, journal, output, dead, report, tr
 /** The same text for all names of a file, also if it does not exist yet. Undefined for terminals and other devices. */
 function identityOf(file: string | number): string | undefined {
   try {
-    const stats: BigIntStats | undefined =
-      typeof file === 'number'
-        ? fstatSync(file, { bigint: true })
-        : statSync(file, { bigint: true, throwIfNoEntry: false });
+    const stats: BigIntStats | undefined = statOf(file);
     if (!stats) return `new ${futurePath(file as string)}`;
     // Some file systems have no numbers for their files.
     if (stats.ino === 0n || !(stats.isFile() || stats.isFIFO())) return undefined;
@@ -76,7 +74,7 @@ function futurePath(path: string): string {
 }
 
 /** Whether there is a file with something in it. */
-export const hasContent = (file: string): boolean => (statSync(file, { throwIfNoEntry: false })?.size ?? 0) > 0;
+export const hasContent = (file: string): boolean => (statOf(file)?.size ?? 0) > 0;
 
 export const noteOf = ({ journal }: RunArguments, what: 'results' | 'dead'): Note | undefined =>
   journal && { path: `${journal.file}.writing-${what}`, isResumed: hasContent(journal.file) };
@@ -94,9 +92,9 @@ export function removeNotes({ journal }: RunArguments): void {
 export function openResults(given: RunArguments, tell: (message: string) => void): OutputFile | undefined {
   const { output, journal } = given;
   const { fd } = process.stdout;
-  if (output === undefined) return fstatSync(fd).isFile() ? new AppendedFile(fd, noteOf(given, 'results')) : undefined;
+  if (output === undefined) return statOf(fd)?.isFile() ? new AppendedFile(fd, noteOf(given, 'results')) : undefined;
   try {
-    if (journal && !hasContent(journal.file) && hasContent(output) && statSync(output).isFile()) {
+    if (journal && !hasContent(journal.file) && hasContent(output) && statOf(output)?.isFile()) {
       throw new Error(`it is not empty, and the journal ${journal.file} is new. Remove it, or name another file`);
     }
     const why = given.options.ordered ? '. With --ordered, that is normal if an earlier run left a task out' : '';

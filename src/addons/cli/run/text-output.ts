@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
-import { fstatSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { AppendedFile, type OutputFile } from './output-files.js';
+import { statOf } from './stat.js';
 
 const CHUNK = 64 * 1024;
 
@@ -81,7 +81,7 @@ export class TextOutput {
 export function writerOf(stream: Writable & { readonly fd?: number }, file?: OutputFile): WriteText {
   const { fd } = stream;
   // On a disk that is nearly full, the stream writes a part of the text and reports no error.
-  const target = file ?? (fd !== undefined && fstatSync(fd).isFile() ? new AppendedFile(fd, undefined) : undefined);
+  const target = file ?? (fd !== undefined && statOf(fd)?.isFile() ? new AppendedFile(fd, undefined) : undefined);
   if (!target) return (text, written) => void stream.write(text, written);
   let failure: Error | undefined;
   return (text, written) => {
