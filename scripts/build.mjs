@@ -112,8 +112,9 @@ const PACKAGE = [
   },
   { ...NODE, input: { 'process/pool-pipe': 'src/platform/node/process/pool-pipe.ts' }, output: ESM },
 
-  // The entry of workers that do not call `exposeSolver`. It finds worker.js beside itself.
+  // The entry point of all workers. It finds worker.js and typescript-hooks.js beside itself.
   { ...NODE, input: { loader: 'src/platform/node/loader/loader.ts' }, output: ESM },
+  { ...NODE, input: { 'typescript-hooks': 'src/platform/node/typescript/hooks.ts' }, output: ESM },
 
   // Programs that cannot require an ES module, such as tests in Jest.
   { ...NODE, input: MAIN_ENTRIES, output: { ...COMMONJS, codeSplitting: MAIN_CHUNKS } },

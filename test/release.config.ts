@@ -16,6 +16,7 @@ export default defineConfig({
     projects: [
       compatProject('runtimes'),
       compatProject('consumers'),
+      compatProject('loaders', { include: ['test/compat/loaders/*.test.ts'] }),
       compatProject('addons'),
       compatProject('frameworks'),
       compatProject('firefox', {

@@ -21,6 +21,7 @@ export const GROUPS = {
     'guides/isolation.md',
     'guides/debugging.md',
     'guides/webassembly.md',
+    'guides/typescript.md',
     'guides/runtimes.md',
     'guides/browsers.md',
     'guides/bundlers.md',

@@ -27,6 +27,8 @@ export interface ThreadOptions {
   readonly execArgv?: readonly string[] | undefined;
   /** Only for processes. */
   readonly cwd?: string | undefined;
+  /** The `workerData` of `node:worker_threads` in the worker. */
+  readonly workerData?: unknown;
   /** Default: what the process has now. */
   readonly origin?: Origin | undefined;
   /** The worker that the thread is; undefined for the thread of a scheduler. */

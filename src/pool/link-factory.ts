@@ -61,7 +61,13 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
     spread,
     abortTimeoutMs: Math.min(options.gracePeriod ?? DEFAULT_GRACE_MS, options.stopTimeout),
     source: worker,
-    thread: { ...options, logs, origin: noteOrigin?.(options.isolation) },
+    // What a serializer has encoded can be decoded only after the worker file has loaded.
+    thread: {
+      ...options,
+      workerData: serializer ? undefined : workerData,
+      logs,
+      origin: noteOrigin?.(options.isolation),
+    },
     startTimeout,
     clock: fairClock,
     lingering,

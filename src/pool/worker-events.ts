@@ -1,4 +1,5 @@
 import { SpawnError } from '../base/errors/error-classes.js';
+import { isWorkerFileNotFound } from '../base/errors/worker-file-not-found.js';
 import { decodeError } from '../base/protocol/decode-error.js';
 import type { Loss } from '../workers/link/link.js';
 import type { ReadyFrame } from '../workers/pool-worker.js';
@@ -45,4 +46,7 @@ export function connectWorkers(pool: PoolParts, shutdown: Shutdown, checkWorker:
 }
 
 export const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
-  new SpawnError(`no worker is left and none can be started: the last one ${reason}`, { cause });
+  new SpawnError(
+    isWorkerFileNotFound(cause) ? cause.message : `no worker is left and none can be started: the last one ${reason}`,
+    { cause },
+  );

@@ -23,6 +23,7 @@ const NEEDS = {
   examples: { system: ['redis-server', 'jq'] },
   firefox: { system: ['firefox'] },
   frameworks: { packages: ['runtimes'], apps: APPS, system: ['linux', 'chromium'] },
+  loaders: { packages: ['loaders', 'runtimes'], system: ['linux'] },
   package: {},
   runtimes: { packages: ['runtimes'], system: ['linux'] },
   webkit: { system: ['webkit'] },

@@ -10,7 +10,6 @@ expectNothingLeftBehind();
 const tasks = [{ do: 'echo', value: 1 }];
 
 it.each([
-  ['is missing', fixture('no-such.worker.mjs'), { message: expect.stringContaining('Cannot find module') }],
   ['has a syntax error', fixture('syntax-error.worker.mjs'), { name: 'SyntaxError' }],
   ['throws at its top', fixture('throws-at-start.worker.mjs'), { message: 'broken at the top' }],
 ])('ends with the real cause when the worker file %s', async (_, worker, cause) => {

@@ -136,7 +136,7 @@ describe('rearguard run', () => {
 describe('rearguard run that is used wrongly', () => {
   it.each([
     ['no worker', [], 'WORKER is missing'],
-    ['a worker that is not there', ['nowhere.mjs'], 'there is no worker file'],
+    ['a worker that is not there', ['nowhere.mjs'], 'Worker file not found: '],
     ['a file that is not there', [worker, 'nowhere'], 'cannot read nowhere: ENOENT'],
     ['a folder', [worker, '.'], 'cannot read .: is a folder'],
     ['no number', [worker, '--size', 'many'], '--size must be a whole number from 1: got "many"'],

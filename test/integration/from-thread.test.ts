@@ -273,7 +273,7 @@ describe('the failure of a scheduler in a thread', () => {
     [
       'a missing file',
       fromThread<Deed>(fixture('missing.mjs')),
-      'the thread of the scheduler died of an uncaught error (Error: Cannot find module',
+      'the thread of the scheduler could not be started (Error: Worker file not found: ',
       0,
     ],
     [

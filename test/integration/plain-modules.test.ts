@@ -49,9 +49,9 @@ describe.each(['thread', 'process'] as const)('a plain module in a %s', (isolati
     expect(latest(pool.status$)).toMatchObject({ retried: 0, failed: 0 });
   });
 
-  it('is the main module if it does nothing otherwise', async () => {
+  it('is told that it is not the main module if it does nothing otherwise', async () => {
     const worker = file('a.cjs', `if (require.main === module) import('${own}');`);
-    expect(await open(worker, { isolation }).run(4)).toBe(5);
+    await expect(open(worker, { isolation }).run(4)).rejects.toThrow('must not depend on require.main');
   });
 
   it('gives a warning if it offers nothing and has something pending', async () => {
@@ -105,11 +105,6 @@ it.each([
 it.each([
   ['at once', 'a.mjs', "import { serve } from './serve.mjs'; export default serve((n) => n);"],
   ['late', 'a.mjs', "import { serve } from './serve.mjs'; export default () => 0; setTimeout(serve, 300, (n) => n);"],
-  [
-    'as the main module',
-    'a.cjs',
-    "module.exports = (n) => n; if (require.main === module) import('./serve.mjs').then(({ serve }) => serve((n) => n));",
-  ],
 ])('prefers to the default function a solver that a helper exposes %s', async (_, name, text) => {
   const worker = file(name, text);
   const serve = 'export const serve = (solve) => (exposeSolver((n) => solve(n) + 1), solve);';

@@ -18,9 +18,9 @@ export interface Wrapped {
   readonly isEncoded?: true;
 }
 
-/** The wrapper made by `transfer`; undefined for any other value. */
+/** The wrapper made by `transfer`, or by its equivalent in threads.js, piscina or tinypool. Undefined for any other value. */
 export function unwrapTransfer(result: unknown): Wrapped | undefined {
-  return (result as { [TRANSFER]?: true } | null | undefined)?.[TRANSFER] ? (result as Wrapped) : undefined;
+  return (result as { [TRANSFER]?: true } | null | undefined)?.[TRANSFER] ? (result as Wrapped) : unwrapMove(result);
 }
 
 /** A smaller buffer is copied faster than a message travels. */

@@ -305,8 +305,7 @@ export interface PoolOptions {
    * A relative path, here or in `NODE_OPTIONS`, is looked for in `cwd`, then in the folder in which the pool was opened. One
    * that is inherited from the process starts where the process did, even after `process.chdir()`.
    *
-   * `['--import', 'tsx']` has no effect in a worker of Node 20. For what works there, see "Worker files in TypeScript"
-   * in the guide to workers.
+   * TypeScript workers need no flags if the program itself runs from TypeScript. Otherwise, use `['--import', 'tsx']`.
    */
   readonly execArgv?: readonly string[] | undefined;
   /**
@@ -338,7 +337,13 @@ export interface PoolOptions {
   readonly spread?: boolean | undefined;
   /** Name of the worker threads, shown by debuggers. Default `rearguard`. */
   readonly name?: string | undefined;
-  /** Passed to `setup` in every worker. Any value that can be cloned. It is copied when the pool is opened. Default: none. */
+  /**
+   * Data for every worker: any value that can be cloned. It is copied when the pool is created. Default: none.
+   *
+   * It is passed to the `setup` hook. A second copy is the `workerData` of `node:worker_threads`, piscina and tinypool, in
+   * threads and processes. Only `setup` receives it if the worker is not given as a URL, or if there is a `serializer`.
+   * To share large data among threads without copies, use a `SharedArrayBuffer`.
+   */
   readonly workerData?: unknown;
   /**
    * Encodes and decodes values in place of the structured clone, like `new Packr()` of msgpackr. Use it for instances of

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { attempt } from './start/flag-paths.js';
+import { attempt } from './attempt.js';
 
 const THREADS_FILE = /[\\/]node_modules[\\/]threads[\\/]/;
 

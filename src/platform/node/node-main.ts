@@ -36,7 +36,6 @@ export const afterPendingEvents = (then: () => void): void => {
 export { clockOrigin, now } from './clock-origin.js';
 export { closestName } from './closest-name.js';
 export { compileRecord } from './compile-record.js';
-export { fileVersion } from './compiled-file.js';
 export { debugging, isDevelopment } from './inspector/debugging.js';
 export { warnOfLowerLimit } from './inspector/heap-limit.js';
 export { lingeringThreads } from './lingering-threads.js';
@@ -51,6 +50,7 @@ export { startDeadline } from './start/start-deadline.js';
 export { noteOrigin } from './start/worker-environment.js';
 export { suggestForString, WORKER_EXAMPLE, WORKER_FORMS } from './start/worker-forms.js';
 export { whyUnsupported } from './unsupported-options.js';
+export { fileVersion } from './worker-file.js';
 export { carriers } from './worker-isolation.js';
 export { copyLargeBuffers, paceMessages } from './worker-messages.js';
 export { loadThreads, startThread } from './worker-threads.js';

@@ -28,6 +28,9 @@ import { workerProcess } from './process/pipe-descriptors.js';
 import { warnOnce } from './process-warnings.js';
 import requireThreadsWorker from './require-threads/worker.js';
 
+// Only the workers of a pool have a loader. Anywhere else, this does nothing.
+currentLoader()?.runtimeImported();
+
 /** Whether a pool started this thread or process. In others, the library touches neither the port nor the listeners. */
 export const mayBePoolThread = (): boolean =>
   isMainThread ? workerProcess() !== undefined : isStartedByPool(getEnvironmentData(MARK), threadId);

@@ -2,25 +2,24 @@ import { getEnvironmentData, setEnvironmentData, Worker } from 'node:worker_thre
 import { describeValue } from '../../base/errors/describe-value.js';
 import { clearTimeout, setTimeout } from '../../base/interop/real-timers.js';
 import { terminateStrayWorker } from '../../base/interop/terminate-stray-worker.js';
-import { isExposeMessage } from '../../base/interop/threads-js-messages.js';
 import { decodeError } from '../../base/protocol/decode-error.js';
 import type { RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
 import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
 import { noticeOf } from '../thread-notices.js';
 import { bypassSerializers, type Threads } from '../threads-js/threads-api.js';
-import { compiledFile } from './compiled-file.js';
 import { liftHeapFlags } from './inspector/heap-flags.js';
 import { backstopMb, watchHeap } from './inspector/heap-limit.js';
 import { type InspectorConnection, shareInspector } from './inspector/worker-inspector.js';
 import { loadIsolated } from './load-isolated.js';
-import { isOwnFile, loaderFor, warnOfUnknownKind } from './loader/choose-loader.js';
-import { FILE } from './loader/loader-mark.js';
+import { findLoader, loadRequest, warnOfUnknownKind } from './loader/find-loader.js';
+import { LOAD_REQUEST } from './loader/loader-mark.js';
 import { writeOutput } from './logs/inherited-output.js';
 import { MARK, newMark, sign } from './pool-thread-mark.js';
 import { warnOnce } from './process-warnings.js';
 import requireThreads from './require-threads/main.js';
 import { newThread } from './start/create-thread.js';
 import { refuseEndlessNesting } from './start/recursion-guard.js';
+import { resolveWorkerFile } from './worker-file.js';
 
 let threads: Threads | undefined;
 
@@ -30,15 +29,15 @@ export const loadThreads = (): Threads =>
 
 export function startThread(source: WorkerSource, given: ThreadOptions, events: ThreadEvents): RawThread {
   const options: ThreadOptions = Object.setPrototypeOf({ ...given }, null);
-  if (source.kind === 'url') refuseEndlessNesting(compiledFile(source.url));
+  if (source.kind === 'url') refuseEndlessNesting(resolveWorkerFile(source.url));
   const limit = source.kind === 'url' ? watchedLimit(options) : undefined;
   let worker: Worker;
   try {
     worker = startMarked(() => {
       if (source.kind === 'factory') return checkedWorker(source.create());
-      const file = compiledFile(source.url);
-      const url = loaderFor(file, options) ?? file;
-      if (url !== file) setEnvironmentData(FILE, file.href);
+      const file = resolveWorkerFile(source.url);
+      setEnvironmentData(LOAD_REQUEST, loadRequest(file, options));
+      const url = findLoader(file) ?? file;
       return limit ? startLimited(url, options, limit.heapMb) : newThread(url, options);
     });
   } catch (error) {
@@ -53,9 +52,7 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
     const notice = noticeOf(data);
     if (notice?.type === 'died') reported = { error: decodeError(notice.error), isFatal: notice.isFatal ?? false };
     else if (notice?.type === 'no-solver') warnOfUnknownKind(notice.file);
-    // A file of our own may import a worker of threads.js, whose call comes first.
-    else if (!(isExposeMessage(data) && source.kind === 'url' && isOwnFile(compiledFile(source.url))))
-      events.message(data);
+    else events.message(data);
   });
   worker.on('messageerror', events.unreadable);
   worker.on('error', (error: NodeJS.ErrnoException | undefined) => {
@@ -111,7 +108,7 @@ function startMarked(start: () => Worker): Worker {
   } finally {
     // `undefined` removes the entry.
     setEnvironmentData(MARK, own);
-    setEnvironmentData(FILE, undefined as never);
+    setEnvironmentData(LOAD_REQUEST, undefined as never);
     sign(mark, threadId);
   }
 }

@@ -111,11 +111,9 @@ describe.concurrent('a pool runs', () => {
     for (const program of programs) expect(await run(process.execPath, [`dist/${program}`], app)).toBe('4 9');
   });
 
-  it('under tsx, in Node 20 with a file that starts tsx in the workers', async () => {
+  it('under tsx', async () => {
     const app = copyExample(home, 'tsx');
     expect(await runWith('Node 26', 'tsx main.ts', app)).toBe('4 9');
-    const main = readFileSync(join(app, 'main.ts'), 'utf8');
-    writeFileSync(join(app, 'main.ts'), main.replace("new URL('./square.worker.ts'", "new URL('./start-worker.js'"));
     expect(await runWith('Node 20', 'tsx main.ts', app)).toBe('4 9');
   });
 
@@ -143,6 +141,8 @@ describe.concurrent('a pool runs', () => {
   it('with the packages of pnpm', async () => {
     const project = makeProject(home, join(alone, 'pnpm'));
     await run('pnpm', ['install', '--prefer-offline', '--no-frozen-lockfile'], project);
+    const command = 'echo 3 | node_modules/.bin/rearguard run square.worker.js';
+    expect(await runWith('Node 20', command, project)).toBe('9');
     expect(await run(process.execPath, ['main.js'], project)).toBe('4 9');
   });
 
@@ -150,6 +150,12 @@ describe.concurrent('a pool runs', () => {
     const project = makeProject(home, join(alone, 'yarn'));
     await run('yarn', ['install', '--no-immutable'], project);
     expect(await run('yarn', ['node', 'main.js'], project)).toBe('4 9');
+
+    cpSync(join(ROOT, 'test/compat/package/consumer'), project, { recursive: true });
+    expect(await runWith('Node 20', 'yarn node mission.cjs', project)).toBe('1 4 9');
+    for (const node of ['yarn node', 'node --require ./.pnp.cjs']) {
+      expect(await runWith('Node 20', `${node} mixed-formats.mjs require solve.worker.cjs`, project)).toBe('9\n9');
+    }
   });
 });
 
@@ -163,7 +169,7 @@ it('docs/guides/packagers.md has the table: `npm run test:release -- --project c
     { name: `AWS Lambda and the like, with esbuild ${version('node_modules/esbuild')}`, example: 'lambda' },
     { name: `tsup ${version(`${tools}/tsup`)}`, example: 'tsup' },
     { name: `tsdown ${version(`${tools}/tsdown`)}`, example: 'tsdown' },
-    { name: `tsx ${version('node_modules/tsx')} in Node 22 or later`, example: 'tsx' },
+    { name: `tsx ${version('node_modules/tsx')}`, example: 'tsx' },
     { name: `pnpm ${version(`${tools}/pnpm`)}` },
     { name: `Yarn ${version(`${tools}/@yarnpkg/cli-dist`)}, with Plug'n'Play` },
     { name: 'A copy of only the files that the program needs, as Nitro makes' },

@@ -7,7 +7,7 @@ import { basename, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ROOT } from '../../support/programs.js';
-import { npmEnvironment, userEnvironment } from './user-environment.js';
+import { npmEnvironment } from './user-environment.js';
 
 const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
 const NOT_IN_A_CHECKOUT = new Set(['node_modules', 'dist', 'build', 'coverage', '.git', '.cache']);
@@ -51,7 +51,7 @@ test('from a fresh checkout to a typed pool in which a faulty task is isolated',
   // A pipe. The task that cannot be solved is named, and all others have their results.
   paste('pipe.ts');
   paste('hash.worker.ts');
-  const printed = await type(RUNS_TYPESCRIPT ? 'node pipe.ts' : 'npx esbuild *.ts --outdir=dist && node dist/pipe.js');
+  const printed = await type(RUNS_TYPESCRIPT ? 'node pipe.ts' : 'npx tsx pipe.ts');
   expect(printed).toMatch(/^every task has its outcome$/m);
   expect(printed).toMatch(/^node_modules: .*EISDIR/m);
   const lines = readFileSync(join(folder, 'hashes.txt'), 'utf8').split('\n');
@@ -62,10 +62,9 @@ test('from a fresh checkout to a typed pool in which a faulty task is isolated',
   const pool = paste('pool.ts');
   // The guide "Pipelines" has one more program for this worker.
   cpSync(join(ROOT, 'docs/snippets/readme/stream.ts'), join(folder, 'stream.ts'));
-  if (!RUNS_TYPESCRIPT) await type('npx esbuild *.ts --outdir=dist');
   const run = async (name: string): Promise<string> => {
-    const file = RUNS_TYPESCRIPT ? `${name}.ts` : `dist/${name}.js`;
-    return (await promisify(exec)(`node ${file}`, { cwd: folder, env: userEnvironment() })).stdout;
+    const command = `${RUNS_TYPESCRIPT ? 'node' : 'npx --prefer-offline tsx'} ${name}.ts`;
+    return (await promisify(exec)(command, { cwd: folder, env: npmEnvironment() })).stdout;
   };
   expect(await run('pool')).toMatch(/^[\da-f]{64}$/m);
   expect(await run('stream')).toMatch(/^[\da-f]{64} package\.json\n[\s\S]*^every task has its outcome$/m);

@@ -1,29 +1,17 @@
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { compileFunction } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
 import { type Foreign, foreignSolver } from '../../../src/base/interop/plain-function-solver.js';
 import { unwrapTransfer } from '../../../src/base/interop/transfer-descriptor.js';
 import type { TaskContext } from '../../../src/base/types/solver.js';
-import {
-  callsExpose,
-  callsExposeSolver,
-  importsHelper,
-  mustBeMain,
-  textOf,
-} from '../../../src/platform/node/loader/file-text.js';
 import { findKind, type KindSearch } from '../../../src/platform/node/loader/find-kind.js';
 import { isOwnCall } from '../../../src/platform/node/loader/own-call.js';
 import { plainModule } from '../../../src/platform/node/loader/plain-module.js';
-import { transfer } from '../../../src/worker/transfer.js';
-import { temporaryFolder } from '../../support/programs.js';
 
 const double = (n: number): number => n * 2;
-const functionsOf = (module: unknown) => plainModule(module, transfer);
 
 async function call(module: unknown, task: unknown, solver?: string, spread?: boolean): Promise<unknown> {
-  const { solve } = foreignSolver((await functionsOf(module)) as Foreign);
+  const { solve } = foreignSolver((await plainModule(module)) as Foreign);
   return solve(task, { frame: { solver }, worker: { spread } } as unknown as TaskContext);
 }
 
@@ -52,14 +40,14 @@ describe('the exports of a module', () => {
   });
 
   it('are no solvers if they are classes or values', async () => {
-    expect(await functionsOf({ Scale, default: new Map(), size: 3, 'module.exports': double })).toBeUndefined();
+    expect(await plainModule({ Scale, default: new Map(), size: 3, 'module.exports': double })).toBeUndefined();
     await expect(call({ size: Promise.resolve(3) }, 1, 'size')).rejects.toThrow('"size" must be a function');
     await expect(call({ double }, 1, 'half')).rejects.toThrow('no solver "half"');
   });
 
   it('include the hooks of jest-worker', async () => {
     const [setup, teardown] = [vi.fn(), vi.fn()];
-    const { hooks, offer } = foreignSolver((await functionsOf({ default: double, setup, teardown })) as Foreign);
+    const { hooks, offer } = foreignSolver((await plainModule({ default: double, setup, teardown })) as Foreign);
     hooks.setup?.('data');
     hooks.teardown?.();
     expect([setup.mock.calls, teardown.mock.calls, offer]).toEqual([[['data']], [[]], ['setup', 'teardown', '']]);
@@ -67,7 +55,7 @@ describe('the exports of a module', () => {
 
   it('are no hooks if they lack their argument', async () => {
     const [setup, teardown] = [vi.fn((_config) => undefined), vi.fn()];
-    const { hooks } = foreignSolver((await functionsOf({ setup, teardown })) as Foreign);
+    const { hooks } = foreignSolver((await plainModule({ setup, teardown })) as Foreign);
     hooks.setup?.(undefined);
     hooks.teardown?.();
     expect([setup.mock.calls, teardown.mock.calls]).toEqual([[], []]);
@@ -85,54 +73,6 @@ describe('the exports of a module', () => {
   });
 });
 
-describe('the text of a file', () => {
-  it.each([
-    ['export default exposeSolver(solve)', true],
-    ['exposeSolvers<Mine>({ a })', true],
-    ['(0, worker_1.exposeSolver)(solve)', true],
-    ["import { exposeSolver as run } from 'rearguard/worker'", true],
-    ['const a={connect:"exposeSolver",schedule:"exposeScheduler"}', true],
-    ["glob('./*'); exposeSolver(solve); /* */", true],
-    ['help(`\n  exposeSolver(solve)\n`)', false],
-    ["log('don\\'t exposeSolver(solve)')", false],
-    ['// needs no exposeSolver(…)', false],
-    ['/* exposeSolver(solve)\n */ log("exposeSolver(solve)")', false],
-    ["import { exposeSolver, transfer } from 'rearguard/worker'", false],
-  ])('%s calls exposeSolver: %s', (text, calls) => {
-    expect(callsExposeSolver(text)).toBe(calls);
-  });
-
-  it('tells expose of threads.js from a mere import', () => {
-    const texts = ["import { expose } from 'threads/worker'", "import 'threads'", "expose(require('worker_threads'))"];
-    expect(texts.map(callsExpose)).toEqual([true, false, false]);
-  });
-
-  it('must be main if it asks for that and is no plain module', () => {
-    const guard = 'if (require.main === module) start();';
-    const texts = [guard, `${guard} exports.a = a; require('threads').expose(a)`, `${guard} exports.a = a`, 'start()'];
-    expect(texts.map((text) => mustBeMain(text, callsExpose(text)))).toEqual([true, true, false, false]);
-  });
-
-  it.each([
-    ['export const serve = (solve) => exposeSolver(solve);', true],
-    ['export default exposeSolver(solve);', false],
-    ['export const serve = 1;', false],
-  ])('imports a helper if that has %s: %s', (text, isHelper) => {
-    const folder = temporaryFolder();
-    writeFileSync(join(folder, 'serve.ts'), text);
-    expect(importsHelper(pathToFileURL(join(folder, 'a.ts')), "import { serve } from './serve.js'")).toBe(isHelper);
-  });
-
-  it('may have a string of many megabytes', () => {
-    expect(callsExposeSolver(`const wasm = '${'A'.repeat(2 ** 24)}'; exposeSolver(solve)`)).toBe(true);
-  });
-
-  it('may be in a data URL', () => {
-    const urls = ['data:text/javascript,a%20b,c', `data:text/javascript;base64,${btoa('a b,c')}`];
-    expect(urls.map((url) => textOf(new URL(url)))).toEqual(['a b,c', 'a b,c']);
-  });
-});
-
 it('takes a call for that of a file, unless the top level of another makes it', () => {
   const file = new URL(import.meta.url);
   const from = (filename: string) => compileFunction('return call()', ['call'], { filename })(() => isOwnCall(file));
@@ -144,7 +84,7 @@ describe('the kind of a file', () => {
   const watched: Foreign = { named: new Map() };
 
   /** Loads a module that has something pending. `waits` resolves when the search has no answer at once. */
-  function search(module: object, { offers = false, isAnnounced = false } = {}) {
+  function search(module: object, { offers = false, canExpose = false } = {}) {
     const file = {
       offer: (_: () => void, _isOwn: boolean) => {},
       found: (_: Foreign) => {},
@@ -157,15 +97,20 @@ describe('the kind of a file', () => {
       waiting = resolve;
     });
     const parts: KindSearch = {
-      isAnnounced,
-      watchers: [(found) => Object.assign(file, { found })],
+      canExpose: () => canExpose,
+      isOwnCall: () => true,
+      watch: (found) => Object.assign(file, { found }),
       async load(offer) {
         file.offer = offer;
         if (offers) offer(begin, false);
         return module;
       },
-      functionsOf,
-      idle: (timeout) => new Promise((idle) => Object.assign(file, { idle, timeout })),
+      functionsOf: plainModule,
+      idle: (timeout) =>
+        new Promise((idle) => {
+          Object.assign(file, { idle, timeout });
+          waiting(idle);
+        }),
       later: waiting,
       warn: file.warn,
     };
@@ -188,11 +133,20 @@ describe('the kind of a file', () => {
     expect([await plain.kind, await late.kind]).toEqual([expect.objectContaining({ named: expect.any(Map) }), begin]);
   });
 
-  it('is waited for without a limit if its text announces expose', async () => {
-    const { file, waits, kind } = search({ default: double }, { isAnnounced: true });
+  it('is waited for longer if it has imported expose', async () => {
+    const { file, waits, kind } = search({ default: double }, { canExpose: true });
     await waits;
     file.found(watched);
-    expect([await kind, file.timeout]).toEqual([watched, Number.POSITIVE_INFINITY]);
+    expect([await kind, file.timeout]).toEqual([watched, 5_000]);
+  });
+
+  it('cannot change once its exports are in use', async () => {
+    const { file, waits, kind } = search({ double });
+    await waits;
+    file.idle();
+    await kind;
+    expect(() => file.found(watched)).toThrow('too late');
+    expect(() => file.offer(begin, true)).toThrow('too late');
   });
 
   it('gives a warning only while it is unknown', async () => {

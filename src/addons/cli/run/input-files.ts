@@ -3,9 +3,10 @@ import { closeSync, createReadStream, openSync, readSync, statSync } from 'node:
 import { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
-import { fileVersion } from '../../../platform/node/compiled-file.js';
+import { fileVersion } from '../../../platform/node/worker-file.js';
 import { UsageError } from '../command-line.js';
 import { openStdin } from './redirect-stdio.js';
+import { statOf } from './stat.js';
 
 /** Standard input, by its usual name. */
 export const STDIN = '-';
@@ -21,7 +22,7 @@ const LINE_FEED = 0x0a;
 export function checkInputs(files: readonly string[]): void {
   for (const file of files.filter((each) => each !== STDIN)) {
     try {
-      const stats = statSync(file);
+      const stats = statSync(file, { bigint: true }); // See `statOf`.
       if (stats.isDirectory()) throw new Error('is a folder');
       if (stats.isFile()) closeSync(openSync(file, 'r'));
     } catch (error) {
@@ -34,19 +35,19 @@ export function checkInputs(files: readonly string[]): void {
  * @throws UsageError: there is no such file.
  */
 export function checkWorkerFile(worker: URL): void {
-  if (fileVersion(worker) === undefined) throw new UsageError(`there is no worker file ${fileURLToPath(worker)}`);
+  if (fileVersion(worker) === undefined) throw new UsageError(`Worker file not found: ${fileURLToPath(worker)}`);
 }
 
 export function openInput(file: string): Readable {
   if (file === STDIN) return openStdin();
   // A file stream reads in the thread pool, and a read that waits there for a pipe would keep the process from ending.
-  if (statSync(file).isFIFO()) return new Socket({ fd: openSync(file, 'r'), writable: false });
+  if (statOf(file)?.isFIFO()) return new Socket({ fd: openSync(file, 'r'), writable: false });
   return createReadStream(file, { highWaterMark: CHUNK });
 }
 
 /** Counts the lines of all files; undefined if one of them can be read only once. */
 export function countLines(files: readonly string[]): number | undefined {
-  if (files.some((file) => file === STDIN || !statSync(file).isFile())) return undefined;
+  if (files.some((file) => file === STDIN || !statOf(file)?.isFile())) return undefined;
   const buffer = Buffer.allocUnsafe(CHUNK);
   let lines = 0;
   for (const file of files) {

@@ -1,5 +1,6 @@
+import { attempt } from '../attempt.js';
 import { warnOnce } from '../process-warnings.js';
-import { attempt, type Flag, nameOf, parseFlags, toFlags } from '../start/flag-paths.js';
+import { type Flag, nameOf, parseFlags, toFlags } from '../start/flag-paths.js';
 import type { Surroundings } from '../start/worker-environment.js';
 import { hasClient } from './has-client.js';
 

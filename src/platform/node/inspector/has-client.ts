@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { attempt } from '../start/flag-paths.js';
+import { attempt } from '../attempt.js';
 
 const ESTABLISHED = '01';
 const LISTENING = '0A';

@@ -1,19 +1,29 @@
 import type { Foreign } from '../../../base/interop/plain-function-solver.js';
 import type { Loader } from './loader-mark.js';
 
-/** Exports may be the helpers of a file whose call of `exposeSolver` is under way. It gets so many ms. */
+/**
+ * A file that exports functions may still expose a solver from a callback. While it has something pending, such as a
+ * timer or a socket, the loader waits this long before it uses the exports, in ms.
+ */
 const EXPOSE_TIMEOUT_MS = 250;
+/** The same for a file that has imported `rearguard/worker` or threads.js, and so is likely to make that call. */
+const LIKELY_EXPOSE_TIMEOUT_MS = 5_000;
 /** Time after which a file that has loaded and offers nothing gets a warning, in ms. */
 const WARNING_MS = 900;
+
+const TOO_LATE =
+  'the worker file exposed its solver too late, after the pool had begun to use its exports: make the call while the file loads, with top-level await if necessary';
 
 /** Called before the file is loaded. It calls `found` when the file shows that it is of its kind, however late. */
 export type Watcher = (found: (foreign: Foreign) => void) => void;
 
 /** What `findKind` does with a file, and with the worker in which it is loaded. */
 export interface KindSearch {
-  /** The text of the file says that it will call `expose` or `exposeSolver`. */
-  readonly isAnnounced: boolean;
-  readonly watchers: readonly Watcher[];
+  /** Watches for `expose` of threads.js. */
+  readonly watch: Watcher;
+  /** Whether the file has imported `exposeSolver` or `expose`, directly or not. */
+  canExpose(): boolean;
+  readonly isOwnCall: Loader['isOwnCall'];
   /** Loads the file. `offer` takes the calls of `exposeSolver` that it makes, at any time. */
   load(offer: Loader['offer']): Promise<unknown>;
   functionsOf(module: unknown): Promise<Foreign | undefined>;
@@ -25,8 +35,8 @@ export interface KindSearch {
 }
 
 /**
- * Loads a file and finds out its kind. What a watcher finds counts first. Then come a call of `exposeSolver` by the file,
- * a default function, such a call by an imported worker file, and named exports. If there is none of these, the promise
+ * Loads a file and finds out its kind. A call of `exposeSolver` by the file counts first. Then come a call of `expose`,
+ * a default function, `exposeSolver` in an imported worker file, and named exports. If there is none of these, the promise
  * stays pending, and a worker that has nothing else to do ends.
  *
  * @returns the functions of a foreign file, or what lets one of our own begin
@@ -38,29 +48,30 @@ export function findKind(search: KindSearch): Promise<Foreign | (() => void)> {
     let imported: (() => void) | undefined;
     let isLoaded = false;
     let hasMain = false;
+    let usesExports = false;
     let kind: Foreign | (() => void) | undefined;
     const choose = (plain?: Foreign): void => {
-      if (isLoaded) kind ??= watched ?? own ?? (hasMain ? undefined : imported) ?? plain;
+      if (isLoaded) kind ??= own ?? watched ?? (hasMain ? undefined : imported) ?? plain;
       if (kind) resolve(kind);
     };
-    for (const watch of search.watchers) {
-      watch((foreign) => {
-        watched = foreign;
-        choose();
-      });
-    }
+    search.watch((foreign) => {
+      if (usesExports && search.isOwnCall()) throw new Error(TOO_LATE);
+      watched = foreign;
+      choose();
+    });
     const examine = async (module: unknown): Promise<void> => {
       const plain = watched || own ? undefined : await search.functionsOf(module);
       hasMain = !!plain?.main;
       isLoaded = true;
       choose();
       if (kind) return;
-      search.later(() => kind || search.warn(), WARNING_MS);
-      if (!plain) return;
-      await search.idle(search.isAnnounced && !imported ? Number.POSITIVE_INFINITY : EXPOSE_TIMEOUT_MS);
+      if (!plain) return search.later(() => kind || search.warn(), WARNING_MS);
+      await search.idle(search.canExpose() && !imported ? LIKELY_EXPOSE_TIMEOUT_MS : EXPOSE_TIMEOUT_MS);
       choose(plain);
+      usesExports = kind === plain;
     };
     const offer: Loader['offer'] = (begin, isOwn) => {
+      if (usesExports && isOwn) throw new Error(TOO_LATE);
       if (isOwn) own = begin;
       else imported = begin;
       choose();

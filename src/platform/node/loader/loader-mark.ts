@@ -1,5 +1,16 @@
-/** The key in the environment data under which the loader of a thread finds the URL of its file. A process gets an argument. */
-export const FILE = 'rearguard.file';
+import type { TypeScriptTool } from '../typescript/detect-tool.js';
+
+/** What the loader is asked to load. */
+export interface LoadRequest {
+  /** The URL of the worker file. */
+  readonly file: string;
+  /** The file was given to `fromThread`, so it must call `exposeScheduler`. */
+  readonly isScheduler: boolean;
+  readonly tool: TypeScriptTool | undefined;
+}
+
+/** The key of the `LoadRequest` in the environment data of a thread. A process receives it as an argument. */
+export const LOAD_REQUEST = 'rearguard.load';
 
 /** The loader is a property of `process`, because the file may use another copy of this library. */
 export const LOADER: symbol = /* @__PURE__ */ Symbol.for('rearguard.loader');
@@ -8,6 +19,8 @@ export const LOADER: symbol = /* @__PURE__ */ Symbol.for('rearguard.loader');
 export interface Loader {
   /** The worker file. */
   readonly url: URL;
+  /** Called when `rearguard/worker` is imported: a call of `exposeSolver` may follow. */
+  runtimeImported(): void;
   /** Takes a call of `exposeSolver` or the like. If that call counts, `begin` is called. */
   offer(begin: () => void, isOwn: boolean): void;
   /** Whether the worker file is behind the call that is under way, rather than a worker file that it imports. */

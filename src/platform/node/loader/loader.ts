@@ -1,75 +1,47 @@
-// The entry of a worker whose file does not show a call of `exposeSolver`. It loads that file and makes the call for it.
+// The entry point of every worker. It imports the worker file and observes what that does: it may call `exposeSolver`,
+// call `expose` of threads.js, or export functions. In the last two cases, the loader calls `exposeSolver` for it.
 import { writeSync } from 'node:fs';
-import { createRequire, Module } from 'node:module';
-import { extname } from 'node:path';
 import { setImmediate, setTimeout } from 'node:timers';
-import { fileURLToPath } from 'node:url';
-import { getEnvironmentData, isMainThread, parentPort } from 'node:worker_threads';
+import { getEnvironmentData, isMainThread, parentPort, workerData } from 'node:worker_threads';
 import { foreignSolver } from '../../../base/interop/plain-function-solver.js';
 import type { Solve } from '../../../base/types/solver.js';
 import type { Envelope } from '../../thread-notices.js';
 import { toBytes } from '../process/framing.js';
 import { UP } from '../process/pipe-descriptors.js';
-import { attempt } from '../start/flag-paths.js';
-import { callsExpose, importsHelper, mustBeMain, textOf } from './file-text.js';
 import { findKind } from './find-kind.js';
-import { FILE, LOADER, type Loader } from './loader-mark.js';
+import { importFile } from './import-file.js';
+import { LOAD_REQUEST, LOADER, type Loader, type LoadRequest } from './loader-mark.js';
 import { isOwnCall } from './own-call.js';
-import { plainModule, type Transfer } from './plain-module.js';
+import { plainModule } from './plain-module.js';
+import { shareWorkerData } from './share-worker-data.js';
 import { removeThreadsJsListeners } from './threads-js-listeners.js';
-import { type ParentPort, portInProcess, watchExpose } from './watch-expose.js';
+import { isThreadsJsImported, type ParentPort, portInProcess, watchExpose } from './watch-expose.js';
 
 interface Runtime {
   exposeSolver(solve: Solve<unknown, unknown>): object;
-  readonly transfer: Transfer;
 }
 
 /** A file that brings its own copy does not need it. */
 const loadRuntime = (): Promise<Runtime> => import(new URL('worker.js', import.meta.url).href);
 
-const url = new URL(String(isMainThread ? process.argv.splice(2, 1)[0] : getEnvironmentData(FILE)));
-const text = textOf(url);
-const isAnnounced = callsExpose(text) || importsHelper(url, text);
-const loader: Loader = { url, offer: () => undefined, isOwnCall: () => isOwnCall(url) };
+const request: LoadRequest = JSON.parse(
+  String(isMainThread ? process.argv.splice(2, 1)[0] : getEnvironmentData(LOAD_REQUEST)),
+);
+const url = new URL(request.file);
+let isRuntimeImported = false;
+const loader: Loader = {
+  url,
+  runtimeImported() {
+    isRuntimeImported = true;
+  },
+  offer: () => undefined,
+  isOwnCall: () => isOwnCall(url),
+};
 Reflect.set(process, LOADER, loader);
 
-async function load(offer: Loader['offer']): Promise<unknown> {
+function load(offer: Loader['offer']): Promise<unknown> {
   loader.offer = offer;
-  if (url.protocol !== 'file:') return import(url.href);
-  const path = fileURLToPath(url);
-  const require = createRequire(url);
-  if (/\.tsx?$/.test(path) && !require.extensions['.ts'] && callsExpose(text)) {
-    const module = withTsNode(require, path);
-    if (module) return module;
-  }
-  if (mustBeMain(text, isAnnounced)) {
-    process.argv[1] = path;
-    // With `--import`, as in each worker process, `runMain` begins later. An import that comes first is no main module.
-    if (/\brequire\.main\b/.test(text) && !text.includes('import.meta')) Reflect.get(Module, '_load')(path, null, true);
-    else Module.runMain(path);
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-  try {
-    return await import(url.href);
-  } catch (error) {
-    // Compilers such as ts-node/register teach only `require` their extensions.
-    const isUnknown = (error as NodeJS.ErrnoException | undefined)?.code === 'ERR_UNKNOWN_FILE_EXTENSION';
-    if (!isUnknown || path.endsWith('.js') || !require.extensions[extname(path)]) throw error;
-    return { default: require(path) };
-  }
-}
-
-/** Loads a file as `Worker` of threads.js does. Undefined if ts-node is not installed, or the file is an ES module. */
-function withTsNode(require: NodeJS.Require, path: string): object | undefined {
-  const register = attempt(() => require.resolve('ts-node/register/transpile-only'));
-  if (!register) return undefined;
-  require(register);
-  try {
-    return { default: require(path) };
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException | undefined)?.code !== 'ERR_REQUIRE_ESM') throw error;
-    return undefined;
-  }
+  return importFile(url, request.tool);
 }
 
 /** The listeners of the file do not hear the `beforeExit` that tells it: they would close what tasks need. */
@@ -83,9 +55,9 @@ const idle = (ms: number): Promise<void> =>
       setImmediate(resolve);
     };
     process.removeAllListeners('beforeExit').on('beforeExit', end);
-    const timer = Number.isFinite(ms) ? setTimeout(end, ms) : undefined;
+    const timer = setTimeout(end, ms);
     // A thread of Deno ends without that event.
-    if (isMainThread || !process.versions.deno) timer?.unref();
+    if (isMainThread || !process.versions.deno) timer.unref();
   });
 
 function warn(): void {
@@ -94,25 +66,31 @@ function warn(): void {
   else parentPort?.postMessage(notice);
 }
 
-const warnOfGuard = (): void =>
-  process.emitWarning(
-    `the pool uses the exports of ${url.href}, which has not called exposeSolver. In Bun a worker is never the main module, so make that call without asking for it`,
-    'RearguardWarning',
-  );
+/** A scheduler begins when its file has loaded and has called `exposeScheduler`, in either order. */
+async function startScheduler(): Promise<void> {
+  let offered: (() => void) | undefined;
+  await load((begin) => {
+    offered = begin;
+  });
+  loader.offer = (begin) => begin();
+  offered?.();
+}
 
 async function start(): Promise<void> {
   removeThreadsJsListeners();
+  shareWorkerData(url, workerData);
+  if (request.isScheduler) return startScheduler();
   const kind = await findKind({
-    isAnnounced,
-    watchers: [watchExpose((parentPort as ParentPort | null) ?? portInProcess(url), () => process.exit(1))],
+    watch: watchExpose((parentPort as ParentPort | null) ?? portInProcess(url), () => process.exit(1)),
     load,
-    functionsOf: async (module) => plainModule(module, (await loadRuntime()).transfer),
+    functionsOf: plainModule,
+    canExpose: () => isRuntimeImported || isThreadsJsImported(),
+    isOwnCall: loader.isOwnCall,
     idle,
     later: (work, ms) => void setTimeout(work, ms).unref(),
     warn,
   });
   if (typeof kind === 'function') return kind();
-  if (process.versions.bun && mustBeMain(text, true) && importsHelper(url, text)) warnOfGuard();
   const { exposeSolver } = await loadRuntime();
   const module = foreignSolver(kind);
   const ignore = loader.offer;

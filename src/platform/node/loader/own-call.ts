@@ -1,20 +1,22 @@
-import { readFileSync, realpathSync } from 'node:fs';
-import { attempt } from '../start/flag-paths.js';
-import { isHelper } from './file-text.js';
+import { realpathSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { attempt } from '../attempt.js';
 
 const pathOf = (name: string): string | URL => (name.startsWith('file:') ? new URL(name) : name);
 
-/** In Bun and Deno, a frame does not say where its function begins, and may lack its name. There the text decides. */
-const isInHelper = (site: NodeJS.CallSite): boolean =>
-  !!(process.versions.bun ?? process.versions.deno) &&
-  attempt(() => isHelper(readFileSync(pathOf(site.getFileName() ?? ''), 'latin1'))) === true;
+/** In Bun and Deno, a frame does not say where its function begins, and may lack its name. */
+function isCallback(site: NodeJS.CallSite): boolean {
+  // A module that has finished loading is not running its top level.
+  if (process.versions.bun) return createRequire(import.meta.url).cache[site.getFileName() ?? '']?.loaded === true;
+  return site.getTypeName() === 'Timeout';
+}
 
 /** The frame of the code of a module itself, outside all of its functions. */
 const isTopLevel = (site: NodeJS.CallSite): boolean =>
   !site.getFunctionName() &&
   (site.getEnclosingLineNumber?.() ?? 1) === 1 &&
   (site.getEnclosingColumnNumber?.() ?? 1) === 1 &&
-  !isInHelper(site);
+  !isCallback(site);
 
 /**
  * Whether the call that is under way is one of `file`, perhaps through helpers and timers. It is not if the top level of

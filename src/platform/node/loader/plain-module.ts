@@ -1,15 +1,9 @@
-import { isThenable } from '../../../base/interop/is-thenable.js';
 import type { Foreign, ForeignCall } from '../../../base/interop/plain-function-solver.js';
-import { unwrapMove } from '../../../base/interop/transfer-descriptor.js';
 import { isSerializer, type Serializer } from '../../../base/serialization/serializer.js';
 import type { SolverHooks } from '../../../base/types/solver.js';
-import type { TransferList } from '../../../base/types/transfer-list.js';
 
 type Exports = Readonly<Record<string, unknown>>;
 type Handler = (...args: readonly unknown[]) => unknown;
-
-/** `transfer` of `rearguard/worker`. */
-export type Transfer = (value: unknown, list: TransferList) => unknown;
 
 /** Names that the language or the module system uses. */
 const RESERVED = ['', 'default', 'module.exports', 'constructor', 'then', 'toJSON'];
@@ -26,20 +20,14 @@ const defaultOf = (given: unknown): unknown => (given as Exports | undefined)?.d
  * @param module - what `import()` has given
  * @throws what the promise that is its default export rejects with
  */
-export async function plainModule(module: unknown, transfer: Transfer): Promise<Foreign | undefined> {
+export async function plainModule(module: unknown): Promise<Foreign | undefined> {
   // CommonJS has `module.exports` as its default. If it was compiled from a module, that has a default again.
   const outer = await defaultOf(module);
   const inner = await defaultOf(outer);
-  const moved = (result: unknown): unknown => {
-    const move = unwrapMove(result);
-    return move ? transfer(move.value, move.list) : result;
-  };
   const callOf =
     (handler: Handler, holder: unknown): ForeignCall =>
-    (args) => {
-      const result: unknown = Reflect.apply(handler, holder, args);
-      return isThenable(result) ? Promise.resolve(result).then(moved) : moved(result);
-    };
+    (args) =>
+      Reflect.apply(handler, holder, args);
   const named = new Map<string, ForeignCall>();
   const hooks: { setup?: Handler; teardown?: Handler } = {};
   let serializer: Serializer | undefined;

@@ -1,5 +1,5 @@
 import { registeredSerializers, type Serializers } from '../../../base/interop/threads-js-serializers.js';
-import { attempt } from '../start/flag-paths.js';
+import { attempt } from '../attempt.js';
 
 /**
  * Stands for what `registerSerializer` of threads.js has registered on this thread, also if the program loads that

@@ -4,6 +4,7 @@ import { type ThreadsJsCalls, threadsJsCalls } from '../../../base/interop/threa
 import { isExposeMessage, type ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
 import type { TransferList } from '../../../base/types/transfer-list.js';
 import type { Watcher } from './find-kind.js';
+import { resolveInstalled } from './resolve-installed.js';
 
 type Listener = (message: unknown) => void;
 
@@ -46,12 +47,18 @@ export const watchExpose =
     };
   };
 
+/** Whether a module in this worker has imported `expose` of threads.js. */
+export const isThreadsJsImported = (): boolean =>
+  Object.keys(createRequire(import.meta.url).cache).some((path) => THREADS_WORKER.test(path));
+
+const THREADS_WORKER = /[\\/]threads[\\/]dist[\\/]worker[\\/]index\.js$/;
+
 /** Returns a port for a worker process, which has none. Only the copy of threads.js that `file` imports gets to see it. */
 export function portInProcess(file: URL): ParentPort {
   const parentPort = { postMessage: () => undefined, on: () => undefined, off: () => undefined };
   try {
     const require = createRequire(file);
-    const dist = dirname(require.resolve('threads'));
+    const dist = dirname(resolveInstalled('threads', file));
     require(join(dist, 'worker_threads.js')).default = () => ({ isMainThread: false, parentPort });
     require(join(dist, 'master/implementation.node.js')).isWorkerRuntime = () => true;
   } catch {

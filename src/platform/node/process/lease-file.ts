@@ -126,7 +126,7 @@ export class LinkLeaseFile extends FileCopy implements SharedMemory {
 
   /** Makes the file. Returns its descriptor, for the worker. */
   open(): number {
-    this.fd = openUnnamedFile(this.bytes.length);
+    this.fd = openUnnamedFile(new Uint8Array(this.bytes.length));
     return this.fd;
   }
 

@@ -6,8 +6,8 @@ import { describeThrown } from '../../../base/errors/describe-thrown.js';
 /** A folder in memory, which only Linux has. */
 const IN_MEMORY = '/dev/shm';
 
-/** Opens a new file that no other process can find, with room for its content. It is gone as soon as nobody has it open, whoever dies. */
-export function openUnnamedFile(byteLength: number): number {
+/** Opens a new file that no other process can find, and writes its content. It is gone as soon as nobody has it open, whoever dies. */
+export function openUnnamedFile(content: Uint8Array): number {
   let refusal: unknown;
   for (const folder of [IN_MEMORY, tmpdir()]) {
     const path = join(folder, `rearguard-${crypto.randomUUID()}`);
@@ -16,7 +16,9 @@ export function openUnnamedFile(byteLength: number): number {
       rmSync(path, { force: true });
       try {
         // A folder in memory may be full, which only a write tells.
-        writeSync(fd, new Uint8Array(byteLength));
+        let written = 0;
+        // With an explicit position, the offset of the descriptor stays at the start for its reader.
+        while (written < content.length) written += writeSync(fd, content, written, content.length - written, written);
         return fd;
       } catch (error) {
         closeSync(fd);

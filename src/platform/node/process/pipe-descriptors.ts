@@ -5,6 +5,8 @@ export const UP = 4;
 /** Nothing is sent here. It closes when the process of the pool is gone. */
 export const LIFELINE = 5;
 export const LEASES = 6;
+/** A file with the serialized `workerData`, if there is any. The preload reads and closes it. */
+export const WORKER_DATA = 7;
 
 /** The name of the symbol with which the preload marks a worker process. */
 export const MARK = 'rearguard.worker';

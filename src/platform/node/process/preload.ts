@@ -1,5 +1,5 @@
 import { EMPTY_HEADER } from './framing.js';
-import { LIFELINE, MARK, UP } from './pipe-descriptors.js';
+import { LIFELINE, MARK, UP, WORKER_DATA } from './pipe-descriptors.js';
 
 /** Time that a worker process has to run its teardown after the process of its pool is gone, in ms. */
 const LAST_MS = 1_000;
@@ -33,11 +33,14 @@ new Socket({ fd: ${LIFELINE} }).on('error', () => {}).on('close', end).resume();
  * What a worker process runs before any file of the application. It ends the process when its pool is gone, and reports an error of a file that never gets to call
  * `exposeSolver`. It is a text, because in a bundle there is no file of this library to start with. It needs neither files nor flags of the application.
  */
-const preload = (isProgram: boolean, waits: boolean): string => `
+const preload = (isProgram: boolean, waits: boolean, hasWorkerData: boolean): string => `
 import { Buffer } from 'node:buffer';
-import { writeSync } from 'node:fs';
-import { serialize } from 'node:v8';
-import { isMainThread, Worker } from 'node:worker_threads';
+import { closeSync, readFileSync, writeSync } from 'node:fs';
+import { deserialize, serialize } from 'node:v8';
+
+// Bun fixes the exports of a built-in module when it is first imported, so this one is not imported.
+const threads = process.getBuiltinModule('node:worker_threads');
+const { isMainThread, Worker } = threads;
 
 function ${AT_LOAD}(thrown) {
   if (process.listenerCount('uncaughtException') > 0) return;
@@ -78,6 +81,11 @@ if (isMainThread) {
   // A service manager may signal all processes of a service. It is the pool that ends its workers.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined);
   process.once('uncaughtExceptionMonitor', ${AT_LOAD});
+  if (${hasWorkerData}) {
+    threads.workerData = deserialize(readFileSync(${WORKER_DATA}));
+    closeSync(${WORKER_DATA});
+    process.getBuiltinModule('node:module').syncBuiltinESMExports();
+  }
   // Bun ends over a rejection without telling the listeners for errors.
   if (process.versions.bun) process.on('unhandledRejection', (reason) => {
     if (process.listenerCount('unhandledRejection') === 1) throw reason;
@@ -94,8 +102,8 @@ const { bun, deno } = process.versions;
 const RUN_IN_DENO = ['run', '--allow-all', '--unstable-bare-node-builtins', '--unstable-detect-cjs'];
 
 /** The last flags before the file of a worker: they run the preload. With `waits`, it waits for a debugger. */
-export const preloadFlags = (isProgram: boolean, waits = false): readonly string[] => [
+export const preloadFlags = (isProgram: boolean, waits = false, hasWorkerData = false): readonly string[] => [
   ...(deno ? RUN_IN_DENO : []),
   bun || deno ? '--preload' : '--import',
-  `data:text/javascript,${encodeURIComponent(preload(isProgram, waits))}`,
+  `data:text/javascript,${encodeURIComponent(preload(isProgram, waits, hasWorkerData))}`,
 ];

@@ -1,6 +1,6 @@
 import type { Buffer } from 'node:buffer';
 import type { ChildProcess, SpawnOptions } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { closeSync, existsSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
@@ -17,13 +17,14 @@ import type {
   WorkerSource,
 } from '../../platform-types.js';
 import { noticeOf } from '../../thread-notices.js';
-import { compiledFile } from '../compiled-file.js';
 import { type DebugPort, takeDebugPort } from '../inspector/debugging.js';
-import { loaderFor, warnOfUnknownKind } from '../loader/choose-loader.js';
+import { findLoader, loadRequest, warnOfUnknownKind } from '../loader/find-loader.js';
 import { isOwnEntry, refuseEndlessNesting } from '../start/recursion-guard.js';
 import { type Surroundings, surroundingsOf } from '../start/worker-environment.js';
+import { resolveWorkerFile } from '../worker-file.js';
 import { MessageReader, toBytes } from './framing.js';
 import { LinkLeaseFile } from './lease-file.js';
+import { openUnnamedFile } from './open-unnamed-file.js';
 import { DOWN, LIFELINE, UP, workerProcess } from './pipe-descriptors.js';
 import { HAS_GROUP, preloadFlags } from './preload.js';
 
@@ -47,7 +48,7 @@ class WorkerProcess implements WorkerCarrier {
 
   startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread {
     if (source.kind !== 'url') throw new TypeError('a worker process needs the URL of a file, not a function');
-    const file = compiledFile(source.url);
+    const file = resolveWorkerFile(source.url);
     refuseEndlessNesting(file);
     const surroundings = surroundingsOf(options, true);
     const leases = this.leaseFile.open();
@@ -156,26 +157,32 @@ function start(
   const output = options.logs ? 'pipe' : 'inherit';
   // A worker of the same file is no program.
   const isProgram = !workerProcess() && isMainThread && isOwnEntry(file);
-  const loader = loaderFor(file, options);
+  const loader = findLoader(file);
   const args = [
     ...[...flags, ...(debugPort?.flags ?? [])].flat(),
     ...limitFlags(options.resourceLimits),
-    ...preloadFlags(isProgram, debugPort?.waits),
-    ...(loader ? [fileURLToPath(loader), file.href] : [fileURLToPath(file)]),
+    ...preloadFlags(isProgram, debugPort?.waits, options.workerData !== undefined),
+    ...(loader ? [fileURLToPath(loader), loadRequest(file, options)] : [fileURLToPath(file)]),
   ];
   // The program of Electron is Node only with this variable.
   if (process.versions.electron) env.ELECTRON_RUN_AS_NODE = '1';
   // Loaded only now, because most pools have no processes.
   const { spawn } = process.getBuiltinModule('node:child_process');
-  return spawn(process.execPath, args, {
-    __proto__: null,
-    cwd,
-    env,
-    // Signals of the terminal then reach neither the worker nor its commands.
-    detached: HAS_GROUP,
-    stdio: ['ignore', output, output, 'pipe', 'pipe', 'pipe', leaseFd],
-    windowsHide: true,
-  } as SpawnOptions);
+  const { serialize } = process.getBuiltinModule('node:v8');
+  const dataFds = options.workerData === undefined ? [] : [openUnnamedFile(serialize(options.workerData))];
+  try {
+    return spawn(process.execPath, args, {
+      __proto__: null,
+      cwd,
+      env,
+      // Signals of the terminal then reach neither the worker nor its commands.
+      detached: HAS_GROUP,
+      stdio: ['ignore', output, output, 'pipe', 'pipe', 'pipe', leaseFd, ...dataFds],
+      windowsHide: true,
+    } as SpawnOptions);
+  } finally {
+    for (const fd of dataFds) closeSync(fd);
+  }
 }
 
 /** Kills all that a worker has started. Later than at its exit, the number could be that of another group. */

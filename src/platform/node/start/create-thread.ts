@@ -5,10 +5,10 @@ import { inheritedFlags, type Surroundings, surroundingsOf } from './worker-envi
 
 /** Starts a thread as the first one of its pool was started. What Node would pass on unchanged is left to it. */
 export function newThread(url: URL, options: ThreadOptions): Worker {
-  const { name, resourceLimits } = options;
+  const { name, resourceLimits, workerData } = options;
   // Node reads inherited options too.
   const create = (env: object | undefined, execArgv: readonly string[] | undefined): Worker =>
-    new Worker(url, { __proto__: null, name, resourceLimits, env, execArgv } as WorkerOptions);
+    new Worker(url, { __proto__: null, name, resourceLimits, workerData, env, execArgv } as WorkerOptions);
   if (process.versions.bun || process.versions.deno) return create(options.env, undefined);
 
   const surroundings = surroundingsOf(options, false);

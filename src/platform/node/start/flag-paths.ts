@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { isAbsolute, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { attempt } from '../attempt.js';
 import { isSingleExecutable } from '../unsupported-options.js';
 
 /** A flag of Node, with its value if that is a word of its own. */
@@ -109,13 +110,4 @@ function imported(specifier: string, folder: string): string | undefined {
       windowsHide: true,
     } as object);
   return importedPackages.set(key, String(stdout ?? '') || undefined).get(key);
-}
-
-/** Returns undefined if a file is missing, or if this process may not look at it. */
-export function attempt<V>(look: () => V): V | undefined {
-  try {
-    return look();
-  } catch {
-    return undefined;
-  }
 }

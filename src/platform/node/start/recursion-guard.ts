@@ -1,10 +1,10 @@
 import { realpathSync } from 'node:fs';
 import { getEnvironmentData, isMainThread, threadId } from 'node:worker_threads';
 import { OptionError } from '../../../base/errors/error-classes.js';
+import { attempt } from '../attempt.js';
 import { currentLoader } from '../loader/loader-mark.js';
 import { HAS_BEGUN, isStartedByPool, MARK } from '../pool-thread-mark.js';
 import { workerProcess } from '../process/pipe-descriptors.js';
-import { attempt } from './flag-paths.js';
 
 /** Whether this thread or process was started with this file. */
 export function isOwnEntry(url: URL): boolean {

@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, resolve } from 'node:path';
 import type { Origin, ThreadOptions } from '../../platform-types.js';
+import { attempt } from '../attempt.js';
+import { isTsNodeCommand } from '../typescript/detect-tool.js';
 import {
   anchored,
   anchoredFile,
-  attempt,
   type Flag,
   type Folders,
   nameOf,
@@ -48,8 +49,11 @@ function launchFolders(opened: string): Folders {
 /** Flags that say what the process of the pool runs and where, or that open a port that it uses. */
 const NOT_INHERITED = /^(-(e|p|pe|i|c)?$|--(eval|print|check|interactive|input-type|inspect|watch|hot|test|cwd)\b)/;
 
-export const inheritedFlags = (words: readonly string[]): Flag[] =>
-  toFlags(words).filter(([word]) => !NOT_INHERITED.test(word));
+export function inheritedFlags(words: readonly string[]): Flag[] {
+  const tsNodeAt = words.findIndex(isTsNodeCommand);
+  const nodeWords = tsNodeAt < 0 ? words : words.slice(0, tsNodeAt);
+  return toFlags(nodeWords).filter(([word]) => !NOT_INHERITED.test(word));
+}
 
 /** Returns what the first worker of a pool has started with, or will. */
 export function surroundingsOf(options: ThreadOptions, isProcess: boolean): Surroundings {

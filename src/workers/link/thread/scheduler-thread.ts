@@ -30,7 +30,7 @@ export function schedulerThread(config: SchedulerThreadConfig, events: Scheduler
   const handle = new ThreadHandle(
     {
       source,
-      thread: { name: 'rearguard scheduler' },
+      thread: { name: 'rearguard scheduler', workerData: data },
       startTimeout,
       clock,
       call: 'exposeScheduler',

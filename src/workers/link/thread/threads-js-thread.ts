@@ -17,6 +17,7 @@ import { type Failure, failureOf, startFailure } from './thread-failure.js';
 const EXPOSE_TIMEOUT_MS = 50;
 
 const BOTH = 'calls both expose of threads.js and exposeSolver: remove one of the calls';
+const NO_WORKER_DATA = 'workerData cannot reach a threads.js worker from a factory: pass it to new Worker() instead';
 const RUNAWAY = 'was ended by force: an Observable went on after it was cancelled';
 
 /**
@@ -48,6 +49,7 @@ export function startThreadsJs(
 
   async function openBridge(init: ThreadsJsMessage): Promise<Bridge> {
     kind = 'bridged';
+    if (source.kind === 'factory' && options.workerData !== undefined) throw new TypeError(NO_WORKER_DATA);
     const open = await loadBridge();
     return open(thread, init, frameEvents.message, () => fail({ what: RUNAWAY, cause: undefined }));
   }

@@ -25,3 +25,9 @@ test.each(['piscina', 'tinypool'])('a worker may import %s to move its result', 
   expect(await pool.run(undefined, { solver })).toHaveLength(2 ** 20);
   expect(await pool.run(undefined, { solver: 'bytesLeft' })).toBe(0);
 });
+
+test.each(['thread', 'process'] as const)('piscina and tinypool export workerData in a %s', async (isolation) => {
+  const pool = createPool(new URL('./worker-data.worker.mjs', import.meta.url), { size: 1, isolation, workerData: 7 });
+  expect(await pool.run(0)).toEqual([7, 7]);
+  await pool.close();
+});

@@ -1,0 +1,67 @@
+import { createRequire } from 'node:module';
+import { extname } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { attempt } from '../attempt.js';
+import type { TypeScriptTool } from '../typescript/detect-tool.js';
+import { isTypeScript } from '../typescript/extensions.js';
+
+const codeOf = (error: unknown): string => String((error as NodeJS.ErrnoException | undefined)?.code);
+
+/** Loads a worker file with the TypeScript tool of the main thread. Resolves to its module namespace. */
+export async function importFile(url: URL, tool: TypeScriptTool | undefined): Promise<unknown> {
+  if (url.protocol !== 'file:' || process.versions.bun || process.versions.deno) return import(url.href);
+  if (tool) await register(tool);
+  if (tool?.name === 'tsx') return import(url.href);
+  try {
+    return requireWithHook(url) ?? (await import(url.href));
+  } catch (error) {
+    if (codeOf(error) !== 'ERR_UNKNOWN_FILE_EXTENSION' || !isTypeScript(url.pathname)) throw error;
+    // Like `Worker` of threads.js, fall back to ts-node if the project has it.
+    const require = createRequire(url);
+    const tsNode = attempt(() => require.resolve('ts-node/register/transpile-only'));
+    if (tsNode) require(tsNode);
+    const module = requireWithHook(url);
+    if (!module) throw error;
+    return module;
+  }
+}
+
+/** Compilers such as ts-node hook only `require`. Undefined if there is no such hook, or the file is an ES module. */
+function requireWithHook(url: URL): object | undefined {
+  const require = createRequire(url);
+  const path = fileURLToPath(url);
+  // ts-node handles .cts in its hook for .js, so the hook for .ts stands for all TypeScript extensions.
+  const extension = isTypeScript(path) ? '.ts' : extname(path);
+  if (/^\.[cm]?js$/.test(extension) || !require.extensions[extension]) return undefined;
+  try {
+    return { default: require(path) };
+  } catch (error) {
+    if (['ERR_REQUIRE_ESM', 'ERR_REQUIRE_ASYNC_MODULE'].includes(codeOf(error))) return undefined;
+    throw error;
+  }
+}
+
+async function register(tool: TypeScriptTool): Promise<void> {
+  const require = createRequire(tool.from);
+  if (tool.name === 'tsx') return registerTsx(require);
+  if (tool.name === 'ts-node') {
+    // With `node --require ts-node/register`, the worker has inherited it.
+    if (!(Symbol.for('ts-node.register.instance') in process)) require('ts-node').register(tool.options);
+    return;
+  }
+  const hooks: typeof import('../typescript/hooks.js') = await import(
+    new URL('typescript-hooks.js', import.meta.url).href
+  );
+  hooks.installHooks(tool);
+}
+
+/** A thread inherits `--import tsx`, but on Node 20 tsx registers its hooks only in the main thread. */
+async function registerTsx(require: NodeJS.Require): Promise<void> {
+  // Unlike Node, tsx resolves a URL that lacks its extension.
+  const isActive = attempt(() => import.meta.resolve(import.meta.url.replace(/\.js$/, ''))) === import.meta.url;
+  const api = attempt(() => require.resolve('tsx/esm/api'));
+  if (isActive || !api) return;
+  if (!require.extensions['.ts']) require('tsx/cjs');
+  const tsx = await import(pathToFileURL(api.replace(/\.cjs$/, '.mjs')).href);
+  tsx.register();
+}

@@ -1,0 +1,29 @@
+import { statSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { workerFileNotFound } from '../../base/errors/worker-file-not-found.js';
+import { attempt } from './attempt.js';
+import { alternativePaths } from './typescript/extensions.js';
+
+/** The virtual file system of a Bun executable, where only Bun knows the name under which a file is stored. */
+const EMBEDDED_IN_BUN = /^\/(\$bunfs|B:\/(~|%7E)BUN)\//;
+
+/** False if the file cannot be examined, for lack of permission for example. The runtime then reports the reason. */
+const isMissing = (url: URL): boolean => attempt(() => !statSync(url, { throwIfNoEntry: false })) === true;
+
+/**
+ * Returns the file that a worker URL refers to. Compilers do not rewrite `new URL(…)`, so the same URL has to find both
+ * the TypeScript source and the compiled file. A file with the exact name takes precedence.
+ *
+ * @throws Error: there is no such file
+ */
+export function resolveWorkerFile(url: URL): URL {
+  if (url.protocol !== 'file:' || !isMissing(url)) return url;
+  const alternatives = alternativePaths(url.pathname).map((pathname) => Object.assign(new URL(url), { pathname }));
+  const found = alternatives.find((each) => attempt(() => statSync(each).isFile()));
+  if (found) return found;
+  if (EMBEDDED_IN_BUN.test(url.pathname)) return url;
+  throw workerFileNotFound(fileURLToPath(url));
+}
+
+/** A value that changes when a worker file is written. Undefined if there is no file. */
+export const fileVersion = (url: URL): number | undefined => attempt(() => statSync(resolveWorkerFile(url)).mtimeMs);

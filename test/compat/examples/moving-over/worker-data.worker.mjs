@@ -1,0 +1,4 @@
+import { workerData } from 'piscina';
+import Tinypool from 'tinypool';
+
+export default () => [workerData, Tinypool.workerData];

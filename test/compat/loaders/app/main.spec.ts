@@ -1,0 +1,3 @@
+import { check } from './check.ts';
+
+test('the workers load', check, 500_000);

@@ -1,0 +1,3 @@
+import { multiply } from './multiply.ts';
+
+export default (value: number) => multiply(value);

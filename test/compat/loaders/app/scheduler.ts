@@ -1,0 +1,3 @@
+import { exposeScheduler } from 'rearguard/worker';
+
+export default exposeScheduler((): number[] => [21]);

@@ -1,0 +1,4 @@
+import { exposeSolver } from 'rearguard/worker';
+import { multiply } from './multiply.ts';
+
+export default exposeSolver((value: number) => multiply(value));

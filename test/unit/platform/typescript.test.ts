@@ -1,0 +1,74 @@
+import { fileURLToPath } from 'node:url';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { importFile } from '../../../src/platform/node/loader/import-file.js';
+import { inheritedFlags } from '../../../src/platform/node/start/worker-environment.js';
+import { findCompiler } from '../../../src/platform/node/typescript/compilers.js';
+import { detectTool } from '../../../src/platform/node/typescript/detect-tool.js';
+import { alternativePaths } from '../../../src/platform/node/typescript/extensions.js';
+import { initialize, load, resolve } from '../../../src/platform/node/typescript/hooks.js';
+
+const worker = new URL('../../fixtures/typescript/double.worker.ts', import.meta.url);
+
+afterEach(() => void vi.unstubAllEnvs());
+
+it.each([
+  ['a.js', 'a.ts'],
+  ['a.mjs', 'a.mts'],
+  ['a.cjs', 'a.cts'],
+])('tries %s and %s in place of each other', (compiled, source) => {
+  expect(alternativePaths(compiled)).toContain(source);
+  expect(alternativePaths(source)).toEqual([compiled]);
+});
+
+it('reports the original error of a file that fails to load', async () => {
+  const broken = new URL('../../fixtures/throws-at-start.worker.mjs', import.meta.url);
+  await expect(importFile(broken, undefined)).rejects.toThrow('broken at the top');
+});
+
+describe('the TypeScript tool of the main thread', () => {
+  it('is the copy of tsx that the flags name', () => {
+    const from = 'file:///cache/node_modules/tsx/dist/loader.mjs';
+    expect(detectTool(worker, [`--import=${from}`])).toEqual({ name: 'tsx', from });
+  });
+
+  it('is ts-node with the same project, but without type checks', () => {
+    const key = Symbol.for('ts-node.register.instance');
+    Reflect.set(process, key, { configFilePath: '/app/tsconfig.dev.json', options: {} });
+    onTestFinished(() => void Reflect.deleteProperty(process, key));
+    expect(detectTool(worker)).toMatchObject({ options: { project: '/app/tsconfig.dev.json', transpileOnly: true } });
+  });
+
+  it('does not leak the arguments of ts-node into the flags of a worker', () => {
+    expect(inheritedFlags(['--no-warnings', '/app/ts-node/dist/bin.js', '-T'])).toEqual([['--no-warnings']]);
+  });
+
+  it('is the test runner only for TypeScript files', () => {
+    vi.stubEnv('JEST_WORKER_ID', '1');
+    expect(detectTool(worker)?.name).toBe('jest');
+    expect(detectTool(new URL('a.js', worker))).toBeUndefined();
+  });
+});
+
+describe('the module hooks under Vitest', () => {
+  const runner = { name: 'vitest', from: worker.href, format: 'module' } as const;
+
+  it.each([
+    ['./double.worker', './double.worker.ts'],
+    ['./double.worker.js', './double.worker.ts'],
+    ['./missing.js', './missing.js'],
+    ['rxjs', 'rxjs'],
+  ])('resolve %s as %s', (specifier, expected) => {
+    expect(resolve(specifier, { parentURL: worker.href } as never, (url) => ({ url }))).toEqual({ url: expected });
+  });
+
+  it('remove the types', async () => {
+    initialize(runner);
+    const { source } = await load(worker.href, {} as never, vi.fn());
+    expect(source).toContain('exposeSolver');
+    expect(source).not.toContain(': number');
+  });
+
+  it('throw on a syntax error', () => {
+    expect(() => findCompiler(runner)?.()('const = 1', fileURLToPath(worker))).toThrow(SyntaxError);
+  });
+});
