@@ -1,6 +1,5 @@
 // Runs one load with one pool and prints the measurements: `child.mjs <load> <pool> <scale>`.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pullFrom, solveWith } from 'rearguard';
 import { NEVER } from 'rxjs';
 import { report, startClocks } from '../support/measurement.mjs';
 import { LOADS } from './loads.mjs';
@@ -15,10 +14,10 @@ const { idleStreams = 0 } = contestants.find(({ pool }) => pool === poolName);
 
 async function startPool() {
   if (poolName === 'rearguard' || idleStreams > 0) {
-    const { createPool } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
+    const { createPool, solveWith } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
     const pool = createPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE });
-    for (let i = 0; i < idleStreams; i++) pullFrom(NEVER).pipe(solveWith(pool)).subscribe();
-    await pool.ready;
+    for (let i = 0; i < idleStreams; i++) NEVER.pipe(solveWith(pool)).subscribe();
+    await pool.waitUntilReady();
     return pool;
   }
   if (poolName === 'threads.js') return spawnThreads();

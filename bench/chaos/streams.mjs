@@ -1,4 +1,4 @@
-import { pullFrom, solveWith } from 'rearguard';
+import { pullFrom, solveWith } from '../../dist/node/index.js';
 
 // Runs the streams of a plan on a pool.
 
@@ -64,9 +64,13 @@ function startFeed(pool, stream, name, ledger) {
         .pipe(solveWith(pool, { ...options, ...processing, deadLetters }))
         .subscribe({ ...observer, next: (value) => book(() => ledger.done(value)) });
     } else {
-      subscription = pool
-        .outcomes(tasks, options)
-        .subscribe({ ...observer, next: (outcome) => book(() => bookOutcome(ledger, outcome)) });
+      const onOutcome = (outcome) => {
+        // A task with the index -1 never entered the queue.
+        if (!left && outcome.index >= 0) book(() => bookOutcome(ledger, outcome));
+      };
+      subscription = pullFrom(tasks)
+        .pipe(solveWith(pool, { ...options, onOutcome }))
+        .subscribe(observer);
     }
     if (left) subscription.unsubscribe();
     else if (cancel?.after === 0) leave();

@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import Table from 'cli-table3';
-import { pullFrom, solveWith } from 'rearguard';
 import { findNatsServer, NO_SERVER } from '../../test/support/nats/nats-server.mjs';
 import { fail, parseOptions } from '../support/options.mjs';
 import { formatRatio, medianOf } from '../support/print.mjs';
@@ -49,8 +48,7 @@ async function measure({ size, leadingTasks = [], tasks: tasksFor }, contestant,
   try {
     await unlessCrashed(Promise.all(consumers.map((consumer) => once(consumer, 'message'))));
     const caller = await connect(server.port, concurrencyPerWorker);
-    const solve = (tasks) =>
-      unlessCrashed(Promise.all(Array.from({ length: callers }, () => pullFrom(tasks).pipe(solveWith(caller)))));
+    const solve = (tasks) => unlessCrashed(Promise.all(Array.from({ length: callers }, () => caller.solve(tasks))));
     const tasks = tasksFor(contestant, scale);
     const warmUp = [...leadingTasks, ...tasks.slice(0, tasks.length / 10)];
     await solve(warmUp);

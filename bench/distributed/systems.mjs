@@ -12,7 +12,7 @@ const BULK_SIZE = 1_000;
 
 async function startPool(size) {
   const pool = createPool(new URL('./sleep.worker.mjs', import.meta.url), { size });
-  await pool.ready;
+  await pool.waitUntilReady();
   return pool;
 }
 

@@ -1,4 +1,4 @@
-import { createPool } from '../../dist/node/index.js';
+import { createPool, pullFrom, solveWith } from '../../dist/node/index.js';
 import { RESOURCE_LIMITS, WORKERS } from './limits.mjs';
 
 const TIMEOUT_MS = 200;
@@ -42,10 +42,11 @@ export async function latency({ fault, what, aimMs, timeout }, runs) {
       if (lostIds(quorum).some((id) => !lostBefore.includes(id))) lostAt ??= nowMs();
     });
     const endedAt = await new Promise((resolve, reject) => {
-      pool.outcomes([{ fault, at }], { maxCrashes: 1, timeout }).subscribe({
-        next: ({ status }) => (status === 'failed' ? resolve(nowMs()) : reject(new Error(`${fault}: ${status}`))),
-        error: reject,
-      });
+      const onOutcome = ({ status }) =>
+        status === 'failed' ? resolve(nowMs()) : reject(new Error(`${fault}: ${status}`));
+      pullFrom([{ fault, at }])
+        .pipe(solveWith(pool, { maxCrashes: 1, timeout, onOutcome }))
+        .subscribe({ error: reject });
     });
     roll.unsubscribe();
     const since = Number(Atomics.load(at, 0)) / 1e6 + (timeout ?? 0);

@@ -1,5 +1,14 @@
-import { createPool, type Outcome, type Pool, type WorkerOf } from 'rearguard';
-import type { Observable } from 'rxjs';
+import {
+  createPool,
+  type Outcome,
+  type Pool,
+  pullFrom,
+  type Scheduler,
+  type SolveOptions,
+  solveWith,
+  type WorkerOf,
+} from 'rearguard';
+import { ignoreElements, Observable } from 'rxjs';
 import {
   distance,
   type Painted,
@@ -39,7 +48,7 @@ export class Crew {
 
   /** All tiles of a view, at every level of detail. Unsubscribing cancels those that are not done. */
   draw(view: View, size: Size, pointer: () => Point): Observable<Outcome<Tile, Painted>> {
-    return this.pool.outcomes(() => tilesOf(view, size, pointer()), {
+    return this.outcomes(() => tilesOf(view, size, pointer()), {
       priority: (tile) => urgency(tile, pointer(), size),
       // A picture that a drain has cut short must not be shown as complete.
       onInterrupted(reason) {
@@ -51,11 +60,21 @@ export class Crew {
   /** Sends a tile that kills every worker that runs it. */
   poison(view: View, size: Size, { x, y }: Point): Observable<Outcome<Tile, Painted>> {
     const tile = tileAt(view, size, x, y);
-    return this.pool.outcomes([{ ...tile, poisoned: true }]);
+    return this.outcomes([{ ...tile, poisoned: true }]);
   }
 
   /** The pool numbers its workers in the order in which they were made. */
   kill(workerId: number): void {
     this.threads[workerId - 1]?.postMessage('die');
+  }
+
+  /** Emits the outcome of each tile, so that the page can also show the failed ones. */
+  private outcomes(tiles: Scheduler<Tile>, options?: SolveOptions<Tile, Painted>): Observable<Outcome<Tile, Painted>> {
+    return new Observable((subscriber) => {
+      const onOutcome = (outcome: Outcome<Tile, Painted>) => subscriber.next(outcome);
+      return pullFrom(tiles)
+        .pipe(solveWith(this.pool, { ...options, onOutcome }), ignoreElements())
+        .subscribe(subscriber);
+    });
   }
 }

@@ -43,6 +43,7 @@ export class Inlet implements Receiver {
   readonly holds: boolean | undefined;
   readonly isCall: boolean | undefined;
   readonly outlet: Producer | undefined;
+  readonly interrupted: Receiver['interrupted'];
   readonly upstream: Upstream;
   carried: Ticket | undefined;
   private readonly buffer: InputBuffer;
@@ -57,10 +58,11 @@ export class Inlet implements Receiver {
   private isHigherOrder: boolean | undefined;
   private canPause: boolean;
 
-  constructor(buffer: InputBuffer, stage: Pick<Stage, 'outlet' | 'holds' | 'isCall'> | undefined) {
+  constructor(buffer: InputBuffer, stage: Pick<Stage, 'outlet' | 'holds' | 'isCall' | 'interrupted'> | undefined) {
     this.buffer = buffer;
     this.holds = stage?.holds;
     this.isCall = stage?.isCall;
+    this.interrupted = stage?.interrupted;
     this.outlet = stage?.outlet;
     this.canPause = !buffer.isDropping;
     this.upstream = new Upstream(this.outlet, buffer.queueLimit);

@@ -108,3 +108,7 @@ export class Outlet implements Producer {
     for (const owner of [...this.pausedBy]) this.resume(owner);
   }
 }
+
+/** Finds the `for await` loops that consume the values of a producer, across any number of stages. */
+export const loopsDownstreamOf = (producer: Producer | undefined): Receiver[] =>
+  producer?.inlets.flatMap((inlet) => (inlet.interrupted ? [inlet] : loopsDownstreamOf(inlet.outlet))) ?? [];

@@ -71,6 +71,10 @@ export class PoolEngine {
     return this.shutdown.phase;
   }
 
+  get hasStopped(): boolean {
+    return this.shutdown.state.step === 'stopped';
+  }
+
   status(): PoolStatus {
     const { workers, dispatcher, streams, links, clock } = this.parts;
     const { early, cancellation } = this.shutdown.state;

@@ -23,7 +23,7 @@ const REJECT_MS = 250;
 
 type Failure = { readonly error: unknown };
 
-/** Settles `pool.ready`, and fails the calls and streams that are waiting while no worker can be started. */
+/** Settles `pool.waitUntilReady()`, and fails the calls and streams that are waiting while no worker can be started. */
 export class WaitingForWorkers {
   private pending: Promise<void> | undefined;
   private readonly timedOut$ = new Subject<Failure>();
@@ -67,7 +67,7 @@ export class WaitingForWorkers {
           pool.changed();
         });
     });
-    // Reading `pool.ready` without awaiting it must not cause an unhandled rejection.
+    // Calling `pool.waitUntilReady()` without awaiting it must not cause an unhandled rejection.
     promise.catch(() => undefined);
     this.pending = promise;
     pool.changed();

@@ -1,6 +1,7 @@
 import {
   AsyncSubject,
   BehaviorSubject,
+  combineLatest,
   defer,
   distinctUntilChanged,
   EMPTY,
@@ -58,8 +59,15 @@ export class SharedRun {
     distinctUntilChanged(),
   );
 
+  private readonly wasSubscribed$ = new BehaviorSubject(false);
+  /** Emits when the last run has ended. It waits for a microtask, because `retry` and `repeat` start the next at once. */
+  readonly finished$: Observable<void> = combineLatest([this.wasSubscribed$, this.isRunning$]).pipe(
+    switchMap(([wasSubscribed, isRunning]) => (wasSubscribed && !isRunning ? Promise.resolve() : EMPTY)),
+  );
+
   /** Emits the output of the current run, and ends when that run has stopped. */
   private readonly run$ = defer(() => {
+    this.wasSubscribed$.next(true);
     const aborted = abortedBy(this.options.signal);
     return aborted ? throwError(() => aborted.error) : new Observable<RunOutput>((run) => this.start(run));
   }).pipe(share({ connector: () => new ReplaySubject<RunOutput>(1) }));
@@ -155,7 +163,6 @@ export class SharedRun {
       wanted: 'values',
       consumer: output,
       inContext: captureContext(),
-      completesEarly: true,
       onInputEnd: () => shutdown.finish(),
       ended,
     });

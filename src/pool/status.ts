@@ -9,6 +9,7 @@ import {
   of,
   type SchedulerLike,
   switchMap,
+  takeWhile,
 } from 'rxjs';
 import type { Phase, PoolStatus, SolverStatus } from '../base/types/pool-status.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
@@ -22,21 +23,24 @@ const SAMPLE_MS = 100;
 
 interface StatusSource {
   readonly phase: Phase;
+  /** A failed pool keeps its phase when it stops. */
+  readonly hasStopped?: boolean;
   readonly changed$: Observable<void>;
   /** Task durations are measured while this has a subscriber. */
   readonly measuring$: Observable<never>;
   status(): PoolStatus;
 }
 
-/** Emits the status on subscription and when the phase changes, and samples other changes. Never completes. */
+/** Emits the status on subscription and when the phase changes, and samples other changes. Completes after the final one. */
 export function statusStream(pool: StatusSource, clock: SchedulerLike = rxjsClock): Observable<PoolStatus> {
   const samples$ = pool.changed$.pipe(auditTime(SAMPLE_MS, clock));
   // Unlike `startWith`, this subscribes before it emits, so a change that the subscriber causes is not missed.
   const andNow = mergeWith<void, [undefined]>(of(undefined));
   return merge(pool.measuring$, pool.changed$).pipe(
     andNow,
-    map(() => pool.phase),
+    map(() => (pool.hasStopped ? 'stopped' : pool.phase)),
     distinctUntilChanged(),
+    takeWhile((phase) => phase !== 'stopped', true),
     // A failed pool still has workers to stop, but a stopped one must leave no timer behind.
     switchMap((phase) => (phase === 'stopped' ? EMPTY : samples$).pipe(andNow)),
     map(() => pool.status()),

@@ -1,7 +1,7 @@
 import type { TimeSlicer } from '../platform/platform-types.js';
 import { OrderedSink } from './ordered-sink.js';
 import { type ProcessingOptions, ProcessingSink } from './processing-sink.js';
-import { OutcomeBuffer, PullBuffer, PushBuffer } from './result-buffer.js';
+import { PullBuffer, PushBuffer } from './result-buffer.js';
 import type { InContext, ResultConsumer, ResultSink, SinkEvents } from './result-sink.js';
 
 /**
@@ -16,10 +16,6 @@ export function createSink(
   events: SinkEvents,
   slicer?: TimeSlicer,
 ): ResultSink {
-  if (wanted === 'outcomes') {
-    const outcomes = new OutcomeBuffer(consumer, inContext, events, slicer);
-    return options.ordered ? new OrderedSink(outcomes, events, true) : outcomes;
-  }
   const buffer =
     wanted === 'values'
       ? new PushBuffer(consumer, inContext, events, slicer)

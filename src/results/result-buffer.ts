@@ -5,7 +5,6 @@ import type { FailedAttempt } from '../base/types/outcome.js';
 import type { Task, WorkerId } from '../base/types/task.js';
 import { rxjsClock } from '../platform/clocks.js';
 import type { TimeSlicer } from '../platform/platform-types.js';
-import { cancelledOutcome, doneOutcome, failedOutcome, timeAt } from './outcomes.js';
 import type {
   Consumer,
   InContext,
@@ -65,15 +64,12 @@ export abstract class ResultBuffer implements ResultSink {
 
   /** Discards a value that the consumer will never get. Returns 1, because it counts as consumed. */
   protected skip(value: unknown): number {
-    this.dispose(this.events.tickets ? dropHeld(value) : value);
+    const bare = this.events.tickets ? dropHeld(value) : value;
+    if (this.ownsValues) discard(bare);
     return 1;
   }
 
-  protected dispose(value: unknown): void {
-    if (this.ownsValues) discard(value);
-  }
-
-  protected addAll(values: readonly unknown[]): number {
+  private addAll(values: readonly unknown[]): number {
     let consumed = 0;
     this.batch(() => {
       // The consumer may end the stream between two values of a batch.
@@ -153,36 +149,6 @@ export class PushBuffer extends ResultBuffer {
     const { onEmpty } = this;
     this.onEmpty = undefined;
     if (onEmpty) this.finish(onEmpty);
-  }
-}
-
-/** The result buffer of `outcomes()`, which emits failed and cancelled tasks too. */
-export class OutcomeBuffer extends PushBuffer {
-  override readonly timed = true;
-
-  override deliver(worker: WorkerId, tasks: readonly Task[], values: readonly unknown[], times: RunTimes): number {
-    const outcomes = tasks.map((task, at) => doneOutcome(task, values[at], worker, timeAt(times, at)));
-    return super.deliver(worker, tasks, outcomes, times);
-  }
-
-  override fail(task: Task, last: FailedAttempt): void {
-    const outcome = failedOutcome(task, last);
-    this.addUnreserved([this.events.tickets?.attach(task, outcome) ?? outcome]);
-  }
-
-  override cancel(tasks: readonly Task[], reason: unknown): void {
-    this.addUnreserved(tasks.map((task) => cancelledOutcome(task, reason)));
-  }
-
-  /** The task of an outcome belongs to the user. */
-  protected override dispose(outcome: unknown): void {
-    super.dispose((outcome as { value?: unknown }).value);
-  }
-
-  /** The dispatcher counts only results. Other outcomes must occupy capacity too, or they could pile up without limit. */
-  private addUnreserved(outcomes: readonly unknown[]): void {
-    const buffered = outcomes.length - this.addAll(outcomes);
-    if (buffered > 0) this.events.consumed(-buffered);
   }
 }
 

@@ -1,4 +1,4 @@
-import type { FailedAttempt, Outcome } from '../base/types/outcome.js';
+import type { FailedAttempt } from '../base/types/outcome.js';
 import type { Task, WorkerId } from '../base/types/task.js';
 import type { Outlet } from '../pipeline/outlet.js';
 import type { TicketRelay } from './ticket-relay.js';
@@ -43,7 +43,7 @@ export interface ResultSink extends TaskSink {
 export interface SinkEvents {
   /** Present once an input of the stream has come with a ticket. */
   readonly tickets?: TicketRelay | undefined;
-  /** The consumer took results after their delivery, which frees result capacity. A negative count occupies it. */
+  /** The consumer took results after their delivery, which frees result capacity. */
   consumed(count: number): void;
   /** The number of waiting outcomes without a result has changed by `count`. They occupy queue capacity. */
   waiting(count: number): void;
@@ -92,7 +92,6 @@ export interface ReadableBuffer {
 /** The consumer of a stream, and the form in which it wants the results. */
 export type ResultConsumer =
   | { readonly wanted: 'values'; readonly consumer: Consumer<unknown> }
-  | { readonly wanted: 'outcomes'; readonly consumer: Consumer<Outcome<unknown, unknown>> }
   | { readonly wanted: 'pulled values'; readonly consumer: PullingConsumer };
 
 /** Runs a callback in the async context of the consumer. */

@@ -8,18 +8,18 @@ import { all, latest } from '../support/pools.js';
 import { iterateOn, outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 
 describeContract((hire) => {
-  it('serves run, solve, map, iterate, transform and solveWith at the same time', async () => {
+  it('serves calls, subscribers, loops and streams at the same time', async () => {
     const pool = hire({ size: 2 }).open();
     const results = await Promise.all([
       Promise.all(jobs(50).map((job) => pool.run(job))),
       solveAll(pool, jobs(50)),
       all(solveOn(pool, jobs(50))).then(sorted),
       all(from(iterateOn(pool, jobs(50), { ordered: true }))),
-      all(from(Readable.toWeb(Readable.from(jobs(50))).pipeThrough(pool.transform({ ordered: true })))),
+      all(from(Readable.from(solveOn(pool, Readable.from(jobs(50)), { ordered: true })))),
       all(from(jobs(50)).pipe(solveWith(pool, { ordered: true }))),
     ]);
     expect(results).toEqual(range(6).map(() => range(50)));
-    await pool.idle;
+    await pool.onIdle();
     expect(latest(pool.status$)).toMatchObject({ phase: 'running', done: 300 });
   });
 
@@ -92,7 +92,7 @@ describeContract((hire) => {
     const second = pool.run({ n: 1 });
     await expect(pool.run({ n: 2 })).rejects.toThrow(QueueFullError);
     crew.openGate(1);
-    await pool.room;
+    await pool.waitForCapacity();
     expect(await Promise.all([first, second, pool.run({ n: 3 })])).toEqual([0, 1, 3]);
   });
 

@@ -9,15 +9,15 @@ expectNothingLeftBehind();
 
 it('rejects ready at once, and for good, if the worker file is missing', async () => {
   const pool = createPool(fixture('no-such.worker.mjs'), { size: 1, outageTimeout: Number.POSITIVE_INFINITY });
-  await expect(pool.ready).rejects.toBeInstanceOf(SpawnError);
-  await expect(pool.ready).rejects.toBeInstanceOf(SpawnError);
+  await expect(pool.waitUntilReady()).rejects.toBeInstanceOf(SpawnError);
+  await expect(pool.waitUntilReady()).rejects.toBeInstanceOf(SpawnError);
   await pool.close();
 });
 
 it('warns once of a limit below the size of a fresh worker', async () => {
   const told = warnings();
   const pool = open({ recycle: { maxHeapMb: 0.5 } });
-  await pool.ready;
+  await pool.waitUntilReady();
   expect(told.map(([message]) => message)).toEqual([
     expect.stringMatching(/maxHeapMb is 0.5, but a fresh worker uses \d+ MiB/),
   ]);

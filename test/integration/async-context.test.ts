@@ -307,23 +307,6 @@ describe('the async context of the caller is there', () => {
     const hooks = ['onBroadcast', 'setup', 'solver', 'teardown'];
     expect([...seen].sort()).toEqual(hooks.map((name) => `${name} of who opened it`));
   });
-
-  it('of transform(), whoever writes and reads', async () => {
-    const pool = await used();
-    const seen = new Set<unknown>();
-    const { readable, writable } = context.run('mine', () =>
-      pool.transform({ processResult: () => void seen.add(context.getStore()) }),
-    );
-    const writer = writable.getWriter();
-    const reader = readable.getReader();
-    await context.run('of the writer', () => Promise.all(echoes(3).map((task) => writer.write(task))));
-    void writer.close();
-    await context.run('of the reader', async () => {
-      while (!(await reader.read()).done);
-    });
-    await closed(pool);
-    expect([...seen]).toEqual(['mine']);
-  });
 });
 
 type Used = Awaited<ReturnType<typeof used>>;

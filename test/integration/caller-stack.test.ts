@@ -57,13 +57,10 @@ const CALLS: [string, string, () => Promise<unknown>][] = [
     'call',
     () => closing(createPool(inlineWorker({ parse: (text: string) => JSON.parse(text) }))).call.parse(''),
   ],
-  ['TaskError', 'map', () => solveAll(open(), ['', 'throw'])],
   ['TaskTimeoutError', 'run', () => open().run('wait', { timeout: 1 })],
   ['QueueFullError', 'run', () => full().run('')],
   ['PoolClosedError', 'run', () => closed().run('')],
-  ['PoolClosedError', 'map', () => closed().map([''])],
   ['OptionError', 'run', () => open().run('', { retry: { count: -2 } })],
-  ['OptionError', 'map', () => solveAll(open(), [''], { retry: { count: -2 } })],
 ];
 
 describe.each([
@@ -98,7 +95,7 @@ describe.each([
     pool.run('throw').catch((error) => {
       heard = error;
     });
-    await pool.idle;
+    await pool.onIdle();
     expect(heard).toBeInstanceOf(TaskError);
   });
 });

@@ -1,11 +1,10 @@
-import { Duplex, Readable, Writable } from 'node:stream';
+import { Readable, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setImmediate as turn } from 'node:timers/promises';
 import { type Pool, type SolveOptions, TaskError } from 'rearguard';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type Endless, endless } from '../support/endless.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { gate } from '../support/gate.js';
 import { all, closed, type Deed, echoes, open, until } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
@@ -48,29 +47,19 @@ const collect = async (readable: ReadableStream<unknown>): Promise<unknown[]> =>
   return values;
 };
 
-describe('transform() between web streams', () => {
+describe('a pool between web streams', () => {
   it('solves what is piped through, every task once', async () => {
     pool = open();
-    expect(sorted(await collect(webStream(echoes(2_000)).pipeThrough(pool.transform())))).toEqual(numbers(2_000));
-  });
-
-  it('gives results in order, through processResult, into another pool stream', async () => {
-    pool = open();
-    const doubled = pool.transform({
-      ordered: true,
-      processResult: (value): Deed => ({ do: 'add', a: value, b: value }),
-    });
-    const results = webStream(echoes(300))
-      .pipeThrough(doubled)
-      .pipeThrough(pool.transform({ ordered: true }));
-    expect(await collect(results)).toEqual(numbers(300).map((n) => 2 * n));
+    expect(sorted(await collect(ReadableStream.from(solveOn(pool, webStream(echoes(2_000))))))).toEqual(numbers(2_000));
   });
 
   it('holds the writer back while nobody reads', async () => {
     pool = open({ queueCapacity: 8 });
     const source = endless();
     const cancelled: unknown[] = [];
-    const results = webStream(source.scheduler(), cancelled).pipeThrough(pool.transform({ resultCapacity: 16 }));
+    const results = ReadableStream.from(
+      solveOn(pool, webStream(source.scheduler(), cancelled), { resultCapacity: 16 }),
+    );
     const reader = results.getReader();
     for (let n = 0; n < 5; n++) await reader.read();
     await until(pool.status$, ({ done, inFlight, queued }) => done === 5 + 16 && inFlight === 0 && queued === 10);
@@ -87,7 +76,9 @@ describe('transform() between web streams', () => {
     pool = open({ queueCapacity: 4 });
     const source = endless();
     const taken = new Set<unknown>();
-    for await (const value of webStream(source.scheduler()).pipeThrough(pool.transform({ resultCapacity: 4 }))) {
+    for await (const value of ReadableStream.from(
+      solveOn(pool, webStream(source.scheduler()), { resultCapacity: 4 }),
+    )) {
       source.taken = taken.add(value).size;
       for (let n = 0; n < 3; n++) await turn();
       if (taken.size === 300) break;
@@ -98,40 +89,6 @@ describe('transform() between web streams', () => {
     await expectService();
   });
 
-  it('tells the running solvers when the writer aborts, and has its reason as the error of the reader', async () => {
-    pool = open();
-    const held = gate();
-    const { readable, writable } = pool.transform();
-    const writer = writable.getWriter();
-    const read = failureOf(readable.getReader().read());
-    await writer.write({ do: 'untilAborted', gate: held.cells });
-    await held.arrived(1);
-    const gone = failureOf(writer.closed);
-    await writer.abort('no more');
-    expect(await read).toBe('no more');
-    expect(await gone).toBe('no more');
-    await until(pool.status$, ({ inFlight }) => inFlight === 0);
-    await expectService();
-  });
-
-  it('tells the running solvers when the reader cancels, and has its reason as the error of the writer', async () => {
-    pool = open({ queueCapacity: 1, size: 1 });
-    const held = gate();
-    const { readable, writable } = pool.transform();
-    const writer = writable.getWriter();
-    const closing = failureOf(writer.closed);
-    await writer.write({ do: 'untilAborted', gate: held.cells });
-    await held.arrived(1);
-    await writer.write({ do: 'echo', value: 'queued' });
-    const refused = failureOf(writer.write({ do: 'echo', value: 'waits for room' }));
-    await readable.cancel('had enough');
-    expect(await refused).toBe('had enough');
-    expect(await closing).toBe('had enough');
-    expect(await failureOf(writer.write({ do: 'echo', value: 'too late' }))).toBe('had enough');
-    await until(pool.status$, ({ inFlight, queued }) => inFlight === 0 && queued === 0);
-    await expectService();
-  });
-
   it('passes the error of a source on to the reader, and that of a failed task to both', async () => {
     pool = open();
     const broken = new Error('the cable is cut');
@@ -139,11 +96,16 @@ describe('transform() between web streams', () => {
       yield* echoes(3);
       throw broken;
     }
-    expect(await failureOf(collect(webStream(cut()).pipeThrough(pool.transform())))).toBe(broken);
+    expect(await failureOf(collect(ReadableStream.from(solveOn(pool, webStream(cut())))))).toMatchObject({
+      name: 'SourceError',
+      cause: broken,
+    });
 
     const cancelled: unknown[] = [];
     const source = endless((n) => (n === 5 ? { do: 'throw', message: 'the sixth' } : { do: 'echo', value: n }));
-    const failure = await failureOf(collect(webStream(source.scheduler(), cancelled).pipeThrough(pool.transform())));
+    const failure = await failureOf(
+      collect(ReadableStream.from(solveOn(pool, webStream(source.scheduler(), cancelled)))),
+    );
     expect(failure).toBeInstanceOf(TaskError);
     expect(cancelled).toEqual([failure]);
     expect(source.returned).toBe(1);
@@ -155,7 +117,9 @@ describe('transform() between web streams', () => {
     const controller = new AbortController();
     const cancelled: unknown[] = [];
     const source = endless();
-    const piped = webStream(source.scheduler(), cancelled).pipeThrough(pool.transform({ signal: controller.signal }));
+    const piped = ReadableStream.from(
+      solveOn(pool, webStream(source.scheduler(), cancelled), { signal: controller.signal }),
+    );
     const reader = piped.getReader();
     for (let n = 0; n < 10; n++) await reader.read();
     controller.abort('stop');
@@ -168,7 +132,7 @@ describe('transform() between web streams', () => {
   });
 });
 
-describe('transform() in a pipeline of Node', () => {
+describe('a pool in a pipeline of Node', () => {
   /** Pipes a scheduler through the pool into a stream that writes with `write`. Returns how the pipeline ended. */
   const piped = (
     source: Readable,
@@ -183,8 +147,8 @@ describe('transform() in a pipeline of Node', () => {
         write(value, this, done);
       },
     });
-    const middle = Duplex.fromWeb(pool.transform(options) as never, { objectMode: true, highWaterMark: 1 });
-    return pipeline([source, middle, sink], { signal: signal as AbortSignal });
+    const results = Readable.from(solveOn(pool, source, options), { highWaterMark: 1 });
+    return pipeline([results, sink], { signal: signal as AbortSignal });
   };
   const readable = (source: Endless): Readable => Readable.from(source.scheduler(), { highWaterMark: 1 });
   const released = (source: Endless): Promise<void> => settled(() => source.returned > 0);
@@ -284,7 +248,7 @@ describe('transform() in a pipeline of Node', () => {
       throw broken;
     }
     const failure = await failureOf(piped(Readable.from(cut()), (_value, _sink, done) => done()));
-    expect(failure).toBe(broken);
+    expect(failure).toMatchObject({ name: 'SourceError', cause: broken });
     await expectService();
   });
 

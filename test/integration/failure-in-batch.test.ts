@@ -40,9 +40,6 @@ const ways: Record<string, Consume> = {
   async iterate(pool, options, got) {
     for await (const value of iterateOn(pool, tasks, options)) got(value);
   },
-  async transform(pool, options, got) {
-    for await (const value of ReadableStream.from(tasks).pipeThrough(pool.transform(options))) got(value);
-  },
 };
 
 /** Returns the results, followed by the message of the error. */

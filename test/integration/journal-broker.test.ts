@@ -8,6 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { failWrites, folder } from '../support/journaled.js';
 import { collect } from '../support/pipes.js';
+import { latest } from '../support/pools.js';
 import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -125,7 +126,7 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     const messages = upTo(100).map((n) => messageOf(n >> 1));
     pool.pause();
     const run = collect(from(messages).pipe(solveWith(pool, options())));
-    await waitUntil(() => pool.queued > 0);
+    await waitUntil(() => latest(pool.status$).queued > 0);
     await pool.close({ waiting: 'cancel' });
     expect([run.ending, answersOf(messages)]).toEqual(['complete', messages.map(() => 'cancelled')]);
   });

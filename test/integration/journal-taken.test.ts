@@ -9,7 +9,7 @@ import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { acknowledged, copyJournal, folder } from '../support/journaled.js';
 import { stuck } from '../support/pipes.js';
-import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
+import { iterateOn, solveOn } from '../support/solve-on.js';
 import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -45,15 +45,14 @@ async function each<V>(values: AsyncIterable<V>, save: (value: V) => Promise<unk
   for await (const value of values) await save(value);
 }
 
-const transformed = (pool: Pool<number, number>, options: Options) =>
-  (ReadableStream.from(TASKS) as ReadableStream<number>).pipeThrough(pool.transform(options));
+const webStream = (pool: Pool<number, number>, options: Options) => ReadableStream.from(solveOn(pool, TASKS, options));
 
 /** Each saves one result at a time, in the order in which they come. */
 const WAYS: Record<string, (pool: Pool<number, number>, options: Options, save: Save) => Promise<unknown>> = {
   iterate: (pool, options, save) => each(iterateOn(pool, TASKS, options), save),
   'a loop over solve': (pool, options, save) => each(solveOn(pool, TASKS, options), save),
   'a loop over a pipe': (pool, options, save) => each(pullFrom(solveOn(pool, TASKS, options).pipe(map(Number))), save),
-  'a loop over transform': (pool, options, save) => each(transformed(pool, options), save),
+  'a loop over a web stream': (pool, options, save) => each(webStream(pool, options), save),
   mapAsync: (pool, options, save) => end(solveOn(pool, TASKS, options).pipe(mapAsync(save))),
   'mapAsync twice': (pool, options, save) =>
     end(solveOn(pool, TASKS, options).pipe(mapAsync(Number, { concurrency: 4, ordered: true }), mapAsync(save))),
@@ -73,8 +72,6 @@ const WAYS: Record<string, (pool: Pool<number, number>, options: Options, save: 
         mapAsync(save),
       ),
     ),
-  'outcomes and mapAsync': (pool, options, save) =>
-    end(outcomesOn(pool, TASKS, options).pipe(mapAsync(({ task }) => save(task)))),
 };
 
 describe.each(Object.entries(WAYS))('with %s', (_, consume) => {
@@ -178,18 +175,6 @@ it('each result of a batch counts by itself', async () => {
   const { options, next } = job(undefined, { ordered: true }, pool);
   for await (const result of iterateOn(pool, TASKS, options)) if (result === 11) break;
   expect(await next()).toEqual(TASKS.slice(11));
-  await pool.close();
-});
-
-it('a failed outcome comes again until the consumer is done with it', async () => {
-  const { pool, options } = job((task) => (task === 20 ? Promise.reject(new Error('bad')) : task));
-  const failed: unknown[] = [];
-  for (const leaves of [true, false, false]) {
-    for await (const outcome of pool.outcomes(TASKS, options)) {
-      if (outcome.status === 'failed' && failed.push(outcome.error.name) && leaves) break;
-    }
-  }
-  expect(failed).toEqual(['TaskError', 'TaskError']);
   await pool.close();
 });
 

@@ -8,7 +8,7 @@ import { lastValueFrom, of, takeWhile, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { acknowledged, copyJournal, folder, job, numbered, sql, type Task } from '../support/journaled.js';
-import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
+import { iterateOn, solveOn } from '../support/solve-on.js';
 import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -246,31 +246,17 @@ describe('every way to consume goes on', () => {
     await pool.close();
   });
 
-  it('transform', async () => {
+  it('web streams', async () => {
     const pool = open();
     const kept = options();
     const readAll = async (count: number) => {
       const from = ReadableStream.from(tasks.slice(0, count)) as ReadableStream<number>;
       const found: { half: number }[] = [];
-      for await (const value of from.pipeThrough(pool.transform(kept))) found.push(value);
+      for await (const value of ReadableStream.from(solveOn(pool, from, kept))) found.push(value);
       return halves(found);
     };
     expect(await readAll(4)).toEqual([0, 0.5, 1, 1.5]);
     expect(await readAll(9)).toEqual([2, 2.5, 3, 3.5, 4]);
-    await pool.close();
-  });
-
-  it('outcomes, with the facts of the run before', async () => {
-    const pool = open();
-    const kept = options();
-    const read = (journal = kept.journal) =>
-      lastValueFrom(outcomesOn(pool, tasks, { ...kept, journal }).pipe(toArray()));
-    const facts = (outcomes: Awaited<ReturnType<typeof read>>) =>
-      outcomes.map((each) => [each.task, each.status, each.status === 'done' && each.value.half, each.attempts]);
-    const first = facts(await read());
-    expect(first).toEqual(tasks.map((task) => [task, 'done', task / 2, 1]));
-    expect(await lastValueFrom(outcomesOn(pool, tasks, kept), { defaultValue: 'nothing' })).toBe('nothing');
-    expect(facts(await read(fileJournal(kept.journal.path, { replay: 'results' })))).toEqual(first);
     await pool.close();
   });
 });

@@ -56,5 +56,5 @@ test('downloads that are not read leave the pool to a call', async () => {
   await Promise.all(downloads.map((each) => new Promise((resolve) => each.once('readable', resolve))));
   expect(await pool.run(one('pong'))).toBe('pong');
   for (const each of downloads) each.destroy();
-  await pool.idle;
+  await pool.onIdle();
 });

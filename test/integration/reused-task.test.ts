@@ -75,11 +75,6 @@ it.each([
   expect(codes()).toEqual(WARNED);
 });
 
-it('so does one that is written to a transform', async () => {
-  for await (const _ of ReadableStream.from(rows()).pipeThrough(open().transform()));
-  expect(codes()).toEqual(WARNED);
-});
-
 it('so does one in a stream with a journal', async () => {
   await all(solveOn(open(), (_from) => rows(), { journal: fileJournal(join(folder(), 'job.journal')) }));
   expect(codes()).toEqual(WARNED);

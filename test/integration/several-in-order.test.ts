@@ -46,7 +46,7 @@ describe('all results of a task, then those of the next', () => {
     for await (const result of iterateOn(pool, mixed, options)) iterated.push(result);
     expect(iterated).toEqual(inOrder);
     const streamed: unknown[] = [];
-    for await (const result of ReadableStream.from(mixed).pipeThrough(pool.transform(options))) streamed.push(result);
+    for await (const result of ReadableStream.from(solveOn(pool, mixed, options))) streamed.push(result);
     expect(streamed).toEqual(inOrder);
     const processResult = async (result: unknown, { way }: Way): Promise<string> => `${way} ${result}`;
     const processed = await all(solveOn(pool, mixed, { ...options, processResult, processConcurrency: 3 }));

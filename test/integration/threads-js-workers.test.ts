@@ -189,7 +189,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
 
     it('says why its file cannot be loaded', async () => {
       const pool = open('broken.worker.mjs');
-      await expect(pool.ready).rejects.toThrow(/no configuration.* while it loaded/);
+      await expect(pool.waitUntilReady()).rejects.toThrow(/no configuration.* while it loaded/);
       await pool.terminate();
     });
   });

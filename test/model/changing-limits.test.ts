@@ -3,7 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settle, sleep } from '../support/fake-time.js';
-import { all, latest } from '../support/pools.js';
+import { all, latest, workerCount } from '../support/pools.js';
 import { solveAll } from '../support/solve-on.js';
 
 const pools: { terminate(): Promise<void> }[] = [];
@@ -81,9 +81,9 @@ describe('resize', () => {
     const { pool } = open({ size: 4 });
     for (const size of [1, 8, 2]) pool.resize(size);
     await pass(100);
-    expect(pool.size).toBe(2);
+    expect(workerCount(pool)).toBe(2);
     pool.resize(5);
-    const states = pool.ready.then(() => latest(pool.status$).workers.map(({ state }) => state));
+    const states = pool.waitUntilReady().then(() => latest(pool.status$).workers.map(({ state }) => state));
     expect(await settle('ready', [states])).toMatchObject([{ value: new Array(5).fill('idle') }]);
   });
 
@@ -92,12 +92,12 @@ describe('resize', () => {
     await pass(5_000);
     pool.resize({ min: 1, max: 4 });
     await pass(900);
-    expect(pool.size).toBe(3);
+    expect(workerCount(pool)).toBe(3);
     await pass(200);
-    expect(pool.size).toBe(1);
+    expect(workerCount(pool)).toBe(1);
     pool.resize(2);
     await pass(5_000);
-    expect(pool.size).toBe(2);
+    expect(workerCount(pool)).toBe(2);
   });
 
   it('moves the limit of maxQueue', async () => {
@@ -168,7 +168,7 @@ it('with idleTimeout: Infinity, a pool grows and never shrinks', async () => {
   const { pool } = open({ size: { min: 0, max: 3 }, idleTimeout: Number.POSITIVE_INFINITY });
   await settle('the stream', [solveAll(pool, numbers(3))]);
   await pass(2 ** 32);
-  expect(pool.size).toBe(3);
+  expect(workerCount(pool)).toBe(3);
 });
 
 describe('workers are recycled at different moments, never late', () => {

@@ -3,7 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settle, sleep } from '../support/fake-time.js';
-import { all, expectConservation, latest } from '../support/pools.js';
+import { all, expectConservation, latest, workerCount } from '../support/pools.js';
 import { solveAll, solveOn } from '../support/solve-on.js';
 import { warnings } from '../support/warnings.js';
 
@@ -80,7 +80,7 @@ describe('when workers fail to start', () => {
       expect(await later).toMatchObject([refused]);
       db.isUp = true;
       await pass(5_100);
-      expect(pool.size).toBe(size === 3 ? 3 : 0);
+      expect(workerCount(pool)).toBe(size === 3 ? 3 : 0);
       expect(await settle('a call', [pool.run(4, { key: 'a' })])).toMatchObject([{ value: 8 }]);
       expect(told).toEqual([[expect.stringMatching(/short of workers.*no database/), expect.anything()]]);
       expectConservation(latest(pool.status$));
@@ -94,7 +94,7 @@ describe('when workers fail to start', () => {
     pool.resize(5);
     db.isUp = true;
     await pass(5_000);
-    expect(pool.size).toBe(5);
+    expect(workerCount(pool)).toBe(5);
   });
 
   it('a loop that calls again at once lets the pool heal', async () => {
@@ -110,8 +110,8 @@ describe('when workers fail to start', () => {
     const db = database(false);
     const [pool, paused] = [open(db), open(db)];
     paused.pause();
-    const calls = [pool.run(1, { delay: 20_000 }), paused.run(2), paused.map([3])];
-    await settle<unknown>('another call', [pool.run(0), paused.ready]);
+    const calls = [pool.run(1, { delay: 20_000 }), paused.run(2), solveAll(paused, [3])];
+    await settle<unknown>('another call', [pool.run(0), paused.waitUntilReady()]);
     db.isUp = true;
     await pass(10_000);
     paused.resume();
@@ -121,21 +121,21 @@ describe('when workers fail to start', () => {
   it('a short crew is ready, warns again for each outage, and becomes whole', async () => {
     const db = Object.assign(database(), { room: 1 });
     const pool = open(db);
-    await settle('ready', [pool.ready]);
-    expect([pool.size, told.length]).toEqual([1, 1]);
+    await settle('ready', [pool.waitUntilReady()]);
+    expect([workerCount(pool), told.length]).toEqual([1, 1]);
     db.room = 2;
     await pass(11_000);
-    expect(pool.size).toBe(3);
+    expect(workerCount(pool)).toBe(3);
     pool.resize(4);
     await pass(7_000);
-    expect([pool.size, told.length]).toEqual([3, 2]);
+    expect([workerCount(pool), told.length]).toEqual([3, 2]);
   });
 
   it('streams and ready wait through a short outage, and fail after a long one', async () => {
     const db = database(false);
     const pool = open(db, { recycle });
     setTimeout(() => Object.assign(db, { isUp: true }), 500);
-    expect(await settle<unknown>('both', [pool.ready, solveAll(pool, [1, 2])])).toMatchObject([
+    expect(await settle<unknown>('both', [pool.waitUntilReady(), solveAll(pool, [1, 2])])).toMatchObject([
       { status: 'fulfilled' },
       { value: [2, 4] },
     ]);
@@ -145,7 +145,7 @@ describe('when workers fail to start', () => {
     const from = Date.now();
     expect(await settle('the stream', [solveAll(pool, [1, 2, 3, 4, 5, 6])])).toMatchObject([refused]);
     expect(Date.now() - from).toBeGreaterThanOrEqual(5_000);
-    expect(await settle('ready', [pool.ready])).toMatchObject([refused]);
+    expect(await settle('ready', [pool.waitUntilReady()])).toMatchObject([refused]);
     db.isUp = true;
     await pass(5_000);
     quiet$.next(7);
@@ -196,7 +196,7 @@ describe('when workers fail to start', () => {
     async (hangs) => {
       const db = database(false);
       const pool = open(db, { outageTimeout: Number.POSITIVE_INFINITY });
-      const { ready } = pool;
+      const ready = pool.waitUntilReady();
       await pass(20_000);
       db.hangs = hangs;
       await pass(5_000);

@@ -99,3 +99,7 @@ export function expectConservation(status: PoolStatus): void {
 }
 
 export const all = <V>(values$: Observable<V>): Promise<V[]> => lastValueFrom(values$.pipe(toArray()));
+
+/** Counts the workers of a pool, including those that are starting or stopping. */
+export const workerCount = ({ status$ }: { status$: Observable<PoolStatus> }): number =>
+  latest(status$).workers.filter(({ state }) => state !== 'stopped' && state !== 'lost').length;

@@ -53,7 +53,7 @@ export async function openSite(kind, dice) {
 async function startPool({ kind, folder, shape, options }) {
   const isolation = kind === 'threads' ? 'thread' : 'process';
   const pool = createPool(WORKER, { ...options, size: SIZE, isolation, batch: shape.batch, workerData: { folder } });
-  await pool.ready;
+  await pool.waitUntilReady();
   return { pool, resize: (size) => pool.resize(size), lostWorkers: async () => (await now(pool)).lostWorkers };
 }
 

@@ -1,5 +1,8 @@
 // Gives tasks to a site, and checks that each has exactly one outcome.
+
 import { setTimeout as pause } from 'node:timers/promises';
+import { lastValueFrom } from 'rxjs';
+import { pullFrom, solveWith } from '../../../dist/node/index.js';
 import { SIZE } from './site.mjs';
 
 /** Time without an outcome after which the pool hangs. */
@@ -78,7 +81,9 @@ export async function work(site, { count, way = 'run', retry, taskAt, onSettled 
   const ended =
     way === 'run'
       ? Promise.all(Array.from({ length: CALLERS }, caller))
-      : pool.outcomes(tasks, { ...WAYS[way], retry }).forEach(book);
+      : lastValueFrom(pullFrom(tasks).pipe(solveWith(pool, { ...WAYS[way], retry, onOutcome: book })), {
+          defaultValue: undefined,
+        });
   await Promise.race([ended, stalled]).finally(() => clearTimeout(stall));
   check(settled === count, `${count - settled} of ${count} tasks have no outcome`);
   return { failures, workers };

@@ -1,4 +1,4 @@
-import { createPool } from '../../../dist/node/index.js';
+import { createPool, pullFrom, solveWith } from '../../../dist/node/index.js';
 import { TIMEOUT_MS, WORKERS } from '../limits.mjs';
 
 /** Submits all tasks as one stream, because `retry` and `timeout` are options of a stream. */
@@ -10,14 +10,14 @@ export default async function rearguard(resourceLimits) {
   });
   return {
     submit(tasks, settled) {
-      pool.outcomes(tasks, { timeout: TIMEOUT_MS, retry: 1 }).subscribe({
-        next({ task, status, value, error }) {
-          settled(task, status === 'done' ? { value } : { error });
-        },
-        error(error) {
-          for (const task of tasks) settled(task, { error });
-        },
-      });
+      const onOutcome = ({ task, status, value, error }) => settled(task, status === 'done' ? { value } : { error });
+      pullFrom(tasks)
+        .pipe(solveWith(pool, { timeout: TIMEOUT_MS, retry: 1, onOutcome }))
+        .subscribe({
+          error(error) {
+            for (const task of tasks) settled(task, { error });
+          },
+        });
     },
     close: () => pool.close(),
   };

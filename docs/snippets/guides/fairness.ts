@@ -1,4 +1,4 @@
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, takeWhile } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./sleep.worker.js')> = new URL('./sleep.worker.js', import.meta.url);
@@ -13,14 +13,14 @@ function* tasks(ms: number) {
 const totalMs = { short: 0, long: 0 };
 const share = (stream: 'short' | 'long', ms: number) =>
   lastValueFrom(
-    pool
-      .outcomes(() => tasks(ms))
-      .pipe(
-        takeWhile(({ runTime }) => {
+    pullFrom(tasks(ms)).pipe(
+      solveWith(pool, {
+        onOutcome({ runTime }) {
           totalMs[stream] += runTime;
-          return Math.min(totalMs.short, totalMs.long) < 500;
-        }),
-      ),
+        },
+      }),
+      takeWhile(() => Math.min(totalMs.short, totalMs.long) < 500),
+    ),
   );
 
 await Promise.all([share('short', 4), share('long', 50)]);

@@ -14,7 +14,8 @@ function* texts() {
 }
 
 let words = 0;
-for await (const count of pullFrom(pullFrom(texts).pipe(solveWith(pool, { resultCapacity: 20 })))) {
+const counts$ = pullFrom(texts).pipe(solveWith(pool, { resultCapacity: 20 }));
+for await (const count of pullFrom(counts$)) {
   words += count;
   if (words >= 300) break;
 }

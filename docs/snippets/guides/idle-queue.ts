@@ -15,7 +15,8 @@ async function* messages(_from: number, signal: AbortSignal) {
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
 const pool = createPool(worker);
 
-for await (const count of pullFrom(pullFrom(messages).pipe(solveWith(pool)))) {
+const counts$ = pullFrom(messages).pipe(solveWith(pool));
+for await (const count of pullFrom(counts$)) {
   console.log(`${count} words`);
   break;
 }

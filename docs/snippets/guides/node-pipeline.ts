@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { pipeline } from 'node:stream/promises';
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import { map } from 'rxjs';
 
 const folder = await mkdtemp(join(tmpdir(), 'counts-'));
 const [texts, counts] = [join(folder, 'texts.txt'), join(folder, 'counts.txt')];
@@ -13,12 +14,12 @@ await writeFile(texts, 'one\ntwo words\nnow three words\n');
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 2 });
 
-await pipeline(
-  createInterface({ input: createReadStream(texts) }),
-  // Node takes a web stream here, but its types do not say so.
-  pool.transform({ ordered: true, processResult: (count) => `${count}\n` }) as unknown as NodeJS.ReadWriteStream,
-  createWriteStream(counts),
+const lines = createInterface({ input: createReadStream(texts) });
+const counts$ = pullFrom(lines).pipe(
+  solveWith(pool, { ordered: true }),
+  map((count) => `${count}\n`),
 );
+await pipeline(pullFrom(counts$), createWriteStream(counts));
 
 console.log((await readFile(counts, 'utf8')).trimEnd());
 await rm(folder, { recursive: true });

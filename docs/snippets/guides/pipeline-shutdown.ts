@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { drainOnSignals, mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import { drainOnSignals, mapAsync, type WorkerOf, workerPool } from 'rearguard';
 import { showProgress } from 'rearguard/terminal';
 import { bufferCount } from 'rxjs';
 
@@ -17,18 +17,16 @@ async function save(counts: number[]) {
   saved += counts.length;
 }
 
-pullFrom(texts)
-  .pipe(
-    solveWith(worker, {
-      onStart(pool) {
-        drainOnSignals(pool);
-        showProgress(pool);
-      },
-      onInterrupted(reason) {
-        done = reason.done;
-      },
-    }),
-    bufferCount(500),
-    mapAsync(save),
-  )
+const pool$ = workerPool({
+  scheduler: texts,
+  worker,
+  onInterrupted(reason) {
+    done = reason.done;
+  },
+});
+drainOnSignals(pool$);
+showProgress(pool$);
+
+pool$
+  .pipe(bufferCount(500), mapAsync(save))
   .subscribe({ complete: () => console.log(`every finished result was saved: ${saved === done}`) });

@@ -1,7 +1,7 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { lastValueFrom } from 'rxjs';
 
@@ -11,7 +11,7 @@ const path = join(mkdtempSync(join(tmpdir(), 'picky-')), 'picky.journal');
 
 const texts = ['one', 'far too long for it', 'two'];
 const kept = { journal: fileJournal(path), id: (text: string) => text };
-await lastValueFrom(pool.outcomes(texts, kept));
+await lastValueFrom(pullFrom(texts).pipe(solveWith(pool, { ...kept, deadLetters: () => undefined })));
 await pool.close();
 
 const journal = readJournal(path);

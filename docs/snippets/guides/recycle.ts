@@ -1,5 +1,5 @@
-import { createPool, type WorkerOf } from 'rearguard';
-import { firstValueFrom } from 'rxjs';
+import { createPool, solveWith, type WorkerOf } from 'rearguard';
+import { firstValueFrom, of } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
 const pool = createPool(worker, {
@@ -9,8 +9,7 @@ const pool = createPool(worker, {
 
 const served = new Set<number | undefined>();
 while (served.size < 3) {
-  const { workerId } = await firstValueFrom(pool.outcomes(['a few words']));
-  served.add(workerId);
+  await firstValueFrom(of('a few words').pipe(solveWith(pool, { onOutcome: ({ workerId }) => served.add(workerId) })));
 }
 const { failed, lostWorkers } = await firstValueFrom(pool.status$);
 console.log(`${served.size} workers, one after the other: ${failed} tasks failed, ${lostWorkers} workers lost`);

@@ -1,11 +1,13 @@
 import { createPool, type WorkerOf } from 'rearguard';
+import { firstValueFrom } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./sleep.worker.js')> = new URL('./sleep.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 
 pool.resize(3);
-await pool.ready;
-console.log(`${pool.size} workers`);
+await pool.waitUntilReady();
+const { workers } = await firstValueFrom(pool.status$);
+console.log(`${workers.length} workers`);
 
 const calls = [10, 20, 30].map((ms) => pool.run(ms));
 pool.resize(1);

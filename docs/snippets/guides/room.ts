@@ -5,11 +5,11 @@ const pool = createPool(worker, { size: 2, maxQueue: 8 });
 
 let words = 0;
 for (const text of Array(1_000).fill('three more words')) {
-  await pool.room;
+  await pool.waitForCapacity();
   void pool.run(text).then((count) => (words += count));
 }
 
-await pool.idle;
+await pool.onIdle();
 console.log(`${words} words`);
 
 await pool.close();

@@ -2,4 +2,4 @@ import { createPool } from 'rearguard';
 
 const pool = createPool(new URL('./missing.worker.js', import.meta.url), { size: 1 });
 
-await pool.ready.catch((error) => console.log(error.name));
+await pool.waitUntilReady().catch((error) => console.log(error.name));

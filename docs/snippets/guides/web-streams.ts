@@ -1,4 +1,4 @@
-import { createPool, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 2 });
@@ -21,11 +21,9 @@ function lines(): TransformStream<string, string> {
   });
 }
 
-const counts = body
-  .pipeThrough(new TextDecoderStream())
-  .pipeThrough(lines())
-  .pipeThrough(pool.transform({ ordered: true }));
+const texts = body.pipeThrough(new TextDecoderStream()).pipeThrough(lines());
+const counts$ = pullFrom(texts).pipe(solveWith(pool, { ordered: true }));
 
-for await (const count of counts) console.log(count);
+for await (const count of pullFrom(counts$)) console.log(count);
 
 await pool.close();

@@ -1,13 +1,14 @@
 import { appendFile, readdir } from 'node:fs/promises';
-import { drainOnSignals, mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import { createPool, drainOnSignals, mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { map } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./hash.worker.ts')> = new URL('./hash.worker.ts', import.meta.url);
+const pool = createPool(worker);
+drainOnSignals(pool); // on SIGTERM, save the finished results
 
 pullFrom(await readdir('.')) // or a generator, a stream
   .pipe(
-    solveWith(worker, {
-      onStart: drainOnSignals, // on SIGTERM, save the finished results
+    solveWith(pool, {
       deadLetters: { next: ({ task, error }) => console.error(`${task}: ${error.message}`) },
     }),
     map(({ file, sha256 }) => `${sha256} ${file}\n`),

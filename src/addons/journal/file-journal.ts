@@ -152,7 +152,7 @@ function createSession(stream: StreamInfo, control: StreamControl, settings: Jou
   const { deadLetters, onOutcome } = stream.options;
   return {
     sink(make, target, events) {
-      run.storesFailures = target.wanted === 'outcomes' || (deadLetters ?? onOutcome) !== undefined;
+      run.storesFailures = (deadLetters ?? onOutcome) !== undefined;
       run.onFatal = (error) => events.fatal(error);
       return new JournalSink(run, make, target, events);
     },

@@ -25,7 +25,6 @@ export class JournalSink implements ResultSink {
   private readonly run: JournalRun;
   private readonly inner: ResultSink;
   private readonly events: SinkEvents;
-  private readonly emitsFailures: boolean;
   private readonly drafts = new Map<Task, Draft>();
 
   constructor(run: JournalRun, make: MakeSink, target: ResultConsumer, events: SinkEvents) {
@@ -33,7 +32,6 @@ export class JournalSink implements ResultSink {
     this.events = events;
     this.inner = make(unwrapForConsumer(target, run.tracker), unwrapForCallbacks(run.options, run.tracker), events);
     this.timed = this.inner.timed;
-    this.emitsFailures = target.wanted === 'outcomes';
   }
 
   /** Values are encoded here, where one that cannot be stored fails only its own task. */
@@ -188,8 +186,7 @@ export class JournalSink implements ResultSink {
   }
 
   private passFailure(task: Task, last: FailedAttempt, receipt: Receipt): void {
-    if (this.emitsFailures) this.inner.fail(task, { ...last, error: receipt as never });
-    else this.inner.fail(task, last, () => this.run.tracker.acknowledge(receipt));
+    this.inner.fail(task, last, () => this.run.tracker.acknowledge(receipt));
   }
 
   private draftOf(task: Task): Draft {

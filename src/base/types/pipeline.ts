@@ -91,6 +91,8 @@ export interface Receiver {
   emitted(connection: Connection): void;
   /** It receives the results of one call of `mapAsync`. */
   readonly isCall: boolean | undefined;
+  /** Present for a `for await` loop. Receives the error to throw after the last value, if a shutdown cut its input short. */
+  readonly interrupted?: ((error: Error) => void) | undefined;
   /** Whether its stage takes tickets. */
   readonly holds?: boolean | undefined;
   /** The ticket of the values that were emitted for it since the last one arrived. */

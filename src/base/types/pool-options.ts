@@ -255,7 +255,7 @@ export interface PoolOptions {
   /** Milliseconds that a worker above `size.min` may be idle, above 0, or `Infinity`. After that it stops. Default 10,000. */
   readonly idleTimeout?: number | undefined;
   /**
-   * Milliseconds that an outage may last before it ends the streams whose tasks wait, and `pool.ready`, with a
+   * Milliseconds that an outage may last before it ends the streams whose tasks wait, and `pool.waitUntilReady()`, with a
    * `SpawnError`: above 0, or `Infinity`. It is checked four times a second. Default 5,000.
    *
    * A worker that fails by itself, in `setup` or while it is idle, is replaced. After three failures in a row, the pool
@@ -397,7 +397,7 @@ export interface CreatePoolOptions extends PoolOptions {
   /**
    * Maximum number of `run()` calls that wait for a worker, a whole number from 0. At most `size × concurrencyPerWorker +
    * maxQueue` calls are unsettled at any time; `run` rejects further ones with a `QueueFullError`. To wait instead, use
-   * `await pool.room` before the call. Streams of tasks do not count: `queueCapacity` limits them. Default: no limit.
+   * `await pool.waitForCapacity()` before the call. Streams of tasks do not count: `queueCapacity` limits them. Default: no limit.
    */
   readonly maxQueue?: number | undefined;
   /** Limits for `run()` calls that have a `key`. Streams have an option of their own. Default: one call of a key at a time. */
@@ -591,7 +591,8 @@ export interface SolveOptions<T, R, P = R, U = T> {
    * was cancelled.
    *
    * An Observable then completes, so that operators such as `bufferCount` flush. If partial results are useless, throw
-   * `reason`: what this function throws errors the stream. `map`, `iterate` and `transform` always error.
+   * `reason`: what this function throws errors the stream.
+   * Without this option, a `for await` loop over the results throws `reason` in place of the warning.
    */
   onInterrupted?(reason: PoolClosedError): void;
   /**
@@ -651,7 +652,7 @@ export interface SolveOptions<T, R, P = R, U = T> {
   id?(task: T): string;
 }
 
-/** `SolveOptions` for the solver that the option `solver` names. The type parameters are those of `Pool.solve`. */
+/** `SolveOptions` for the solver that the option `solver` names. The type parameters are those of `solveWith`. */
 export type StreamOptions<T, R, S, N, P, M, K extends PropertyKey, A = false> = SolveOptions<
   Scheduled<M, TaskFor<T, S, N, A>, K>,
   ResultFor<R, S, N>,

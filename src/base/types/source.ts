@@ -114,6 +114,8 @@ export interface Stage {
   readonly queueCapacity?: number;
   /** It emits the results of one call of `mapAsync`. */
   readonly isCall?: boolean;
+  /** Present for a `for await` loop. Receives the error to throw after the last value, if a shutdown cut its input short. */
+  readonly interrupted?: ((error: Error) => void) | undefined;
   /** It takes values that are `Held`, and releases their tickets. */
   readonly holds?: boolean;
   /** Values that an earlier stage emits together should be delivered together. */

@@ -4,7 +4,7 @@ import type { TransferList } from './transfer-list.js';
 /** Id of a worker, never reused during the life of a pool. */
 export type WorkerId = number;
 
-/** Id of a stream of tasks: that of a `workerPool`, one `solve()`, or all `run()` calls of a solver. */
+/** Id of a stream of tasks: that of a `workerPool`, one `solveWith`, or all `run()` calls of a solver. */
 export type StreamId = number;
 
 /**

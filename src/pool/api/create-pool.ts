@@ -14,7 +14,7 @@ import { PoolEngine } from '../pool-engine.js';
 import { Pool } from './pool.js';
 
 /**
- * Opens a pool that lives as long as the application. Use `Pool.run` for single tasks and `Pool.solve` for streams
+ * Opens a pool that lives as long as the application. Use `Pool.run` for single tasks and `solveWith` for streams
  * of tasks, as many at the same time as you like.
  *
  * ```marbles

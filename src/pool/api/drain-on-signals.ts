@@ -59,8 +59,8 @@ export interface DrainOnSignalsOptions {
  * `bufferCount` flushes and every finished result is saved. `timeout` includes the downstream stages. A stream that was
  * cut short reports its task counts and the cancelled tasks to `onInterrupted`.
  *
- * **Errors** `run` rejects with `PoolClosedError` for a cancelled task, as do `map`, `iterate` and `transform`.
- * `outcomes` emits such a task as cancelled. If the pool was terminated, streams and calls end with an `AbortError`
+ * **Errors** `run` rejects with `PoolClosedError` for a cancelled task, as does a `for await` loop without `onInterrupted`.
+ * `onOutcome` reports such a task as cancelled. If the pool was terminated, streams and calls end with an `AbortError`
  * that names the signal. If these errors are not handled, they do not crash the process: their messages are written to
  * stderr when it ends.
  *
@@ -94,7 +94,7 @@ export function drainOnSignals<T, R, S = unknown>(
     throw new OptionError(
       'pool',
       pool,
-      'pool must be what createPool or workerPool returned: call this once for each pool. For solveWith(worker), call it in the onStart option',
+      'pool must be what createPool or workerPool returned: call this once for each pool. Instead of solveWith(worker), use solveWith(pool) or workerPool({ scheduler: source$, worker })',
     );
   }
   const checked = checkAll(options, rules(processSignals));

@@ -1,4 +1,4 @@
-import { EMPTY, lastValueFrom, type Observable, of, switchMap } from 'rxjs';
+import { EMPTY, lastValueFrom, type Observable, of, switchMap, takeUntil } from 'rxjs';
 import type { LogLine } from '../../base/types/log-line.js';
 import type { Observer } from '../../base/types/pool-observer.js';
 import type { CloseOptions, PoolOptions, Rate } from '../../base/types/pool-options.js';
@@ -33,11 +33,15 @@ const EMPTY_QUORUM: Quorum = { members: [], allIdle: true, allStopped: true };
 export class PoolObservable<R> extends PausableObservable<R> {
   /**
    * Emits the current status on subscription, then a new one while it changes: at most ten per second, and at once when
-   * the phase changes. Never completes. Subscribing does not start a run.
+   * the phase changes. Subscribing does not start a run. Never errors.
+   *
+   * Completes after the final status of the run, and a later subscriber receives only that status. If another run starts
+   * synchronously, as with `retry()` and `repeat()`, it continues with that run. To follow runs that start after a delay,
+   * subscribe for each: `merge(pool$, pool$.status$).pipe(retry({ delay }))`.
    */
   readonly status$: Observable<PoolStatus>;
   /**
-   * Emits the states of the scheduler and the workers on subscription, then after every change. Never completes.
+   * Emits the states of the scheduler and the workers on subscription, then after every change. Completes like `status$`.
    * Subscribing does not start a run.
    */
   readonly quorum$: Observable<Quorum>;
@@ -53,9 +57,12 @@ export class PoolObservable<R> extends PausableObservable<R> {
   constructor(shared: SharedRun) {
     super((subscriber) => shared.subscribe(subscriber));
     this.shared = shared;
-    this.status$ = inOwnContext(shared.status$);
+    this.status$ = inOwnContext(shared.status$.pipe(takeUntil(shared.finished$)));
     this.quorum$ = inOwnContext(
-      shared.pool$.pipe(switchMap((pool) => pool?.parts.members.quorum$ ?? of(EMPTY_QUORUM))),
+      shared.pool$.pipe(
+        switchMap((pool) => pool?.parts.members.quorum$ ?? of(EMPTY_QUORUM)),
+        takeUntil(shared.finished$),
+      ),
     );
     this.logs$ = inOwnContext(shared.pool$.pipe(switchMap((pool) => pool?.logs$ ?? EMPTY)));
   }

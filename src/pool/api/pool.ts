@@ -1,41 +1,22 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { lastValueFrom, type Observable, toArray } from 'rxjs';
+import { lastValueFrom, type Observable, switchMap, takeUntil } from 'rxjs';
 import { DEVELOPMENT } from '#development';
 import { bareObject } from '../../base/interop/prototype-pollution.js';
 import type { LogLine } from '../../base/types/log-line.js';
-import type {
-  Choice,
-  Named,
-  ResultFor,
-  ResultOf,
-  Scheduled,
-  SolverTask,
-  TaskFor,
-} from '../../base/types/named-solvers.js';
-import type { Outcome } from '../../base/types/outcome.js';
+import type { Choice, Named, ResultFor, ResultOf, SolverTask, TaskFor } from '../../base/types/named-solvers.js';
 import type { Observer } from '../../base/types/pool-observer.js';
-import type { CloseOptions, PoolOptions, Rate, StreamOptions, TaskOptions } from '../../base/types/pool-options.js';
+import type { CloseOptions, PoolOptions, Rate, TaskOptions } from '../../base/types/pool-options.js';
 import type { PoolStatus } from '../../base/types/pool-status.js';
 import type { Quorum } from '../../base/types/quorum.js';
-import type { Scheduler } from '../../base/types/scheduler.js';
 import { refusal } from '../../platform/option-rules.js';
 import { CLOSED, withCause } from '../../quorum/interruption.js';
 import type { ExternalWorker } from '../../workers/external-worker.js';
 import { mayRecordStack, nameCaller } from '../caller-stack.js';
 import { CHILD_TASK_ERROR } from '../calls.js';
-import {
-  type CheckedTaskOptions,
-  cancelsWaiting,
-  checkLimit,
-  checkOutcomesOptions,
-  checkSolveOptions,
-  checkTaskOptions,
-} from '../options/check-options.js';
-import { mapOptions } from '../options/key-option-rules.js';
+import { type CheckedTaskOptions, cancelsWaiting, checkLimit, checkTaskOptions } from '../options/check-options.js';
 import type { PoolEngine } from '../pool-engine.js';
 import { statusStream } from '../status.js';
-import type { PausableObservable } from '../streams/pausable-observable.js';
 import { ResultStreams, type StreamPoolOptions } from '../streams/result-streams.js';
 import { inOwnContext } from '../subscriber-context.js';
 
@@ -63,10 +44,11 @@ const NO_OPTIONS: CheckedTaskOptions = /* @__PURE__ */ bareObject();
 export class Pool<T, R, S = unknown> implements AsyncDisposable {
   /**
    * Emits the current status on subscription, then a new one while it changes: at most ten per second, and at once when
-   * the phase changes. Never completes.
+   * the phase changes. Completes after the final status, once `close` or `terminate` has stopped the pool. A later
+   * subscriber receives only that status. Never errors.
    */
   readonly status$: Observable<PoolStatus>;
-  /** Emits the states of all schedulers and workers on subscription, then after every change. Never completes. */
+  /** Emits the states of all schedulers and workers on subscription, then after every change. Completes like `status$`. */
   readonly quorum$: Observable<Quorum>;
   /**
    * Emits each line that the workers print, with the option `logs: 'capture'`. Otherwise it emits nothing. A line comes
@@ -92,7 +74,9 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     this.external = options.worker.kind === 'external' ? options.worker : undefined;
     this.streams = new ResultStreams(core, options);
     this.status$ = inOwnContext(statusStream(core));
-    this.quorum$ = inOwnContext(core.parts.members.quorum$);
+    // The pool may learn that its last worker has stopped before the subscribers of the quorum do.
+    const afterStop$ = core.shutdown.stopped$.pipe(switchMap(() => Promise.resolve()));
+    this.quorum$ = inOwnContext(core.parts.members.quorum$.pipe(takeUntil(afterStop$)));
     this.logs$ = inOwnContext(core.logs$);
     // WebKit has no `Symbol.asyncDispose`. There, a compiled `await using` looks for a polyfill or this registered symbol.
     const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
@@ -133,34 +117,16 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     return this.byName as never;
   }
 
-  /** Number of workers at this moment, including those that are starting. */
-  get size(): number {
-    return this.core.parts.workers.size;
-  }
-
-  /**
-   * Number of tasks that wait in the pool at this moment: calls, tasks pulled from schedulers, and child tasks. Short
-   * tasks are sent ahead to the workers, and those are not counted.
-   */
-  get queued(): number {
-    return this.core.parts.dispatcher.queued;
-  }
-
-  /** Share of time that the workers recently spent running tasks, from 0 to 1. See `PoolStatus.utilization`. */
-  get utilization(): number {
-    return this.core.status().utilization;
-  }
-
   /**
    * Resolves once the workers are up: `size` of them, or `size.min`, have run `setup`. If some keep failing, the others
    * are enough. With `min: 0` it waits only during an outage. Each
-   * read asks anew, so it also waits for the end of an outage, and for the workers that `resize` adds.
+   * call checks again, so it also waits for the end of an outage, and for the workers that `resize` adds.
    *
    * It rejects with `SpawnError` if the worker file cannot be loaded, or an outage has lasted `outageTimeout`; with
    * `PoolClosedError` once the pool is closing; and with the error of a pool that has failed. It keeps the process
    * alive while it waits. If nobody awaits it, it causes no unhandled rejection.
    */
-  get ready(): Promise<void> {
+  waitUntilReady(): Promise<void> {
     return this.core.waiting.ready();
   }
 
@@ -168,7 +134,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * Resolves once the pool has nothing to do: every call is settled, no stream is open, and no worker runs a task.
    * Never rejects.
    */
-  get idle(): Promise<void> {
+  onIdle(): Promise<void> {
     // A call may be rejected one microtask late, and its caller must hear of that first.
     return lastValueFrom(this.core.idle$).then(() => this.core.parts.calls.delivered());
   }
@@ -181,7 +147,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * @example
    * {@includeCode ../../../docs/snippets/guides/room.ts}
    */
-  get room(): Promise<void> {
+  waitForCapacity(): Promise<void> {
     return this.core.parts.calls.waitForCapacity();
   }
 
@@ -189,7 +155,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * Solves one task.
    *
    * **Backpressure** A call waits until a worker takes its task. The option `maxQueue` limits how many may
-   * wait. For a large number of tasks use `solve`: it takes them only as fast as the workers solve them.
+   * wait. For a large number of tasks use `solveWith`: it takes them only as fast as the workers solve them.
    *
    * **Cancellation** Through `options.signal`. A waiting task is dropped. For a running task,
    * `context.signal` is aborted and its result is ignored.
@@ -225,169 +191,6 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     } catch (error) {
       return Promise.reject(error);
     }
-  }
-
-  /**
-   * Solves a stream of tasks.
-   *
-   * ```marbles
-   * Two streams share one crew
-   *
-   * tasks         ab(c|)
-   * other tasks   -x(y|)
-   * worker 1      a======x===c======----
-   * worker 2      -b======y===----------
-   * solve(tasks)  -------AB---------(C|)
-   * solve(other)  -----------X(Y|)
-   * ```
-   *
-   * **Backpressure** At most `queueCapacity + size × concurrencyPerWorker` tasks of the scheduler are pulled and unsettled at
-   * any time. Streams that run at the same time get equal shares of the workers' time, as long as each has enough tasks
-   * waiting. A later stage of the pipe that is full pauses the results, and so the scheduler.
-   *
-   * **Cancellation** Unsubscribing, or aborting `options.signal`, closes the scheduler, drops waiting tasks and aborts
-   * running ones. The pool stays open.
-   *
-   * @typeParam N - the option `solver`. Like all type parameters, it is inferred.
-   * @typeParam P - what is emitted: what `processResult` returns, or the result without it.
-   * @typeParam M - what the scheduler gives, with the option `payload`.
-   * @typeParam K - the names of the options that are given.
-   * @param scheduler - where the tasks come from.
-   * @param options - options of this stream.
-   * @returns a cold Observable of results, in the order in which the tasks finish unless `ordered` is set. It completes
-   * when the scheduler has finished, and every task is settled and its results are delivered. It errors with the error
-   * of the first failed task (unless `deadLetters` is given), the reason of the signal, `SpawnError`, or
-   * `PoolClosedError` if the pool is closed already. A later `close()` completes it early: see `onInterrupted`.
-   * If the scheduler fails, it errors with `SourceError` or `OverflowError`, after the results of
-   * all tasks that were pulled before.
-   * @throws OptionError: `scheduler` is not a scheduler, or an option is unknown or invalid.
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/divisors.ts}
-   */
-  solve<N extends string | undefined = undefined, P = ResultFor<R, S, N>, M = unknown, K extends PropertyKey = never>(
-    scheduler: Scheduler<Scheduled<M, TaskFor<T, S, N>, K>>,
-    options?: StreamOptions<T, R, S, N, P, M, K>,
-  ): PausableObservable<NoInfer<P>> {
-    return this.streams.observable('values', scheduler, checkSolveOptions(options as never));
-  }
-
-  /**
-   * Solves a stream of tasks like `solve`, but emits an `Outcome` for every task: done, failed or cancelled, with its
-   * facts. A failed task does not end the stream.
-   *
-   * The options `processResult` and `deadLetters` are refused, because the outcomes replace them. Each task may have
-   * only one result: a task that gives several fails.
-   *
-   * @param scheduler - where the tasks come from.
-   * @param options - options of this stream.
-   * @returns a cold Observable. It completes when every task of the scheduler has its outcome. It errors with
-   * `SourceError`, `OverflowError`, `SpawnError`, `PoolClosedError`, or the reason of a cancellation, after the
-   * outcomes of the cancelled tasks.
-   * @throws OptionError: `scheduler` is not a scheduler, or an option is unknown or invalid.
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/outcomes.ts}
-   */
-  outcomes<N extends string | undefined = undefined, M = unknown, K extends PropertyKey = never>(
-    scheduler: Scheduler<Scheduled<M, TaskFor<T, S, N>, K>>,
-    options?: StreamOptions<T, R, S, N, ResultFor<R, S, N>, M, K>,
-  ): PausableObservable<Outcome<Scheduled<M, TaskFor<T, S, N>, K>, ResultFor<R, S, N>>> {
-    return this.streams.observable('outcomes', scheduler, checkOutcomesOptions(options as never));
-  }
-
-  /**
-   * Solves a stream of tasks like `solve`, but returns an iterator for `for await`. The scheduler slows down to the
-   * pace of the loop.
-   *
-   * **Backpressure** At most `resultCapacity` tasks are in flight or have results that were not taken yet. At this
-   * limit, no more tasks are handed to workers, the queue fills up, and the pool stops pulling tasks from the
-   * scheduler.
-   *
-   * **Cancellation** Leaving the loop (`break`, a throw, `return()`), or aborting `options.signal`, closes the
-   * scheduler, drops waiting tasks and aborts running ones. `return()` resolves when the stream is over and the
-   * scheduler's own `return()` has finished, and rejects with what that throws. With a `journal`, the next run delivers
-   * the last result again: an iterator cannot tell a `break` from a throw.
-   *
-   * @param scheduler - where the tasks come from.
-   * @param options - options of this stream.
-   * @returns a cold iterator that can be used once. The first `next()` starts the stream. The iterator ends when the
-   * Observable of `solve` would complete, and rejects with the same errors, after all results that came before.
-   * If `close()` cuts it short, it rejects with `PoolClosedError`.
-   * @throws OptionError: `scheduler` is not a scheduler, or an option is unknown or invalid.
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/for-await.ts}
-   */
-  iterate<N extends string | undefined = undefined, P = ResultFor<R, S, N>, M = unknown, K extends PropertyKey = never>(
-    scheduler: Scheduler<Scheduled<M, TaskFor<T, S, N>, K>>,
-    options?: StreamOptions<T, R, S, N, P, M, K>,
-  ): AsyncIterableIterator<NoInfer<P>> {
-    return this.streams.iterator(scheduler, checkSolveOptions(options as never));
-  }
-
-  /**
-   * Solves all tasks and returns their results as an array, in the order of the tasks, as p-map does.
-   *
-   * The array holds what `solve` emits with `ordered`. So a task that goes to `deadLetters` leaves no entry, and child
-   * tasks and tasks with several results add entries.
-   *
-   * **Backpressure** Tasks are pulled as in `solve`, but all results stay in memory. `resultCapacity` has no limit by
-   * default, unless there is a `processResult`.
-   *
-   * **Cancellation** Aborting `options.signal` closes the scheduler, drops waiting tasks and aborts running ones. So does
-   * the first failed task, unless `deadLetters` is given. The pool stays open.
-   *
-   * @param scheduler - where the tasks come from: an iterable, or any other scheduler that ends.
-   * @param options - options of this stream. `priority`, `perKey.fair`, `journal` and `ordered: false` are refused.
-   * @returns a promise of the results. It rejects with the errors of `solve`, including `OptionError`, and with
-   * `PoolClosedError` if `close()` cuts it short.
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/map.ts}
-   */
-  async map<
-    N extends string | undefined = undefined,
-    P = ResultFor<R, S, N>,
-    M = unknown,
-    K extends PropertyKey = never,
-  >(
-    scheduler: Scheduler<Scheduled<M, TaskFor<T, S, N>, K>>,
-    options?: StreamOptions<T, R, S, N, P, M, K>,
-  ): Promise<NoInfer<P>[]> {
-    const origin = new Error();
-    try {
-      const inOrder = { ...checkSolveOptions(options as never), ...mapOptions(options as never) };
-      return await lastValueFrom(this.streams.all<P>(scheduler, inOrder).pipe(toArray()));
-    } catch (error) {
-      throw nameCaller(error, origin, options?.signal);
-    }
-  }
-
-  /**
-   * Returns a pair of web streams: tasks are written to one, and results are read from the other. Use it with
-   * `pipeThrough`, or give it to Node's `pipeline` as it is.
-   *
-   * **Journal** A result counts as consumed when the next one is read, so a killed process loses the results that
-   * downstream streams have buffered. To avoid that, save results in `processResult` or in a `for await` loop.
-   *
-   * **Backpressure** A write is accepted when the pool would pull a task from a scheduler. Results that are not read
-   * count against `resultCapacity`, as with `iterate`.
-   *
-   * **Cancellation** Aborting the writable side, cancelling the readable side, or aborting `options.signal` drops
-   * waiting tasks and aborts running ones. The other side errors with the same reason.
-   *
-   * @param options - options of this stream.
-   * @returns the two streams. The first write or read starts the work. The readable side closes when the writable side
-   * was closed and every result was read. It errors like the iterator of `iterate`, and the writable side errors with
-   * it. Writes to a closed pool reject with `PoolClosedError`.
-   * @throws OptionError: an option is unknown or invalid.
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/web-streams.ts}
-   */
-  transform<
-    N extends string | undefined = undefined,
-    P = ResultFor<R, S, N>,
-    M = unknown,
-    K extends PropertyKey = never,
-  >(options?: StreamOptions<T, R, S, N, P, M, K>): TransformStream<Scheduled<M, TaskFor<T, S, N>, K>, NoInfer<P>> {
-    return this.streams.transform(checkSolveOptions(options as never));
   }
 
   /**
@@ -458,7 +261,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * Takes no new tasks, finishes those that were accepted, then stops all workers after their `teardown`.
    *
    * Each open stream stops the head of its pipeline, finishes the values in flight, and completes. `onInterrupted`
-   * tells whether it was cut short; `map`, `iterate` and `transform` then fail with `PoolClosedError`. See `onDropped`
+   * tells whether it was cut short; without it, a `for await` loop over the results fails with `PoolClosedError`. See `onDropped`
    * for tasks that have not entered the queue after `stopTimeout`. A paused pool is
    * resumed. There is no time limit for running solvers and for consumers; call `terminate` to end the wait. If nothing
    * moves for longer than `stopTimeout`, one process warning names what it waits for.

@@ -37,6 +37,9 @@ export interface PullFromOptions<T = unknown> {
  * **Backpressure** It pauses while a later stage is full; see `PausableObservable`. Iterables and streams are read one
  * value at a time, without read-ahead. `fromDemand` and `fromThread` are asked for pages of 256. An Observable is paused in turn, if it can be.
  *
+ * A `solveWith` that follows directly reads the scheduler itself, as `workerPool` does. So a journal can resume a
+ * scheduler of the form `(from) => …`.
+ *
  * **Timing** The first value comes in a microtask, so that all subscribers of a `share` get it. After 4 ms of emitting it
  * lets the event loop turn. Both work in the virtual time of RxJS.
  *

@@ -6,26 +6,16 @@ import type { Given, Named, ResultFor, Scheduled, Takes, TaskFor, Usable } from 
 import type { PoolOptions, SolveOptions, StreamOptions } from '../../base/types/pool-options.js';
 import type { WorkerSource } from '../../base/types/worker-source.js';
 import { sinkOf } from '../../pipeline/subscriber-chain.js';
-import { callable, or } from '../../platform/option-rules.js';
 import { checkSolveOptions } from '../options/check-options.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
 import { Pool } from './pool.js';
 import type { PoolObservable } from './pool-observable.js';
 import { workerPoolFactory } from './worker-pool.js';
 
-/** The option that `solveWith` takes only with a worker. */
-export interface StartOptions {
-  /**
-   * Receives the pool of each subscription, just before it starts. Pass it to `drainOnSignals` or `showProgress`, or use
-   * its `status$`, `quorum$`, `drain()` and `terminate()`. What this function throws errors the stream. Default: none.
-   */
-  onStart?(pool: PoolObservable<unknown>): void;
-}
-
 /** The options of a crew, unless the names `K` show an open pool, whose crew has started. */
 type CrewOptions<A, K> = { readonly spread?: A | undefined } & ('quorum$' extends K
   ? { readonly spread?: undefined }
-  : PoolOptions & StartOptions & Named<PoolOptions & StartOptions>);
+  : PoolOptions & Named<PoolOptions>);
 
 /**
  * Returns an operator that solves the tasks of an Observable: `source$.pipe(solveWith(pool))`.
@@ -39,8 +29,10 @@ type CrewOptions<A, K> = { readonly spread?: A | undefined } & ('quorum$' extend
  * solveWith  ----BA-----C-(D|)
  * ```
  *
- * With an open pool, the tasks share its crew. With a worker, each subscription starts a crew of its own, which stops
- * before the result completes or errors. Only then does it take `PoolOptions`, such as `size`, and `onStart`.
+ * With an open pool, concurrent streams get equal shares of the workers' time. Begin the pipe with `pullFrom(tasks)` to
+ * use any other scheduler. With a worker, each subscription starts a crew of its own, which stops
+ * before the result completes or errors. Only then does it take `PoolOptions`, such as `size`. For its status and
+ * controls, use `workerPool({ scheduler: source$, worker })` instead.
  * Inside `mergeMap` or `switchMap` that would start workers for every value, and causes a warning: use an open pool.
  *
  * A worker file needs no change for this pool. One that calls `expose` of threads.js runs as it is, and in Node so does a
@@ -66,7 +58,9 @@ type CrewOptions<A, K> = { readonly spread?: A | undefined } & ('quorum$' extend
  * @param solver - an open pool, or what solves the tasks; see `WorkerSource`.
  * @param options - the `SolveOptions` of the stream. With a worker, also the `PoolOptions` of its crew.
  * @returns an operator. The Observable that it returns is cold: each subscriber subscribes to the source and gets its
- * own results. It completes and errors like that of `Pool.solve`, or like that of `workerPool`.
+ * own results. They come in the order in which the tasks finish, unless `ordered` is set. It completes when the source has
+ * completed and every result is delivered. It errors like `workerPool`, and with `PoolClosedError` if the pool is
+ * already closed.
  * @throws OptionError: an option is unknown or invalid. Thrown when `solveWith` is called with an open pool, and when the
  * operator is applied, by `pipe`, with a worker.
  * @example
@@ -91,14 +85,13 @@ export function solveWith<
 ): OperatorFunction<Scheduled<T, Takes<U, S, N, A>, K>, NoInfer<P>> {
   const given = (options === undefined ? {} : options) as SolveOptions<unknown, unknown, P>;
   if (solver instanceof Pool) {
-    checkSolveOptions(given);
-    return (source$: Observable<unknown>) => (solver as Pool<unknown, unknown>).solve(source$, given);
+    const checked = checkSolveOptions(given as never);
+    return (source$: Observable<unknown>) => solver.streams.observable<P>(source$, checked);
   }
   return (scheduler) => {
     const createPool = workerPoolFactory<P>(
       // A spread alone would lose the options that are inherited, such as the methods of a class.
       Object.setPrototypeOf({ ...given, scheduler, worker: solver }, asGiven(given)),
-      { onStart: or(callable()) },
     );
     const latestSubscribers = new WeakMap<object, Subscriber<P>>();
     return new PausableObservable<P>((subscriber) => {
@@ -107,7 +100,6 @@ export function solveWith<
       const sink = sinkOf(subscriber);
       if (DEVELOPMENT && !latestSubscribers.get(sink)?.closed) warnOfPoolPerValue(solver, subscriber, pool$);
       latestSubscribers.set(sink, subscriber);
-      asGiven(given as StartOptions).onStart?.call(given, pool$);
       return pool$.subscribe(subscriber);
     });
   };

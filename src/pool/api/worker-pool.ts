@@ -12,7 +12,6 @@ import type {
 } from '../../base/types/named-solvers.js';
 import type { PoolOptions, SolveOptions, WorkerPoolOptions } from '../../base/types/pool-options.js';
 import type { WorkerSource } from '../../base/types/worker-source.js';
-import type { Rule } from '../../platform/option-rules.js';
 import { openLinks } from '../link-factory.js';
 import { checkWorkerPoolOptions } from '../options/check-options.js';
 import { SharedRun } from '../shared-run.js';
@@ -100,20 +99,12 @@ export function workerPool<
   return workerPoolFactory<P>(options)();
 }
 
-/**
- * Checks the options of `workerPool`, and returns a function that creates independent pools with them.
- *
- * @param moreRules - for options that the caller handles itself
- */
-export function workerPoolFactory<P>(
-  given: unknown,
-  moreRules?: Record<string, Rule<unknown>>,
-): () => PoolObservable<P> {
+/** Checks the options of `workerPool`, and returns a function that creates independent pools with them. */
+export function workerPoolFactory<P>(given: unknown): () => PoolObservable<P> {
   const options = checkWorkerPoolOptions(
     given as WorkerPoolOptions<unknown, unknown>,
     { size: defaultSize() },
     workerProtocols,
-    moreRules,
   );
   const definition = defineStream(options.scheduler, options, options);
   // This rejects `workerData` that no worker could receive.

@@ -60,23 +60,6 @@ export function checkSolveOptions<T, R>(options?: SolveOptions<T, R>): CheckedSo
   return checkCombination(checkAll(options, solveRules<T, R>(), hint));
 }
 
-/**
- * Checks the options of one stream of outcomes. They are those of a stream of tasks without `deadLetters`,
- * `processResult` and `onOutcome`, which apply only to results.
- *
- * @param options - `undefined` means all defaults
- * @throws OptionError: an option is unknown, invalid, or not supported by `outcomes()`; the first one found
- */
-export function checkOutcomesOptions<T, R>(options?: SolveOptions<T, R>): CheckedSolveOptions<T, R> {
-  const checked = checkSolveOptions<T, R>(options);
-  for (const [option, instead] of OF_RESULTS) {
-    const given = checked[option];
-    if (given === undefined) continue;
-    throw new OptionError(option, given, `${option} is not an option of outcomes(): ${instead}, or use solve()`);
-  }
-  return checked;
-}
-
 /** An option that can change while a pool runs. */
 export type Limit = Pick<CheckedPoolOptions, 'size'> | Pick<CheckedPoolOptions, 'rate'>;
 
@@ -89,12 +72,6 @@ export function checkLimit(option: 'size' | 'rate', given: unknown): Limit {
   if (option === 'size') return { size: sizeRule(given, option) };
   return { rate: rateRule(given, option) };
 }
-
-const OF_RESULTS = [
-  ['deadLetters', 'failed tasks are among the outcomes, as those with status "failed"'],
-  ['processResult', 'process the value of each outcome with status "done" where you consume them'],
-  ['onOutcome', 'it emits what that would get'],
-] as const;
 
 const TASK_RULES = /* @__PURE__ */ taskRules();
 
@@ -147,14 +124,12 @@ export function checkWorkerPoolOptions<T, R>(
   options: WorkerPoolOptions<T, R>,
   defaults: { size: number },
   allowedProtocols: readonly string[],
-  moreRules?: Record<string, Rule<unknown>>,
 ): CheckedWorkerPoolOptions<T, R> {
   const rules: Rules<CheckedWorkerPoolOptions<T, R>> = {
     scheduler: schedulerRule<T>(),
     worker: (given) => checkWorker<T, R>(given, allowedProtocols),
     ...poolRules(defaults),
     ...solveRules<T, R>(),
-    ...moreRules,
   };
   const checked = checkCombination(checkAll(options, rules, hint));
   return adaptToWorker(checked.worker, checked, options);

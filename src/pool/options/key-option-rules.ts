@@ -1,5 +1,5 @@
 import { asGiven } from '../../base/interop/prototype-pollution.js';
-import type { PerKey, Rate, SolveOptions } from '../../base/types/pool-options.js';
+import type { PerKey, Rate } from '../../base/types/pool-options.js';
 import type { KeyRules } from '../../base/types/task-queue.js';
 import {
   flag,
@@ -53,37 +53,6 @@ type StreamOptions = KeyOptions & { readonly [K in 'key' | 'ordered']?: unknown 
 /** @throws OptionError: an option of a stream lacks the one that it refines, or contradicts another */
 export function checkKeyOptions({ key, perKey, ordered }: StreamOptions): void {
   if (perKey && !key) throw refusal('key', key, 'a function that returns the key of a task where there is perKey');
-  checkFairness(perKey, ordered);
-}
-
-function checkFairness(perKey: PerKey | undefined, ordered: unknown): void {
   if (asGiven(perKey).fair && ordered)
     throw refusal('perKey.fair', true, 'left out where results come in the order of their tasks');
-}
-
-/**
- * Returns the options in which the stream behind `pool.map` differs from others.
- *
- * @throws OptionError: an option would change the order of the array
- */
-export function mapOptions<T, R, P>(
-  given: SolveOptions<T, R, P> | undefined,
-): { ordered: true; resultCapacity?: number; resultBytes?: number } {
-  const {
-    ordered = true,
-    priority,
-    journal,
-    processResult,
-    resultCapacity,
-    resultBytes = Number.POSITIVE_INFINITY,
-    perKey,
-  } = asGiven(given);
-  const wanted = 'left out of map(), which returns all results in the order of their tasks (use solve() or iterate())';
-  if (!ordered) throw refusal('ordered', ordered, wanted);
-  if (priority) throw refusal('priority', priority, wanted);
-  if (journal) throw refusal('journal', journal, wanted);
-  checkFairness(perKey, ordered);
-  // The array keeps every result anyway, so a slow task need not hold up the workers.
-  if (processResult) return { ordered };
-  return resultCapacity ? { ordered, resultBytes } : { ordered, resultBytes, resultCapacity: 2 ** 30 };
 }

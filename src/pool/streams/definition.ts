@@ -7,7 +7,7 @@ import type { StreamId } from '../../base/types/task.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import type { StreamConfig, StreamHandlers } from '../../dispatch/types.js';
 import { refusal } from '../../platform/option-rules.js';
-import type { InContext, ResultConsumer } from '../../results/result-sink.js';
+import type { InContext } from '../../results/result-sink.js';
 import { sourceOf } from '../../scheduler/open-scheduler.js';
 import { isDropping } from '../../scheduler/overflow-buffer.js';
 import { keyRulesOf } from '../options/key-option-rules.js';
@@ -23,10 +23,11 @@ export function defineStream(
   given: unknown,
   options: StreamOptions,
   poolOptions: StreamDefinition['poolOptions'],
-  open: OpenSource<unknown> = sourceFor(schedulerOf(given), options.overflow),
 ): StreamDefinition {
+  const scheduler = schedulerOf(given);
+  const open = sourceFor(scheduler, options.overflow);
   const middleware = (options.journal ?? ('wrapStream' in open ? open : undefined)) as StreamMiddleware | undefined;
-  const stream = { scheduler: schedulerOf(given), open, options, poolOptions };
+  const stream = { scheduler, open, options, poolOptions };
   return { ...stream, createSession: middleware?.wrapStream(stream) };
 }
 
@@ -52,16 +53,11 @@ export function sourceFor<T>(scheduler: Scheduler<T>, overflow: Overflow | undef
 }
 
 /** Derives the dispatcher's settings for a stream whose source is open. */
-export function dispatchConfig(
-  id: StreamId,
-  { scheduler, options }: StreamDefinition,
-  { upstream }: Source,
-  { wanted }: ResultConsumer,
-): StreamConfig {
+export function dispatchConfig(id: StreamId, { options }: StreamDefinition, { upstream }: Source): StreamConfig {
   const { ordered, priority, timeout, processResult, onOutcome } = options;
   const isFromBroker = (onOutcome ?? options.payload) !== undefined;
   // An outcome holds only one value, and so does a journal's record of a broker's message.
-  const takesOneResult = wanted === 'outcomes' || (onOutcome && !processResult) || (options.journal && isFromBroker);
+  const takesOneResult = (onOutcome && !processResult) || (options.journal && isFromBroker);
   return {
     id,
     kind: 'stream',
@@ -69,9 +65,8 @@ export function dispatchConfig(
     queue: { ranked: priority !== undefined, ordered, keyRules: options.key && keyRulesOf(options) },
     queueCapacity: upstream?.queueLimit || undefined,
     isLossy: upstream?.isLossy && !priority,
-    retainsTasks: ordered || wanted === 'outcomes' || (processResult ?? onOutcome) !== undefined,
-    // What is written to `transform()` does not come from a broker that this stream could slow down.
-    ackConcurrency: scheduler && isFromBroker ? options.processConcurrency : undefined,
+    retainsTasks: ordered || (processResult ?? onOutcome) !== undefined,
+    ackConcurrency: isFromBroker ? options.processConcurrency : undefined,
     resultCapacity: options.resultCapacity,
     resultBytes: options.resultBytes,
     maxCrashes: options.maxCrashes,

@@ -41,7 +41,7 @@ export type StreamOptions = CheckedSolveOptions<unknown, unknown>;
 
 /** A scheduler with its validated options. */
 export interface StreamInfo {
-  /** The scheduler as it was given. Undefined if the tasks are written to a `WritableStream`. */
+  /** The scheduler as it was given. */
   readonly scheduler: unknown;
   readonly open: OpenSource<unknown>;
   readonly options: StreamOptions;

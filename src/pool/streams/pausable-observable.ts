@@ -40,6 +40,12 @@ export class PausableObservable<T> extends Observable<T> implements AsyncIterabl
    * Subscribes at the first `next()`, and requests one value for each call. Values that came before an
    * error are returned before it. Leaving the loop unsubscribes.
    *
+   * **Graceful shutdown** If `close()` or a signal cuts the input of a pool short, the loop receives all finished results
+   * and then throws `PoolClosedError`, unless the option `onInterrupted` handles it.
+   *
+   * **Acknowledgement** A journal or a queue counts a result as consumed when the next one is requested. So the current
+   * result is delivered again after a `break`, and one that a stream has buffered is not.
+   *
    * It also serves `Readable.from`, `ReadableStream.from` and the `Observable.from` of browsers. What `pipe` returns can
    * be iterated too, but RxJS types it as a plain Observable: in TypeScript, write `pullFrom(piped$)`.
    */
@@ -72,9 +78,13 @@ const iterate = <T>(values$: Observable<T>): AsyncIterableIterator<T> =>
       requested.push(...values);
       consumer.arrived();
     };
+    let interruption: { error: Error } | undefined;
+    const interrupted = (error: Error): void => {
+      interruption ??= { error };
+    };
     const source = fromObservable(values$, undefined)(
-      { next, end: () => ended(undefined), fail },
-      { stage: { holds: true, cancel: fail } },
+      { next, end: () => ended(interruption), fail },
+      { stage: { holds: true, cancel: fail, interrupted } },
     );
     consumer.attach({
       get size() {
@@ -88,5 +98,5 @@ const iterate = <T>(values$: Observable<T>): AsyncIterableIterator<T> =>
       source.close();
       ended(undefined);
     };
-    return { cancel: close, abandon: close };
+    return { abandon: close };
   });

@@ -5,7 +5,7 @@ import type { TimeSlicer } from '../../platform/platform-types.js';
 import type { PullingConsumer, ReadableBuffer } from '../../results/result-sink.js';
 import type { Ending, Stream } from './stream.js';
 
-type Cancellable = Pick<Stream, 'cancel' | 'abandon'>;
+type Cancellable = Pick<Stream, 'abandon'>;
 
 /** Starts a stream, and may call `ended` before it returns. Returns undefined if the pool has rejected the stream. */
 type OpenStream = (consumer: PullingConsumer, ended: (ending: Ending) => void) => Cancellable | undefined;
@@ -46,7 +46,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   }
 
   /** Starts the stream, unless it was started before. */
-  begin(): void {
+  private begin(): void {
     if (this.phase$.value !== 'unstarted') return;
     this.phase$.next('open');
     const attach = (buffer: ReadableBuffer): void => {
@@ -92,18 +92,12 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   }
 
   /** Ends the iteration and delivers nothing more. Resolves once the scheduler is released. */
-  async leave(reason: unknown, onReleaseError?: (error: unknown) => boolean): Promise<void> {
+  private async leave(reason: unknown, onReleaseError: (error: unknown) => boolean): Promise<void> {
     this.left ??= { reason };
     if (this.phase$.value === 'unstarted') this.phase$.next('ended');
     this.stream?.abandon(reason, onReleaseError);
     this.answerReads();
     await firstValueFrom(this.phase$.pipe(filter((phase) => phase === 'ended')));
-  }
-
-  /** Cancels all unsettled tasks. `next()` rejects with the reason after the results that came before. */
-  cancel(reason: unknown): void {
-    this.begin();
-    this.stream?.cancel(reason);
   }
 
   private read(tickets: Ticket[]): Promise<IteratorResult<R, undefined>> {

@@ -6,7 +6,6 @@ import { EnclosingPipelines } from '../../pipeline/enclosing-pipelines.js';
 import { Outlet } from '../../pipeline/outlet.js';
 import { interruptionWarning } from '../../quorum/interruption.js';
 import type { Consumer } from '../../results/result-sink.js';
-import { fromWritableStream } from '../../scheduler/adapters/from-writable-stream.js';
 import type { CheckedPoolOptions, TaskDefaults } from '../options/pool-option-rules.js';
 import type { PoolEngine } from '../pool-engine.js';
 import { defineStream, type StreamDefinition } from './definition.js';
@@ -18,7 +17,7 @@ import type { Destination, Ending, Stream } from './stream.js';
 export type StreamPoolOptions = StreamDefinition['poolOptions'] &
   Pick<CheckedPoolOptions, 'stopTimeout' | 'taskDefaults'>;
 
-/** The forms in which an open pool returns results. Each subscription, iteration or pair of web streams is one `Stream`. */
+/** The results of `solveWith` on an open pool. Each subscription or iteration is one `Stream`. */
 export class ResultStreams {
   readonly downstream: Downstream = new Downstream();
   private readonly enclosing = new EnclosingPipelines();
@@ -31,7 +30,7 @@ export class ResultStreams {
   }
 
   /** Returns an Observable that a graceful shutdown completes. */
-  observable<V>(wanted: 'values' | 'outcomes', scheduler: unknown, options: StreamOptions): PausableObservable<V> {
+  observable<V>(scheduler: unknown, options: StreamOptions): PausableObservable<V> {
     const definition = this.define(scheduler, options);
     const results$ = new PausableObservable<V>((subscriber) => {
       const { closing } = this.pool.shutdown;
@@ -44,82 +43,33 @@ export class ResultStreams {
         const report = (isFirst: boolean) => reportUnstarted(closing.why, definition, isFirst);
         if (this.enclosing.interrupt(subscriber, stop, report)) return undefined;
       } else this.enclosing.accepted(subscriber);
-      return this.subscribe(definition, subscriber, wanted, true);
+      return this.subscribe(definition, subscriber);
     });
-    if (wanted === 'values') results$[Symbol.asyncIterator] = () => this.iterator(scheduler, options);
+    results$[Symbol.asyncIterator] = () => this.iterator(definition);
     return results$;
   }
 
-  /** Returns an Observable that errors unless it has emitted every result. */
-  all<V>(scheduler: unknown, options: StreamOptions): PausableObservable<V> {
-    const definition = this.define(scheduler, options);
-    return new PausableObservable((subscriber) => this.subscribe(definition, subscriber, 'values', false));
-  }
-
-  iterator<V>(scheduler: unknown, options: StreamOptions): AsyncIterableIterator<V> {
-    const definition = this.define(scheduler, options);
+  /** A loop that follows directly reads the result buffer, which outlives the pool, so it may await `close()`. */
+  private iterator<V>(definition: StreamDefinition): AsyncIterableIterator<V> {
     return new ResultIterator<V>(
       (consumer, ended) =>
         this.open(definition, {
           wanted: 'pulled values',
           consumer,
           inContext: captureContext(),
-          completesEarly: false,
           ended,
         }),
       this.pool.parts.slicer,
     );
   }
 
-  /**
-   * Returns a pair of web streams, which the first write or read starts. An error ends both of them, and if one is
-   * aborted or cancelled, the other fails with the same reason.
-   */
-  transform<T, V>(options: StreamOptions): TransformStream<T, V> {
-    const input = fromWritableStream<T>({
-      begin: () => results.begin(),
-      aborted: (reason) => results.cancel(reason),
-    });
-    // Web streams call each other, so the first write or read may come from any async context.
-    const inContext = captureContext();
-    const results: ResultIterator<V> = new ResultIterator((consumer, onEnd) => {
-      const definition = this.define(undefined, options, input.open);
-      const ended = (ending: Ending): void => {
-        input.refuse(ending ? ending.error : new PoolClosedError('the pool is closed: it takes no more tasks'));
-        onEnd(ending);
-      };
-      return this.open(definition, { wanted: 'pulled values', consumer, inContext, completesEarly: false, ended });
-    }, this.pool.parts.slicer);
-    const readable = new ReadableStream<V>(
-      {
-        async pull(controller) {
-          const step = await results.next();
-          if (step.done) controller.close();
-          else controller.enqueue(step.value);
-        },
-        cancel(reason) {
-          input.refuse(reason);
-          return results.leave(reason);
-        },
-      },
-      // Unread results stay in the result buffer, where they count against `resultCapacity`.
-      { highWaterMark: 0 },
-    );
-    return { readable, writable: input.writable };
-  }
-
-  private define(scheduler: unknown, options: StreamOptions, open?: StreamDefinition['open']): StreamDefinition {
+  private define(scheduler: unknown, options: StreamOptions): StreamDefinition {
     const { worker } = this.poolOptions;
     if (worker.kind === 'external') worker.checkOptions(options);
-    return defineStream(scheduler, withDefaults(options, this.poolOptions.taskDefaults), this.poolOptions, open);
+    return defineStream(scheduler, withDefaults(options, this.poolOptions.taskDefaults), this.poolOptions);
   }
 
-  private subscribe(
-    definition: StreamDefinition,
-    subscriber: Subscriber<unknown>,
-    wanted: 'values' | 'outcomes',
-    completesEarly: boolean,
-  ): TeardownLogic {
+  private subscribe(definition: StreamDefinition, subscriber: Subscriber<unknown>): TeardownLogic {
     const rejection = this.pool.shutdown.rejection();
     if (rejection) return subscriber.error(rejection.error);
     const inContext = captureContext();
@@ -130,7 +80,7 @@ export class ResultStreams {
       this.downstream.follow([subscriber], () => inContext(notify));
     };
     const consumer = new PausableSubscriber(subscriber);
-    const stream = this.open(definition, { wanted, consumer, inContext, completesEarly, ended });
+    const stream = this.open(definition, { wanted: 'values', consumer, inContext, ended });
     return () => {
       if (!hasEnded) stream?.abandon(new DOMException('the subscriber left', 'AbortError'));
     };

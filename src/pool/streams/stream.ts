@@ -22,7 +22,7 @@ import type { Source, SourceSink, SourceStartOptions, Stage } from '../../base/t
 import type { StreamId } from '../../base/types/task.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { StreamHandlers } from '../../dispatch/types.js';
-import type { Outlet } from '../../pipeline/outlet.js';
+import { loopsDownstreamOf, type Outlet } from '../../pipeline/outlet.js';
 import type { TimeSlicer } from '../../platform/platform-types.js';
 import { incompleteError, interruptionWarning } from '../../quorum/interruption.js';
 import type { Members } from '../../quorum/members.js';
@@ -42,8 +42,6 @@ export type Ending = { readonly error: unknown; readonly isOrderly?: true } | un
 export type Destination = ResultConsumer & {
   /** The async context in which the scheduler, the options and the consumer are called. */
   readonly inContext: InContext;
-  /** A graceful shutdown completes the stream instead of erroring it, so that downstream operators flush. */
-  readonly completesEarly: boolean;
   /** Present if the pool exists only for this stream. It is called, perhaps repeatedly, once no more tasks will come. */
   readonly onInputEnd?: () => void;
   /** Called once, after the last result. */
@@ -159,7 +157,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
     pool.members.add('scheduler', id, state$);
     // What happened during the opening takes effect before the first task is requested.
     pool.dispatcher.transaction(() => {
-      pool.dispatcher.open(dispatchConfig(id, definition, this.source, destination), this.handlers(reuse));
+      pool.dispatcher.open(dispatchConfig(id, definition, this.source), this.handlers(reuse));
       this.phase$.next('reading');
     });
   }
@@ -548,9 +546,12 @@ export class Stream implements SinkEvents, Stage, Supplier {
     } catch (thrown) {
       return { error: thrown, isOrderly: true };
     }
-    if (this.interruption?.request.isWanted && error.cancelled === 0) return undefined;
-    if (!this.destination.completesEarly) return { error, isOrderly: true };
-    if (!onInterrupted) warn(interruptionWarning(error));
+    if (onInterrupted || (this.interruption?.request.isWanted && error.cancelled === 0)) return undefined;
+    if (!this.outlet) return { error, isOrderly: true };
+    // An Observable completes, so that downstream operators flush. A loop at the end of the pipe throws afterwards.
+    const loops = loopsDownstreamOf(this.outlet);
+    for (const loop of loops) loop.interrupted?.(error);
+    if (loops.length === 0) warn(interruptionWarning(error));
     return undefined;
   }
 }

@@ -53,20 +53,11 @@ const PLACES: Record<string, (hang: Hang) => Place> = {
     options: { deadLetters: { next: hang } },
   }),
   'a later stage of the pipe': (hang) => ({ stage: mapAsync(hang) }),
-  'a loop over `iterate`': (hang) => ({
+  'a loop over the results': (hang) => ({
     pull(pool, options) {
       const results = pullFrom(pullFrom(counted(Infinity)).pipe(solveWith(pool, options)));
       results.next().then(hang, () => undefined);
       return () => results.return?.();
-    },
-  }),
-  'the reader of `transform`': (hang) => ({
-    pull(pool, options) {
-      let next = 0;
-      const tasks = new ReadableStream<number>({ pull: (controller) => controller.enqueue(next++) });
-      const reader = tasks.pipeThrough(pool.transform(options)).getReader();
-      reader.read().then(hang, () => undefined);
-      return () => reader.cancel();
     },
   }),
   'the solver': (hang) => ({ solve: hang, hasNoInside: true }),
@@ -101,8 +92,8 @@ function start(place: Place, ending: Ending): { end(): Promise<unknown>; termina
   const ends = {
     '`close()`': () => pool.close().catch(() => undefined),
     '`terminate()`': () => pool.terminate(),
-    abort: () => Promise.all([aborter.abort(), pool.idle]),
-    unsubscribe: () => Promise.all([subscription.unsubscribe(), pool.idle]),
+    abort: () => Promise.all([aborter.abort(), pool.onIdle()]),
+    unsubscribe: () => Promise.all([subscription.unsubscribe(), pool.onIdle()]),
   };
   return { end: ends[ending], terminate: () => pool.terminate() };
 }

@@ -1,5 +1,5 @@
 import { type Outcome, type Pool, type SolveOptions, TaskError } from 'rearguard';
-import { iterateOn, outcomesOn, solveOn } from '../../support/solve-on.js';
+import { iterateOn, solveOn } from '../../support/solve-on.js';
 import { wait } from '../../support/virtual-time.js';
 import type { Client, Job } from './scenario.js';
 
@@ -106,10 +106,6 @@ export async function runClient(pool: Pool<Job, string>, client: Client): Promis
     switch (api) {
       case 'solve':
         return solveOn(pool, tasks, { ...options, deadLetters }).forEach(onResult);
-      case 'outcomes':
-        return outcomesOn(pool, tasks, { ...options, onDropped: ({ id }) => trace.cancelled.push(id) }).forEach(
-          onOutcome,
-        );
       case 'processResult':
         return solveOn(pool, tasks, { ...options, deadLetters, processResult: slowly(onResult) }).forEach(ignore);
       case 'onOutcome':

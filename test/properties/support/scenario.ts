@@ -25,7 +25,7 @@ export interface Job {
 
 /** A user of the pool: one stream, or one `run()` call for each job. */
 export interface Client {
-  readonly api: 'run' | 'solve' | 'outcomes' | 'iterate' | 'processResult' | 'onOutcome';
+  readonly api: 'run' | 'solve' | 'iterate' | 'processResult' | 'onOutcome';
   readonly jobs: readonly Job[];
   readonly startAt?: number;
   /** Time between two jobs. */
@@ -112,7 +112,7 @@ export const children = mostly([], few(record<Job>({ ...plainJob, failures, chil
 
 export function scenarios({ job, client, pool, actions, faults, maxClients = 3 }: Variation): fc.Arbitrary<Scenario> {
   const clients = record<Client>({
-    api: oneOf('solve', 'run', 'outcomes', 'iterate', 'processResult', 'onOutcome'),
+    api: oneOf('solve', 'run', 'iterate', 'processResult', 'onOutcome'),
     jobs: fc.array(record<Job>({ ...plainJob, ...job }), { maxLength: 20, size: 'max' }),
     startAt: mostly(0, moments),
     produceMs: mostly(0, oneOf(1, 10)),

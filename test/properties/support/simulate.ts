@@ -43,7 +43,7 @@ export function simulate(scenario: Scenario): Promise<Trace> {
     const actions = Promise.all(scenario.actions.map((action) => perform(pool, action)));
     const clients = await Promise.all(scenario.clients.map((client) => runClient(pool, client)));
     await actions;
-    await pool.idle;
+    await pool.onIdle();
     const closeError = await pool.close().catch((error) => error);
     subscription.unsubscribe();
     const status = await firstValueFrom(pool.status$);

@@ -116,14 +116,6 @@ describe('with a signal that is aborted already', () => {
     expect(tasks).not.toHaveBeenCalled();
   });
 
-  it('a write to a pair of web streams is refused', async () => {
-    await onPool(async (pool) => {
-      const { readable, writable } = pool.transform({ signal });
-      expect(await why(writable.getWriter().write(1))).toBe(reason);
-      expect(await why(readable.getReader().read())).toBe(reason);
-    });
-  });
-
   it('run() rejects, and its task is not looked at', async () => {
     const looked = vi.fn();
     const task = {

@@ -1,5 +1,3 @@
-import { Duplex, Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
 import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { createPool, OptionError, type Pool, PoolClosedError } from '../../../src/index.js';
@@ -155,7 +153,7 @@ describe('iterate', () => {
     expect(() => iterateOn(given, [1], { ordered: true, priority: () => 1 })).toThrow(
       'ordered must be left out where there is a priority',
     );
-    expect(() => given.transform({ processConcurrency: 0 })).toThrow(OptionError);
+    expect(() => iterateOn(given, [1], { processConcurrency: 0 })).toThrow(OptionError);
   });
 });
 
@@ -167,92 +165,6 @@ describe('run', () => {
   test('needs no options', async () => {
     expect(await pool((n: number) => n + 1).run(1)).toBe(2);
     expect(await pool((n: number) => n + 1).run(1, undefined)).toBe(2);
-  });
-});
-
-describe('transform', () => {
-  const written = <T>(...values: T[]): ReadableStream<T> => Readable.toWeb(Readable.from(values)) as ReadableStream<T>;
-
-  test('stands in a pipe of web streams', async () => {
-    const doubled = written(1, 2, 3).pipeThrough(pool((n: number) => n * 2).transform({ ordered: true }));
-    expect(await all(doubled as unknown as AsyncIterable<number>)).toEqual([2, 4, 6]);
-  });
-
-  test('stands in a pipeline of Node', async () => {
-    const out: number[] = [];
-    const pair = pool((n: number) => n * 2).transform({ ordered: true });
-    const middle = Duplex.fromWeb(pair as never, { objectMode: true });
-    await pipeline(Readable.from([1, 2, 3]), middle, async (results: AsyncIterable<number>) => {
-      for await (const result of results) out.push(result);
-    });
-    expect(out).toEqual([2, 4, 6]);
-  });
-
-  test('lets a writer wait while nothing is read', async () => {
-    const { readable, writable } = pool((n: number) => n, { size: 1, queueCapacity: 1 }).transform({
-      resultCapacity: 2,
-    });
-    const writer = writable.getWriter();
-    let accepted = 0;
-    for (let n = 0; n < 20; n++)
-      writer.write(n).then(
-        () => accepted++,
-        () => undefined,
-      );
-    await turns(30);
-    expect(accepted).toBeGreaterThan(0);
-    expect(accepted).toBeLessThanOrEqual(2 + 1 + 1);
-    await readable.cancel('enough');
-  });
-
-  test('has the reason with which the reader gave up as the error of the writer', async () => {
-    const { readable, writable } = pool((n: number) => n).transform();
-    const writer = writable.getWriter();
-    await writer.write(1);
-    await readable.cancel('enough');
-    await expect(writer.write(2)).rejects.toBe('enough');
-  });
-
-  test('has the reason with which the writer gave up as the error of the reader', async () => {
-    const { readable, writable } = pool((n: number) => turns(5).then(() => n)).transform();
-    const reader = readable.getReader();
-    const writer = writable.getWriter();
-    const read = reader.read();
-    await writer.write(1);
-    await writer.abort('enough');
-    await expect(read).rejects.toBe('enough');
-  });
-
-  test('errors at both ends with the first failed task', async () => {
-    const { readable, writable } = pool(() => {
-      throw new Error('no');
-    }).transform();
-    const writer = writable.getWriter();
-    writer.closed.catch(() => undefined);
-    await writer.write(undefined as never);
-    await expect(readable.getReader().read()).rejects.toThrow('task 0 failed: Error: no');
-    await expect(writer.write(undefined as never)).rejects.toThrow('task 0 failed: Error: no');
-  });
-
-  test('refuses writes to a closed pool', async () => {
-    const closed = pool((n: number) => n);
-    await closed.close();
-    const { readable, writable } = closed.transform();
-    await expect(writable.getWriter().write(1)).rejects.toThrow(PoolClosedError);
-    await expect(readable.getReader().read()).rejects.toThrow(PoolClosedError);
-  });
-
-  test('finishes what was written when the pool is closed, and then refuses the writer', async () => {
-    const closing = pool((n: number) => turns(5).then(() => n));
-    const { readable, writable } = closing.transform();
-    const writer = writable.getWriter();
-    const reader = readable.getReader();
-    await writer.write(7);
-    const closed = closing.close();
-    expect(await reader.read()).toEqual({ done: false, value: 7 });
-    await expect(reader.read()).rejects.toMatchObject({ name: 'PoolClosedError', pulled: 1, done: 1, cancelled: 0 });
-    await closed;
-    await expect(writer.write(8)).rejects.toThrow(PoolClosedError);
   });
 });
 

@@ -232,7 +232,7 @@ describe('onOutcome', () => {
     collect(workerPool({ scheduler: [1], worker, onOutcome }));
     await settle();
     expect(onOutcome.mock.calls).toMatchObject([
-      [{ status: 'failed', error: { message: expect.stringContaining('onOutcome and no processResult') } }],
+      [{ status: 'failed', error: { message: expect.stringContaining('onOutcome but no processResult') } }],
     ]);
   });
 
@@ -341,6 +341,7 @@ it('ordered outcomes have failed tasks in their turn', async () => {
     { size: 2, batch: 1 },
   );
   const run = collect(outcomesOn(pool, [0, 1, 2], { ordered: true }));
+  await settle(pool.onIdle());
   await settle(pool.close());
   expect(run.values.map(({ status, index }) => `${index} ${status}`)).toEqual(['0 done', '1 failed', '2 failed']);
 });

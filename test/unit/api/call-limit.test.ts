@@ -1,5 +1,6 @@
 import { type CreatePoolOptions, createPool, QueueFullError } from 'rearguard';
 import { afterEach, describe, expect, test } from 'vitest';
+import { latest, workerCount } from '../../support/pools.js';
 import { solveOn } from '../../support/solve-on.js';
 import { settled } from '../scheduler/settled.js';
 
@@ -63,7 +64,7 @@ describe('room', () => {
     const { pool, finish } = held({ size: 1, maxQueue: 1 });
     const log: string[] = [];
     const calls = [1, 2, 3, 4, 5].map(async (n) => {
-      await pool.room;
+      await pool.waitForCapacity();
       log.push(`called ${n}`);
       return pool.run(n);
     });
@@ -79,8 +80,8 @@ describe('room', () => {
     const { pool, finish } = held({ size: 1, maxQueue: 0 });
     const log: string[] = [];
     void pool.run(1);
-    const first = reported(pool.room, 'first', log);
-    const second = reported(pool.room, 'second', log);
+    const first = reported(pool.waitForCapacity(), 'first', log);
+    const second = reported(pool.waitForCapacity(), 'second', log);
     await settled();
     expect(log).toEqual([]);
     void finish();
@@ -92,12 +93,12 @@ describe('room', () => {
   test('is there at once without maxQueue, and in a closed pool', async () => {
     const { pool, finish } = held({ size: 1, maxQueue: 0 });
     const call = pool.run(1);
-    const room = pool.room;
+    const room = pool.waitForCapacity();
     const closed = pool.close();
     await room;
     await settled();
     await finish();
-    await Promise.all([call, closed, pool.room, held({ size: 1 }).pool.room]);
+    await Promise.all([call, closed, pool.waitForCapacity(), held({ size: 1 }).pool.waitForCapacity()]);
   });
 });
 
@@ -105,16 +106,16 @@ describe('idle', () => {
   test('waits for calls and for streams, and for tasks that were cancelled but still run', async () => {
     const { pool, finish } = held({ size: 1 });
     const log: string[] = [];
-    await pool.idle;
+    await pool.onIdle();
     void pool.run(1);
-    reported(pool.idle, 'calls', log);
+    reported(pool.onIdle(), 'calls', log);
     await settled();
     expect(log).toEqual([]);
     await finish();
     expect(log).toEqual(['calls']);
 
     const stream = solveOn(pool, [1, 2]).subscribe();
-    reported(pool.idle, 'stream', log);
+    reported(pool.onIdle(), 'stream', log);
     await finish();
     stream.unsubscribe();
     await settled();
@@ -126,12 +127,16 @@ describe('idle', () => {
 
 test('size and queued tell what is there now', async () => {
   const { pool, finish } = held({ size: 2, batch: 1 });
-  expect({ size: pool.size, queued: pool.queued }).toEqual({ size: 2, queued: 0 });
+  expect({ size: workerCount(pool), queued: latest(pool.status$).queued }).toEqual({ size: 2, queued: 0 });
   const calls = Promise.all([1, 2, 3, 4, 5].map((n) => pool.run(n)));
   await settled();
-  expect(pool.queued).toBeGreaterThan(0);
+  expect(latest(pool.status$).queued).toBeGreaterThan(0);
   for (let turn = 0; turn < 5; turn++) await finish();
   await calls;
   await pool.close();
-  expect({ size: pool.size, queued: pool.queued, busy: pool.utilization }).toEqual({ size: 0, queued: 0, busy: 0 });
+  expect({
+    size: workerCount(pool),
+    queued: latest(pool.status$).queued,
+    busy: latest(pool.status$).utilization,
+  }).toEqual({ size: 0, queued: 0, busy: 0 });
 });

@@ -2,7 +2,7 @@ import { createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { EMPTY, expand, mergeMap, of, range, takeUntil, timer } from 'rxjs';
 import { expect, test } from 'vitest';
-import { all, latest } from '../../support/pools.js';
+import { all, latest, workerCount } from '../../support/pools.js';
 import { solveAll, solveOn } from '../../support/solve-on.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
@@ -12,7 +12,7 @@ const sleep = (ms: number) => wait(ms).then(() => Date.now());
 test.each([5, 6])('%i tasks start at once on two workers with three slots each', (count) =>
   inVirtualTime(async () => {
     const pool = createPool(inlineWorker(sleep), { size: 2, concurrencyPerWorker: 3 });
-    await pool.ready;
+    await pool.waitUntilReady();
     expect(Math.max(...(await solveAll(pool, Array(count).fill(100))))).toBeLessThan(200);
     await pool.close();
   }),
@@ -25,7 +25,7 @@ test.each([
   inVirtualTime(async () => {
     const pool = createPool(inlineWorker(sleep), { size: { min: 0, max: 4 }, ...poolOptions });
     await solveAll(pool, [10, 10, 10, 10], options);
-    expect(pool.size).toBe(1);
+    expect(workerCount(pool)).toBe(1);
     await pool.close();
   }),
 );

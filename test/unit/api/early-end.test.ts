@@ -33,7 +33,7 @@ import {
 import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
 import { collect, counted, FAIL_IF_INTERRUPTED, fakeTimeForEach, settle } from '../../support/pipes.js';
-import { latest } from '../../support/pools.js';
+import { latest, workerCount } from '../../support/pools.js';
 import { iterateOn, solveOn } from '../../support/solve-on.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
@@ -508,6 +508,6 @@ describe('close', () => {
     const pool = createPool(worker, { size: 1200 });
     await settle();
     await settle(pool.close());
-    expect(pool.size).toBe(0);
+    expect(workerCount(pool)).toBe(0);
   });
 });

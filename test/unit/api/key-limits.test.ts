@@ -83,19 +83,13 @@ describe('perKey', () => {
   });
 });
 
-describe('map', () => {
+describe('an ordered stream with toArray', () => {
   test('returns results in the order of their tasks, and nothing for no tasks', async () => {
     const { pool } = await open({ size: 3 });
     expect(await finish(solveAll(pool, new Set(['a++', 'b', 'c+'])), solveAll(pool, []))).toEqual([
       ['A++', 'B', 'C+'],
       [],
     ]);
-  });
-
-  test('goes on behind a slow task', async () => {
-    const { pool, begun } = await open({ size: 1, concurrencyPerWorker: 600 });
-    await finish(solveAll(pool, ['a+++', ...Array<string>(1100).fill('b')]));
-    expect(begun()).toMatch(/b@1$/);
   });
 
   test('rejects with the first error and drops the rest, unless there are dead letters', async () => {
@@ -116,9 +110,6 @@ test.each<[SolveOptions<string, string>, RegExp]>([
   [{ key: initial, perKey: { rate: { limit: 1, interval: 0 } } }, /^perKey.rate.interval must be/],
   [{ key: initial, perKey: fair }, /^perKey.fair must be left out where results come in the order/],
   [{ id: initial }, /^id must be left out without a journal .* distinct/],
-  [{ ordered: false }, /^ordered must be left out of map/],
-  [{ priority: () => 1 }, /^priority must be left out of map/],
-  [{ journal: { wrapStream: true } as never }, /^journal must be left out of map/],
 ])('refuses %o', async (options, message) => {
   const { pool } = await open({ size: 1 });
   const [error] = await finish(solveAll(pool, ['a'], options));

@@ -111,84 +111,6 @@ const CALLS: [string, (scene: Scene) => Promise<unknown>][] = [
   ],
 ];
 
-const TRANSFORMS: [string, (scene: Scene, ends: TransformStream<unknown, unknown>) => Promise<unknown>][] = [
-  [
-    'it was read to its end',
-    async (_, { readable, writable }) => {
-      const writer = writable.getWriter();
-      const written = writer.write(1).then(() => writer.close());
-      for await (const _ of readable);
-      await written;
-    },
-  ],
-  [
-    'it was closed at once',
-    async (_, { readable, writable }) => {
-      const closed = writable.close();
-      for await (const _ of readable);
-      await closed;
-    },
-  ],
-  [
-    'it was aborted',
-    async (_, { writable }) => {
-      const writer = writable.getWriter();
-      await writer.write('wait');
-      await writer.abort(new Error('enough'));
-    },
-  ],
-  ['it was aborted at once', (_, { writable }) => writable.abort(new Error('enough'))],
-  [
-    'its reader left',
-    async (_, { readable, writable }) => {
-      await writable.getWriter().write('wait');
-      await readable.cancel();
-    },
-  ],
-  ['its reader left at once', (_, { readable }) => readable.cancel()],
-  [
-    'its reader left between two results',
-    async (_, { readable, writable }) => {
-      await writable.getWriter().write(1);
-      for await (const _ of readable) break;
-    },
-  ],
-  [
-    'a task failed',
-    async (_, { readable, writable }) => {
-      const writing = writable.getWriter().write('throw');
-      await readable
-        .getReader()
-        .read()
-        .catch(() => undefined);
-      await writing;
-    },
-  ],
-  [
-    'the signal was aborted',
-    async ({ abort }, { readable, writable }) => {
-      await writable.getWriter().write('wait');
-      abort();
-      await readable.getReader().read();
-    },
-  ],
-  [
-    'the signal was aborted before',
-    async ({ abort }, { writable }) => {
-      abort();
-      await writable.getWriter().write(1);
-    },
-  ],
-  [
-    'the pool was closed',
-    async ({ pool }, { writable }) => {
-      await writable.getWriter().write(1);
-      await pool.terminate();
-    },
-  ],
-  ['nothing was done with it', async () => undefined],
-];
-
 const SIGNALS: [string, () => { signal: AbortSignal; abort(): void; left(): number }][] = [
   [
     'a signal',
@@ -218,13 +140,5 @@ describe.each(SIGNALS)('nothing stays on %s', (_, make) => {
     await turn();
     expect(left()).toBe(0);
     await pool.terminate();
-  });
-
-  it.each(TRANSFORMS)('of a pair of web streams, when %s', async (_, path) => {
-    const { signal, abort, left } = make();
-    const pool = createPool(solver, { size: 1, stopTimeout: 50 });
-    await path({ pool, signal, abort }, pool.transform({ signal })).catch(() => undefined);
-    await pool.terminate();
-    expect(left()).toBe(0);
   });
 });

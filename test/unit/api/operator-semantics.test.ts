@@ -1,11 +1,10 @@
-import { createPool, drainOnSignals, mapAsync, type PoolObservable, pullFrom, solveWith, workerPool } from 'rearguard';
+import { createPool, drainOnSignals, mapAsync, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { type AnyAction, applyMiddleware, legacy_createStore } from 'redux';
 import { combineEpics, createEpicMiddleware, type Epic, ofType } from 'redux-observable';
 import * as rx from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
-import { latest } from '../../support/pools.js';
 import { iterateOn, solveOn } from '../../support/solve-on.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
@@ -280,8 +279,9 @@ describe('a graceful shutdown', () => {
       });
       const end = stuck<number>();
       const listeners = process.listenerCount('SIGUSR2');
-      const onStart = (pool$: PoolObservable<unknown>) => drainOnSignals(pool$, { signals: ['SIGUSR2'] });
-      const run = collect(pullFrom([1, 2, 3]).pipe(solveWith(quick, { ...SMALL, onStart }), batches, save(end.pass)));
+      const pool$ = workerPool({ ...SMALL, scheduler: [1, 2, 3], worker: quick });
+      drainOnSignals(pool$, { signals: ['SIGUSR2'] });
+      const run = collect(pool$.pipe(batches, save(end.pass)));
       await vi.advanceTimersByTimeAsync(500);
       expect(process.listenerCount('SIGUSR2')).toBe(listeners + 1);
       process.emit('SIGUSR2');
@@ -293,20 +293,15 @@ describe('a graceful shutdown', () => {
   });
 });
 
-it('solveWith(worker) gives each subscriber its own pool, status and quorum', async () => {
-  const pools: PoolObservable<unknown>[] = [];
+it('solveWith(worker) gives each subscriber its own pool', async () => {
   let callers = 0;
-  const results$ = rx
-    .defer(() => rx.range(10 * callers++, 2))
-    .pipe(solveWith(quick, { ...SMALL, onStart: (pool$) => void pools.push(pool$) }));
+  const results$ = rx.defer(() => rx.range(10 * callers++, 2)).pipe(solveWith(quick, SMALL));
   const [first, second] = [collect(results$), collect(results$)];
   await settle();
   expect([first.values, second.values]).toEqual([
     [0, 1],
     [10, 11],
   ]);
-  expect(pools.map(({ status$ }) => latest(status$).done)).toEqual([2, 2]);
-  expect(pools.map(({ quorum$ }) => latest(quorum$).allStopped)).toEqual([true, true]);
 });
 
 describe('with redux-observable', () => {

@@ -159,22 +159,6 @@ describe('a pause reaches a pool', () => {
     expect(Reflect.get(last, '_finalizers')).toContain(first);
   });
 
-  it('whose outcomes are all failures', async () => {
-    const source = counted(COUNT);
-    const pool = createPool(
-      inlineWorker<number, number>(() => Promise.reject(new Error('no'))),
-      { queueCapacity: 8, size: 2 },
-    );
-    const end = stuck<unknown>();
-    const run = collect(outcomesOn(pool, source, { resultCapacity: 8 }).pipe(mapAsync(end.pass)));
-    await settle();
-    expect(source.pulled).toBeLessThan(BOUND);
-    end.release();
-    await settle();
-    expect([run.values.length, run.ending]).toEqual([COUNT, 'complete']);
-    await settle(pool.close());
-  });
-
   it('before an overflow limit fails the stream', () =>
     expectBounded((tasks, slow) =>
       pullFrom(tasks).pipe(rx.map(Number), solveWith(inlineWorker(slow), { ...SMALL, overflow: { limit: 0 } })),

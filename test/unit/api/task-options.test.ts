@@ -50,7 +50,10 @@ it.each(['signal', 'terminate'])('a delayed call counts as queued, until %s canc
   const abort = new AbortController();
   const call = pool.run('a', { delay: 60_000, signal: abort.signal });
   await expect(pool.run('b')).rejects.toThrow(QueueFullError);
-  expect([pool.queued, latest(pool.status$)]).toMatchObject([1, { queued: 1, waitingRetry: 0, retried: 0 }]);
+  expect([latest(pool.status$).queued, latest(pool.status$)]).toMatchObject([
+    1,
+    { queued: 1, waitingRetry: 0, retried: 0 },
+  ]);
   const [reason] = await finish(
     call,
     after(10, () => (how === 'signal' ? abort.abort('no') : pool.terminate('no'))),

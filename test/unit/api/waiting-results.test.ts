@@ -7,7 +7,7 @@ import { filter, lastValueFrom, map, Subject, tap, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
-import { latest } from '../../support/pools.js';
+import { latest, workerCount } from '../../support/pools.js';
 import { iterateOn } from '../../support/solve-on.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
@@ -130,7 +130,7 @@ describe('a task that waits for its consumer', () => {
       let most = 0;
       const files = Array(12).fill({ rows: 60 });
       const stages$ = pullFrom(files).pipe(solveWith(pool, { resultCapacity: 8 }), solveWith(pool));
-      const run = collect(stages$.pipe(tap(() => (most = Math.max(most, pool.size)))));
+      const run = collect(stages$.pipe(tap(() => (most = Math.max(most, workerCount(pool))))));
       await settle();
       expect([run.values.length, run.ending]).toEqual([720, 'complete']);
       expect(seen.mostInWorker).toBeLessThanOrEqual(options.concurrencyPerWorker ?? 1);
@@ -143,12 +143,12 @@ describe('a task that waits for its consumer', () => {
   it('gets a spare worker only when another task needs one, and only for as long as it waits', async () => {
     const { pool, download } = rowsPool();
     const downloads = [await download(), await download()];
-    expect(pool.size).toBe(2);
-    const answer = pool.run(21).then((value) => [value, pool.size]);
+    expect(workerCount(pool)).toBe(2);
+    const answer = pool.run(21).then((value) => [value, workerCount(pool)]);
     await settle();
     expect(await answer).toEqual([42, 3]);
     for (const each of downloads) await settle(each.return?.());
-    expect(pool.size).toBe(2);
+    expect(workerCount(pool)).toBe(2);
     await settle(pool.close());
     expect(vi.getTimerCount()).toBe(0);
   });

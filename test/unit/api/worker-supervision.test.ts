@@ -3,6 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settled, sleep } from '../../support/fake-time.js';
+import { workerCount } from '../../support/pools.js';
 import { warnings } from '../../support/warnings.js';
 
 const FOREVER = 2 ** 30;
@@ -54,7 +55,7 @@ describe('a worker that fails by itself', () => {
     await settled(pool.run(1));
     pool.broadcast('fail');
     await pass(100);
-    expect([starts.length, pool.size]).toEqual([1, 0]);
+    expect([starts.length, workerCount(pool)]).toEqual([1, 0]);
   });
 });
 
@@ -64,9 +65,9 @@ describe('an elastic pool', () => {
   it('measures the idle timeout from the end of the last task', async () => {
     const pool = open(options);
     for (const ms of [1, 1, 3_000]) await Promise.all([pool.run(ms), pass(ms + 900)]);
-    expect([starts.length, pool.size]).toEqual([1, 1]);
+    expect([starts.length, workerCount(pool)]).toEqual([1, 1]);
     await pass(200);
-    expect(pool.size).toBe(0);
+    expect(workerCount(pool)).toBe(0);
   });
 
   it('counts a stopping worker against its maximum, until stopTimeout', async () => {
@@ -96,6 +97,6 @@ describe('endless tasks in a pool that recycles its workers', () => {
     const pool = open({ size: 1, recycle, ...options });
     for (let count = 0; count < 5; count++) pool.run(FOREVER).catch(() => undefined);
     await pass(1_000_000);
-    expect(pool.size).toBe(size);
+    expect(workerCount(pool)).toBe(size);
   });
 });

@@ -6,7 +6,6 @@ import { OptionError } from '../../../src/base/errors/error-classes.js';
 import { CloneWarning } from '../../../src/base/serialization/clone-warning.js';
 import { checkAll } from '../../../src/platform/option-rules.js';
 import {
-  checkOutcomesOptions,
   checkSolveOptions,
   checkTaskOptions,
   checkWorkerPoolOptions,
@@ -18,7 +17,6 @@ import { runs } from '../../support/property-runs.js';
 const defaults = { size: 4 };
 const pool = (options: unknown) => checkAll(options, poolRules(defaults), optionHint);
 const solve = (options: unknown) => checkSolveOptions(options as never);
-const outcomes = (options: unknown) => checkOutcomesOptions(options as never);
 const mission = (options: unknown) => checkWorkerPoolOptions(options as never, defaults, ['file:', 'data:']);
 
 function refused(run: () => unknown): OptionError {
@@ -457,34 +455,6 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
   });
 });
 
-describe('the options of a stream of outcomes', () => {
-  test('are those of a stream', () => {
-    expect(outcomes(undefined)).toStrictEqual(SOLVE_DEFAULTS);
-    expect(outcomes({ maxCrashes: 1, deadLetters: undefined, processResult: undefined })).toStrictEqual({
-      ...SOLVE_DEFAULTS,
-      maxCrashes: 1,
-    });
-    expect(refused(() => outcomes({ maxCrashes: 0 })).option).toBe('maxCrashes');
-  });
-
-  test('are refused where outcomes have no use for them, with what to use instead', () => {
-    const processResult = () => 1;
-    expect(refused(() => outcomes({ processResult }))).toMatchObject({
-      option: 'processResult',
-      given: processResult,
-      message:
-        'processResult is not an option of outcomes(): process the value of each outcome with status "done" where you consume them, or use solve()',
-    });
-    const deadLetters = { next() {} };
-    expect(refused(() => outcomes({ deadLetters }))).toMatchObject({
-      option: 'deadLetters',
-      given: deadLetters,
-      message:
-        'deadLetters is not an option of outcomes(): failed tasks are among the outcomes, as those with status "failed", or use solve()',
-    });
-  });
-});
-
 describe('the options of one task', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
 
@@ -638,7 +608,7 @@ test('whatever is given is accepted or refused with an OptionError', () => {
   const options = fc.oneof(anything, fc.dictionary(fc.oneof(fc.constantFrom(...names), fc.string()), anything));
   fc.assert(
     fc.property(options, (given) => {
-      for (const check of [pool, solve, outcomes, mission]) {
+      for (const check of [pool, solve, mission]) {
         try {
           check(given);
         } catch (error) {

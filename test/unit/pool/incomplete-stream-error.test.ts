@@ -1,8 +1,10 @@
 import {
   createPool,
   fromDemand,
+  mapAsync,
   type Outcome,
   PoolClosedError,
+  pullFrom,
   type Scheduler,
   solveWith,
   workerPool,
@@ -60,15 +62,8 @@ describe('a pool that is closed while a stream is on', () => {
     iterate: (own, enough) => read(iterateOn(own, numbers(5_000)), enough),
     'solveWith(pool)': (own, enough) =>
       taken(concat(range(1, 100), NEVER).pipe(solveWith(own, FAIL_IF_INTERRUPTED)), enough),
-    transform: (own, enough) => {
-      const { readable, writable } = own.transform();
-      const writer = writable.getWriter();
-      const write = async (): Promise<void> => {
-        for (const n of numbers(5_000)) await writer.write(n);
-      };
-      write().catch(() => undefined);
-      return read(readable, enough);
-    },
+    'a loop over a pipe': (own, enough) =>
+      read(pullFrom(solveOn(own, numbers(5_000)).pipe(mapAsync((n) => n))), enough),
   };
   const ends: Record<string, (own: Doubles) => Promise<void>> = {
     'close()': (own) => own.close(),

@@ -18,13 +18,19 @@ class Stream extends Heard {
     this.end = ended;
     this.buffer = new PullBuffer(consumer, (work) => work(), this, 16);
     return {
-      cancel: (reason) => this.log.push(`cancel: ${reason}`),
       abandon: (reason) => {
         this.log.push(`abandon: ${(reason as Error).message ?? reason}`);
         if (this.endsAtOnce) ended({ error: reason });
       },
     };
   });
+
+  /** Starts the iteration, and answers its first read. */
+  begin(): void {
+    void this.iteration.next();
+    this.give('first');
+    this.taken = 0;
+  }
 
   give(...values: string[]): void {
     for (const value of values) this.taken += this.buffer?.add(value) ?? 0;
@@ -46,7 +52,7 @@ describe('an iteration', () => {
 
   test('reports a result as taken when it is, not when it came', async () => {
     const stream = new Stream();
-    stream.iteration.begin();
+    stream.begin();
     stream.give('a', 'b');
     expect(stream.taken).toBe(0);
     expect(await stream.iteration.next()).toEqual(step('a'));
@@ -55,7 +61,7 @@ describe('an iteration', () => {
 
   test('ends after what came before', async () => {
     const stream = new Stream();
-    stream.iteration.begin();
+    stream.begin();
     stream.give('a');
     stream.end();
     expect(await stream.iteration.next()).toEqual(step('a'));
@@ -65,7 +71,7 @@ describe('an iteration', () => {
 
   test('rejects once, after what came before, and is then over', async () => {
     const stream = new Stream();
-    stream.iteration.begin();
+    stream.begin();
     stream.give('a');
     stream.end({ error: undefined });
     expect(await stream.iteration.next()).toEqual(step('a'));
@@ -95,7 +101,7 @@ describe('an iteration', () => {
 
   test('cancels its stream when the loop is left, and forgets what was not taken', async () => {
     const stream = new Stream();
-    stream.iteration.begin();
+    stream.begin();
     stream.give('a', 'b', 'c');
     for await (const value of stream.iteration) if (value === 'b') break;
     expect(stream.log).toEqual(['abandon: the consumer left the loop']);
@@ -113,7 +119,7 @@ describe('an iteration', () => {
   test('is left only once the stream is over', async () => {
     const stream = new Stream();
     stream.endsAtOnce = false;
-    stream.iteration.begin();
+    stream.begin();
     let left = false;
     const leaving = stream.iteration.return().then(() => {
       left = true;
@@ -136,7 +142,6 @@ describe('an iteration', () => {
     const iteration: ResultIterator<string> = new ResultIterator((_consumer, ended) => {
       void iteration.return();
       return {
-        cancel: () => undefined,
         abandon: () => {
           log.push('abandoned');
           ended({ error: 'left' });

@@ -41,7 +41,7 @@ it('a pool without workers closes', async () => {
 
 it('a scheduler that closes an idle pool while it is being subscribed to still gets its tasks solved', async () => {
   const pool = createPool(inlineWorker(echo), { size: 1 });
-  await settle(pool.ready);
+  await settle(pool.waitUntilReady());
   const tasks$ = new Observable<number>((subscriber) => {
     subscriber.next(1);
     void pool.close();

@@ -1,3 +1,4 @@
+import { firstValueFrom } from 'rxjs';
 import { PoolClosedError } from '../../../base/errors/error-classes.js';
 import { LONGEST_MS } from '../../../platform/option-rules.js';
 import { createPool, drainOnSignals } from '../../../pool/extension.js';
@@ -35,10 +36,12 @@ export async function serveCallers(
   screen.announceInterrupt(pool);
   try {
     // A machine whose worker file does not load must not take any tasks.
-    await pool.ready;
+    await pool.waitUntilReady();
     const server = serve(pool, { connection, name, replicas });
     await Promise.race([server.ready, server.closed]);
-    if (pool.isOpen) log(`serving ${name} with ${pool.size} ${pool.size === 1 ? 'worker' : 'workers'}`);
+    const { workers } = await firstValueFrom(pool.status$);
+    const size = workers.filter(({ state }) => state !== 'stopped' && state !== 'lost').length;
+    if (pool.isOpen) log(`serving ${name} with ${size} ${size === 1 ? 'worker' : 'workers'}`);
     screen.watch(pool);
     await server.closed;
   } catch (error) {

@@ -9,21 +9,11 @@ type Loop = Extract<ResultConsumer, { wanted: 'pulled values' }>['consumer'];
 export function unwrapForConsumer(target: ResultConsumer, tracker: DeliveryTracker): ResultConsumer {
   if (target.wanted === 'pulled values') return { ...target, consumer: unwrapForLoop(target.consumer, tracker) };
   const { consumer } = target;
-  const emit = (receipt: Receipt, value = receipt.value): void => {
+  const emit = (receipt: Receipt): void => {
     if (receipt.isDuplicate) tracker.acknowledge(receipt);
-    else emitHeld(tracker.handOver(receipt, value), consumer.outlet, consumer);
+    else emitHeld(tracker.handOver(receipt, receipt.value), consumer.outlet, consumer);
   };
-  if (target.wanted === 'values') {
-    return { ...target, consumer: withNext(target.consumer, (receipt) => emit(receipt as Receipt)) };
-  }
-  return {
-    ...target,
-    consumer: withNext(target.consumer, (outcome) => {
-      if (outcome.status === 'cancelled') return consumer.next(outcome);
-      const receipt = (outcome.status === 'done' ? outcome.value : outcome.error) as Receipt;
-      emit(receipt, { ...outcome, [outcome.status === 'done' ? 'value' : 'error']: receipt.value });
-    }),
-  };
+  return { ...target, consumer: withNext(consumer, (receipt) => emit(receipt as Receipt)) };
 }
 
 /** Returns the options with callbacks that accept receipts. Only `onOutcome` is called for duplicates. */

@@ -25,7 +25,7 @@ export function trackResults(open: OpenSource<unknown>, options: StreamOptions):
   return {
     open,
     sink(make, target, events) {
-      if (target.wanted === 'outcomes' || !options.onOutcome) return make(target, options, events);
+      if (!options.onOutcome) return make(target, options, events);
       const sink = make(ticketed(target, inTransit), { ...options, processResult }, events);
       const finish = sink.finish.bind(sink);
       sink.finish = (done) =>
@@ -40,7 +40,7 @@ export function trackResults(open: OpenSource<unknown>, options: StreamOptions):
   };
 }
 
-function ticketed(target: Exclude<ResultConsumer, { wanted: 'outcomes' }>, inTransit: Set<unknown>): ResultConsumer {
+function ticketed(target: ResultConsumer, inTransit: Set<unknown>): ResultConsumer {
   if (target.wanted === 'pulled values') {
     const loop = target.consumer;
     return {

@@ -95,7 +95,7 @@ export interface NatsQueue<T> extends AsyncDisposable {
   ): Promise<void>;
   /** Adds tasks, with up to 256 in flight, and resolves with their count once all are stored. An Observable is paused if it supports backpressure, and buffered otherwise. On an error it stops reading and rejects; a task that was already requested from an iterator is still sent. */
   addAll(tasks: Iterable<T> | AsyncIterable<T> | Observable<T>): Promise<number>;
-  /** Returns options for `workerPool` or `solve`. Nothing is fetched before the pool starts. */
+  /** Returns options for `workerPool` or `solveWith`. Nothing is fetched before the pool starts. */
   consume(options?: ConsumeOptions): QueueConsumer<T>;
   /** Asks the server how many messages it has. */
   counts(): Promise<QueueCounts>;

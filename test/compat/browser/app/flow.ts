@@ -1,4 +1,4 @@
-import { createPool, fromThread, type Quorum, workerPool } from 'rearguard';
+import { createPool, fromThread, pullFrom, type Quorum, solveWith, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 import { anyWorker, echo, echoes, numbers, type Task } from './workers.js';
 
@@ -70,14 +70,10 @@ export async function webStreams() {
   });
   let sum = 0;
   let count = 0;
-  await source.pipeThrough(pool.transform({ ordered: true })).pipeTo(
-    new WritableStream<number>({
-      write(n) {
-        sum += n;
-        count++;
-      },
-    }),
-  );
+  for await (const n of pullFrom(pullFrom(source).pipe(solveWith(pool, { ordered: true })))) {
+    sum += n as number;
+    count++;
+  }
   return { count, sum };
 }
 

@@ -5,7 +5,6 @@ const openPage = usePage<typeof import('./painting/page.js')>('painting');
 
 const CONSUMERS = [
   'subscribe',
-  'outcomes',
   'generator',
   'processResult',
   'onOutcome',

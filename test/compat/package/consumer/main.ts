@@ -36,7 +36,8 @@ void [status$, quorum$];
 const one: number = await pool.run(1);
 const two: number[] = await lastValueFrom(pullFrom([2]).pipe(solveWith(pool, solveOptions), toArray()));
 const three: number[] = await lastValueFrom(from([3]).pipe(solveWith(pool), toArray()));
-const four: Outcome<number, number>[] = await lastValueFrom(pool.outcomes([4]).pipe(toArray()));
+const four: Outcome<number, number>[] = [];
+await lastValueFrom(from([4]).pipe(solveWith(pool, { onOutcome: (outcome) => four.push(outcome) })));
 await pool.close();
 
 const broken = new TaskError('no', 1, 1) instanceof RearguardError && letters.length > 0;

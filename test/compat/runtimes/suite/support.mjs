@@ -1,4 +1,4 @@
-import { createPool } from 'rearguard';
+import { createPool, pullFrom, solveWith } from 'rearguard';
 import { filter, firstValueFrom, lastValueFrom, toArray } from 'rxjs';
 import { countUp, openCells, read, waitWhile } from '../../../fixtures/shared-cells.mjs';
 
@@ -63,4 +63,11 @@ export function gate() {
       countUp(cells, 0);
     },
   };
+}
+
+/** Solves the tasks, and resolves with their outcomes. */
+export async function outcomesOf(pool, tasks, options) {
+  const outcomes = [];
+  await all(pullFrom(tasks).pipe(solveWith(pool, { ...options, onOutcome: (outcome) => outcomes.push(outcome) })));
+  return outcomes;
 }

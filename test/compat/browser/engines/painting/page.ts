@@ -19,7 +19,6 @@ async function done(count: number): Promise<void> {
 
 const consumers: Record<string, (show: () => void) => Promise<unknown>> = {
   subscribe: (show) => pullFrom(rows).pipe(solveWith(pool, { solver })).forEach(show),
-  outcomes: (show) => pool.outcomes(rows, { solver: 'fail' }).forEach(show),
   generator: (show) =>
     pullFrom([rows.length])
       .pipe(solveWith(pool, { solver: 'count' }))
@@ -66,13 +65,13 @@ const consumers: Record<string, (show: () => void) => Promise<unknown>> = {
   },
   run(show) {
     for (const row of rows) void pool.call.echo(row).then(show);
-    return pool.idle;
+    return pool.onIdle();
   },
   'aborted calls'(show) {
     const controller = new AbortController();
     for (const row of rows) pool.call.echo(row, { signal: controller.signal }).catch(show);
     controller.abort();
-    return pool.idle;
+    return pool.onIdle();
   },
 };
 

@@ -98,7 +98,7 @@ export async function entriesOfOwner() {
     },
   });
   const pool = zone.run(() => createPool(worker, { size: 1 }));
-  await pool.ready;
+  await pool.waitUntilReady();
   entries = 0;
   await lastValueFrom(pullFrom([1, 2, 'report']).pipe(solveWith(pool, { ordered: true }), toArray()));
   await pool.close();

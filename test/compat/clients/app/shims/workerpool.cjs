@@ -8,7 +8,15 @@ function pool(file, { maxWorkers }) {
   return {
     exec: (solver, args) => own.run(args, { solver }).catch((error) => Promise.reject(error.cause ?? error)),
     terminate: (force) => (force ? own.terminate() : own.close({ waiting: 'cancel' })),
-    stats: () => ({ totalWorkers: own.size, pendingTasks: own.queued }),
+    stats() {
+      let stats;
+      own.status$
+        .subscribe(({ workers, queued }) => {
+          stats = { totalWorkers: workers.length, pendingTasks: queued };
+        })
+        .unsubscribe();
+      return stats;
+    },
   };
 }
 

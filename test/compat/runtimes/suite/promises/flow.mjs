@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { pullFrom, solveWith } from 'rearguard';
-import { all, gate, sharedCells, status, withPool, withSharedPool } from '../support.mjs';
+import { all, gate, outcomesOf, sharedCells, status, withPool, withSharedPool } from '../support.mjs';
 
 const echo = (value) => ({ do: 'echo', value });
 
@@ -68,7 +68,10 @@ export const promises = {
 
   'with recycle, a worker is replaced after its tasks, and none is lost': () =>
     withPool({ recycle: { maxTasks: 5 } }, async (pool) => {
-      const outcomes = await all(pool.outcomes(Array.from({ length: 12 }, (_, n) => echo(n))));
+      const outcomes = await outcomesOf(
+        pool,
+        Array.from({ length: 12 }, (_, n) => echo(n)),
+      );
       assert.deepEqual(
         outcomes.map(({ status, value }) => [status, value]),
         Array.from({ length: 12 }, (_, n) => ['done', n]),
@@ -79,11 +82,11 @@ export const promises = {
 
   'an elastic pool starts workers for its tasks, and stops them when they are idle': () =>
     withPool({ size: { min: 0, max: 2 }, idleTimeout: 20 }, async (pool) => {
-      assert.equal(pool.size, 0);
+      assert.equal((await status(pool)).workers.length, 0);
       const both = gate();
       const held = [1, 2, 3].map((value) => pool.run({ do: 'hold', gate: both.cells, value }));
       await both.arrived(2);
-      assert.equal(pool.size, 2);
+      assert.equal((await status(pool)).workers.length, 2);
       both.open();
       await Promise.all(held);
       await status(pool, ({ workers }) => workers.length === 0);

@@ -71,7 +71,7 @@ export const promises = {
       await running.arrived(1);
       call.abort();
       assert.equal((await result).name, 'AbortError');
-      await pool.idle;
+      await pool.onIdle();
       assert.equal((await status(pool)).lostWorkers, 0);
     }),
 

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { WorkerLostError } from 'rearguard';
-import { all, errorOf, withPool } from '../support.mjs';
+import { errorOf, outcomesOf, withPool } from '../support.mjs';
 
 const isolation = 'process';
 const echo = (value) => ({ do: 'echo', value });
@@ -30,7 +30,7 @@ export const promises = {
     withPool({ isolation }, async (pool) => {
       const tasks = Array.from({ length: 20 }, (_, n) => echo(n));
       const crash = { do: 'kill', signal: 'SIGKILL' };
-      const outcomes = await all(pool.outcomes([...tasks, crash, ...tasks], { maxCrashes: 2 }));
+      const outcomes = await outcomesOf(pool, [...tasks, crash, ...tasks], { maxCrashes: 2 });
       const [{ error, attempts }, ...others] = outcomes.sort((a, b) => b.attempts - a.attempts);
       assert.ok(error instanceof WorkerLostError, String(error));
       assert.deepEqual([error.task.do, error.signal, error.exitCode, attempts], ['kill', 'SIGKILL', undefined, 2]);

@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createRequire } from 'node:module';
 import { pullFrom, solveWith, workerPool } from 'rearguard';
-import { all, deeds, errorOf, status, withPool, withSharedPool } from '../support.mjs';
+import { all, deeds, errorOf, outcomesOf, status, withPool, withSharedPool } from '../support.mjs';
 
 const require = createRequire(import.meta.url);
 const echo = (value) => ({ do: 'echo', value });
@@ -89,7 +89,7 @@ export const promises = {
 
   'status$ accounts for every task': () =>
     withPool({}, async (pool) => {
-      await all(pool.outcomes([echo(1), { do: 'throw' }, { do: 'tree', depth: 2 }]));
+      await outcomesOf(pool, [echo(1), { do: 'throw' }, { do: 'tree', depth: 2 }]);
       const now = await status(pool);
       assert.deepEqual([now.pulled, now.enqueued, now.done, now.failed, now.cancelled], [3, 6, 8, 1, 0]);
       assert.deepEqual([now.queued, now.inFlight, now.waitingRetry], [0, 0, 0]);

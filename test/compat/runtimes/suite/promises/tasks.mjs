@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { Duplex, Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { threadId } from 'node:worker_threads';
 import { createPool, OptionError, PoolClosedError, pullFrom, QueueFullError, solveWith, workerPool } from 'rearguard';
 import { filter, firstValueFrom, from, lastValueFrom, toArray } from 'rxjs';
-import { all, deeds, errorOf, gate, isolation, status, withPool, withSharedPool } from '../support.mjs';
+import { all, deeds, errorOf, gate, isolation, outcomesOf, status, withPool, withSharedPool } from '../support.mjs';
 
 const echo = (value) => ({ do: 'echo', value });
 const numbers = Array.from({ length: 200 }, (_, n) => n);
@@ -97,7 +97,7 @@ export const promises = {
 
   'outcomes tell for each task whether it is done or has failed': () =>
     withSharedPool(async (pool) => {
-      const outcomes = await all(pool.outcomes([echo('a'), { do: 'throw' }, echo('b')]));
+      const outcomes = await outcomesOf(pool, [echo('a'), { do: 'throw' }, echo('b')]);
       assert.deepEqual(
         outcomes.sort((a, b) => a.index - b.index).map(({ status, value, error }) => [status, value, error?.name]),
         [
@@ -143,16 +143,17 @@ export const promises = {
         },
       });
       const results = [];
-      const reader = tasks.pipeThrough(pool.transform({ ordered: true })).getReader();
-      for (let next = await reader.read(); !next.done; next = await reader.read()) results.push(next.value);
+      for await (const result of pullFrom(tasks).pipe(solveWith(pool, { ordered: true }))) results.push(result);
       assert.deepEqual(results, numbers);
     }),
 
   'a pool is a step between two Node streams': () =>
     withSharedPool(async (pool) => {
-      const step = Duplex.fromWeb(pool.transform({ ordered: true }), { objectMode: true });
+      const results$ = pullFrom(Readable.from(numbers.map((n) => echo(n + 1)))).pipe(
+        solveWith(pool, { ordered: true }),
+      );
       const results = [];
-      for await (const result of Readable.from(numbers.map((n) => echo(n + 1))).pipe(step)) results.push(result);
+      for await (const result of Readable.from(results$)) results.push(result);
       assert.deepEqual(
         results,
         numbers.map((n) => n + 1),
@@ -196,10 +197,10 @@ export const promises = {
       assert.ok(refused instanceof QueueFullError);
       assert.equal(refused.limit, 1);
       busy.open();
-      await pool.room;
+      await pool.waitForCapacity();
       assert.equal(await pool.run(echo(3)), 3);
       await Promise.all([running, waiting]);
-      await pool.idle;
+      await pool.onIdle();
     }),
 
   'a wrong option is refused at once, with its name and what is allowed': async () => {
