@@ -1,5 +1,4 @@
 import type { SchedulerLike } from 'rxjs';
-import { DEVELOPMENT } from '#development';
 import { inlineLinks } from '#inline';
 import {
   afterPendingEvents,
@@ -9,9 +8,7 @@ import {
   lingeringThreads,
   noteOrigin,
   openLogs,
-  WORKER_EXAMPLE,
   warn,
-  warnOnce,
 } from '#platform';
 import { argumentsOf } from '../base/interop/plain-function-solver.js';
 import { cloneOption } from '../base/protocol/clone-option.js';
@@ -46,11 +43,8 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
   const workerData = cloneOption('workerData', options.workerData, rules, serializer);
   const linkConfig = { concurrency, workerData, sample, reportsMemory, recycleOn: recycle.onErrors?.slice(), ...rules };
   if (worker.kind === 'inline') {
-    if (DEVELOPMENT && worker.isBare) warnOnce('REARGUARD_INLINE', () => INLINE_WARNING);
     const { faults, links = inlineLinks } = worker;
-    // A bare function has no place to name the serializer.
-    const hooks = worker.isBare ? { serializer } : worker.hooks;
-    const module = { ...worker, hooks, solve: spread ? spreading(worker) : worker.solve };
+    const module = { ...worker, solve: spread ? spreading(worker) : worker.solve };
     const open = links({ ...linkConfig, module: module as never, faults, clock: clockOf(worker) });
     return Object.assign(open, { logs: undefined });
   }
@@ -78,15 +72,11 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
 }
 
 /** @throws OptionError: the worker is what `exposeSolver` or the like has returned */
-function spreading<T, R>({ solve, isBare, links, offer }: CheckedWorker<T, R> & { kind: 'inline' }) {
-  if (offer || !(isBare || links))
+function spreading<T, R>({ solve, links, offer }: CheckedWorker<T, R> & { kind: 'inline' }) {
+  if (offer || !links)
     throw refusal('spread', true, 'left out, because the worker calls exposeSolver: write ([a, b]) => … there');
   return (task: unknown): unknown => Reflect.apply(solve, undefined, argumentsOf(task));
 }
-
-const INLINE_WARNING =
-  'The worker is a function with parameters, so it runs on this thread. For threads, give a worker file: ' +
-  `${WORKER_EXAMPLE}. In tests, use inlineWorker of rearguard/testing.`;
 
 /** Returns the clock of a pool with such workers. Without threads, it is one that can be virtual. */
 export const clockOf = ({ kind }: Pick<CheckedWorker, 'kind'>): SchedulerLike =>

@@ -1,5 +1,5 @@
 import { DEVELOPMENT } from '#development';
-import { suggestForString, WORKER_FORMS } from '#platform';
+import { suggestForString, WORKER_EXAMPLE, WORKER_FORMS } from '#platform';
 import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
 import { asGiven } from '../base/interop/prototype-pollution.js';
@@ -26,8 +26,6 @@ export type CheckedWorker<T = unknown, R = unknown> =
       readonly functions?: readonly unknown[];
       /** Faults to inject into its messages. */
       readonly faults: readonly LinkFault[];
-      /** Given as a plain function, so the user may have expected a thread. */
-      readonly isBare?: true;
       /** Starts the worker; `undefined`: the default of this platform. */
       readonly links?: InlineLinks;
     };
@@ -64,13 +62,16 @@ export function checkWorkerUrl(option: string, given: unknown, allowedProtocols:
   throw refusal(option, href, `a URL with ${allowedProtocols.join(' or ')} (${why})`);
 }
 
+const FUNCTION_WITH_PARAMETERS =
+  'worker must be a worker file: got a function with parameters, which cannot be sent to a thread. ' +
+  `Move it to a file and pass ${WORKER_EXAMPLE}. To run it on this thread, use inlineWorker of rearguard/testing. ` +
+  'If it creates a Worker, wrap it: () => new MyWorker()';
+
 /**
- * Determines the kind of a worker. A function without parameters makes workers. A function with parameters is a solver
- * that runs on this thread, and so is what `exposeSolver` returned. Rest and default parameters do not count:
- * `(...args) => …` and `(task = 0) => …` make workers.
+ * Determines the kind of a worker. A function is a factory of workers, and must have no required parameters.
  *
  * @param allowedProtocols - URL protocols from which this platform can start a worker, such as `['file:', 'data:']`
- * @throws OptionError: missing, a string, a running worker, a URL with another protocol, or something else
+ * @throws OptionError: missing, a string, a function with parameters, a running worker, a URL with another protocol, or something else
  */
 export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly string[]): CheckedWorker<T, R> {
   return reading('worker', worker, () => {
@@ -78,9 +79,8 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
       throw new OptionError('worker', worker, `worker is missing: give ${WORKER_FORMS}`);
     if (typeof worker === 'function') {
       if (isClass(worker)) throw refusal('worker', worker, suggestFactory(worker));
-      return worker.length === 0
-        ? { kind: 'factory', create: worker as () => unknown }
-        : { kind: 'inline', solve: worker as Solve<T, R>, hooks: {}, faults: [], isBare: true };
+      if (worker.length > 0) throw new OptionError('worker', worker, FUNCTION_WITH_PARAMETERS);
+      return { kind: 'factory', create: worker as () => unknown };
     }
     if (typeof worker === 'string') throw refusal('worker', worker, suggestForString(worker));
     if (DEVELOPMENT && isThenable(worker)) throw refusal('worker', worker, `${WORKER_FORMS}, not a promise of it`);

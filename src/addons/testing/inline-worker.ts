@@ -24,8 +24,7 @@ export interface InlineWorkerOptions {
  * ```
  *
  * Tasks and results are cloned and travel in the same messages as with a thread, so a value that cannot be cloned fails
- * here as well. A solver that blocks also blocks the test. A function with parameters would work in the same way, but
- * the pool warns about it, because you may have expected a thread.
+ * here as well. A solver that blocks also blocks the test.
  *
  * With `faults`, messages between the pool and its workers are lost, delayed or duplicated, or a worker is lost, in the
  * same way in every run. The solvers of a lost worker cannot be stopped as a thread can. What they wait for continues,

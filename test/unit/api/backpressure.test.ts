@@ -1,3 +1,4 @@
+import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { createPool, OptionError, type Pool, PoolClosedError } from '../../../src/index.js';
@@ -9,10 +10,13 @@ const pools: Pool<never, unknown>[] = [];
 
 /** Creates a pool whose worker runs on this thread. */
 function pool<T, R>(solve: (task: T, context: { enqueue(task: T): void }) => R, options = {}): Pool<T, Awaited<R>> {
-  const opened = createPool<T, Awaited<R>>((async (task, context) => solve(task, context)) as Solve<T, Awaited<R>>, {
-    size: 2,
-    ...options,
-  });
+  const opened = createPool<T, Awaited<R>>(
+    inlineWorker<T, Awaited<R>>((async (task, context) => solve(task, context)) as Solve<T, Awaited<R>>),
+    {
+      size: 2,
+      ...options,
+    },
+  );
   pools.push(opened as never);
   return opened;
 }

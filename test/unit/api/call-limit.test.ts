@@ -1,4 +1,5 @@
 import { type CreatePoolOptions, createPool, QueueFullError } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
 import { afterEach, describe, expect, test } from 'vitest';
 import { latest, workerCount } from '../../support/pools.js';
 import { solveOn } from '../../support/solve-on.js';
@@ -7,7 +8,10 @@ import { settled } from '../scheduler/settled.js';
 /** A pool on this thread whose tasks run until `finish` is called. */
 function held(options: CreatePoolOptions) {
   const running: (() => void)[] = [];
-  const pool = createPool<number, number>((n) => new Promise((resolve) => running.push(() => resolve(n))), options);
+  const pool = createPool(
+    inlineWorker<number, number>((n) => new Promise((resolve) => running.push(() => resolve(n)))),
+    options,
+  );
   const finish = async (count = running.length): Promise<void> => {
     for (const end of running.splice(0, count)) end();
     await settled();

@@ -21,7 +21,7 @@ function held(options = {}) {
       signal.addEventListener('abort', () => reject(signal.reason));
     });
   };
-  const pool = createPool(solve, { size: 1, ...options });
+  const pool = createPool(inlineWorker(solve), { size: 1, ...options });
   pools.push(pool);
   /** Releases the running tasks repeatedly. */
   const letGo = async (): Promise<void> => {

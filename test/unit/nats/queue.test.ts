@@ -48,7 +48,7 @@ beforeEach(() => {
   server = fakeJetStream();
   [warnings, ends] = [[], []];
   vi.spyOn(process, 'emitWarning').mockImplementation((text) => {
-    if (!/inline/i.test(String(text))) warnings.push(String(text));
+    warnings.push(String(text));
   });
 });
 

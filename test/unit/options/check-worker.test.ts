@@ -9,7 +9,7 @@ import { inlineLinks } from '../../../src/workers/link/inline/inline-link.js';
 const node = ['file:', 'data:'];
 const browser = ['http:', 'https:', 'blob:', 'data:'];
 const WANTED =
-  "a URL such as new URL('./solve.worker.js', import.meta.url), a function that makes a worker, or a solver";
+  "a URL such as new URL('./solve.worker.js', import.meta.url), a function that makes a worker, or an inlineWorker";
 
 const messageOf = (worker: unknown, protocols = node): string => {
   try {
@@ -60,11 +60,10 @@ describe('a worker', () => {
     expect(checkWorker(create, node)).toStrictEqual({ kind: 'factory', create });
   });
 
-  test('may be a solver, a function with parameters', () => {
-    const one = (task: number) => task;
-    const two = (task: number, context: unknown) => [task, context];
-    expect(checkWorker(one, node)).toStrictEqual({ kind: 'inline', solve: one, hooks: {}, faults: [], isBare: true });
-    expect(checkWorker(two, node)).toStrictEqual({ kind: 'inline', solve: two, hooks: {}, faults: [], isBare: true });
+  test('must not be a function with parameters', () => {
+    expect(() => checkWorker((task: number) => task, node)).toThrow(
+      /^worker must be a worker file: .*new URL.*inlineWorker/,
+    );
   });
 
   test('may be what exposeSolver returned, with its hooks', () => {

@@ -42,7 +42,7 @@ describe('options of the flow', () => {
         return error;
       }
     };
-    const mission = { scheduler: [1], worker: async (task: number) => task, ordered: true, priority };
+    const mission = { scheduler: [1], worker: new URL('file:///solve.worker.js'), ordered: true, priority };
     const refusals = [
       thrown(() => checkSolveOptions({ ordered: true, priority })),
       thrown(() => checkWorkerPoolOptions(mission, { size: 1 }, ['file:'])),

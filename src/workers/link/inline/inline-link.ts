@@ -66,7 +66,7 @@ function afterMicrotasks(work: () => void, left = 32): void {
 /** Creates the links of an inline worker. */
 export type InlineLinks = typeof inlineLinks;
 
-type Failure = Pick<Loss, 'reason' | 'cause' | 'isPermanent'>;
+type Failure = Pick<Loss, 'reason' | 'cause'>;
 
 class InlineLink implements Link {
   readonly id: number;
@@ -111,11 +111,7 @@ class InlineLink implements Link {
     this.down = new SimulatedChannel(clock, faultsOf('to-worker'));
     this.up = new SimulatedChannel(clock, faultsOf('from-worker'));
     this.runtime = new SolverRuntime(
-      guardModule(
-        module,
-        () => this.dead,
-        (reason) => this.die({ reason, cause: undefined, isPermanent: true }),
-      ),
+      guardModule(module, () => this.dead),
       {
         workerId: id,
         concurrency,

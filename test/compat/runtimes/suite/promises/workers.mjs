@@ -67,10 +67,8 @@ export const promises = {
     for (const worker of [module, inlineWorker((value) => value * 2)]) assert.equal(await doubled(worker), 42);
   },
 
-  'a function with parameters runs on your own thread, with a warning': async () => {
-    const warning = new Promise((resolve) => process.once('warning', resolve));
-    assert.equal(await doubled((value) => value * 2), 42);
-    assert.equal((await warning).code, 'REARGUARD_INLINE');
+  'a function with parameters is rejected': () => {
+    assert.throws(() => createPool((value) => value * 2), /inlineWorker/);
   },
 
   'a path is no worker, and is refused at once': () => {
