@@ -89,7 +89,7 @@ const PACKAGE = [
     ...NODE,
     input: {
       ...MAIN_ENTRIES,
-      'command/rearguard': 'src/addons/cli/rearguard.ts',
+      'cli/rearguard': 'src/addons/cli/rearguard.ts',
       'peers/opentelemetry': 'src/addons/monitor/otel/installed-api.ts',
       'peers/nats-client': 'src/addons/nats/client/installed-client.ts',
       'peers/nats-jetstream': 'src/addons/nats/client/installed-jetstream.ts',

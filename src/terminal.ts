@@ -10,7 +10,7 @@ export {
   type Progress,
   type ProgressOptions,
   showProgress,
-  type Watched,
+  type Watchable,
 } from './addons/monitor/terminal/show-progress.js';
 export type {
   Percentiles,

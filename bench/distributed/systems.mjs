@@ -46,7 +46,7 @@ export const SYSTEMS = {
       return {
         async solve(tasks) {
           await queue.addAll(tasks);
-          while (await queue.counts().then(({ waiting, held }) => waiting + held > 0)) await pause(POLL_MS);
+          while (await queue.counts().then(({ waiting, active }) => waiting + active > 0)) await pause(POLL_MS);
           if ((await queue.counts()).dead > 0) throw new Error('tasks have failed');
         },
         close: () => queue.close(),

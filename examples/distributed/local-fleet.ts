@@ -1,7 +1,7 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 
-const COMMAND = new URL('dist/node/command/rearguard.js', import.meta.resolve('rearguard/package.json'));
+const COMMAND = new URL('dist/node/cli/rearguard.js', import.meta.resolve('rearguard/package.json'));
 const STOP_WITH_PARENT = new URL('./stop-with-parent.js', import.meta.url);
 
 /** Runs, as child processes, the commands that would each have their own machine in production. */

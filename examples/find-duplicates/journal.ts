@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type FileJournal, fileJournal } from 'rearguard/journal';
 
-/** What was read of a folder so far. It is kept until the census is complete, so that a killed one can go on. */
+/** What was read of a folder so far. It is kept until the scan is complete, so that a killed one can go on. */
 export interface Journals {
   readonly gzip: FileJournal;
   readonly hash: FileJournal;
@@ -12,9 +12,9 @@ export interface Journals {
   remove(): void;
 }
 
-/** @throws JournalError: another census of this folder is at work */
+/** @throws JournalError: another scan of this folder is at work */
 export function openJournals(root: string, resume: boolean): Journals {
-  const name = join(tmpdir(), `census-${createHash('sha256').update(root).digest('hex').slice(0, 16)}`);
+  const name = join(tmpdir(), `find-duplicates-${createHash('sha256').update(root).digest('hex').slice(0, 16)}`);
   // A kill loses the tables, and the files that wait between the pools. So each pool emits its earlier results again.
   const open = (pool: string) => fileJournal(`${name}.${pool}.journal`, { replay: 'results', retryFailed: true });
   const [gzip, hash] = [open('gzip'), open('hash')];
@@ -23,6 +23,6 @@ export function openJournals(root: string, resume: boolean): Journals {
   };
   if (!resume) remove();
   else if (!existsSync(gzip.path))
-    console.error('census: there is nothing to resume for this folder, so it is read from the beginning');
+    console.error('find-duplicates: there is nothing to resume for this folder, so it is read from the beginning');
   return { gzip, hash, remove };
 }

@@ -6,8 +6,8 @@ import { showProgress } from 'rearguard/terminal';
 import { filter, lastValueFrom, mergeMap, tap } from 'rxjs';
 import { onInterrupt } from './interrupt.js';
 import { openJournals } from './journal.js';
-import { type CensusOptions, HELP, readOptions, UsageError } from './options.js';
-import { addsUp, type Census, report } from './report.js';
+import { HELP, readOptions, type ScanOptions, UsageError } from './options.js';
+import { addsUp, report, type Scan } from './report.js';
 import { stage, Unread } from './stage.js';
 import { Tally } from './tally.js';
 import { number, printable, size, speed } from './units.js';
@@ -18,7 +18,7 @@ const STREAM_ABOVE_BYTES = 2 ** 20;
 const gzipWorker: WorkerOf<typeof import('./gzip.worker.js')> = new URL('./gzip.worker.js', import.meta.url);
 const hashWorker: WorkerOf<typeof import('./hash.worker.js')> = new URL('./hash.worker.js', import.meta.url);
 
-async function takeCensus({ root, workers, resume }: CensusOptions): Promise<Census> {
+async function scanFolder({ root, workers, resume }: ScanOptions): Promise<Scan> {
   const beganAt = performance.now();
   const journals = openJournals(root, resume);
   const notes = newNotes();
@@ -38,7 +38,7 @@ async function takeCensus({ root, workers, resume }: CensusOptions): Promise<Cen
   });
 
   // A full stage pauses those before it, so the walk goes only as fast as the slower pool.
-  const census$ = pullFrom(walk(root, notes)).pipe(
+  const scan$ = pullFrom(walk(root, notes)).pipe(
     solveWith(compressors, { journal: journals.gzip, id, deadLetters: unread.gzip, signal }),
     tap((file) => tally.add(file)),
     // Only files of the same size can be copies, and empty ones waste nothing.
@@ -55,7 +55,7 @@ async function takeCensus({ root, workers, resume }: CensusOptions): Promise<Cen
     clear: true,
   });
   try {
-    await lastValueFrom(census$, { defaultValue: undefined });
+    await lastValueFrom(scan$, { defaultValue: undefined });
   } catch (error) {
     if (!signal.aborted) throw error;
   } finally {
@@ -80,11 +80,11 @@ async function main(args: string[]): Promise<number> {
     return 0;
   }
   const { stdout } = process;
-  const census = await takeCensus(options);
+  const scan = await scanFolder(options);
   const colors = pc.createColors(stdout.isTTY && stdout.hasColors());
-  stdout.write(report(census, { width: Math.min(stdout.columns ?? 80, 120), top: options.top, colors }));
-  if (!addsUp(census)) return 1;
-  return census.interrupted ? 130 : 0;
+  stdout.write(report(scan, { width: Math.min(stdout.columns ?? 80, 120), top: options.top, colors }));
+  if (!addsUp(scan)) return 1;
+  return scan.interrupted ? 130 : 0;
 }
 
 // `npm start | head` closes the pipe before everything is printed.
@@ -93,6 +93,6 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 });
 
 process.exitCode = await main(process.argv.slice(2)).catch((error: Error) => {
-  console.error(`census: ${printable(error.message)}`);
+  console.error(`find-duplicates: ${printable(error.message)}`);
   return error instanceof UsageError ? 2 : 1;
 });

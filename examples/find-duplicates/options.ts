@@ -22,7 +22,7 @@ have the same size as another.
 Ctrl-C stops the run and prints the results so far. A second one exits at once.
 Exit code: 0 done, 1 failed, 2 wrong options or PATH, 130 stopped by Ctrl-C.`;
 
-export interface CensusOptions {
+export interface ScanOptions {
   readonly help: boolean;
   readonly root: string;
   readonly workers: number | undefined;
@@ -34,7 +34,7 @@ export interface CensusOptions {
 export class UsageError extends Error {}
 
 /** @throws UsageError: an unknown or wrong option, or a PATH that is not a folder */
-export function readOptions(args: string[]): CensusOptions {
+export function readOptions(args: string[]): ScanOptions {
   const { values, positionals } = parsed(args);
   const [path, ...more] = positionals;
   if (more.length > 0) throw new UsageError(`only one PATH is allowed: got ${positionals.map(quoted).join(' and ')}`);

@@ -7,8 +7,8 @@ import { type Tally, wasted } from './tally.js';
 import { count, duration, number, percent, printable, size, speed } from './units.js';
 import type { WalkNotes } from './walk.js';
 
-/** Everything a finished (or interrupted) census knows. */
-export interface Census {
+/** Everything a finished (or interrupted) scan knows. */
+export interface Scan {
   readonly root: string;
   readonly interrupted: boolean;
   readonly elapsedMs: number;
@@ -17,7 +17,7 @@ export interface Census {
   readonly stages: readonly Stage[];
 }
 
-export const addsUp = ({ stages }: Census): boolean => stages.every(({ counts }) => counts.broken.length === 0);
+export const addsUp = ({ stages }: Scan): boolean => stages.every(({ counts }) => counts.broken.length === 0);
 
 export interface Page {
   readonly width: number;
@@ -27,20 +27,20 @@ export interface Page {
 }
 
 /** The whole report, section by section. */
-export function report(census: Census, page: Page): string {
+export function report(scan: Scan, page: Page): string {
   const sections = [
-    headline(census, page),
-    duplicates(census, page),
-    types(census, page),
-    unreadable(census, page),
-    members(census, page),
-    taskCounts(census, page),
+    headline(scan, page),
+    duplicates(scan, page),
+    types(scan, page),
+    unreadable(scan, page),
+    members(scan, page),
+    taskCounts(scan, page),
   ];
   return `${sections.filter((section) => section !== '').join('\n\n')}\n`;
 }
 
-function headline({ root, interrupted, elapsedMs, notes, tally }: Census, { width, colors }: Page): string {
-  const begin = interrupted ? 'Interrupted census of ' : 'Census of ';
+function headline({ root, interrupted, elapsedMs, notes, tally }: Scan, { width, colors }: Page): string {
+  const begin = interrupted ? 'Interrupted scan of ' : 'Scan of ';
   const name = cliTruncate(printable(root), Math.max(width - begin.length, 20), { position: 'start' });
   const facts = [
     count(tally.files, 'file'),
@@ -59,7 +59,7 @@ function headline({ root, interrupted, elapsedMs, notes, tally }: Census, { widt
   return lines.join('\n');
 }
 
-function duplicates({ root, tally }: Census, { width, top, colors }: Page): string {
+function duplicates({ root, tally }: Scan, { width, top, colors }: Page): string {
   const groups = tally.duplicates();
   if (groups.length === 0) return `${colors.bold('Duplicates')}  none`;
   const all = groups.reduce((sum, group) => sum + wasted(group), 0);
@@ -77,7 +77,7 @@ const DUPLICATES: readonly Column[] = [
   { heading: 'one of them', holds: 'words' },
 ];
 
-function types({ tally }: Census, { width, top, colors }: Page): string {
+function types({ tally }: Scan, { width, top, colors }: Page): string {
   const sums = tally.types();
   if (sums.length === 0) return '';
   const change = saved(tally);
@@ -107,7 +107,7 @@ const TYPES: readonly Column[] = [
 
 const saved = ({ bytes, gzippedBytes }: { bytes: number; gzippedBytes: number }): number => bytes - gzippedBytes;
 
-function unreadable({ root, notes, stages }: Census, { width, top, colors }: Page): string {
+function unreadable({ root, notes, stages }: Scan, { width, top, colors }: Page): string {
   const all = [...notes.closedFolders, ...stages.flatMap(({ unread }) => unread)];
   if (all.length === 0) return '';
   const rows = all
@@ -128,7 +128,7 @@ const UNREADABLE: readonly Column[] = [
 ];
 
 /** Lists the scheduler and the workers of each pool, with their tasks and their last state. */
-function members({ stages, elapsedMs }: Census, { width, colors }: Page): string {
+function members({ stages, elapsedMs }: Scan, { width, colors }: Page): string {
   const rows = stages.flatMap(({ name, status, quorum }) =>
     [...quorum.members]
       .sort((a, b) => Number(b.kind === 'scheduler') - Number(a.kind === 'scheduler'))
@@ -150,9 +150,9 @@ const MEMBERS: readonly Column[] = [
   { heading: 'state', holds: 'words' },
 ];
 
-function taskCounts(census: Census, { colors }: Page): string {
-  const verdict = addsUp(census) ? colors.green('add up') : colors.red('DO NOT ADD UP');
-  const lines = census.stages.flatMap(({ name, counts }) => [
+function taskCounts(scan: Scan, { colors }: Page): string {
+  const verdict = addsUp(scan) ? colors.green('add up') : colors.red('DO NOT ADD UP');
+  const lines = scan.stages.flatMap(({ name, counts }) => [
     `${name}  ${counts.equation}`,
     ...counts.broken.map(colors.red),
   ]);

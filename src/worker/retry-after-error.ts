@@ -4,7 +4,7 @@ import { describeValue } from '../base/errors/describe-value.js';
 const LONGEST_MS = 2 ** 31 - 1;
 
 /**
- * Throw this in a solver to run the task again after `ms`, for example when a service answers with 429 and
+ * Throw this in a solver to run the task again after `delay`, for example when a service answers with 429 and
  * `Retry-After`. It costs no attempt and needs no `retry`. The idea is the `RateLimitError` of BullMQ.
  *
  * ```marbles
@@ -31,21 +31,21 @@ const LONGEST_MS = 2 ** 31 - 1;
 export class RetryAfterError extends Error {
   override readonly name: string = 'RetryAfterError';
   /** Milliseconds until the task runs again. */
-  readonly ms: number;
+  readonly delay: number;
   /** Marks the error on its way to the pool, where its class is unknown. @internal */
   readonly isRetryAfter = true;
 
   /**
-   * @param ms - milliseconds from 0, up to 2,147,483,647. The task waits at least 1 ms. `Retry-After` counts seconds, and
+   * @param delay - milliseconds from 0, up to 2,147,483,647. The task waits at least 1 ms. `Retry-After` counts seconds, and
    * may be missing or a date.
-   * @throws RangeError: `ms` is anything else, such as `NaN`. Unless the solver catches it, the attempt fails.
+   * @throws RangeError: `delay` is anything else, such as `NaN`. Unless the solver catches it, the attempt fails.
    */
-  constructor(ms: number, options?: ErrorOptions) {
-    if (!(typeof ms === 'number' && ms >= 0 && ms <= LONGEST_MS)) {
+  constructor(delay: number, options?: ErrorOptions) {
+    if (!(typeof delay === 'number' && delay >= 0 && delay <= LONGEST_MS)) {
       const wanted = `a number of milliseconds from 0, up to ${LONGEST_MS}`;
-      throw new RangeError(`RetryAfterError(ms): ms must be ${wanted}: got ${describeValue(ms)}`, options);
+      throw new RangeError(`RetryAfterError(delay): delay must be ${wanted}: got ${describeValue(delay)}`, options);
     }
-    super(`run again in ${ms} ms`, options);
-    this.ms = ms;
+    super(`run again in ${delay} ms`, options);
+    this.delay = delay;
   }
 }

@@ -34,14 +34,14 @@ it.each([
 it.each([
   ['never resolves', 'never'],
   ['never lets go of its thread', 'spin'],
-])('ends and replaces a worker by force after the gracePeriod where the solver %s', async (_, deed) => {
+])('ends and replaces a worker by force after the grace period where the solver %s', async (_, deed) => {
   const pool = open({ size: 1, gracePeriod: 800 });
   await expect(pool.run({ do: deed }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 2, attempt: 1 });
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 1 });
 });
 
-it('gives a solver its gracePeriod before its worker is ended', async () => {
+it('gives a solver its grace period before its worker is ended', async () => {
   const pool = open({ size: 1, gracePeriod: 60_000 });
   const held = gate();
   await expect(pool.run({ do: 'gate', gate: held.cells }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);

@@ -173,7 +173,7 @@ describe('what cannot be stored fails its own task, and no other', () => {
       const { results, letters, ran, error } = await run();
       expect([new Set(results), ran.sort(), error]).toEqual([new Set([0, ...before, 2]), [0, 1, 2], undefined]);
       expect(letters).toMatchObject([{ task: 1, error: { message: `task 1 failed: ${message}` } }]);
-      expect(await readJournal(path).summary()).toMatchObject({ done: 2, failed: 1, childrenLeft: 0 });
+      expect(await readJournal(path).summary()).toMatchObject({ done: 2, failed: 1, pendingChildren: 0 });
       expect(await run()).toEqual({ results: [], ran: [], letters: [], error: undefined });
     });
   });

@@ -84,7 +84,7 @@ describe.each([
     expect(await run()).toMatchObject({ results: [], ran: [] });
     const all = await records(path);
     expect(all.map(({ task }) => task).sort()).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 'child of 1', 'child of child of 1']);
-    expect(await readJournal(path).summary()).toMatchObject({ done: 10, childrenLeft: 0, runs: 4 });
+    expect(await readJournal(path).summary()).toMatchObject({ done: 10, pendingChildren: 0, runs: 4 });
   });
 
   it('keeps the order where results are ordered, also of those that waited for their turn', async () => {
@@ -285,7 +285,7 @@ describe('a stream that could not go on is refused at once:', () => {
   it.each<[object, RegExp]>([
     [{ replay: 'all' }, /replay must be one of none, results: got "all"/],
     [{ syncInterval: 0 }, /syncInterval must be a number of milliseconds above 0/],
-    [{ sync: 1 }, /unknown option "sync": allowed are replay, retryFailed, repeatedIds, syncInterval, job, force/],
+    [{ sync: 1 }, /unknown option "sync": allowed are replay, retryFailed, duplicateIds, syncInterval, job, force/],
   ])('%o', (options, message) => {
     expect(() => fileJournal('x', options)).toThrow(message);
   });

@@ -129,7 +129,7 @@ it('msgpackr loses a port, as the guide says', () => {
 
 it('the command says what to do with a worker that names one', async () => {
   const { ended } = start('node', [
-    join(ROOT, 'dist/node/command/rearguard.js'),
+    join(ROOT, 'dist/node/cli/rearguard.js'),
     'run',
     fileURLToPath(file),
     join(ROOT, 'LICENSE'),

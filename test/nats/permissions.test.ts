@@ -59,7 +59,7 @@ describe('remote with the permissions of the guide', () => {
 });
 
 describe('a queue with the permissions of the guide', () => {
-  const EMPTY = { waiting: 0, held: 0, dead: 0 };
+  const EMPTY = { waiting: 0, active: 0, dead: 0 };
   function open(user: string) {
     const queue = createNatsQueue<string>({ connection: site.as(user), name: 'texts', maxDeliveries: 2 });
     onTestFinished(() => queue.close());

@@ -15,7 +15,7 @@ import { waitFor } from '../support/wait-for.js';
 
 const WORKER = join(ROOT, 'test/fixtures/nats-queue.worker.mjs');
 const CONSUMER = new URL('../fixtures/nats-queue-consumer.mjs', import.meta.url);
-const EMPTY = { waiting: 0, held: 0, dead: 0 };
+const EMPTY = { waiting: 0, active: 0, dead: 0 };
 
 const server = natsServer({
   config: `no_auth_user: all
@@ -152,7 +152,7 @@ describe('a queue', () => {
     const worker = inlineWorker((_: number, { signal }) => once(signal, 'abort'));
     const pool$ = workerPool({ ...queue.consume(), worker, size: 3 });
     pool$.subscribe({ error: () => undefined });
-    await waitFor(async () => expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 7, held: 3 }));
+    await waitFor(async () => expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 7, active: 3 }));
     await pool$.terminate();
     expect(sorted(await solveAll(queue))).toEqual(numbers(10));
   });

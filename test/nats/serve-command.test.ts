@@ -12,7 +12,7 @@ const SNIPPETS = join(ROOT, 'build/docs/snippets/remote');
 const server = natsServer();
 
 const startMachine = (name: string, args: string[], url = server().url) =>
-  start('node', ['dist/node/command/rearguard.js', 'run', '--nats', url, '--serve', name, '--size', '1', ...args]);
+  start('node', ['dist/node/cli/rearguard.js', 'run', '--nats', url, '--serve', name, '--size', '1', ...args]);
 
 const startSnippet = (...args: string[]) => start('node', args, SNIPPETS, { NATS_URL: server().url });
 

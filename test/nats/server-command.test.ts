@@ -9,7 +9,7 @@ import { ROOT, type Running, start, temporaryFolder } from '../support/programs.
 const { bin = 'nats-server' } = findNatsServer();
 
 function server(args: string[], env: Record<string, string> = {}): Running {
-  const command = ['dist/node/command/rearguard.js', 'server', ...args];
+  const command = ['dist/node/cli/rearguard.js', 'server', ...args];
   const running = start('node', command, ROOT, { NATS_SERVER_BIN: bin, ...env });
   // SIGKILL would leave the nats-server running.
   onTestFinished(async () => {

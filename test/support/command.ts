@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
 
-const COMMAND = fileURLToPath(new URL('../../dist/node/command/rearguard.js', import.meta.url));
+const COMMAND = fileURLToPath(new URL('../../dist/node/cli/rearguard.js', import.meta.url));
 
 /** The environment of a user who is at no terminal: nothing of the test run. */
 const env = Object.fromEntries(

@@ -14,7 +14,7 @@ export const isCommand = ({ consumer }) => consumer === 'output';
 /** The arguments of Node for a run of the job. */
 export function commandOf(job) {
   if (!isCommand(job)) return [at('child.mjs')];
-  const run = [at('../../../dist/node/command/rearguard.js'), 'run', '--size', `${job.size}`];
+  const run = [at('../../../dist/node/cli/rearguard.js'), 'run', '--size', `${job.size}`];
   run.push('--journal', job.journal, '--resume', '--output', job.taken, ...(job.ordered ? ['--ordered'] : []));
   return [...run, '--lines', '--isolation', job.isolation, at('job.worker.mjs'), job.tasks];
 }

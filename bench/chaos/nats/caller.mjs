@@ -30,7 +30,7 @@ const MODES = {
     const queue = createNatsQueue(queueOptionsOf(settings));
     // The server has confirmed all tasks of the previous caller except, perhaps, the last.
     for await (const task of tasks(Math.max(0, submitted - 1))) await queue.add(task, { id: task.id });
-    while (await queue.counts().then(({ waiting, held }) => waiting + held > 0)) await pause(200);
+    while (await queue.counts().then(({ waiting, active }) => waiting + active > 0)) await pause(200);
     for await (const { data } of queue.deadLetters()) record(`${data?.id}/failed`);
     await queue.close();
   },

@@ -36,7 +36,7 @@ export interface FileJournalOptions {
    * with a `JournalError`, and `skip` ignores the second task. It does not apply with `onOutcome` or `payload`.
    * Default `error`.
    */
-  readonly repeatedIds?: 'error' | 'skip' | undefined;
+  readonly duplicateIds?: 'error' | 'skip' | undefined;
   /**
    * A string that distinguishes this job from others with the same worker, such as its settings. A journal with outcomes
    * of another job is rejected with a `JournalError` that names both. Default: none.
@@ -68,7 +68,7 @@ export interface FileJournal extends Journal {
 const RULES: Rules<Omit<JournalSettings, 'path'>> = {
   replay: or(oneOf('none', 'results'), 'none'),
   retryFailed: or(flag, false),
-  repeatedIds: or(oneOf('error', 'skip'), 'error'),
+  duplicateIds: or(oneOf('error', 'skip'), 'error'),
   syncInterval: or((given, option) => (given === 'always' ? given : milliseconds(given, option)), 1000),
   job: or(text, ''),
   force: or(flag, false),

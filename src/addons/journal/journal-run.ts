@@ -19,7 +19,7 @@ export interface JournalSettings {
   readonly force: boolean;
   readonly replay: 'none' | 'results';
   readonly retryFailed: boolean;
-  readonly repeatedIds: 'error' | 'skip';
+  readonly duplicateIds: 'error' | 'skip';
   readonly syncInterval: number | 'always';
 }
 

@@ -50,13 +50,13 @@ export interface JournalSummary {
   /** When the first run began, in milliseconds since the epoch. */
   readonly startedAt: number;
   /** When the last outcome was written, in milliseconds since the epoch. Undefined if there is none. */
-  readonly lastAt: number | undefined;
+  readonly updatedAt: number | undefined;
   /** Number of runs that have written to it. */
   readonly runs: number;
   readonly done: number;
   readonly failed: number;
   /** Number of child tasks that have no outcome yet. */
-  readonly childrenLeft: number;
+  readonly pendingChildren: number;
   /** How long the tasks ran. Undefined if none of them was measured. */
   readonly runTime: Percentiles | undefined;
   /** Sum of all running times in milliseconds. */
@@ -122,23 +122,23 @@ function toRecord(row: OutcomeRow, serializer: Serializer | undefined): JournalR
 
 async function summarize(path: string): Promise<JournalSummary> {
   const histogram = new DurationHistogram();
-  const totals = { done: 0, failed: 0, childrenLeft: 0, busyTime: 0 };
+  const totals = { done: 0, failed: 0, pendingChildren: 0, busyTime: 0 };
   let header!: Pick<JournalSummary, 'job' | 'tasks' | 'startedAt' | 'runs'>;
-  let lastAt: number | undefined;
+  let updatedAt: number | undefined;
   const rows = read(path, (journal) => {
     const job = journal.meta('job');
     header = { job: jobName(job), tasks: job.tasks, startedAt: job.startedAt, runs: journal.meta('runs') };
-    for (const _child of journal.unfinishedChildren()) totals.childrenLeft++;
+    for (const _child of journal.unfinishedChildren()) totals.pendingChildren++;
     return journal.outcomes();
   });
   for await (const row of rows) {
     totals[row.status]++;
-    lastAt = row.finished_at;
+    updatedAt = row.finished_at;
     if (row.run_time === null) continue;
     totals.busyTime += row.run_time;
     histogram.record(row.run_time);
   }
-  return { ...header, lastAt, ...totals, runTime: histogram.read() };
+  return { ...header, updatedAt, ...totals, runTime: histogram.read() };
 }
 
 /** Keeps the journal open while the values of `query` are iterated. */

@@ -87,9 +87,9 @@ export class TaskFilter {
     const seq = journal.find(key);
     const isRepeated = seq === undefined ? keys.hasId(key.value) : !this.replay.visit(seq);
     if (isRepeated) {
-      if (settings.repeatedIds === 'skip') return true;
+      if (settings.duplicateIds === 'skip') return true;
       throw this.run.error(
-        `two tasks have the id ${JSON.stringify(key.value)}: give each task its own, or set repeatedIds (--repeated-ids) to "skip". Messages of a broker may come twice if you acknowledge them in onOutcome`,
+        `two tasks have the id ${JSON.stringify(key.value)}: give each task its own, or set duplicateIds (--duplicate-ids) to "skip". Messages of a broker may come twice if you acknowledge them in onOutcome`,
       );
     }
     if (seq === undefined) return false;

@@ -17,16 +17,16 @@ const fields = nested<Checked<LinkFault, never>>({
   frame: whole(1),
   direction: oneOf('to-worker', 'from-worker'),
   do: oneOf('lose', 'delay', 'duplicate', 'crash'),
-  ms: or(milliseconds),
+  duration: or(milliseconds),
   worker: or(whole(1)),
 });
 
 const fault: Rule<LinkFault> = (given, option) => {
   const read = fields(given, option);
-  if (read.do === 'delay' && read.ms === undefined)
-    throw refusal(`${option}.ms`, read.ms, 'a number of milliseconds with do: "delay"');
-  if (read.do !== 'delay' && read.ms !== undefined)
-    throw refusal(`${option}.ms`, read.ms, `left out with do: "${read.do}"`);
+  if (read.do === 'delay' && read.duration === undefined)
+    throw refusal(`${option}.duration`, read.duration, 'a number of milliseconds with do: "delay"');
+  if (read.do !== 'delay' && read.duration !== undefined)
+    throw refusal(`${option}.duration`, read.duration, `left out with do: "${read.do}"`);
   return read;
 };
 

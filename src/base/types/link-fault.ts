@@ -11,7 +11,7 @@ export interface LinkFault {
   /**
    * What happens to the frame:
    * - `lose`: it never arrives. The pool waits for the answer until one of its time limits has passed.
-   * - `delay`: it arrives `ms` later. Frames that were sent after it are delayed as well, so the order is kept.
+   * - `delay`: it arrives `duration` later. Frames that were sent after it are delayed as well, so the order is kept.
    * - `duplicate`: it arrives twice. Its tasks still start only once. A frame that cannot be copied, for example
    *   because it transfers a port, arrives once.
    * - `crash`: the worker is lost at this frame. Frames that the worker sent earlier still arrive.
@@ -21,7 +21,7 @@ export interface LinkFault {
    * Length of a `delay` in milliseconds, above 0. Required for `delay`, refused for all others. Virtual time inside
    * `TestScheduler.run`.
    */
-  readonly ms?: number | undefined;
+  readonly duration?: number | undefined;
   /** Id of the affected worker. The first worker has id 1, and a replacement gets a new id. Default: every worker. */
   readonly worker?: number | undefined;
 }

@@ -103,7 +103,7 @@ export const shutdowns = fc.record({ at: moments, do: oneOf('close', 'close and 
 // Frame 1 from a worker is `ready`. Workers that fail to start have tests of their own.
 const frames = { worker: upTo(4), frame: fc.integer({ min: 2, max: 8 }), direction: oneOf('to-worker', 'from-worker') };
 export const crashes = record<LinkFault>({ ...frames, do: oneOf('crash') });
-export const delays = record<LinkFault>({ ...frames, do: oneOf('delay'), ms: upTo(15) });
+export const delays = record<LinkFault>({ ...frames, do: oneOf('delay'), duration: upTo(15) });
 export const duplicates = record<LinkFault>({ ...frames, do: oneOf('duplicate') });
 
 const plainJob: Arbitraries<Job> = { ms: oneOf(0, 0, 1, 3, 30), key: oneOf('a', 'b', 'c'), priority: fc.nat(2) };

@@ -348,7 +348,7 @@ it('ordered outcomes have failed tasks in their turn', async () => {
 
 describe('a journal', () => {
   const id = String;
-  const journalIn = (path: string, repeatedIds?: 'skip') => fileJournal(join(path, 'journal'), { repeatedIds });
+  const journalIn = (path: string, duplicateIds?: 'skip') => fileJournal(join(path, 'journal'), { duplicateIds });
 
   it.each(['payload', 'onOutcome'])('needs an id beside %s', (option) => {
     const options = { scheduler: [1], [option]: String };
@@ -361,13 +361,13 @@ describe('a journal', () => {
   it.each([false, true])('can pass over a repeated id (ordered: %s)', async (ordered) => {
     vi.useRealTimers();
     const path = folder();
-    const run = (scheduler: number[], repeatedIds?: 'skip') =>
+    const run = (scheduler: number[], duplicateIds?: 'skip') =>
       lastValueFrom(
-        workerPool({ scheduler, worker: echo, size: 1, id, ordered, journal: journalIn(path, repeatedIds) }).pipe(
+        workerPool({ scheduler, worker: echo, size: 1, id, ordered, journal: journalIn(path, duplicateIds) }).pipe(
           toArray(),
         ),
       );
-    await expect(run([1, 1])).rejects.toThrow('set repeatedIds');
+    await expect(run([1, 1])).rejects.toThrow('set duplicateIds');
     expect(await run([1, 2, 1, 2, 3], 'skip')).toEqual([2, 3]);
   });
 

@@ -121,7 +121,7 @@ test.each([true, false])(
   (hasSharedMemory) =>
     inVirtualTime(
       async () => {
-        const faults = [{ worker: 1, direction: 'to-worker', frame: 1, do: 'delay', ms: 60_000 }] as const;
+        const faults = [{ worker: 1, direction: 'to-worker', frame: 1, do: 'delay', duration: 60_000 }] as const;
         const pool = createPool(inlineWorker(sleep, {}, { faults }), { size: 1, gracePeriod: 100 });
         expect(await pool.run(1, { timeout: 200, retry: 1 })).toBeLessThan(500);
         await pool.close();

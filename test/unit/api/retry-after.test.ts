@@ -120,7 +120,7 @@ describe('RetryAfterError', () => {
     class Busy extends RetryAfterError {
       override readonly name = 'Busy';
     }
-    const errors = [new Busy(5), Object.assign(new Error(), { name: 'RetryAfterError', ms: 5 })];
+    const errors = [new Busy(5), Object.assign(new Error(), { name: 'RetryAfterError', delay: 5 })];
     const reported = vi.fn();
     subscribe('rearguard:task:retry', reported);
     onTestFinished(() => void unsubscribe('rearguard:task:retry', reported));
@@ -143,7 +143,7 @@ describe('RetryAfterError', () => {
 
   test.each([Number.NaN, -1, Number.POSITIVE_INFINITY, 2 ** 31, '5', undefined, null])('refuses %s', (ms) => {
     expect(() => new RetryAfterError(ms as number)).toThrow(
-      /^RetryAfterError\(ms\): ms must be a number of milliseconds from 0, up to 2147483647: got ./,
+      /^RetryAfterError\(delay\): delay must be a number of milliseconds from 0, up to 2147483647: got ./,
     );
   });
 

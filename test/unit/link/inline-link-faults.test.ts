@@ -196,7 +196,7 @@ describe('a crash', () => {
 describe('a frame that is late, in virtual time,', () => {
   test('arrives that much later, and so does what was sent after it: nothing overtakes', () => {
     const { heard } = virtually((clock, at) => {
-      const watched = watch(echo, { clock, faults: [fault('to-worker', 2, 'delay', { ms: 30 })] });
+      const watched = watch(echo, { clock, faults: [fault('to-worker', 2, 'delay', { duration: 30 })] });
       at(5, () => {
         watched.link.send(tasks(0, 'a'));
         watched.link.send(tasks(1, 'b'));
@@ -224,7 +224,7 @@ describe('a frame that is late, in virtual time,', () => {
           begun.push(task);
           if (task === 0) link.send(tasks(2, 2));
         },
-        { clock, faults: [fault('to-worker', 1, 'delay', { ms: 10 })] },
+        { clock, faults: [fault('to-worker', 1, 'delay', { duration: 10 })] },
       );
       link.send(tasks(0, 0));
       link.send(tasks(1, 1));
@@ -234,7 +234,10 @@ describe('a frame that is late, in virtual time,', () => {
 
   test('counts from when it was sent, also behind another that is late', () => {
     const { heard } = virtually((clock, at) => {
-      const faults = [fault('from-worker', 1, 'delay', { ms: 10 }), fault('from-worker', 2, 'delay', { ms: 30 })];
+      const faults = [
+        fault('from-worker', 1, 'delay', { duration: 10 }),
+        fault('from-worker', 2, 'delay', { duration: 30 }),
+      ];
       const watched = watch(echo, { clock, faults });
       at(4, () => watched.link.send(tasks(0, 'a')));
       return watched;
@@ -244,7 +247,7 @@ describe('a frame that is late, in virtual time,', () => {
 
   test('holds back the news of a crash as well, but not an end by force', () => {
     const { crashing, ended } = virtually((clock, at) => {
-      const late = fault('from-worker', 2, 'delay', { ms: 30 });
+      const late = fault('from-worker', 2, 'delay', { duration: 30 });
       const crashing = watch(echo, { clock, faults: [late, fault('from-worker', 3, 'crash')] });
       const ended = watch(echo, { clock, faults: [late] });
       at(1, () => {
@@ -260,7 +263,7 @@ describe('a frame that is late, in virtual time,', () => {
   });
 
   test('and doubled arrives twice at that time', () => {
-    const faults = [fault('from-worker', 1, 'delay', { ms: 10 }), fault('from-worker', 1, 'duplicate')];
+    const faults = [fault('from-worker', 1, 'delay', { duration: 10 }), fault('from-worker', 1, 'duplicate')];
     expect(virtually((clock) => watch(echo, { clock, faults })).heard).toEqual(['10 ready', '10 ready']);
   });
 });

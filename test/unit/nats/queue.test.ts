@@ -34,7 +34,7 @@ vi.mock('../../../src/addons/nats/connect.js', async (original) => ({
   dial: async () => server.connection,
 }));
 
-const EMPTY = { waiting: 0, held: 0, dead: 0 };
+const EMPTY = { waiting: 0, active: 0, dead: 0 };
 const numbers = (length: number) => Array.from({ length }, (_, n) => n);
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const sleeper = (ms: number) => inlineWorker((n: number) => new Promise<number>((done) => setTimeout(done, ms, n)));
@@ -94,7 +94,7 @@ it('holds one long task for each slot, and keeps it beyond ackWait', async () =>
   const { queue, counts } = await queueOf(numbers(6), { ackWait: 500 });
   const runs = [2, 3].map((size) => watch(workerPool({ ...queue.consume(), worker: sleeper(4_000), size })));
   await pass(3_000);
-  expect(await counts()).toEqual({ ...EMPTY, waiting: 1, held: 5 });
+  expect(await counts()).toEqual({ ...EMPTY, waiting: 1, active: 5 });
   await pass(6_000);
   expect(runs.flatMap(({ values }) => values).sort()).toEqual(numbers(6));
   expect([await counts(), warnings]).toEqual([EMPTY, []]);
@@ -130,7 +130,7 @@ it('acknowledges a task only after its result was taken', async () => {
     ),
   );
   await pass(1_500);
-  expect(await counts()).toEqual({ ...EMPTY, held: 1 });
+  expect(await counts()).toEqual({ ...EMPTY, active: 1 });
   await pass(1_000);
   expect(await counts()).toEqual(EMPTY);
 });
@@ -396,7 +396,7 @@ it('from a shell, makes dead letters of a task without its key and of a result t
     '2 added again\n',
     expect.stringMatching(/^{"task":{"user":"bob"}.*the result is no JSON/),
     expect.stringMatching(/^{"task":{}.*has no field user/),
-    '{"waiting":2,"held":0,"dead":0}\n',
+    '{"waiting":2,"active":0,"dead":0}\n',
   ]);
 });
 
@@ -536,7 +536,7 @@ it('makes no dead letter when a loop breaks at a different task each time', asyn
     for await (const _ of workerPool({ ...queue.consume(), worker: sleeper(1), size: 8 })) if (++count === 2) break;
   };
   for (const _ of numbers(5)) await after(500, saveOne());
-  expect(await counts()).toEqual({ ...EMPTY, held: 3 });
+  expect(await counts()).toEqual({ ...EMPTY, active: 3 });
 });
 
 it.for([
@@ -597,7 +597,7 @@ it.for([undefined, 1_000])('fetches at the pace of a slow consumer, with queueCa
   const pool$ = workerPool({ ...queue.consume(), worker: sleeper(1), size: 1, queueCapacity });
   watch(pool$.pipe(mapAsync(() => wait(250), { concurrency: 1 })));
   await pass(3_000);
-  expect((await counts()).held).toBeLessThanOrEqual(5);
+  expect((await counts()).active).toBeLessThanOrEqual(5);
 });
 
 it('returns unstarted tasks to an idle consumer when long tasks follow short ones', async () => {
@@ -605,7 +605,7 @@ it('returns unstarted tasks to an idle consumer when long tasks follow short one
   const worker = inlineWorker(async (ms: number) => ms && wait(ms));
   const first = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1 }));
   await pass(600);
-  expect(await counts()).toEqual({ ...EMPTY, held: 8 });
+  expect(await counts()).toEqual({ ...EMPTY, active: 8 });
   const second = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1 }));
   await pass(6_000);
   expect([first.values.length, second.values.length, first.end, warnings]).toEqual([204, 4, 'complete', []]);

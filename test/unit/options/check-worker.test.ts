@@ -80,14 +80,14 @@ describe('a worker', () => {
   test('may be an inline worker, with its faults', () => {
     const solve = () => 1;
     const lose = { frame: 1, direction: 'to-worker', do: 'lose', worker: 2 } as const;
-    const delay = { frame: 3, direction: 'from-worker', do: 'delay', ms: 20 } as const;
+    const delay = { frame: 3, direction: 'from-worker', do: 'delay', duration: 20 } as const;
     expect(checkWorker(inlineWorker(solve, {}, { faults: [lose, delay] }), node)).toStrictEqual({
       kind: 'inline',
       solve,
       hooks: {},
       links: inlineLinks,
       faults: [
-        { ...lose, ms: undefined },
+        { ...lose, duration: undefined },
         { ...delay, worker: undefined },
       ],
     });

@@ -35,17 +35,17 @@ test.each<[string, unknown, string]>([
   [
     'a delay of no time',
     { faults: [{ frame: 1, direction: 'to-worker', do: 'delay' }] },
-    'faults[0].ms must be a number of milliseconds with do: "delay": got undefined',
+    'faults[0].duration must be a number of milliseconds with do: "delay": got undefined',
   ],
   [
     'a delay that goes back in time',
-    { faults: [{ frame: 1, direction: 'to-worker', do: 'delay', ms: -1 }] },
-    'faults[0].ms must be a number of milliseconds above 0, up to 2147483647: got -1',
+    { faults: [{ frame: 1, direction: 'to-worker', do: 'delay', duration: -1 }] },
+    'faults[0].duration must be a number of milliseconds above 0, up to 2147483647: got -1',
   ],
   [
     'a time without a delay',
-    { faults: [{ frame: 1, direction: 'to-worker', do: 'lose', ms: 5 }] },
-    'faults[0].ms must be left out with do: "lose": got 5',
+    { faults: [{ frame: 1, direction: 'to-worker', do: 'lose', duration: 5 }] },
+    'faults[0].duration must be left out with do: "lose": got 5',
   ],
   [
     'a worker before the first',

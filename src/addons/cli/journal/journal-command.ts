@@ -87,11 +87,11 @@ function lineOf(value: unknown, task: unknown, textOf: (value: unknown) => Line)
 }
 
 async function summary(file: string): Promise<string[]> {
-  const { job, startedAt, lastAt, runs, done, failed, runTime, busyTime } = await readJournal(file).summary();
+  const { job, startedAt, updatedAt, runs, done, failed, runTime, busyTime } = await readJournal(file).summary();
   const time = (at: number): string => new Date(at).toLocaleString('sv');
   const lines = [
     `${number(done)} done, ${number(failed)} failed, in ${count(runs, { one: 'run', many: 'runs' })}`,
-    `began ${time(startedAt)}${lastAt === undefined ? '' : `, last outcome ${time(lastAt)}`}`,
+    `began ${time(startedAt)}${updatedAt === undefined ? '' : `, last outcome ${time(updatedAt)}`}`,
     `job: ${job}`,
   ];
   if (runTime) {

@@ -18,7 +18,7 @@ const FLAGS = {
 };
 
 const HELP = `rearguard queue add NAME [FILE…]  adds each line of FILE or of standard input
-rearguard queue status NAME       counts waiting, held and dead tasks
+rearguard queue status NAME       counts waiting, active and dead tasks
 rearguard queue dead NAME         prints the dead letters, one a line
 rearguard queue retry NAME        moves the dead letters back into the queue
 rearguard queue discard NAME      deletes the dead letters

@@ -34,8 +34,8 @@ const FLAGS = {
   'retry-failed': toggle(),
   force: toggle(),
   output: flag(asText),
-  id: flag(asText, 'FIELD', 'names a task in the journal (--repeated-ids error or skip)'),
-  'repeated-ids': flag(oneOf('error', 'skip')),
+  id: flag(asText, 'FIELD', 'names a task in the journal (--duplicate-ids error, skip)'),
+  'duplicate-ids': flag(oneOf('error', 'skip')),
   progress: flag(oneOf('auto', 'always', 'never'), 'WHEN', 'auto, always, never'),
   report: flag(asText, 'FILE', 'write a page about the run (--trace FILE: for Perfetto)'),
   trace: flag(asText),
@@ -168,11 +168,11 @@ function workerOf(given: Given<typeof FLAGS>, file: string | undefined): URL {
 }
 
 function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {
-  const { journal: file, resume = false, 'retry-failed': retryFailed = false, 'repeated-ids': repeatedIds } = given;
+  const { journal: file, resume = false, 'retry-failed': retryFailed = false, 'duplicate-ids': duplicateIds } = given;
   const job = given.id === undefined ? undefined : `--id ${given.id}`;
   if (file !== undefined)
-    return { file, resume: resume || retryFailed, retryFailed, repeatedIds, job, force: given.force };
-  const useless = (['resume', 'retry-failed', 'force', 'id', 'repeated-ids', 'output'] as const).find(
+    return { file, resume: resume || retryFailed, retryFailed, duplicateIds, job, force: given.force };
+  const useless = (['resume', 'retry-failed', 'force', 'id', 'duplicate-ids', 'output'] as const).find(
     (option) => given[option] !== undefined,
   );
   if (useless) throw new UsageError(`--${useless} needs --journal FILE`);

@@ -1,5 +1,5 @@
 import { filter, type Subscription, take } from 'rxjs';
-import { type Progress, showProgress, type Watched } from '../../monitor/terminal/show-progress.js';
+import { type Progress, showProgress, type Watchable } from '../../monitor/terminal/show-progress.js';
 import type { OutputFile } from './output-files.js';
 import { TextOutput, type WriteText, writerOf } from './text-output.js';
 
@@ -22,14 +22,14 @@ export class RunScreen {
     this.messages = new TextOutput(stderr, this.writer(stderr));
   }
 
-  watch(pool: Watched): void {
+  watch(pool: Watchable): void {
     if (!this.showsProgress) return;
     const { stdout, stderr } = process;
     this.progress = showProgress(pool, { screen: stdout.isTTY && stderr.isTTY ? stdout : stderr });
   }
 
   /** Explains the graceful shutdown when a signal starts it. */
-  announceInterrupt({ status$ }: Watched): Subscription {
+  announceInterrupt({ status$ }: Watchable): Subscription {
     const interrupted$ = status$.pipe(
       // A signal sets the exit code before it closes the pool.
       filter(({ closing }) => closing && process.exitCode !== undefined),

@@ -8,7 +8,7 @@ import { lastLine, logLine, type Scene } from './progress-lines.js';
 import { type ProgressScreen, surfaceOf } from './screen.js';
 
 /** What progress can be shown of: what `createPool` or `workerPool` returned. */
-export interface Watched {
+export interface Watchable {
   readonly status$: Observable<PoolStatus>;
 }
 
@@ -52,7 +52,7 @@ const LINES_MS = 5_000;
  * @example
  * {@includeCode ../../../../docs/snippets/guides/progress.ts}
  */
-export function showProgress(pool: Watched, options?: ProgressOptions): Progress {
+export function showProgress(pool: Watchable, options?: ProgressOptions): Progress {
   const { screen, unit, details, clear } = checkAll<Checked>(options, RULES);
   const surface = surfaceOf(screen, process.env);
   const colors = picocolors.createColors(surface.hasColors);

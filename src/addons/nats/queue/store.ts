@@ -108,7 +108,7 @@ export class QueueStore {
       const info = await unlessMissing(clients.jsm.consumers.info(stream, consumer));
       return {
         waiting: info?.num_pending ?? (await count(clients, stream, this.options.subject)),
-        held: info?.num_ack_pending ?? 0,
+        active: info?.num_ack_pending ?? 0,
         dead: await count(clients, this.dead.name, this.deadSubject),
       };
     });

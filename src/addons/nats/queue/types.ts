@@ -81,7 +81,7 @@ export interface QueueCounts {
   /** Not delivered yet. */
   readonly waiting: number;
   /** Delivered but not acknowledged, including those that were returned or wait for a retry. */
-  readonly held: number;
+  readonly active: number;
   /** Dead letters. */
   readonly dead: number;
 }

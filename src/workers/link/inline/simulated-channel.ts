@@ -35,7 +35,7 @@ export class SimulatedChannel {
     return {
       crash: hasFault('crash'),
       times: hasFault('lose') ? 0 : hasFault('duplicate') ? 2 : 1,
-      ms: own.reduce((sum, { ms = 0 }) => sum + ms, 0),
+      ms: own.reduce((sum, { duration = 0 }) => sum + duration, 0),
     };
   }
 

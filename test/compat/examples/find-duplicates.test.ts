@@ -23,7 +23,7 @@ const section = (stdout: string, title: string): string[] =>
     ?.trimEnd()
     .split('\n') ?? [];
 
-/** What was said beside the progress, which a slow machine gets to show even for a short census. */
+/** What was said beside the progress, which a slow machine gets to show even for a short scan. */
 const complaints = (stderr: string): string => stderr.replace(/^.* files?.*, .* read, .*\n/gm, '');
 
 /** A file and a folder whose paths are too long for the system, so that nobody can open them, not even root. */
@@ -44,7 +44,7 @@ function unreadable(folder: string): void {
   onTestFinished(() => void spawnSync('rm', ['-rf', folder]));
 }
 
-describe('census', () => {
+describe('find-duplicates', () => {
   test('lists duplicates, file types and members in aligned columns', async () => {
     const root = temporaryFolder();
     const prose = 'to be or not to be '.repeat(100);
@@ -68,7 +68,7 @@ describe('census', () => {
     const codePacked = 2 * gzipSync(code).length + gzipSync('console.log(1);\n').length;
     const emptyPacked = 2 * gzipSync('').length;
     const column = (text: string, width: number): string => text.padStart(width);
-    expect(stdout.split('\n')[0]).toBe(`Census of ${root}`);
+    expect(stdout.split('\n')[0]).toBe(`Scan of ${root}`);
     expect(stdout.split('\n')[1]).toMatch(/^8 files · 7\.7 kB · 5 folders · \d+\.\d s \([\d.]+ k?B\/s\)$/);
     expect(stdout.split('\n')[2]).toBe('2 symbolic links not followed or read');
     expect(section(stdout, 'Duplicates')).toEqual([
@@ -191,7 +191,7 @@ describe('census', () => {
     ['an option without its value', ['--workers'], "Option '-w, --workers <value>' argument missing"],
   ])('refuses %s in one line', async (_what, args, message) => {
     const { code, stdout, stderr } = await runExample(MAIN, ...args);
-    expect({ code, stdout, stderr }).toEqual({ code: 2, stdout: '', stderr: `census: ${message}\n` });
+    expect({ code, stdout, stderr }).toEqual({ code: 2, stdout: '', stderr: `find-duplicates: ${message}\n` });
   });
 
   test('explains itself', async () => {
@@ -206,11 +206,11 @@ describe('census', () => {
     write(root, 'a.txt', 'a');
     const pipe = '"$0" "$1" "$2" | head -n 1';
     const { stdout, stderr } = await start('sh', ['-c', pipe, process.execPath, join(ROOT, 'build', MAIN), root]).ended;
-    expect({ stdout, stderr: complaints(stderr) }).toEqual({ stdout: `Census of ${root}\n`, stderr: '' });
+    expect({ stdout, stderr: complaints(stderr) }).toEqual({ stdout: `Scan of ${root}\n`, stderr: '' });
   });
 });
 
-test('a killed census goes on where it was', async () => {
+test('a killed scan goes on where it was', async () => {
   const root = temporaryFolder();
   for (let i = 0; i < 30; i++) write(root, `${i}.txt`, 'as it was');
   const endless = join(root, 'endless.bin');
@@ -220,7 +220,10 @@ test('a killed census goes on where it was', async () => {
   await killed.until('stderr', /^\d+ of 31 files.*, ([2-9]|\d\d) compared/m);
   // A second one may not take its journal away.
   const second = await runExample(MAIN, root);
-  expect([second.code, second.stderr]).toEqual([1, expect.stringMatching(/^census: .* in use by another run/)]);
+  expect([second.code, second.stderr]).toEqual([
+    1,
+    expect.stringMatching(/^find-duplicates: .* in use by another run/),
+  ]);
   killed.signal('SIGKILL');
   await killed.ended;
 
@@ -245,7 +248,7 @@ test('a killed census goes on where it was', async () => {
 describe('while the second pool is far behind', () => {
   const COPIES = 3_000;
 
-  /** Starts a census whose hashes take 50 ms each, and waits until the first pool stands still. */
+  /** Starts a scan whose hashes take 50 ms each, and waits until the first pool stands still. */
   async function paused(root: string): Promise<Running> {
     for (let i = 0; i < COPIES; i++) write(root, `${i}.txt`, 'the same');
     const slow = `
@@ -257,10 +260,10 @@ describe('while the second pool is far behind', () => {
       };`;
     const home = temporaryFolder();
     write(home, 'slow.cjs', slow);
-    const census = start('node', ['--require', join(home, 'slow.cjs'), join(ROOT, 'build', MAIN), root, '-w', '1']);
+    const scan = start('node', ['--require', join(home, 'slow.cjs'), join(ROOT, 'build', MAIN), root, '-w', '1']);
     // Each file has 8 bytes, and "read" counts only those that the first pool has emitted.
-    await census.until('stderr', /^1,\d{3} files, .*, [2-7]\.\d kB read/m);
-    return census;
+    await scan.until('stderr', /^1,\d{3} files, .*, [2-7]\.\d kB read/m);
+    return scan;
   }
 
   test('a kill loses none of the files that wait between the pools', async () => {
@@ -281,9 +284,9 @@ describe('while the second pool is far behind', () => {
   });
 
   test('the counts add up after Ctrl-C', async () => {
-    const census = await paused(temporaryFolder());
-    census.signal('SIGINT');
-    const { code, stdout } = await census.ended;
+    const scan = await paused(temporaryFolder());
+    scan.signal('SIGINT');
+    const { code, stdout } = await scan.ended;
     expect(section(stdout, 'Task counts')).toEqual([
       'Task counts  add up',
       expect.stringMatching(/^ {2}gzip {2}pulled [\d,]+ = .*; [\d,]+ not passed on$/),
@@ -304,18 +307,18 @@ describe('Ctrl-C', () => {
   }
 
   test('stops all workers and prints the results so far', async () => {
-    const census = startExample(MAIN, endless(), '--workers', '2');
+    const scan = startExample(MAIN, endless(), '--workers', '2');
     // Small files that share a batch with the large one wait behind it, so not always all of them are done.
-    const [, seen] = await census.until(
+    const [, seen] = await scan.until(
       'stderr',
       /^([1-9]\d*) of 31 files \(\d+ %\), .*, \d+ B read, \d+ B\/s, \d+ compared, [\d.]+m?s\n/m,
     );
 
-    census.signal('SIGINT');
-    const { code, stdout, stderr } = await census.ended;
+    scan.signal('SIGINT');
+    const { code, stdout, stderr } = await scan.ended;
 
     const [, done] =
-      stdout.match(/^Interrupted census of .*\n(\d+) files? · \d+ B · 1 folder · .*\nStopped early: .*\n/) ?? [];
+      stdout.match(/^Interrupted scan of .*\n(\d+) files? · \d+ B · 1 folder · .*\nStopped early: .*\n/) ?? [];
     expect(Number(done)).toBeGreaterThanOrEqual(Number(seen));
     expect(section(stdout, 'File types').slice(2)).toEqual([expect.stringMatching(new RegExp(` ${done} .* \\.txt$`))]);
     const [title, , ...members] = section(stdout, 'Quorum');
