@@ -19,7 +19,6 @@ export {
   WorkerLostError,
 } from './base/errors/error-classes.js';
 export type { Serializer } from './base/serialization/serializer.js';
-export type { LogLine } from './base/types/log-line.js';
 export type { DeadLetter, FailedAttempt, Outcome } from './base/types/outcome.js';
 export type {
   CreatePoolOptions,

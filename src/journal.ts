@@ -15,6 +15,5 @@ export {
 } from './addons/journal/read-journal.js';
 export { RearguardError } from './base/errors/error-classes.js';
 export type { Journal } from './base/types/journal.js';
-export type { LogLine } from './base/types/log-line.js';
 export type { FailedAttempt } from './base/types/outcome.js';
 export type { Percentiles } from './base/types/pool-status.js';

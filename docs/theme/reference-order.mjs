@@ -65,23 +65,15 @@ export const OPTION_TOPICS = {
   Backpressure: ['maxQueue', 'queueCapacity', 'queueBytes', 'resultCapacity', 'resultBytes', 'overflow', 'onDropped'],
   Scheduling: ['priority', 'rate', 'key', 'perKey'],
   Messages: ['payload', 'transferList', 'batch', 'serializer', 'checkClones'],
-  'Threads and processes': ['isolation', 'name', 'logs', 'env', 'execArgv', 'cwd', 'resourceLimits'],
-  'Starting and stopping': [
-    'recycle',
-    'spareWorkers',
-    'startTimeout',
-    'idleTimeout',
-    'outageTimeout',
-    'stopTimeout',
-    'lingerTimeout',
-  ],
+  'Threads and processes': ['isolation', 'env', 'execArgv', 'resourceLimits'],
+  'Starting and stopping': ['recycle', 'spareWorkers', 'startTimeout', 'idleTimeout', 'stopTimeout'],
 };
 
 /** The sections of the page of a pool. */
 export const POOL_TOPICS = {
   'Run tasks': ['run', 'queue', 'call', 'map', 'solve', 'iterate', 'outcomes', 'transform'],
   Control: ['pause', 'resume', 'resize', 'setRate', 'broadcast'],
-  Watch: ['status$', 'quorum$', 'logs$', 'events', 'size', 'queued', 'utilization'],
+  Watch: ['status$', 'quorum$', 'events', 'size', 'queued', 'utilization'],
   Wait: ['ready', 'room', 'idle', 'completed', 'settled', '[asyncIterator]'],
   End: ['drain', 'close', 'terminate', '[asyncDispose]'],
 };

@@ -78,7 +78,7 @@ export function enqueue(
 }
 
 export function enqueueCall(state: DispatchState, stream: TaskStream, value: unknown, settings: CallSettings): void {
-  const { transferList, delay } = settings;
+  const { transferList } = settings;
   const wrapper = unwrapMove(value);
   const marked = wrapper?.list ?? movedArguments(value);
   const task = createTask(state, stream, wrapper ? wrapper.value : value, settings.marks);
@@ -91,8 +91,7 @@ export function enqueueCall(state: DispatchState, stream: TaskStream, value: unk
     stream.cancellable ??= new Map();
     stream.cancellable.set(task.index, new Set([task]));
   }
-  if (delay) park(state, task, 'delay', delay);
-  else stream.queue.push(task);
+  stream.queue.push(task);
 }
 
 export function enqueueChildren(
@@ -136,7 +135,6 @@ export function park(state: DispatchState, task: Task, reason: ParkReason, ms?: 
   const stream = state.touch(state.streamOf(task));
   const timer = ms === undefined ? undefined : state.timers.add(state.now + ms, () => unpark(state, task));
   stream.parked.set(task, { reason, timer });
-  if (reason === 'delay') stream.delayed++;
 }
 
 export function removeParked(state: DispatchState, stream: TaskStream, task: Task): ParkReason | undefined {
@@ -144,16 +142,13 @@ export function removeParked(state: DispatchState, stream: TaskStream, task: Tas
   stream.parked.delete(task);
   state.timers.cancel(parked?.timer);
   if (parked?.onRemoved) state.effects.push(parked.onRemoved);
-  if (parked?.reason === 'delay') stream.delayed--;
   return parked?.reason;
 }
 
 export function unpark(state: DispatchState, task: Task): void {
   const stream = state.touch(state.streamOf(task));
-  if (removeParked(state, stream, task) === 'delay') {
-    task.queuedAt = state.now;
-    stream.queue.push(task);
-  } else if (stream.lockedKeys?.has(task)) park(state, task, 'key');
+  removeParked(state, stream, task);
+  if (stream.lockedKeys?.has(task)) park(state, task, 'key');
   else stream.queue.putBack([task]);
 }
 

@@ -9,13 +9,12 @@ import type { StreamConfig, StreamHandlers, TaskCounters } from './types.js';
 
 /**
  * Why a task is neither queued nor in flight. It waits for:
- * - `delay`: the `delay` option of its call;
  * - `retry`: the time of its next attempt;
  * - `key`: the end of its abandoned attempt, which still holds its key;
  * - `worker`: a worker on which it has not failed;
  * - `signal`: a process signal that may have caused its final failure.
  */
-export type ParkReason = 'delay' | 'retry' | 'key' | 'worker' | 'signal';
+export type ParkReason = 'retry' | 'key' | 'worker' | 'signal';
 
 interface Parked {
   readonly reason: ParkReason;
@@ -55,8 +54,6 @@ export class TaskStream {
   readonly queue: TaskQueue;
   lastQueuedAt = 0;
   readonly parked: Map<Task, Parked> = new Map();
-  /** Number of tasks that are parked for their `delay`. Users see them as queued. */
-  delayed = 0;
   inFlight = 0;
   /** Number of unsettled tasks that transfer something. */
   transferring = 0;
@@ -119,11 +116,11 @@ export class TaskStream {
   }
 
   get queued(): number {
-    return this.queue.size + this.delayed;
+    return this.queue.size;
   }
 
   get waitingRetry(): number {
-    return this.parked.size - this.delayed;
+    return this.parked.size;
   }
 
   get taskBytes(): number {

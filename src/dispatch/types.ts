@@ -106,7 +106,6 @@ export interface CallSettings {
   readonly timeout: number | undefined;
   readonly maxCrashes: number | undefined;
   readonly transferList: TransferList | undefined;
-  readonly delay: number | undefined;
   /** `cancelCalls` may be called for it. */
   readonly cancellable: boolean;
 }

@@ -1,7 +1,6 @@
 import type { WorkerInit } from '../base/protocol/handshake.js';
 import type { LeaseBlock, RunningLease } from '../base/protocol/shared-lease-state.js';
 import type { SharedMemory } from '../base/protocol/shared-memory.js';
-import type { LogLine } from '../base/types/log-line.js';
 import type { Observer } from '../base/types/pool-observer.js';
 import type { ResourceLimits } from '../base/types/pool-options.js';
 import type { LeaseId, WorkerId } from '../base/types/task.js';
@@ -25,16 +24,12 @@ export interface ThreadOptions {
   readonly resourceLimits?: ResourceLimits | undefined;
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
   readonly execArgv?: readonly string[] | undefined;
-  /** Only for processes. */
-  readonly cwd?: string | undefined;
   /** The `workerData` of `node:worker_threads` in the worker. */
   readonly workerData?: unknown;
   /** Default: what the process has now. */
   readonly origin?: Origin | undefined;
   /** The worker that the thread is; undefined for the thread of a scheduler. */
   readonly worker?: WorkerId;
-  /** Takes what the thread prints. Default: it prints to the streams of the process. */
-  readonly logs?: WorkerLogs | undefined;
 }
 
 /** The signal that ended a process, and a phrase such as `was killed by SIGSEGV`. */
@@ -118,18 +113,6 @@ export interface LingeringThreads {
     holdsKeys: (worker: WorkerId) => boolean,
   ): void;
   endingOf(worker: WorkerId): ThreadEnding;
-}
-
-/** Takes what the workers of a pool print. */
-export interface WorkerLogs {
-  /** Connects this to its pool, before any thread starts. */
-  connect(lines$: { next(line: LogLine): void }, observers: { add(observer: Observer): void }): void;
-  /**
-   * Takes over what a worker prints to its streams, and returns the `hear` of its `RawThread`.
-   *
-   * @param streams - the ends of the streams of the worker that can be read here: the worker itself, or a child process
-   */
-  takeOver(worker: WorkerId, streams: object): RawThread['hear'];
 }
 
 /** Starts one worker process, which exchanges frames through pipes instead of threads.js. */

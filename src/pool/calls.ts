@@ -220,7 +220,7 @@ class CallStream implements StreamHandlers {
 
   add(value: unknown, call: Call): void {
     const { dispatcher, observers } = this.pool;
-    const { signal, key = NO_KEY, priority = 0, timeout, transferList, delay, maxCrashes, onProgress } = call.options;
+    const { signal, key = NO_KEY, priority = 0, timeout, transferList, maxCrashes, onProgress } = call.options;
     const index = this.nextIndex++;
     this.calls.set(index, call);
     this.owner.pending++;
@@ -233,7 +233,6 @@ class CallStream implements StreamHandlers {
         key !== NO_KEY || priority !== 0 ? { key, priority, timeout: undefined, transferList: undefined } : undefined,
       timeout: timeout ?? this.pool.options.taskDefaults?.timeout,
       transferList,
-      delay,
       maxCrashes,
       cancellable: (signal ?? onProgress ?? queueTimeout) !== undefined,
     });

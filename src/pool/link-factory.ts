@@ -7,7 +7,6 @@ import {
   carriers,
   lingeringThreads,
   noteOrigin,
-  openLogs,
   warn,
 } from '#platform';
 import { argumentsOf } from '../base/interop/plain-function-solver.js';
@@ -45,10 +44,8 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
   if (worker.kind === 'inline') {
     const { faults, links = inlineLinks } = worker;
     const module = { ...worker, solve: spread ? spreading(worker) : worker.solve };
-    const open = links({ ...linkConfig, module: module as never, faults, clock: clockOf(worker) });
-    return Object.assign(open, { logs: undefined });
+    return links({ ...linkConfig, module: module as never, faults, clock: clockOf(worker) });
   }
-  const logs = openLogs?.(options.logs);
   const lingering = lingeringThreads?.(options, wallClock);
   const open = threadLinks({
     ...linkConfig,
@@ -59,16 +56,15 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
     thread: {
       ...options,
       workerData: serializer ? undefined : workerData,
-      logs,
+      name: workerName(worker),
       origin: noteOrigin?.(options.isolation),
     },
     startTimeout,
     clock: fairClock,
     lingering,
     openCarrier: carriers?.(worker, options),
-    logs: options.logs,
   });
-  return Object.assign(open, { lingering, logs });
+  return Object.assign(open, { lingering });
 }
 
 /** @throws OptionError: the worker is what `exposeSolver` or the like has returned */
@@ -76,6 +72,14 @@ function spreading<T, R>({ solve, links, offer }: CheckedWorker<T, R> & { kind: 
   if (offer || !links)
     throw refusal('spread', true, 'left out, because the worker calls exposeSolver: write ([a, b]) => … there');
   return (task: unknown): unknown => Reflect.apply(solve, undefined, argumentsOf(task));
+}
+
+/** Returns the name of a pool's threads in debuggers and diagnostics: that of the worker file, if it is known. */
+export function workerName<T, R>(worker: CheckedWorker<T, R>): string {
+  if (worker.kind === 'external') return worker.name;
+  if (worker.kind !== 'url' || worker.url.protocol === 'data:') return 'rearguard';
+  const { pathname } = worker.url;
+  return pathname.slice(pathname.lastIndexOf('/') + 1);
 }
 
 /** Returns the clock of a pool with such workers. Without threads, it is one that can be virtual. */

@@ -1,17 +1,15 @@
 import { audit, first, Observable, Subject, share, startWith } from 'rxjs';
 import { registeredSerializer } from '#inline';
 import { captureContext, channels, timeSlicer } from '#platform';
-import { queueMicrotask } from '../base/interop/real-timers.js';
 import { cloneOption } from '../base/protocol/clone-option.js';
 import { serializerMisfit } from '../base/protocol/serializer-sample.js';
-import type { LogLine } from '../base/types/log-line.js';
 import type { Phase, PoolStatus } from '../base/types/pool-status.js';
 import { ObserverHub } from '../dispatch/observer-hub.js';
 import { wallClock } from '../platform/clocks.js';
 import { eventLoopOf } from '../platform/event-loop.js';
 import { Members } from '../quorum/members.js';
 import type { ReadyFrame } from '../workers/pool-worker.js';
-import { cloneRulesOf } from './link-factory.js';
+import { cloneRulesOf, workerName } from './link-factory.js';
 import { TaskDurations, ThroughputMeter } from './metrics.js';
 import { type Limit, solverNameError } from './options/check-options.js';
 import type { PoolConfig, PoolContext, PoolParts } from './pool-types.js';
@@ -27,7 +25,6 @@ export class PoolEngine {
   readonly shutdown: Shutdown;
   readonly waiting: WaitingForWorkers;
   readonly changed$: Subject<void> = new Subject();
-  readonly logs$: Subject<LogLine> = new Subject();
   /** Emits each phase once the components have acted on it, for example after a failure has cancelled the tasks. */
   readonly phase$: Observable<Phase>;
   /** Emits and completes when no stream is open, no call is pending and no worker holds a task. */
@@ -56,11 +53,8 @@ export class PoolEngine {
     this.phase$ = this.shutdown.phase$.pipe(audit(() => this.changed$));
 
     const { observers, workers, dispatcher } = this.parts;
-    if (channels) observers.add(channels(options.name, captureContext()));
+    if (channels) observers.add(channels(workerName(config.worker), captureContext()));
     this.phase$.subscribe((phase) => observers.phase(phase));
-    links.logs?.connect(this.logs$, observers);
-    // The last worker may still report an unfinished line in this turn.
-    this.shutdown.stopped$.subscribe(() => queueMicrotask(() => this.logs$.complete()));
     links.lingering?.connect(context, workers, (id) => dispatcher.holdsKeys(id));
 
     connectWorkers(this.parts, this.shutdown, (frame) => this.checkWorker(frame));

@@ -7,11 +7,12 @@ import type { Members } from '../quorum/members.js';
 import type { OpenLink } from '../workers/link/link.js';
 import type { Supervisor } from '../workers/supervisor.js';
 import type { Calls } from './calls.js';
-import type { CheckedPoolOptions } from './options/check-options.js';
+import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
 import type { OpenStreams } from './streams/active-streams.js';
 import type { Ending } from './streams/stream.js';
 
 export interface PoolConfig {
+  readonly worker: CheckedWorker;
   readonly options: CheckedPoolOptions;
   readonly clock: SchedulerLike;
   readonly links: OpenLink;

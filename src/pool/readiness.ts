@@ -21,6 +21,9 @@ import { noWorkersError } from './worker-events.js';
  */
 const REJECT_MS = 250;
 
+/** How long streams and `waitUntilReady()` wait during an outage. */
+const OUTAGE_MS = 5_000;
+
 type Failure = { readonly error: unknown };
 
 /** Settles `pool.waitUntilReady()`, and fails the calls and streams that are waiting while no worker can be started. */
@@ -77,7 +80,7 @@ export class WaitingForWorkers {
   private failWaiting({ loss, since }: Outage): void {
     const { pool } = this;
     const error = noWorkersError(loss);
-    if (pool.clock.now() - since >= pool.options.outageTimeout) {
+    if (pool.clock.now() - since >= OUTAGE_MS) {
       this.timedOut$.next({ error });
       if (!pool.dispatcher.isPaused) pool.streams.cancelWaiting(error);
     }

@@ -139,7 +139,13 @@ export class SharedRun {
     active$.next([...active$.value, opened$]);
     run.next(output);
 
-    const pool = new PoolEngine({ options, links, clock: clockOf(options.worker), isOneOff: true });
+    const pool = new PoolEngine({
+      worker: options.worker,
+      options,
+      links,
+      clock: clockOf(options.worker),
+      isOneOff: true,
+    });
     const { shutdown } = pool;
     if (this.paused$.value) pool.setPaused(true);
     this.pool$.next(pool);

@@ -148,7 +148,7 @@ export class TaskRunner {
   /** Raises the credit of a task that gives several results. */
   allow(lease: LeaseId, until: number): void {
     const task = this.find(lease);
-    if (task) this.inTask(task, () => this.emitters.get(task)?.allow(until));
+    if (task) this.emitters.get(task)?.allow(until);
   }
 
   private get runningTasks(): RunningTask[] {
@@ -164,15 +164,8 @@ export class TaskRunner {
   }
 
   private abortTask(task: RunningTask, reason: unknown): void {
-    this.inTask(task, () => {
-      task.abort(reason);
-      this.emitters.get(task)?.abort(reason);
-    });
-  }
-
-  private inTask(task: RunningTask, work: () => void): void {
-    if (this.env.inTask) this.env.inTask(task, work);
-    else work();
+    task.abort(reason);
+    this.emitters.get(task)?.abort(reason);
   }
 
   private giveBackAll(): void {
@@ -312,15 +305,13 @@ export class TaskRunner {
 
   private stream(task: RunningTask, source: object, kind: SourceKind): number {
     if (this.isForeign) this.env.post({ type: 'emits', lease: task.lease });
-    this.inTask(task, () => {
-      try {
-        const emitter = createEmitter(task, source, kind);
-        this.emitters.set(task, emitter);
-        emitter.start();
-      } catch (error) {
-        this.worker.finish(task, { error });
-      }
-    });
+    try {
+      const emitter = createEmitter(task, source, kind);
+      this.emitters.set(task, emitter);
+      emitter.start();
+    } catch (error) {
+      this.worker.finish(task, { error });
+    }
     return this.env.now();
   }
 

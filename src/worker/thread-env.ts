@@ -1,6 +1,5 @@
 import type { MemoryUse, UpFrame } from '../base/protocol/worker-frames.js';
 import type { PackedMessage } from '../base/serialization/value-format.js';
-import type { TaskContext } from '../base/types/solver.js';
 import type { TransferList } from '../base/types/transfer-list.js';
 import type { MicrotaskGate } from './microtask-gate.js';
 
@@ -12,8 +11,6 @@ export interface ThreadEnv {
   readonly gate?: MicrotaskGate | undefined;
   /** Where `now()` began, in ms of a clock that all threads share. */
   readonly clockOrigin: number;
-  /** Runs code of a task outside of the call of its solver, so that what it prints is known to be of that task. Default: just runs it. */
-  readonly inTask?: ((task: TaskContext, work: () => void) => void) | undefined;
   /** Milliseconds, with fractions. */
   now(): number;
   /** What this worker uses; undefined if the platform does not report it. */

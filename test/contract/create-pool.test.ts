@@ -73,11 +73,10 @@ describeContract((hire) => {
     expect([crew.all('start'), crew.peak()]).toEqual([range(10), 1]);
   });
 
-  it('starts calls by their priority, and not before their delay', async () => {
+  it('starts calls by their priority', async () => {
     const crew = hire();
     const pool = crew.open();
     pool.pause();
-    pool.run({ n: 9 }, { delay: 3_600_000, priority: 900 }).catch(() => undefined);
     const calls = jobs(3).map((job) => pool.run(job, { priority: job.n * 100 }));
     pool.resume();
     await Promise.all(calls);

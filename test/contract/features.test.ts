@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Readable } from 'node:stream';
 import { fromDemand, fromThread, OptionError, type Scheduler, WorkerLostError } from 'rearguard';
-import { firstValueFrom, from, mergeMap, take } from 'rxjs';
+import { from, mergeMap, take } from 'rxjs';
 import { expect, it } from 'vitest';
 import { describeContract, type Job } from '../support/contract/constructors.js';
 import { jobs, range, sorted } from '../support/contract/jobs.js';
@@ -181,14 +181,6 @@ describeContract((hire) => {
     });
     await pool$.forEach((result) => void seen.push(result));
     expect(seen).toEqual(['half of 7', 7]);
-  });
-
-  it('captures what a task prints', async () => {
-    const pool$ = hire({ logs: 'capture' }).mission(jobs(1, { print: 'hello', answer: 'context' }), {
-      logs: 'capture',
-    });
-    const [line, [context]] = await Promise.all([firstValueFrom(pool$.logs$), all(pool$)]);
-    expect(line).toMatchObject({ text: 'hello', taskId: (context as { taskId: number }).taskId });
   });
 
   it('recycles workers without losing a task', async () => {

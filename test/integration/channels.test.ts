@@ -25,11 +25,11 @@ function told(name: string): Message[] {
 it('tell of the start and the end of every task, with its running time', async () => {
   const starts = told('task:start');
   const ends = told('task:end');
-  await mission(echoes(50), { name: 'echo' });
+  await mission(echoes(50));
   expect(starts.map(({ index }) => index).sort((a, b) => Number(a) - Number(b))).toEqual([...Array(50).keys()]);
   expect(ends).toHaveLength(50);
   for (const message of [...starts, ...ends]) {
-    expect(message).toMatchObject({ pool: 'echo', attempt: 1, task: { do: 'echo', value: message.index } });
+    expect(message).toMatchObject({ pool: 'any.worker.mjs', attempt: 1, task: { do: 'echo', value: message.index } });
     expect(message.workerId).toBeGreaterThan(0);
   }
   for (const { waitTime } of starts) expect(waitTime).toBeGreaterThanOrEqual(0);
@@ -73,7 +73,7 @@ it('tell of workers that come, are lost, and stop, and of the phases of the pool
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
   await closed(pool);
   expect(ready.map(({ workerId }) => workerId)).toEqual([1, 2]);
-  expect(lost).toMatchObject([{ pool: 'rearguard', workerId: 1, reason: 'exited with code 3', exitCode: 3 }]);
+  expect(lost).toMatchObject([{ pool: 'any.worker.mjs', workerId: 1, reason: 'exited with code 3', exitCode: 3 }]);
   expect(stopped.map(({ workerId }) => workerId)).toEqual([2]);
   expect(phases.map(({ phase }) => phase)).toEqual(['running', 'draining', 'stopped']);
 });

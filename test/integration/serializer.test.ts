@@ -43,7 +43,7 @@ const json: Serializer = { encode: JSON.stringify, decode: JSON.parse };
 describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (place) => {
   let pool: Pool<Echo, unknown>;
   beforeAll(() => {
-    const options = { size: 1, serializer, workerData: order(1), logs: 'capture' } as const;
+    const options = { size: 1, serializer, workerData: order(1) } as const;
     pool = place === 'inline' ? createPool(inlineEcho(), options) : createPool(file, { ...options, isolation: place });
   });
   afterAll(async () => {

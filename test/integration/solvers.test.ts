@@ -14,7 +14,7 @@ expectNothingLeftBehind();
 const named = fixture('named.worker.mjs');
 
 describe.each(['thread', 'process'] as const)('in a %s', (isolation) => {
-  const options = { isolation, size: 1, logs: 'capture' } as const;
+  const options = { isolation, size: 1 } as const;
 
   it('a task reaches its solver, also after a lost worker', async () => {
     const pool = createPool<number, number>(named, options);

@@ -39,14 +39,14 @@ async function run(flags: string[], home: string, moves: object, pools: object[]
 
 const twice = (seen: object): object[] => [seen, seen];
 
-it('with relative paths in flags, with cwd, and after chdir', async () => {
+it('with relative paths in flags, and after chdir', async () => {
   const { home, away } = project();
   const flags = ['--env-file=.env', '--max-old-space-size=500', '--import', './a.mjs', '-r', './b.cjs'];
-  const given = { isolation: 'process', cwd: '../away', execArgv: ['--import=./given.mjs', '--import=./a.mjs'] };
+  const given = { isolation: 'process', execArgv: ['--import=../away/given.mjs', '--import=./a.mjs'] };
   expect(await run(flags, home, { away }, [{}, { isolation: 'process' }, given])).toEqual([
     twice({ loaded: 'a,b,c', colour: 'green', cwd: away }),
     twice({ loaded: 'a,b,c', colour: 'green', cwd: home }),
-    twice({ loaded: 'a,c,given', colour: 'green', cwd: away }),
+    twice({ loaded: 'a,c,given', colour: 'green', cwd: home }),
   ]);
 });
 

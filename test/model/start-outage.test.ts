@@ -106,16 +106,16 @@ describe('when workers fail to start', () => {
     expect(await settle('the loop ends', [loop(100)])).toMatchObject([{ value: 2 }]);
   });
 
-  it('a call with a delay, or in a paused pool, waits on', async () => {
+  it('a call in a paused pool waits on', async () => {
     const db = database(false);
     const [pool, paused] = [open(db), open(db)];
     paused.pause();
-    const calls = [pool.run(1, { delay: 20_000 }), paused.run(2), solveAll(paused, [3])];
+    const calls = [paused.run(2), solveAll(paused, [3])];
     await settle<unknown>('another call', [pool.run(0), paused.waitUntilReady()]);
     db.isUp = true;
     await pass(10_000);
     paused.resume();
-    expect(await settle<unknown>('the calls', calls)).toMatchObject([{ value: 2 }, { value: 4 }, { value: [6] }]);
+    expect(await settle<unknown>('the calls', calls)).toMatchObject([{ value: 4 }, { value: [6] }]);
   });
 
   it('a short crew is ready, warns again for each outage, and becomes whole', async () => {
@@ -195,11 +195,11 @@ describe('when workers fail to start', () => {
     'close waits neither for the backoff nor for a probe, and settles ready: probe hangs %s',
     async (hangs) => {
       const db = database(false);
-      const pool = open(db, { outageTimeout: Number.POSITIVE_INFINITY });
+      const pool = open(db);
       const ready = pool.waitUntilReady();
-      await pass(20_000);
+      await pass(1_000);
       db.hangs = hangs;
-      await pass(5_000);
+      await pass(3_500);
       void pool.close();
       await pass(10);
       expect(latest(pool.status$).phase).toBe('stopped');

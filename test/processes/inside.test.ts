@@ -1,8 +1,7 @@
 // What a worker process starts itself, and what reaches it from outside.
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { createPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
@@ -38,19 +37,6 @@ it('finishes its tasks when a signal reaches all processes of the terminal', asy
   });
   expect(await once(program, 'close')).toEqual([130, null]);
   expect(printed).toBe('begun\ndone\n');
-});
-
-it('does not keep the process of the pool alive with what it has left behind', async () => {
-  const program = `
-    import { createPool } from 'rearguard';
-    const pool = createPool(new URL(process.argv[1]), { size: 1, isolation: 'process', logs: 'capture' });
-    await pool.run({ do: 'leave' });
-    await pool.close();
-    const endsAt = performance.now();
-    process.on('exit', () => console.log(performance.now() - endsAt < 10_000 ? 'at once' : 'late'));`;
-  const args = ['--input-type=module', '-e', program, fixture('starts-others.worker.mjs').href];
-  const { stdout } = await promisify(execFile)(process.execPath, args);
-  expect(stdout).toBe('at once\n');
 });
 
 it('is ended when it does not give up one of many tiny tasks, and the next task runs', async () => {

@@ -2,18 +2,17 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { createPool, type OptionError, workerPool } from 'rearguard';
+import { createPool, type OptionError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, closed, echoes, fixture, open, report } from '../support/pools.js';
+import { anyWorker, closed, fixture, open } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
-it('a worker process has its own working directory, environment and flags', async () => {
-  const cwd = tmpdir();
-  const pool = open({ size: 1, cwd, env: { COLOUR: 'green' }, execArgv: ['--stack-trace-limit=3'] });
+it('a worker process has its own environment and flags', async () => {
+  const pool = open({ size: 1, env: { COLOUR: 'green' }, execArgv: ['--stack-trace-limit=3'] });
   const there = await pool.run({ do: 'surroundings' });
-  expect(there).toMatchObject({ cwd, env: 'green' });
+  expect(there).toMatchObject({ env: 'green' });
   expect(there).toMatchObject({ flags: expect.arrayContaining(['--stack-trace-limit=3']) });
   expect(there).not.toMatchObject({ pid: process.pid });
   await closed(pool);
@@ -25,19 +24,6 @@ it('is replaced when it uses more memory than recycle.maxRssMb', async () => {
   let next = first;
   while (next.pid === first.pid) next = (await pool.run({ do: 'surroundings' })) as { pid: number };
   expect(await closed(pool)).toMatchObject({ lostWorkers: 0 });
-});
-
-it('reports that it cannot start, with the reason', async () => {
-  const { failure } = await report(
-    workerPool({
-      worker: anyWorker,
-      scheduler: echoes(1),
-      size: 1,
-      isolation: 'process',
-      cwd: '/no/such/folder',
-    }) as never,
-  );
-  expect(failure?.error).toMatchObject({ name: 'SpawnError', message: expect.stringContaining('/no/such/folder') });
 });
 
 it('reports that it cannot start because too many files are open', () => {
@@ -56,7 +42,6 @@ const refused = (options: object, worker: unknown = anyWorker): OptionError => {
 };
 
 it.each([
-  [{ cwd: '.', isolation: 'thread' }, 'cwd', /needs isolation: 'process'/],
   [{ recycle: { maxRssMb: 100 }, isolation: 'thread' }, 'recycle.maxRssMb', /needs isolation: 'process'/],
   [{ env: { UV_THREADPOOL_SIZE: '32' }, isolation: 'thread' }, 'env.UV_THREADPOOL_SIZE', /share one thread pool/],
   [{ isolation: 'fork' }, 'isolation', /must be one of thread, process: got "fork"/],

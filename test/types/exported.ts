@@ -14,7 +14,7 @@ export const pool = createPool(worker);
 export const plainPool = createPool(plain, { spread: true });
 export const namedPool = createPool(exposeSolvers({ twice: (n: number) => 2 * n }));
 export const inline = inlineWorker((n: number) => n);
-export const { call, status$, quorum$, logs$ } = namedPool;
+export const { call, status$, quorum$ } = namedPool;
 export const scheduler = fromThread(tasks, { upTo: 3 });
 export const demanded = fromDemand((demand$) => demand$);
 export const sums$ = workerPool({ scheduler, worker, processResult: (sum) => ({ sum }) });

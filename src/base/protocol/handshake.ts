@@ -1,5 +1,4 @@
 import type { CloneRules } from '../serialization/value-format.js';
-import type { PoolOptions } from '../types/pool-options.js';
 import type { WorkerId } from '../types/task.js';
 import type { LeaseBlock, LeaseFile } from './shared-lease-state.js';
 import type { Sample } from './worker-frames.js';
@@ -32,8 +31,6 @@ export interface WorkerInit extends CloneRules {
   readonly spread?: boolean | undefined;
   /** See `Recycle.onErrors`. */
   readonly recycleOn?: readonly (string | number)[] | undefined;
-  /** What happens to the text that the worker prints. Only in Node. */
-  readonly logs?: PoolOptions['logs'];
 }
 
 /** Code of the error that a worker dies of if it gets a message that it cannot read. */

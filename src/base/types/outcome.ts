@@ -1,5 +1,4 @@
 import type { TaskError, TaskTimeoutError, WorkerLostError } from '../errors/error-classes.js';
-import type { LogLine } from './log-line.js';
 
 // No interface, so that the declarations of a user's code can spell it out.
 /** Facts about a settled task. */
@@ -35,10 +34,6 @@ export interface FailedAttempt {
   readonly workerId: number;
   /** Running time in milliseconds. If the worker was lost, the time since the task was handed to it. */
   readonly runTime: number;
-  /**
-   * The last lines that this attempt printed, at most 20. Undefined without the option `logs: 'capture'`.
-   */
-  readonly logs?: readonly LogLine[] | undefined;
 }
 
 /** A task that failed for good, with its error and the history of its attempts. */

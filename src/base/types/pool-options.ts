@@ -238,37 +238,25 @@ export interface PoolOptions {
    * Milliseconds that a worker may take to start and run `setup`, above 0. After that it has failed, and another worker
    * is tried. Default 30,000. It does not apply while Node is open for a debugger, unless `NODE_ENV` is `production`.
    * If Node's thread pool is too busy to load the file, the worker gets this time again, up to ten times in all.
+   *
+   * After three failures in a row, the pool warns and starts one worker at a time, with exponential backoff from 0.1 s to
+   * 5 s. While no worker can be started, `run()` rejects with a `SpawnError` within 250 ms. Waiting streams and
+   * `waitUntilReady()` fail after 5 s. The pool stays open, and recovers when a worker starts.
+   *
+   * A pool fails permanently only if no worker has been ready yet and the worker file cannot be loaded or, in
+   * `workerPool`, `setup` fails.
    */
   readonly startTimeout?: number | undefined;
   /**
    * Milliseconds that a worker may take to abort its tasks and run `teardown` once it was told to stop, above 0. After
    * that it is terminated. A stream that ends early waits as long for its scheduler and for the functions that take its outcomes. Default 5,000.
+   *
+   * In Node, terminating a thread during a call to a native add-on can abort the process. Such a thread is replaced at
+   * once, but terminated only after 30 s, or after `stopTimeout` if that is longer.
    */
   readonly stopTimeout?: number | undefined;
-  /**
-   * Milliseconds that a worker may go on with a native call after the pool has given it up, from 0. Ending a thread in
-   * the middle of such a call aborts the whole process with many native add-ons. So the pool replaces the worker at
-   * once, sends it nothing more, ignores what it says, and lets it end by itself. After this time it is terminated. `0`
-   * terminates it without waiting. Only for threads in Node. Default 30,000.
-   */
-  readonly lingerTimeout?: number | undefined;
   /** Milliseconds that a worker above `size.min` may be idle, above 0, or `Infinity`. After that it stops. Default 10,000. */
   readonly idleTimeout?: number | undefined;
-  /**
-   * Milliseconds that an outage may last before it ends the streams whose tasks wait, and `pool.waitUntilReady()`, with a
-   * `SpawnError`: above 0, or `Infinity`. It is checked four times a second. Default 5,000.
-   *
-   * A worker that fails by itself, in `setup` or while it is idle, is replaced. After three failures in a row, the pool
-   * warns and tries one worker at a time, after waits that double from 0.1 s to 5 s, less a jitter of up to half. When
-   * one is ready, the others start too. Failures expire with an answer, or after an idle second.
-   *
-   * An outage is a time in which this has happened to all workers. `run()` calls then reject within a quarter of a
-   * second, with a `SpawnError` that has the cause. The pool stays open and heals by itself.
-   *
-   * Only before any worker has been ready does a pool give up for good: if the worker file cannot be loaded, and in
-   * `workerPool` also if `setup` fails.
-   */
-  readonly outageTimeout?: number | undefined;
   /**
    * Milliseconds that a solver has to stop an aborted task, from 0. After that its worker is terminated and replaced.
    *
@@ -302,32 +290,12 @@ export interface PoolOptions {
    * Node only: Bun and Deno refuse them with an `OptionError`. Default: the options of the process. If the process has
    * the flag `--permission`, they must repeat it, with all its `--allow-…` flags.
    *
-   * A relative path, here or in `NODE_OPTIONS`, is looked for in `cwd`, then in the folder in which the pool was opened. One
+   * A relative path, here or in `NODE_OPTIONS`, is looked for in the folder in which the pool was opened. One
    * that is inherited from the process starts where the process did, even after `process.chdir()`.
    *
    * TypeScript workers need no flags if the program itself runs from TypeScript. Otherwise, use `['--import', 'tsx']`.
    */
   readonly execArgv?: readonly string[] | undefined;
-  /**
-   * Working directory of the workers: a path, absolute or relative to that of the process. Only with `isolation:
-   * 'process'`, because threads share it. Default: that of the process when the pool was opened.
-   */
-  readonly cwd?: string | undefined;
-  /**
-   * What happens to the text that workers print, with `console` or to `process.stdout` and `process.stderr`:
-   * - `inherit`: it appears where the process prints. What a task has printed is written before its result or error is
-   *   delivered. A worker that prints faster than the output is read is blocked until there is room.
-   * - `capture`: it does not. `logs$` emits it line by line, with the task that printed it, and the last 20 lines of each
-   *   failed attempt are in `DeadLetter.history`, even if the attempt has killed its worker.
-   * - `ignore`: it is dropped.
-   *
-   * Native code, child processes and loggers that write to the files 1 and 2 themselves, such as pino, go past this if
-   * the workers are threads. If they are processes, such lines are captured without their task.
-   *
-   * Node and Bun only: Deno refuses `capture` and `ignore` with an `OptionError`, and browsers ignore them. A solver that
-   * runs on your own thread prints as usual. Default `inherit`.
-   */
-  readonly logs?: 'inherit' | 'capture' | 'ignore' | undefined;
   /**
    * Whether each task is an array of arguments, as in `[2, 3]` for `add(a, b)`. It is for functions that get no context:
    * those of a plain module or of `expose`, and one that runs on this thread. A task that is no array fails with a
@@ -335,8 +303,6 @@ export interface PoolOptions {
    * `exposeSolver` refuses the option. Default `false`: the task is the only argument.
    */
   readonly spread?: boolean | undefined;
-  /** Name of the worker threads, shown by debuggers. Default `rearguard`. */
-  readonly name?: string | undefined;
   /**
    * Data for every worker: any value that can be cloned. It is copied when the pool is created. Default: none.
    *
@@ -724,14 +690,6 @@ export interface TaskOptions<T = unknown> {
    * second of waiting, as with `SolveOptions.priority`. Calls with the same `key` keep their order. Default 0.
    */
   readonly priority?: number | undefined;
-  /**
-   * Milliseconds before the task may start, from 0. Meanwhile it counts as queued and against `maxQueue`, and `close`
-   * waits for it. Its `key` and `priority` apply once the delay is over. Default 0.
-   *
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/urgent-and-later.ts}
-   */
-  readonly delay?: number | undefined;
   /**
    * Milliseconds from the call within which the task should start, above 0. If it is in the queue after that, it is
    * dropped, and `run` rejects with a `DOMException` named `TimeoutError`. Running tasks and retries are not affected.

@@ -71,7 +71,7 @@ export interface PoolStatus {
   readonly dropped: number;
   /** Number of workers that stopped unexpectedly or were terminated because of a task. */
   readonly lostWorkers: number;
-  /** Number of workers that the pool has given up and that still run a native call: see `PoolOptions.lingerTimeout`. */
+  /** Number of workers that the pool has given up and that still run a native call: see `PoolOptions.stopTimeout`. */
   readonly lingering: number;
   /**
    * Expected number of tasks in total, including the child tasks found so far. For each stream, this is the number of

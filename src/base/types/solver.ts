@@ -87,7 +87,7 @@ export type Solve<T, R> = (task: T, context: TaskContext<T>) => SolverResult<R>;
 export interface SolverHooks {
   /**
    * Called once before the first task, with a copy of the pool's `workerData`. May be async. If it fails or takes longer
-   * than `startTimeout`, another worker is tried. For what follows, see `PoolOptions.outageTimeout`. Default: none.
+   * than `startTimeout`, another worker is tried. For what follows, see `PoolOptions.startTimeout`. Default: none.
    */
   setup?(data: unknown): unknown;
   /**

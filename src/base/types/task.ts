@@ -55,8 +55,8 @@ export interface Task extends KeyAndPriority {
   transferList: TransferList | undefined;
   /** A copy of what the `payload` option has returned for the current attempt. */
   payload: { readonly value: unknown } | undefined;
-  /** When the task was pulled or enqueued, or its delay was over, in ms of the pool's clock. */
-  queuedAt: number;
+  /** When the task was pulled or enqueued, in ms of the pool's clock. */
+  readonly queuedAt: number;
   /** When the current attempt was handed to a worker, in ms of the pool's clock. */
   leasedAt: number;
   /** The worker that had the task last, and the lease there. The task may have come back since. -1: none yet. */

@@ -8,7 +8,6 @@ import type { debugging as debuggingInNode } from '../node/inspector/debugging.j
 import type { warnOfLowerLimit as warnOfLowerLimitInNode } from '../node/inspector/heap-limit.js';
 import type { lingeringThreads as lingeringThreadsInNode } from '../node/lingering-threads.js';
 import type { loadedSerializers as loadedSerializersInNode } from '../node/loader/threads-js-serializers.js';
-import type { openLogs as openLogsInNode } from '../node/logs/worker-logs.js';
 import type { drainOn as drainOnInNode } from '../node/signals/drain-on-signal.js';
 import type { startDeadline as startDeadlineInNode } from '../node/start/start-deadline.js';
 import type { noteOrigin as noteOriginInNode } from '../node/start/worker-environment.js';
@@ -91,9 +90,6 @@ export const copyLargeBuffers = (_frame: unknown): undefined => undefined;
 
 /** Browsers run no native calls in workers, so a worker can always be ended by force. */
 export const lingeringThreads: typeof lingeringThreadsInNode | undefined = undefined;
-
-/** What workers print appears in the console of the browser. */
-export const openLogs: typeof openLogsInNode | undefined = undefined;
 
 /** A page cannot look up its modules. */
 export const loadedSerializers: typeof loadedSerializersInNode | undefined = undefined;

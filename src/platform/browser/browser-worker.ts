@@ -3,7 +3,7 @@ import { expose as exposeModule, registerSerializer, Transfer } from 'threads/wo
 import { encodeError } from '../../base/protocol/encode-error.js';
 import { unreadableFrame } from '../../base/protocol/handshake.js';
 import type { MemoryUse } from '../../base/protocol/worker-frames.js';
-import type { captureOutput as captureOutputInNode } from '../node/logs/capture-output.js';
+import type { forwardOutput as forwardOutputInNode } from '../node/thread-output.js';
 import type { Control, StopWork } from '../platform-types.js';
 import { acceptStart } from '../start-handshake.js';
 import { isPoolHello, type Notice } from '../thread-notices.js';
@@ -55,7 +55,7 @@ export const memory = (): MemoryUse | undefined => undefined;
 export const heapLimitMb = (): number | undefined => undefined;
 
 /** What this worker prints appears in the console of the browser. */
-export const captureOutput: typeof captureOutputInNode | undefined = undefined;
+export const forwardOutput: typeof forwardOutputInNode | undefined = undefined;
 
 const queued: (() => void)[] = [];
 let wakePort: BrowserPort | undefined;

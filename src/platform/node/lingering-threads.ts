@@ -4,7 +4,7 @@ import type { LingeringThreads, ThreadEnding } from '../platform-types.js';
 import { warnOnce } from './process-warnings.js';
 
 export interface LingeringConfig {
-  /** Milliseconds that a thread may linger. Then it is ended by force. 0: none lingers. */
+  /** Milliseconds that a thread may linger. Then it is ended by force. */
   readonly timeout: number;
   /** Number of threads that may linger at the same time. */
   readonly max: number;
@@ -13,17 +13,20 @@ export interface LingeringConfig {
 
 interface PoolOfThreads {
   readonly isolation: 'thread' | 'process';
-  readonly lingerTimeout: number;
+  readonly stopTimeout: number;
   readonly size: { readonly max: number };
 }
 
+/** Terminating a thread during a native call can abort the process, so the call gets at least this long to return. */
+const MIN_LINGER_MS = 30_000;
+
 /** Creates the lingering threads of a pool with these options. Undefined for processes, which can be ended at any time. */
 export function lingeringThreads(
-  { isolation, lingerTimeout: timeout, size }: PoolOfThreads,
+  { isolation, stopTimeout, size }: PoolOfThreads,
   clock: SchedulerLike,
 ): LingeringThreads | undefined {
   if (isolation === 'process') return undefined;
-  return new NodeLingeringThreads({ timeout, max: size.max, clock });
+  return new NodeLingeringThreads({ timeout: Math.max(MIN_LINGER_MS, stopTimeout), max: size.max, clock });
 }
 
 /** Milliseconds in which a thread that is ended by force is gone, if no native call holds it up. Also the time between two looks for room. */
@@ -62,11 +65,11 @@ export class NodeLingeringThreads implements LingeringThreads {
       begin: (thread, letGo) => {
         const { timeout, clock } = this.config;
         const force = (): void => void thread.terminate();
-        if (timeout === 0 || !isInNativeCall) force();
-        if (timeout === 0 || timers) return;
+        if (!isInNativeCall) force();
+        if (timers) return;
         const own = clock.schedule(force, timeout);
         timers = own;
-        own.add(clock.schedule(() => warnOnce('REARGUARD_LINGERING', () => stillRuns(worker)), WARN_MS));
+        own.add(clock.schedule(() => warnOnce('REARGUARD_LINGERING', () => stillRuns(worker, timeout)), WARN_MS));
         const release = (): void => {
           if (!this.mayLetGo(worker)) return void own.add(clock.schedule(release, FORCE_MS));
           this.lingering.add(worker);
@@ -85,5 +88,5 @@ export class NodeLingeringThreads implements LingeringThreads {
   }
 }
 
-const stillRuns = (worker: WorkerId): string =>
-  `worker ${worker} was told to end, but a native call still runs in it. It ends when the call returns. After lingerTimeout it is ended by force, which can abort the process`;
+const stillRuns = (worker: WorkerId, timeout: number): string =>
+  `worker ${worker} was told to end, but a native call still runs in it. It ends when the call returns. After ${timeout} ms it is terminated, which can abort the process. To wait longer, raise stopTimeout above that`;

@@ -40,7 +40,6 @@ export { debugging, isDevelopment } from './inspector/debugging.js';
 export { warnOfLowerLimit } from './inspector/heap-limit.js';
 export { lingeringThreads } from './lingering-threads.js';
 export { loadedSerializers } from './loader/threads-js-serializers.js';
-export { openLogs } from './logs/worker-logs.js';
 export { warn, warnOnce } from './process-warnings.js';
 export { drainOn } from './signals/drain-on-signal.js';
 export { signals } from './signals/process-signals.js';

@@ -174,8 +174,7 @@ function throwUnreadable(cause: unknown): never {
   throw Object.assign(new Error('a message cannot be read', { cause }), { code: UNREADABLE_FRAME });
 }
 
-export { captureOutput } from './logs/capture-output.js';
-export { afterInitialOutput } from './logs/inherited-output.js';
+export { afterInitialOutput, forwardOutput } from './thread-output.js';
 
 /** Time between two looks at what keeps a thread alive, in ms. */
 const LOOK_MS = 20;

@@ -1,6 +1,6 @@
 const REPLACE_INSTEAD = 'use recycle: { maxHeapMb }, which replaces a worker whose heap grows';
 
-type Option = 'resourceLimits' | 'execArgv' | 'env' | 'isolation' | 'logs';
+type Option = 'resourceLimits' | 'execArgv' | 'env' | 'isolation';
 
 const IN_BUN: Partial<Record<Option, string>> = {
   resourceLimits: `resourceLimits have no effect in Bun: ${REPLACE_INSTEAD}`,
@@ -10,7 +10,6 @@ const IN_BUN: Partial<Record<Option, string>> = {
 const IN_DENO: Partial<Record<Option, string>> = {
   resourceLimits: `resourceLimits do not work in Deno, which does not say when a worker runs out of memory: ${REPLACE_INSTEAD}`,
   execArgv: 'execArgv does not work in Deno',
-  logs: 'logs must be inherit in Deno, where the console of a worker always prints to the streams of the process',
 };
 
 const WITHOUT_PERMISSIONS =
@@ -40,7 +39,6 @@ const PERMISSION_FLAGS = ['--permission', '--experimental-permission'];
 
 /** Says why workers cannot have this value of an option in this process; undefined if they can. */
 export function whyUnsupported(option: Option, value: unknown): string | undefined {
-  if (value === 'inherit') return undefined;
   if (option === 'isolation') return value === 'process' && isSingleExecutable() ? NO_PROGRAM : undefined;
   const { bun, deno } = process.versions;
   if (bun) return IN_BUN[option];

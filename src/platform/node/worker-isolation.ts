@@ -11,10 +11,9 @@ import { openProcess } from './process/start-process.js';
  */
 export function carriers(
   worker: WorkerSource,
-  { isolation, cwd, env, recycle }: Pick<PoolOptions, 'isolation' | 'cwd' | 'env' | 'recycle'>,
+  { isolation, env, recycle }: Pick<PoolOptions, 'isolation' | 'env' | 'recycle'>,
 ): OpenCarrier | undefined {
   if (isolation !== 'process') {
-    refuseInThreads('cwd', cwd, 'one working directory');
     refuseInThreads('recycle.maxRssMb', recycle?.maxRssMb, 'the memory of one process');
     const { UV_THREADPOOL_SIZE: size } = asGiven(env);
     // Deno asks for a permission when a variable is read, so read it only if there is something to compare.

@@ -13,13 +13,13 @@ import { type InspectorConnection, shareInspector } from './inspector/worker-ins
 import { loadIsolated } from './load-isolated.js';
 import { findLoader, loadRequest, warnOfUnknownKind } from './loader/find-loader.js';
 import { LOAD_REQUEST } from './loader/loader-mark.js';
-import { writeOutput } from './logs/inherited-output.js';
 import { MARK, newMark, sign } from './pool-thread-mark.js';
 import { warnOnce } from './process-warnings.js';
 import requireThreads from './require-threads/main.js';
 import { newThread } from './start/create-thread.js';
 import { refuseEndlessNesting } from './start/recursion-guard.js';
 import { resolveWorkerFile } from './worker-file.js';
+import { writeOutput } from './thread-output.js';
 
 let threads: Threads | undefined;
 
@@ -44,7 +44,6 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
     limit?.inspector.close();
     throw error;
   }
-  const hear = options.worker === undefined ? undefined : options.logs?.takeOver(options.worker, worker);
   // The thread and Node both report a fatal error, in any order. Only the report of the thread is complete.
   let reported: { readonly error: unknown; readonly isFatal: boolean } | undefined;
   let emitted: { readonly error: unknown } | undefined;
@@ -82,7 +81,7 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
       clearTimeout(stuck);
     },
     keepProcessAlive: (keeps) => (keeps ? worker.ref() : worker.unref()),
-    hear: hear ?? ((message) => writeOutput(worker, message)),
+    hear: (message) => writeOutput(worker, message),
   };
 }
 

@@ -62,7 +62,7 @@ function openAny<T, R, S>(worker: unknown, given: CreatePoolOptions | undefined)
   const options = adaptToWorker(checked, checkCreatePoolOptions(given, { size: defaultSize() }), given);
   const open = (): Pool<T, R, S> => {
     const links = openLinks(checked, options);
-    const engine = new PoolEngine({ options, links, clock: clockOf(checked), isOneOff: false });
+    const engine = new PoolEngine({ worker: checked, options, links, clock: clockOf(checked), isOneOff: false });
     return new Pool(engine, { ...options, worker: checked });
   };
   return reuse.pool?.({ worker: checked, options }, open) ?? open();

@@ -1,5 +1,4 @@
-import { EMPTY, lastValueFrom, type Observable, of, switchMap, takeUntil } from 'rxjs';
-import type { LogLine } from '../../base/types/log-line.js';
+import { lastValueFrom, type Observable, of, switchMap, takeUntil } from 'rxjs';
 import type { Observer } from '../../base/types/pool-observer.js';
 import type { CloseOptions, PoolOptions, Rate } from '../../base/types/pool-options.js';
 import type { PoolStatus } from '../../base/types/pool-status.js';
@@ -45,11 +44,6 @@ export class PoolObservable<R> extends PausableObservable<R> {
    * Subscribing does not start a run.
    */
   readonly quorum$: Observable<Quorum>;
-  /**
-   * Emits each line that the workers print, with the option `logs: 'capture'`. It works like `Pool.logs$`, but goes on
-   * with the next run, so it never completes. Subscribing does not start a run: subscribe here first.
-   */
-  readonly logs$: Observable<LogLine>;
   /** @internal */
   readonly shared: SharedRun;
 
@@ -64,7 +58,6 @@ export class PoolObservable<R> extends PausableObservable<R> {
         takeUntil(shared.finished$),
       ),
     );
-    this.logs$ = inOwnContext(shared.pool$.pipe(switchMap((pool) => pool?.logs$ ?? EMPTY)));
   }
 
   /** @internal */

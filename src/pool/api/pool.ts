@@ -3,7 +3,6 @@
 import { lastValueFrom, type Observable, switchMap, takeUntil } from 'rxjs';
 import { DEVELOPMENT } from '#development';
 import { bareObject } from '../../base/interop/prototype-pollution.js';
-import type { LogLine } from '../../base/types/log-line.js';
 import type { Choice, Named, ResultFor, ResultOf, SolverTask, TaskFor } from '../../base/types/named-solvers.js';
 import type { Observer } from '../../base/types/pool-observer.js';
 import type { CloseOptions, PoolOptions, Rate, TaskOptions } from '../../base/types/pool-options.js';
@@ -50,17 +49,6 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   readonly status$: Observable<PoolStatus>;
   /** Emits the states of all schedulers and workers on subscription, then after every change. Completes like `status$`. */
   readonly quorum$: Observable<Quorum>;
-  /**
-   * Emits each line that the workers print, with the option `logs: 'capture'`. Otherwise it emits nothing. A line comes
-   * before the result of the task that printed it.
-   *
-   * Lines that nobody listens to are gone. A line without a line break comes when its task ends, when another task
-   * prints to the same stream, or when the worker ends. Completes when the pool has ended.
-   *
-   * @example
-   * {@includeCode ../../../docs/snippets/guides/logs.ts}
-   */
-  readonly logs$: Observable<LogLine>;
   /** @internal */
   readonly core: PoolEngine;
   private readonly external: ExternalWorker | undefined;
@@ -77,7 +65,6 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
     // The pool may learn that its last worker has stopped before the subscribers of the quorum do.
     const afterStop$ = core.shutdown.stopped$.pipe(switchMap(() => Promise.resolve()));
     this.quorum$ = inOwnContext(core.parts.members.quorum$.pipe(takeUntil(afterStop$)));
-    this.logs$ = inOwnContext(core.logs$);
     // WebKit has no `Symbol.asyncDispose`. There, a compiled `await using` looks for a polyfill or this registered symbol.
     const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
     if (!(asyncDispose in this)) Object.defineProperty(this, asyncDispose, { value: () => this.close() });
@@ -122,7 +109,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * are enough. With `min: 0` it waits only during an outage. Each
    * call checks again, so it also waits for the end of an outage, and for the workers that `resize` adds.
    *
-   * It rejects with `SpawnError` if the worker file cannot be loaded, or an outage has lasted `outageTimeout`; with
+   * It rejects with `SpawnError` if the worker file cannot be loaded, or no worker could be started for 5 s; with
    * `PoolClosedError` once the pool is closing; and with the error of a pool that has failed. It keeps the process
    * alive while it waits. If nobody awaits it, it causes no unhandled rejection.
    */
@@ -163,12 +150,12 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * @typeParam N - the option `solver`.
    * @param task - any value that can be cloned. It is cloned when it is handed to a worker, not when `run` is called.
    * If you change an object while it waits, the worker gets the changed object, so pass a separate object to each call.
-   * @param options - cancellation, transfer, time limit, retries, key, priority, delay and progress.
+   * @param options - cancellation, transfer, time limit, retries, key, priority and progress.
    * @returns a promise of the result. It rejects with one of these:
    * - `TaskError`: the solver threw or gave several results, or the task or its result cannot be cloned.
    * - `TaskTimeoutError`: the task ran longer than its `timeout`.
    * - `WorkerLostError`: `maxCrashes` workers were lost while they ran the task.
-   * - `SpawnError`: no worker could be started. A later call may find one: see `PoolOptions.outageTimeout`.
+   * - `SpawnError`: no worker could be started. A later call may find one: see `PoolOptions.startTimeout`.
    * - `PoolClosedError`: the pool was closed.
    * - `QueueFullError`: `maxQueue` calls are waiting already.
    * - `OptionError`: an option is unknown or invalid.

@@ -4,11 +4,8 @@ import type { nodeRules as inNode } from './node-option-rules.js';
 const ignored = (): never => undefined as never;
 
 export const nodeRules: typeof inNode = {
-  lingerTimeout: ignored,
   isolation: ignored,
   resourceLimits: ignored,
   env: ignored,
   execArgv: ignored,
-  cwd: ignored,
-  logs: ignored,
 };

@@ -8,7 +8,6 @@ import {
   megabytes,
   need,
   nested,
-  nonNegativeMs,
   oneOf,
   or,
   type Rule,
@@ -19,8 +18,8 @@ import {
 
 /** The options that have an effect only in Node, Bun and Deno, with their defaults. */
 export type CheckedNodeOptions = Checked<
-  Pick<PoolOptions, 'lingerTimeout' | 'isolation' | 'resourceLimits' | 'execArgv' | 'cwd' | 'logs'>,
-  'lingerTimeout' | 'isolation' | 'logs'
+  Pick<PoolOptions, 'isolation' | 'resourceLimits' | 'execArgv'>,
+  'isolation'
 > & { readonly env: Readonly<Record<string, string>> | undefined };
 
 const stack: Rule<number | undefined> = or(
@@ -62,7 +61,6 @@ const ifSupported =
 
 /** The rules for these options. Their other form, for browsers, is `no-node-option-rules.ts`. */
 export const nodeRules: Rules<CheckedNodeOptions> = {
-  lingerTimeout: or(nonNegativeMs, 30_000),
   isolation: or(ifSupported(oneOf('thread', 'process')), 'thread'),
   resourceLimits: or(
     ifSupported(
@@ -78,6 +76,4 @@ export const nodeRules: Rules<CheckedNodeOptions> = {
   env: or(ifSupported(env)),
   // A copy, so that later workers get the same flags.
   execArgv: or(ifSupported((given, option) => [...words(given, option)])),
-  cwd: or(text),
-  logs: or(ifSupported(oneOf('inherit', 'capture', 'ignore')), 'inherit'),
 };

@@ -67,7 +67,7 @@ addAliases(
 addAliases('signal', 'abortsignal cancelsignal aborter');
 addAliases('transferList', 'transfer transferables');
 addAliases(
-  'resourceLimits, env, execArgv and name, each by itself',
+  'resourceLimits, env and execArgv, each by itself',
   'workeropts workerthreadopts workeroptions forkopts forkargs',
 );
 addAliases('solver, a name of exposeSolvers', 'method methodname taskname handler');
@@ -102,8 +102,7 @@ export const optionHint: Hint = (name, allowed, near) => {
   // In piscina and tinypool, `name` chooses the function.
   if (name === 'name' && allowed.includes('solver')) return 'did you mean "solver", a name of exposeSolvers?';
   const functions = functionsWith(name);
-  // Beside `retry`, it is more likely the delay between attempts.
-  if (functions && !(name === 'delay' && allowed.includes('retry'))) return `it is an option of ${functions}`;
+  if (functions) return `it is an option of ${functions}`;
   const key = name.toLowerCase();
   // A known name of another pool says more than similar letters: `taskTimeout` is not `startTimeout`. But `workers` is `worker` where that is allowed.
   if (near && (!ALIASES.has(key) || key.startsWith(near.toLowerCase()))) return undefined;

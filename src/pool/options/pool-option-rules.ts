@@ -20,7 +20,6 @@ import {
   type Rule,
   type Rules,
   refusal,
-  text,
   whole,
 } from '../../platform/option-rules.js';
 import { serializerRule } from '../../workers/check-worker.js';
@@ -28,7 +27,7 @@ import { type KeyOptions, keyOptionRules, rateRule } from './key-option-rules.js
 import type { CheckedNodeOptions } from './node-option-rules.js';
 import { retryRule } from './solve-option-rules.js';
 
-type Times = 'startTimeout' | 'stopTimeout' | 'idleTimeout' | 'outageTimeout';
+type Times = 'startTimeout' | 'stopTimeout' | 'idleTimeout';
 
 const warnOfCloneLoss = (loss: string): void =>
   warn(
@@ -38,7 +37,7 @@ const warnOfCloneLoss = (loss: string): void =>
 /** `PoolOptions` with their defaults. */
 export type CheckedPoolOptions = Checked<
   Omit<PoolOptions, 'size' | 'recycle' | 'checkClones' | keyof CheckedNodeOptions>,
-  'spareWorkers' | 'concurrencyPerWorker' | 'batch' | 'name' | Times
+  'spareWorkers' | 'concurrencyPerWorker' | 'batch' | Times
 > &
   KeyOptions &
   CheckedNodeOptions & {
@@ -85,7 +84,6 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   startTimeout: or(milliseconds, DEFAULT_TIMEOUTS.startTimeout),
   stopTimeout: or(milliseconds, DEFAULT_TIMEOUTS.stopTimeout),
   idleTimeout: or(millisecondsOrInfinity, 10_000),
-  outageTimeout: or(millisecondsOrInfinity, 5_000),
   gracePeriod: or(nonNegativeMs),
   recycle: or(
     nested<CheckedPoolOptions['recycle']>({
@@ -105,7 +103,6 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
     NEVER,
   ),
   ...nodeRules,
-  name: or(text, 'rearguard'),
   spread: or(flag),
   workerData: (given) => given,
   serializer: serializerRule,

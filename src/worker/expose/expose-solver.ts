@@ -3,9 +3,9 @@ import { DEVELOPMENT } from '#development';
 import {
   afterInitialOutput,
   afterMicrotasks,
-  captureOutput,
   clockOrigin,
   compileRecord,
+  forwardOutput,
   heapLimitMb,
   later,
   memory,
@@ -71,12 +71,11 @@ function begin(module: SolverModule<unknown, unknown>, wire: WorkerWire, sent: W
   wire.listen((message) => runtime.receive(readFrame(message)));
   const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), workerData: unpack(sent.workerData) };
   if (DEVELOPMENT && sent.reportsCloneLoss) welcome.checkClones = forwardedWarning(wire.post);
-  const captured = captureOutput?.(module, welcome.logs, (output) => {
+  forwardOutput?.((output) => {
     wire.post(output);
     runtime.outputSent();
   });
-  const runtime = new SolverRuntime({ ...module, ...captured?.module }, welcome, {
-    inTask: captured?.inTask,
+  const runtime = new SolverRuntime(module, welcome, {
     post: wire.post,
     gate: welcome.concurrency > 1 ? new MicrotaskGate(afterMicrotasks) : undefined,
     clockOrigin: clockOrigin(),

@@ -3,7 +3,7 @@ import type { Revoked } from '../../base/protocol/task-claims.js';
 import type { DownFrame, UpFrame } from '../../base/protocol/worker-frames.js';
 import type { WorkerId } from '../../base/types/task.js';
 import type { TransferList } from '../../base/types/transfer-list.js';
-import type { LingeringThreads, WorkerLogs } from '../../platform/platform-types.js';
+import type { LingeringThreads } from '../../platform/platform-types.js';
 
 /** Why a worker was lost. */
 export interface Loss {
@@ -69,6 +69,4 @@ export interface OpenLink {
   (id: WorkerId, events: LinkEvents): Link;
   /** The workers that were reported as gone, but still run a native call. */
   readonly lingering?: Omit<LingeringThreads, 'endingOf'> | undefined;
-  /** Takes what the workers print. Default: they print as usual. */
-  readonly logs?: Omit<WorkerLogs, 'takeOver'> | undefined;
 }

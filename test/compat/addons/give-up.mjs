@@ -3,8 +3,7 @@ import { firstValueFrom } from 'rxjs';
 import { createPool } from '../../../dist/node/index.js';
 
 const [, , addon, how, isolation] = process.argv;
-// On a busy machine, a native call may outlast the usual `lingerTimeout`.
-const options = { size: 1, gracePeriod: 0, isolation, ...(isolation === 'thread' && { lingerTimeout: 600_000 }) };
+const options = { size: 1, gracePeriod: 0, isolation };
 const pool = createPool(new URL('./addon.worker.mjs', import.meta.url), options);
 await pool.run({ addon });
 let error;

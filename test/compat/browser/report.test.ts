@@ -19,11 +19,10 @@ let browser: Browser;
 async function write(name: string, count: number): Promise<void> {
   const pool = createPool(new URL('../../fixtures/any.worker.mjs', import.meta.url), {
     size: 2,
-    logs: 'capture',
   });
   const end = report(pool, join(HOME, `${name}.html`));
   const tasks = Array.from({ length: count }, (_, value) => ({ do: 'echo', value: `<b>${value}</b></script>` }));
-  const poor = { do: 'print', lines: ['last words'], next: { do: 'throw', message: '</script><i>no' } };
+  const poor = { do: 'throw', message: '</script><i>no' };
   await pullFrom([poor, { do: 'exit', code: 3 }, ...tasks])
     .pipe(solveWith(pool, { deadLetters: { next: () => undefined } }))
     .forEach(() => {});
@@ -101,7 +100,7 @@ test.each([390, 1280])('the histogram has durations on its axis that do not touc
 test('failures come first, and the timeline tells of them', async () => {
   const { page } = await open('many', { viewport: { width: 1280, height: 800 } });
   expect(await page.locator('h2').first().innerText()).toBe('Failed');
-  expect(await page.locator('.failure', { hasText: 'last words' }).innerText()).toMatch(
+  expect(await page.locator('.failure', { hasText: '</script><i>no' }).innerText()).toMatch(
     /^at .*\.mjs:\d+:\d+, 1 attempt/m,
   );
   await page.locator('figure rect[fill="var(--failed)"]').first().hover({ force: true });
@@ -136,7 +135,7 @@ describe.each(Object.keys(PAGES))('the report of a run with %s tasks', (name) =>
     const text = await page.locator('main').innerText();
     expect(text).toMatch(new RegExp(`^${PAGES[name as keyof typeof PAGES].toLocaleString('en')}\\s+tasks done`, 'm'));
     expect(text).toContain('Error: </script><i>no');
-    expect(text).toContain('last words');
+    expect(text).toContain('</script><i>no');
     expect(text).toContain('exited with code 3');
     expect(await page.locator('main b b, main i').count()).toBe(0);
     const file = readFileSync(join(HOME, `${name}.html`), 'utf8');

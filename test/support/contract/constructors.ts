@@ -19,15 +19,13 @@ export interface Job {
   /** Number of results of a generator. */
   readonly values?: number;
   readonly children?: readonly Job[];
-  readonly print?: string;
   readonly report?: string;
 }
 
-type OfWorkers =
-  'size' | 'concurrencyPerWorker' | 'env' | 'resourceLimits' | 'recycle' | 'startTimeout' | 'workerData' | 'logs';
+type OfWorkers = 'size' | 'concurrencyPerWorker' | 'env' | 'resourceLimits' | 'recycle' | 'startTimeout' | 'workerData';
 type OfBoth = 'queueCapacity' | 'batch' | 'rate' | 'gracePeriod' | 'stopTimeout';
 type CrewOptions = Pick<PoolOptions, OfWorkers> & { readonly worker: URL };
-export type MissionOptions = Pick<PoolOptions, OfBoth> & SolveOptions<Job, unknown> & { logs?: 'capture' };
+export type MissionOptions = Pick<PoolOptions, OfBoth> & SolveOptions<Job, unknown>;
 type CallsOptions = Pick<CreatePoolOptions, OfBoth | 'maxQueue' | 'perKey'>;
 type Event = 'setup' | 'teardown' | 'start' | 'end' | 'abort' | 'yield';
 

@@ -1,8 +1,8 @@
-import { OptionError, QueueFullError, type TaskOptions, TaskTimeoutError } from 'rearguard';
+import { OptionError, type TaskOptions, TaskTimeoutError } from 'rearguard';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { all, expectConservation, latest } from '../../support/pools.js';
 import { solveAll, solveOn } from '../../support/solve-on.js';
-import { after, finish, open } from './virtual-pool.js';
+import { finish, open } from './virtual-pool.js';
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
 afterEach(() => void vi.useRealTimers());
@@ -19,17 +19,6 @@ it.each<[string, Record<string, TaskOptions>, string]>([
     'a@0 d@1 c@2 e@3 b@4 f@5',
   ],
   ['calls of one key keep their order', { a: {}, b: { key: 1 }, c: { key: 1, priority: 9 } }, 'a@0 b@1 c@2'],
-  [
-    'a delayed call holds no worker and no key',
-    { a: { delay: 5000, key: 1 }, b: { key: 1 }, c: { delay: 3000 } },
-    'b@0 c@3 a@5',
-  ],
-  [
-    'a delay does not count as waiting time',
-    { 'a++++': {}, b: { delay: 4000, priority: 1 }, c: {} },
-    'a++++@0 c@5 b@6',
-  ],
-  ['a retry is not delayed again', { 'a!': { delay: 2000, retry: 1 } }, 'a!@2 a!@3'],
 ])('%s', async (_name, calls, expected) => {
   const { pool, begun } = await open({ size: 1 });
   await finish(...Object.entries(calls).map(([task, options]) => pool.run(task, options)), pool.close());
@@ -45,27 +34,8 @@ it('urgent calls leave a stream its share', async () => {
   await finish(pool.close());
 });
 
-it.each(['signal', 'terminate'])('a delayed call counts as queued, until %s cancels it', async (how) => {
-  const { pool, begun } = await open({ size: 1, maxQueue: 0 });
-  const abort = new AbortController();
-  const call = pool.run('a', { delay: 60_000, signal: abort.signal });
-  await expect(pool.run('b')).rejects.toThrow(QueueFullError);
-  expect([latest(pool.status$).queued, latest(pool.status$)]).toMatchObject([
-    1,
-    { queued: 1, waitingRetry: 0, retried: 0 },
-  ]);
-  const [reason] = await finish(
-    call,
-    after(10, () => (how === 'signal' ? abort.abort('no') : pool.terminate('no'))),
-  );
-  expect([reason, begun(), Date.now() < 60_000]).toEqual(['no', '', true]);
-  expect(latest(pool.status$)).toMatchObject({ queued: 0, waitingRetry: 0, cancelled: 1 });
-  await finish(pool.close());
-});
-
 it.each([
   ['priority', Number.NaN],
-  ['delay', -1],
   ['onProgress', 1],
 ])('refuses %s: %s', async (option, given) => {
   const { pool } = await open({ size: 1 });

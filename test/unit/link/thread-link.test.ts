@@ -367,7 +367,7 @@ describe('a thread in the middle of a native call', () => {
     expect(fake.terminations).toBe(0);
   });
 
-  it('is ended by force after lingerTimeout', async () => {
+  it('is ended by force after the timeout', async () => {
     const { fake, link } = await inCall();
     void link.terminate();
     fake.pass(250);
@@ -375,15 +375,6 @@ describe('a thread in the middle of a native call', () => {
     expect(fake.terminations).toBe(0);
     fake.pass(1);
     expect(fake.terminations).toBe(1);
-  });
-
-  it('is ended by force at once if lingerTimeout is 0, and waited for', async () => {
-    const { fake, link } = await inCall({ timeout: 0 });
-    void link.terminate();
-    fake.pass(250);
-    expect(fake.terminations).toBe(1);
-    fake.pass(60_000);
-    expect(fake.log).toEqual(['ready']);
   });
 
   it('is waited for while too many others linger', async () => {

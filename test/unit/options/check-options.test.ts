@@ -53,9 +53,7 @@ const POOL_DEFAULTS = {
   rate: undefined,
   startTimeout: 30_000,
   stopTimeout: 5_000,
-  lingerTimeout: 30_000,
   idleTimeout: 10_000,
-  outageTimeout: 5_000,
   gracePeriod: undefined,
   recycle: {
     maxTasks: undefined,
@@ -68,9 +66,6 @@ const POOL_DEFAULTS = {
   env: undefined,
   execArgv: undefined,
   isolation: 'thread',
-  cwd: undefined,
-  logs: 'inherit',
-  name: 'rearguard',
   spread: undefined,
   workerData: undefined,
   serializer: undefined,
@@ -143,9 +138,7 @@ describe('good options', () => {
       batch: 64,
       startTimeout: 0.5,
       stopTimeout: 2 ** 31 - 1,
-      lingerTimeout: 0,
       idleTimeout: Number.POSITIVE_INFINITY,
-      outageTimeout: 1,
       gracePeriod: 0,
       rate: { limit: 1, interval: 0.5 },
       recycle: {
@@ -159,9 +152,6 @@ describe('good options', () => {
       env: { MODE: 'test' },
       execArgv: ['--import', 'tsx'],
       isolation: 'process',
-      cwd: '..',
-      logs: 'capture',
-      name: 'solvers',
       spread: true,
       workerData: { level: 3 },
       serializer: { encode: String, decode: String },
@@ -246,7 +236,7 @@ const MS_0 = 'must be a number of milliseconds from 0, up to 2147483647: got';
 const DELAY = 'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function: got';
 const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-oldest, buffer: got';
 const POOL_NAMES =
-  'size, spareWorkers, concurrencyPerWorker, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, outageTimeout, gracePeriod, recycle, lingerTimeout, isolation, resourceLimits, env, execArgv, cwd, logs, name, spread, workerData, serializer, checkClones';
+  'size, spareWorkers, concurrencyPerWorker, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, gracePeriod, recycle, isolation, resourceLimits, env, execArgv, spread, workerData, serializer, checkClones';
 const SOLVE_NAMES =
   'solver, deadLetters, processResult, resultCapacity, resultBytes, transferList, overflow, signal, total, maxCrashes, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, id, onProgress, onDropped, onInterrupted, onOutcome, payload';
 
@@ -316,22 +306,18 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
     [{ env: 'A=1' }, 'env', 'env must be an object of strings: got "A=1"'],
     [{ env: { PORT: 80 } }, 'env.PORT', 'env.PORT must be a string: got 80'],
     [{ isolation: 'fork' }, 'isolation', 'isolation must be one of thread, process: got "fork"'],
-    [{ cwd: 5 }, 'cwd', 'cwd must be a string: got 5'],
     [{ execArgv: '--inspect' }, 'execArgv', 'execArgv must be an array of strings: got "--inspect"'],
     [
       { execArgv: ['--stack-size', 2000] },
       'execArgv',
       'execArgv must be an array of strings: got ["--stack-size", 2000]',
     ],
-    [{ logs: true }, 'logs', 'logs must be one of inherit, capture, ignore: got true'],
-    [{ name: 7 }, 'name', 'name must be a string: got 7'],
     [{ queueCapcity: 5 }, 'queueCapcity', 'unknown option "queueCapcity": did you mean "queueCapacity"?'],
     [{ QUEUECAPACITY: 5 }, 'QUEUECAPACITY', 'unknown option "QUEUECAPACITY": did you mean "queueCapacity"?'],
     [{ startTimeoutMs: 5 }, 'startTimeoutMs', 'unknown option "startTimeoutMs": did you mean "startTimeout"?'],
     [{ sise: 5 }, 'sise', 'unknown option "sise": did you mean "size"?'],
     [{ mode: 5 }, 'mode', `unknown option "mode": allowed are ${POOL_NAMES}`],
     [{ idleTimeout: 0 }, 'idleTimeout', `idleTimeout ${MS.replace(':', ', or Infinity:')} 0`],
-    [{ outageTimeout: -1 }, 'outageTimeout', `outageTimeout ${MS.replace(':', ', or Infinity:')} -1`],
     [{ gracePeriod: -1 }, 'gracePeriod', `gracePeriod ${MS_0} -1`],
     [{ gracePeriod: Number.NaN }, 'gracePeriod', `gracePeriod ${MS_0} NaN`],
     [{ gracePeriod: '1s' }, 'gracePeriod', `gracePeriod ${MS_0} "1s"`],

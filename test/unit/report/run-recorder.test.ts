@@ -28,7 +28,7 @@ const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b
 
 describe('what is kept of a run', () => {
   it('is everything, if there is little', () => {
-    const failure = { attempt: 2, error: new Error('no'), runTime: 3, workerId: 1, logs: [{ text: 'last words' }] };
+    const failure = { attempt: 2, error: new Error('no'), runTime: 3, workerId: 1 };
     const { bars, failures, slowest, done, failed, lanes } = recordOf(
       [
         attempt(0, 10),
@@ -40,7 +40,7 @@ describe('what is kept of a run', () => {
     expect({ done, failed, lanes }).toEqual({ done: 2, failed: 1, lanes: 2 });
     expect(bars.map(({ from }) => from)).toEqual([12, 0, 2]);
     expect(slowest[0]).toMatchObject({ lane: 1, from: 2, to: 22, task: '{ id: 7 }' });
-    expect(failures).toMatchObject([{ task: '12', error: 'Error: no', attempts: 2, ms: 3, printed: ['last words'] }]);
+    expect(failures).toMatchObject([{ task: '12', error: 'Error: no', attempts: 2, ms: 3 }]);
   });
 
   it('does not grow with the number of tasks', () => {

@@ -32,15 +32,17 @@ export function openStdin(): Readable {
  * @param args - the arguments after `run`
  * @returns the run that this process has to do. If a second process does it: undefined, once that has ended. This one
  * then ends in the same way.
- * @throws UsageError: threads are asked for in Bun.
+ * @throws UsageError: threads are asked for in Bun or Deno.
  */
 export async function withOwnStdio(given: RunArguments, args: readonly string[]): Promise<RunArguments | undefined> {
   const { options } = given;
-  if (options.isolation === 'process' || process.versions.deno) return given;
-  // Bun cannot give its standard input to a process under another number.
-  if (process.versions.bun) {
+  if (options.isolation === 'process') return given;
+  // Bun cannot give its standard input to a process under another number, and Deno's threads bypass `process.stdout`.
+  if (process.versions.bun || process.versions.deno) {
     if (options.isolation === undefined) return { ...given, options: { ...options, isolation: 'process' } };
-    throw new UsageError('--isolation must be process in Bun, where threads could read the tasks away: got "thread"');
+    throw new UsageError(
+      '--isolation must be process in Bun and Deno, where threads share standard input and output: got "thread"',
+    );
   }
   const fds = process.env[VARIABLE];
   if (fds === undefined) return void (await runInChild(args));

@@ -36,9 +36,9 @@ export async function runTasks(given: RunArguments): Promise<void> {
   const screen: RunScreen = new RunScreen(given.progress, file);
   const failures = new Failures(screen, given);
   const closed = new AbortController();
-  process.stdout.on('error', (error) => closed.abort(error));
+  screen.stdout.on('error', (error) => closed.abort(error));
   // Without stderr there is nobody to tell.
-  process.stderr.on('error', () => undefined);
+  screen.stderr.on('error', () => undefined);
   const earlier = tellEarlier(given, screen);
 
   const textOf = (task: unknown, result: unknown): string | Uint8Array => {
@@ -60,8 +60,6 @@ export async function runTasks(given: RunArguments): Promise<void> {
       screen.showsProgress && !queue
         ? leftOf(countLines(files), given.output === undefined ? earlier : undefined)
         : undefined,
-    // What workers print must not come between the results.
-    logs: 'capture',
     signal: closed.signal,
     onInterrupted(reason) {
       throw reason;
@@ -84,7 +82,6 @@ export async function runTasks(given: RunArguments): Promise<void> {
   };
   const pool$ = workerPool({ ...(queue?.consume(all) ?? all), worker });
   drainOnSignals(pool$, { timeout: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
-  pool$.logs$.subscribe(({ text }) => screen.messages.line(text));
   await writeAbout(pool$, given, earlier);
   screen.watch(pool$);
   const hint = screen.announceInterrupt(pool$);

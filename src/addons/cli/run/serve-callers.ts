@@ -16,6 +16,7 @@ export async function serveCallers(
   checkWorkerFile(given.worker);
   const connection = connectionOptions(servers, login, process.env);
   const { size, concurrencyPerWorker, isolation, recycle, rate, spread, timeout } = given.options;
+  const screen = new RunScreen(given.progress);
   const pool = createPool(given.worker, {
     size,
     concurrencyPerWorker,
@@ -24,15 +25,12 @@ export async function serveCallers(
     rate,
     timeout,
     spread,
-    logs: 'capture',
   });
   drainOnSignals(pool, { timeout: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
 
-  const screen = new RunScreen(given.progress);
   const log = (text: string): void => void screen.messages.line(`rearguard run: ${text}`);
   // A closed log must not stop the machine from serving.
-  process.stderr.on('error', () => undefined);
-  pool.logs$.subscribe(({ text }) => screen.messages.line(text));
+  screen.stderr.on('error', () => undefined);
   screen.announceInterrupt(pool);
   try {
     // A machine whose worker file does not load must not take any tasks.

@@ -24,7 +24,6 @@ export interface FailureAttempt extends Omit<Failure, 'task' | 'history' | 'atte
   readonly attempt: number;
   readonly workerId: number;
   readonly runTime: number;
-  readonly logs: FailedAttempt['logs'];
 }
 
 type ErrorFields = Omit<Failure, 'task' | 'history' | 'attempts'>;
@@ -48,11 +47,10 @@ function encodeTaskError(error: Error): ErrorFields {
 
 /** Converts a failed task and its attempts into a form that can be sent. */
 export function encodeFailure(task: unknown, last: FailedAttempt, history: readonly FailedAttempt[]): Failure {
-  const attempt = ({ error, attempt, workerId, runTime, logs }: FailedAttempt): FailureAttempt => ({
+  const attempt = ({ error, attempt, workerId, runTime }: FailedAttempt): FailureAttempt => ({
     attempt,
     workerId,
     runTime,
-    logs,
     ...encodeTaskError(error),
   });
   return { task, attempts: last.attempt, ...encodeTaskError(last.error), history: history.map(attempt) };
@@ -76,7 +74,6 @@ export function decodeFailure({ task, history, ...last }: Failure): readonly Fai
     attempt: each.attempt,
     workerId: each.workerId,
     runTime: each.runTime,
-    ...(each.logs && { logs: each.logs }),
     error: decodeTaskError(i === history.length - 1 ? last : each, task, each.attempt),
   }));
 }

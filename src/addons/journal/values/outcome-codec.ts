@@ -42,7 +42,7 @@ export class ValueEncoder {
       this.count(failure);
       return { task, error, failure };
     } catch {
-      const short = { ...last, logs: undefined, error: new Error(last.error.message.slice(0, MESSAGE_LENGTH)) };
+      const short = { ...last, error: new Error(last.error.message.slice(0, MESSAGE_LENGTH)) };
       return { task, error, failure: toText(encodeFailure(undefined, short, [short])) };
     }
   }

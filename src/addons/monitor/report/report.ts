@@ -27,8 +27,8 @@ const RULES: Rules<Required<ReportOptions>> = {
 };
 
 /**
- * Writes a page about a run. First come the tasks that failed, with the file and line of the error and the last lines
- * that they printed (with `logs: 'capture'`). Then what each worker did when, how many tasks were done over time, how
+ * Writes a page about a run. First come the tasks that failed, with the file and line of the error.
+ * Then what each worker did when, how many tasks were done over time, how
  * long they took, and the slowest. Results from a journal are only counted: no worker of this run has made them.
  *
  * The page is one HTML file that needs no network. It is written when the pool has stopped or failed, before the

@@ -76,8 +76,6 @@ export interface Failure {
   readonly place?: string | undefined;
   readonly attempts: number;
   readonly ms: number;
-  /** What the last attempt printed at its end. */
-  readonly printed: readonly string[];
 }
 
 /** Keeps what the page shows of a run, in memory that does not grow with the number of tasks. */
@@ -170,7 +168,6 @@ export class RunRecorder implements RunEvents {
       place: errorPlace(failure?.error),
       attempts: failure?.attempt ?? 1,
       ms: failure?.runTime ?? 0,
-      printed: (failure?.logs ?? []).map(({ text }) => truncated(text)),
     });
   }
 

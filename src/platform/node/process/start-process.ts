@@ -1,6 +1,6 @@
 import type { Buffer } from 'node:buffer';
 import type { ChildProcess, SpawnOptions } from 'node:child_process';
-import { closeSync, existsSync } from 'node:fs';
+import { closeSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
@@ -63,10 +63,10 @@ class WorkerProcess implements WorkerCarrier {
     if (this.debugPort) this.debugPort.pid = child.pid;
     // Without one, it has no pipes either, and cannot be used.
     if (child.pid !== undefined) this.child = child;
-    this.listen(child, surroundings, events);
-    const { logs, worker } = options;
+    this.listen(child, events);
+    child.stdout?.pipe(process.stdout, { end: false });
+    child.stderr?.pipe(process.stderr, { end: false });
     return {
-      hear: this.child && worker !== undefined ? logs?.takeOver(worker, child) : undefined,
       post: (message) => this.post(message),
       async terminate() {
         if (child.exitCode === null && child.signalCode === null) killGroup(child);
@@ -92,7 +92,7 @@ class WorkerProcess implements WorkerCarrier {
     if (down?.writable) down.write(bytes);
   }
 
-  private listen(child: ChildProcess, { cwd }: Surroundings, events: ThreadEvents): void {
+  private listen(child: ChildProcess, events: ThreadEvents): void {
     let end: { readonly code: number | null; readonly signal: NodeJS.Signals | null } | undefined;
     let timer: NodeJS.Timeout | undefined;
     let hasClosed = false;
@@ -109,9 +109,7 @@ class WorkerProcess implements WorkerCarrier {
     child.on('error', (error) => {
       // It did not start, so there is no `exit`.
       if (this.child) return;
-      // Node says that its own program is missing.
-      const isMissing = cwd !== undefined && !existsSync(cwd);
-      this.fatal = { error: isMissing ? new Error(`there is no folder ${cwd} (cwd)`, { cause: error }) : error };
+      this.fatal = { error };
       end = { code: null, signal: null };
       finish();
     });
@@ -154,7 +152,6 @@ function start(
   leaseFd: number,
   debugPort: DebugPort | undefined,
 ): ChildProcess {
-  const output = options.logs ? 'pipe' : 'inherit';
   // A worker of the same file is no program.
   const isProgram = !workerProcess() && isMainThread && isOwnEntry(file);
   const loader = findLoader(file);
@@ -177,13 +174,17 @@ function start(
       env,
       // Signals of the terminal then reach neither the worker nor its commands.
       detached: HAS_GROUP,
-      stdio: ['ignore', output, output, 'pipe', 'pipe', 'pipe', leaseFd, ...dataFds],
+      stdio: ['ignore', stdioOf('stdout'), stdioOf('stderr'), 'pipe', 'pipe', 'pipe', leaseFd, ...dataFds],
       windowsHide: true,
     } as SpawnOptions);
   } finally {
     for (const fd of dataFds) closeSync(fd);
   }
 }
+
+/** A worker process prints where a thread would, even if the application has replaced the streams of this process. */
+const stdioOf = (stream: 'stdout' | 'stderr'): number | 'pipe' | 'inherit' =>
+  isMainThread ? (process[stream].fd ?? 'pipe') : 'inherit';
 
 /** Kills all that a worker has started. Later than at its exit, the number could be that of another group. */
 function killGroup({ pid }: ChildProcess): void {

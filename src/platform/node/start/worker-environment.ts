@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { dirname, isAbsolute, resolve } from 'node:path';
+import { dirname, isAbsolute } from 'node:path';
 import type { Origin, ThreadOptions } from '../../platform-types.js';
 import { attempt } from '../attempt.js';
 import { isTsNodeCommand } from '../typescript/detect-tool.js';
@@ -62,12 +62,10 @@ export function surroundingsOf(options: ThreadOptions, isProcess: boolean): Surr
   const { first } = origin;
   const now = workingFolder();
   const opened = origin.folder ?? now ?? '/';
-  const home = resolve(opened, options.cwd ?? '');
-  const moves = options.cwd !== undefined || (isProcess && origin.folder && home !== now && existsSync(home));
-  const cwd = moves ? home : undefined;
+  const cwd = isProcess && origin.folder && opened !== now && existsSync(opened) ? opened : undefined;
 
   const launch = launchFolders(opened);
-  const foldersOf = (isGiven: boolean): Folders => (isGiven ? [home, opened, ...launch] : [...launch, opened]);
+  const foldersOf = (isGiven: boolean): Folders => (isGiven ? [opened, ...launch] : [...launch, opened]);
   const anchor = (flags: readonly Flag[], isGiven: boolean): Flag[] =>
     flags.map((flag) => anchored(flag, foldersOf(isGiven), cwd ?? now ?? opened));
 

@@ -167,7 +167,7 @@ function table(title, note, columns, rows) {
   return element('section', '', element('h2', '', title), element('p', 'note', note), element('div', 'scroll', whole));
 }
 
-function failure({ task, error, place, attempts, ms, printed }) {
+function failure({ task, error, place, attempts, ms }) {
   const tried = `${counted(attempts, 'attempt', 'attempts')}, ${duration(ms)}`;
   return element(
     'div',
@@ -180,7 +180,6 @@ function failure({ task, error, place, attempts, ms, printed }) {
       ...(place ? ['at ', element('code', '', place), ', '] : []),
       element('span', 'whole', tried),
     ),
-    printed.length > 0 ? element('pre', '', printed.join('\n')) : '',
   );
 }
 

@@ -1,3 +1,4 @@
+import { RetryAfterError } from 'rearguard/worker';
 import 'zone.js';
 import 'zone.js/plugins/fake-async-test';
 import 'zone.js/plugins/zone-patch-message-port';
@@ -111,10 +112,13 @@ export function resultsInFakeAsync() {
   return Zone.root.fork(time).run(() => {
     let result = 'pending';
     const pool = createPool(
-      inlineWorker((task) => task),
+      inlineWorker((task, { attempt }) => {
+        if (attempt === 1) throw new RetryAfterError(1000);
+        return task;
+      }),
       { size: 1 },
     );
-    void pool.run('solved', { delay: 1000 }).then((value) => {
+    void pool.run('solved').then((value) => {
       result = value;
     });
     return [999, 1].map((ms) => {

@@ -54,11 +54,9 @@ export const promises = {
     }),
 
   'with rate, no more attempts start in any period than the limit': () =>
-    withPool({ size: 2, rate: { limit: 2, interval: 50 }, name: 'rate' }, async (pool) => {
+    withPool({ size: 2, rate: { limit: 2, interval: 50 } }, async (pool) => {
       const starts = [];
-      const heard = ({ pool: name }) => {
-        if (name === 'rate') starts.push(performance.now());
-      };
+      const heard = () => starts.push(performance.now());
       subscribe('rearguard:task:start', heard);
       assert.equal((await all(pullFrom([1, 2, 3, 4, 5].map(echo)).pipe(solveWith(pool)))).length, 5);
       unsubscribe('rearguard:task:start', heard);

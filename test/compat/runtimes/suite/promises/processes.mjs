@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { WorkerLostError } from 'rearguard';
-import { errorOf, outcomesOf, withPool } from '../support.mjs';
+import { outcomesOf, withPool } from '../support.mjs';
 
 const isolation = 'process';
 const echo = (value) => ({ do: 'echo', value });
@@ -56,12 +56,5 @@ export const promises = {
       const cells = new Int32Array(new SharedArrayBuffer(4));
       const result = await pool.run({ do: 'add', cells }).catch((error) => error);
       assert.match(String(result), /task.cells is an Int32Array, which cannot share its memory with another process$/);
-    }),
-
-  'if a worker process cannot be started, the error says why': () =>
-    withPool({ isolation, cwd: '/no/such/folder' }, async (pool) => {
-      const error = await errorOf(pool.run(echo(1)));
-      assert.equal(error.name, 'SpawnError');
-      assert.match(error.message, /there is no folder \/no\/such\/folder \(cwd\)/);
     }),
 };

@@ -74,11 +74,11 @@ export const promises = {
     const listeners = names.map((name) => [
       `rearguard:${name}`,
       ({ pool }) => {
-        if (pool === 'published') events.push(name);
+        if (deeds.pathname.endsWith(`/${pool}`)) events.push(name);
       },
     ]);
     for (const [channel, listener] of listeners) subscribe(channel, listener);
-    await withPool({ name: 'published' }, async (pool) => {
+    await withPool({}, async (pool) => {
       await pool.run(echo(1));
       await errorOf(pool.run({ do: 'throw' }));
     });

@@ -4,18 +4,7 @@ import { createPool, OptionError, pullFrom, SpawnError, solveWith, workerPool } 
 import { inlineWorker } from 'rearguard/testing';
 import { take, toArray } from 'rxjs';
 import { read } from '../../../../fixtures/shared-cells.mjs';
-import {
-  all,
-  collector,
-  deeds,
-  errorOf,
-  gate,
-  isolation,
-  sharedCells,
-  status,
-  withPool,
-  withSharedPool,
-} from '../support.mjs';
+import { all, deeds, errorOf, gate, isolation, sharedCells, status, withPool, withSharedPool } from '../support.mjs';
 
 const file = (name) => new URL(`../workers/${name}`, import.meta.url);
 const inData = (code) => new URL(`data:text/javascript,${encodeURIComponent(code)}`);
@@ -213,25 +202,6 @@ export const promises = {
     );
     if (result !== 'yes') assert.match(String(result), /^OptionError: execArgv /);
     ability('`execArgv`', result === 'yes' ? 'yes' : '`OptionError`');
-  },
-
-  'logs: capture gives what a worker prints, with its task': async (ability) => {
-    const lines = collector();
-    const result = await withPool({ logs: 'capture' }, async (pool) => {
-      pool.logs$.subscribe(lines);
-      await pool.run({ do: 'print', value: 'one' });
-      await pool.run({ do: 'print', value: 'two' });
-    }).catch((error) => error);
-    if (result) assert.match(String(result), /^OptionError: logs must be inherit/);
-    else
-      assert.deepEqual(
-        lines.values.map(({ taskId, text }) => [taskId, text]),
-        [
-          [0, 'one'],
-          [1, 'two'],
-        ],
-      );
-    ability('`logs`: `capture` and `ignore`', result ? '`OptionError`' : 'yes');
   },
 
   'what a worker prints can be caught, or else is printed': async (ability) => {

@@ -1,17 +1,16 @@
-import { setTimeout } from '../../../base/interop/real-timers.js';
-// Node sends a thread's output over a separate port, one write per round trip, so a result would overtake it. With
-// `logs: 'inherit'`, the output travels with the results instead, and the main thread writes it.
+// Node sends a thread's output over a separate port, one write per round trip, so a result would overtake it. The
+// output is sent with the results instead, and the main thread writes it.
 
 import { Buffer } from 'node:buffer';
 import type { Writable } from 'node:stream';
 import { isMainThread, type Worker } from 'node:worker_threads';
-import type { LogLine } from '../../../base/types/log-line.js';
+import { setTimeout } from '../../base/interop/real-timers.js';
 
 /** A thread waits for the main thread each time it has written this much, so a slow reader cannot fill the memory. */
 const WINDOW_BYTES = 2 ** 20;
 
 interface Output {
-  readonly stream: LogLine['stream'];
+  readonly stream: 'stdout' | 'stderr';
   readonly chunk: string | Uint8Array;
   /** Present if the thread is blocked until this cell is set. */
   readonly resume: Int32Array | undefined;
@@ -19,6 +18,8 @@ interface Output {
 
 /** In a worker thread: posts everything that is written to `process.stdout` and `process.stderr`. */
 export function forwardOutput(post: (message: { readonly output: Output }) => void): void {
+  // Processes, and the threads of Bun and Deno, write to the file descriptors directly.
+  if (isMainThread || process.versions.bun || process.versions.deno) return;
   for (const stream of ['stdout', 'stderr'] as const) {
     let bytes = 0;
     const write: Writable['_write'] = (data, encoding, written) => {
