@@ -64,7 +64,7 @@ export const OPTION_TOPICS = {
   Failures: ['retry', 'timeout', 'gracePeriod', 'deadLetters', 'maxCrashes', 'rerun', 'journal', 'id'],
   Backpressure: ['maxQueue', 'queueCapacity', 'queueBytes', 'resultCapacity', 'resultBytes', 'overflow', 'onDropped'],
   Scheduling: ['priority', 'rate', 'key', 'perKey'],
-  Messages: ['payload', 'transferList', 'batch', 'serializer', 'checkClones'],
+  Messages: ['payload', 'transferList', 'batch', 'serializer'],
   'Threads and processes': ['isolation', 'env', 'execArgv', 'resourceLimits'],
   'Starting and stopping': ['recycle', 'spareWorkers', 'startTimeout', 'idleTimeout', 'stopTimeout'],
 };

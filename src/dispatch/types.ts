@@ -3,7 +3,7 @@ import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
 import type { RunningLease } from '../base/protocol/shared-lease-state.js';
 import type { Revoked } from '../base/protocol/task-claims.js';
 import type { DownFrame } from '../base/protocol/worker-frames.js';
-import type { CloneCheck } from '../base/serialization/clone-warning.js';
+import type { CloneWarning } from '../base/serialization/clone-warning.js';
 import type { Rate, Rerun } from '../base/types/pool-options.js';
 import type { Source } from '../base/types/source.js';
 import type { Marks, StreamId, Task, WorkerId } from '../base/types/task.js';
@@ -26,7 +26,7 @@ export interface DispatchOptions {
   readonly recycle: { readonly maxTasks: number | undefined };
   readonly isolation: 'thread' | 'process' | undefined;
   readonly serializer: PoolSerializer | undefined;
-  readonly checkClones: CloneCheck;
+  readonly cloneWarning?: CloneWarning | undefined;
 }
 
 export interface DispatcherConfig {

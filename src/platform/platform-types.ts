@@ -159,7 +159,7 @@ export interface Control {
    */
   connect(wire: WorkerWire, welcome: WorkerInit): number | undefined;
   /** Starts the thread as a scheduler. */
-  schedule(wire: WorkerWire, data: unknown, checkClones: boolean | 'warn'): void;
+  schedule(wire: WorkerWire, data: unknown, reportsCloneLoss: boolean): void;
 }
 
 /** Makes an observer that publishes the events of the pool with this name to the whole process. */

@@ -20,7 +20,7 @@ export function acceptStart(control: Control, transport: Omit<WorkerWire, 'liste
     try {
       if (frame.type === 'connect') notify({ type: 'started', heapLimitMb: control.connect(wire, frame.welcome) });
       else if (frame.type === 'schedule') {
-        control.schedule(wire, frame.data, frame.checkClones);
+        control.schedule(wire, frame.data, frame.reportsCloneLoss);
         notify({ type: 'started' });
       }
     } catch (error) {

@@ -200,7 +200,7 @@ class CallStream implements StreamHandlers {
     this.pool = pool;
     this.owner = owner;
     this.solver = solver;
-    this.reuse = DEVELOPMENT && options.checkClones ? new ReuseWatch() : undefined;
+    this.reuse = DEVELOPMENT && options.cloneWarning ? new ReuseWatch() : undefined;
     dispatcher.open(
       {
         id: this.id,

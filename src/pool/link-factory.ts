@@ -23,8 +23,8 @@ import { threadLinks } from '../workers/link/thread/thread-link.js';
 import { Supervisor, type SupervisorConfig } from '../workers/supervisor.js';
 import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
 
-export const cloneRulesOf = ({ checkClones, isolation }: CheckedPoolOptions): CloneRules => ({
-  checkClones,
+export const cloneRulesOf = ({ cloneWarning, isolation }: CheckedPoolOptions): CloneRules => ({
+  cloneWarning,
   remote: isolation === 'process' ? 'another process' : undefined,
 });
 

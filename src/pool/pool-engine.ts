@@ -115,11 +115,11 @@ export class PoolEngine {
   }
 
   private createContext(config: PoolConfig): PoolContext {
-    const { startTimeout, stopTimeout, checkClones, serializer } = config.options;
+    const { startTimeout, stopTimeout, cloneWarning, serializer } = config.options;
     const eventLoop = config.clock === wallClock ? undefined : eventLoopOf(config.clock);
     return {
       ...config,
-      sourceOptions: { startTimeout, stopTimeout, checkClones, serializer, clock: config.clock, eventLoop },
+      sourceOptions: { startTimeout, stopTimeout, cloneWarning, serializer, clock: config.clock, eventLoop },
       slicer: config.clock === wallClock ? timeSlicer : undefined,
       observers: new ObserverHub(),
       members: new Members(),

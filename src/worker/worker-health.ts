@@ -16,7 +16,6 @@ export class ErrorSnapshot {
   }
 
   constructor(thrown: unknown, { remote }: CloneRules) {
-    // Without `checkClones`: a thrown value that a clone changes is better than none.
     this.encoded = encodeError(thrown, (value) => snapshot('error', value, { remote }));
   }
 }

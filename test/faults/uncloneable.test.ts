@@ -11,14 +11,10 @@ const bystanders = echoes(60);
 it.each([
   ['task', { do: 'echo', value: () => 'a function' }, 'task.value is a function'],
   ['result', { do: 'uncloneable' }, 'result is a function'],
-  ['result', { do: 'emptied' }, 'result.rows[1].signal is an AbortSignal, which arrives as an empty object'],
-  ['task', { do: 'echo', value: [new AbortController().signal] }, 'task.value[0] is an AbortSignal, which arrives'],
-  ['child task', { do: 'emptiedChild' }, 'child[1].signal is an AbortSignal, which arrives as an empty object'],
 ])('fails the one whose %s cannot be cloned as it is, and no other', async (_, task, why) => {
   const letters: { error: Error; task: unknown }[] = [];
   const { results, failure } = await mission([...bystanders, task, ...bystanders], {
     batch: 16,
-    checkClones: true,
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(failure).toBeUndefined();
@@ -30,20 +26,11 @@ it.each([
   expect(letters[0]?.task).toBe(task);
 });
 
-it('lets all through that clones in some form where it is told to', async () => {
+it('lets all through that clones in some form', async () => {
   const tasks = [{ do: 'emptied' }, { do: 'echo', value: [new AbortController().signal] }];
-  const { results, failure } = await mission(tasks, { checkClones: false });
+  const { results, failure } = await mission(tasks);
   expect(failure).toBeUndefined();
   expect(results).toEqual(expect.arrayContaining([{ rows: [{}, { signal: {} }] }, [{}]]));
-});
-
-it('refuses a message and setup data that would arrive empty, with checkClones', async () => {
-  const value = { signal: new AbortController().signal };
-  expect(() => open({ workerData: value, checkClones: true })).toThrow('workerData.signal is an AbortSignal');
-  const pool = open({ checkClones: true });
-  expect(() => pool.broadcast(value)).toThrow('message.signal is an AbortSignal');
-  await closed(pool);
-  await closed(open({ workerData: value, checkClones: false }));
 });
 
 it('sends an error on without the property that cannot be cloned', async () => {

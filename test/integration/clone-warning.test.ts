@@ -20,7 +20,7 @@ const echo = { do: 'echo', value };
 const thread = (data: object) => fromThread<Deed, object>(fixture('lossy-tasks.worker.mjs'), data);
 const expectWarning = (text: string) => expect(warnings).toEqual([expect.stringContaining(text)]);
 
-describe.each(['thread', 'process'] as const)('by default, with a worker %s', (isolation) => {
+describe.each(['thread', 'process'] as const)('in development, with a worker %s', (isolation) => {
   it.each([
     ['task.value.to is an Empty, which arrives as an empty object', echo],
     ['result.rows[1].signal is an AbortSignal', { do: 'emptied' }],
@@ -32,12 +32,12 @@ describe.each(['thread', 'process'] as const)('by default, with a worker %s', (i
   });
 });
 
-describe('by default', () => {
+describe('a pool', () => {
   it('sends what production sends, and only development warns', async () => {
     expect((await mission([echo])).results).toEqual([{ to: {} }]);
     vi.stubEnv('NODE_ENV', 'production');
     expect((await mission([echo])).results).toEqual([{ to: {} }]);
-    expectWarning('checkClones: false');
+    expectWarning('use the serializer option');
   });
 
   it('warns about workerData', async () => {
@@ -63,14 +63,8 @@ describe.each([
   ['fromThread.data.to is an Empty', value],
   ['task.value is an AbortSignal', { isLossy: true }],
 ])('a scheduler thread whose %s', (text, data) => {
-  it('warns by default', async () => {
+  it('warns', async () => {
     expect((await mission(thread(data))).results).toHaveLength(2);
     expectWarning(text);
-  });
-
-  it('follows an explicit checkClones', async () => {
-    expect((await mission(thread(data), { checkClones: false })).results).toHaveLength(2);
-    expect(String((await mission(thread(data), { checkClones: true })).failure?.error)).toContain(text);
-    expect(warnings).toEqual([]);
   });
 });

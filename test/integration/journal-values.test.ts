@@ -87,7 +87,6 @@ it('results, tasks, child tasks, dead letters and ids come back as they were del
           worker,
           size: 1,
           scheduler,
-          checkClones: false,
           id: ([kind]) => name + kind,
           journal: fileJournal(path, { replay: 'results' }),
           processResult: (result, task) => seen.push(partsOf(result), partsOf(task)),

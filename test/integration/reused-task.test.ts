@@ -21,7 +21,7 @@ const WARNED = ['REARGUARD_REUSED_TASK'];
 function open(options?: PoolOptions): Pool<unknown, unknown> {
   const pool = createPool(
     inlineWorker((task: unknown) => nextTurn(task)),
-    { size: 1, batch: 1, checkClones: true, ...options },
+    { size: 1, batch: 1, ...options },
   );
   onTestFinished(() => pool.close());
   return pool;
@@ -86,12 +86,11 @@ it('so does one that is given to run', async () => {
   expect(codes()).toEqual(WARNED);
 });
 
-it.each<[string, () => Scheduler<unknown>, PoolOptions?]>([
-  ['without checkClones', rows, { checkClones: false }],
+it.each<[string, () => Scheduler<unknown>]>([
   ['if the object is unchanged', () => reused([{ id: Number.NaN, list: [1] }], () => undefined, 1000)],
   ['for shared memory', () => reused([new Int32Array(new SharedArrayBuffer(4))], (cells, n) => cells.fill(n))],
-])('there is no warning %s', async (_, make, options) => {
-  await all(solveOn(open(options), make()));
+])('there is no warning %s', async (_, make) => {
+  await all(solveOn(open(), make()));
   expect(codes()).toEqual([]);
 });
 

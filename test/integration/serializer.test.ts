@@ -23,6 +23,7 @@ import { echoSolver } from '../fixtures/serializer/solver.mjs';
 import { all, fixture, latest } from '../support/pools.js';
 import { ROOT, start, temporaryFolder } from '../support/programs.js';
 import { solveAll, solveOn } from '../support/solve-on.js';
+import { warnings } from '../support/warnings.js';
 
 interface Echo {
   readonly way: string;
@@ -192,10 +193,12 @@ describe('bytes that it writes over', () => {
 it('what it leaves as it is can be moved, and is checked', async () => {
   const serializer: Serializer = { encode: (value) => [value], decode: ([value]: unknown[]) => value };
   const worker = inlineWorker((port: unknown) => (port as { close(): void }).close(), { serializer });
-  await using pool = createPool(worker, { size: 1, serializer, checkClones: true });
+  await using pool = createPool(worker, { size: 1, serializer });
   const { port1 } = new MessageChannel();
   await pool.run(port1, { transferList: [port1] });
-  await expect(pool.run(new Money(1))).rejects.toThrow('task[0] is a Money');
+  const warned = warnings();
+  await pool.run(new Money(1)).catch(() => undefined);
+  expect(warned.join()).toContain('task[0] is a Money');
 });
 
 it('msgpackr changes what the guide says', () => {
@@ -260,14 +263,6 @@ describe('a pool and a worker that disagree', () => {
     const wrong = { serialize, deserialize } as never;
     expect(() => createPool(file, { serializer: wrong })).toThrow('an object with the functions encode and decode');
     expect(() => exposeSolver(String, { serializer: wrong })).toThrow('an object with the functions encode and decode');
-  });
-
-  it('without one, the error about an instance advises it', async () => {
-    await using pool = createPool(
-      inlineWorker((task: unknown) => task),
-      { checkClones: true },
-    );
-    await expect(pool.run(order(1).prices)).rejects.toThrow(/is a Money.*use the option serializer/);
   });
 });
 

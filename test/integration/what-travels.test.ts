@@ -9,8 +9,8 @@ import { travelColumn } from '../support/travel-table.js';
 expectNothingLeftBehind();
 
 const WAYS = {
-  threads: () => open({ size: 1, checkClones: true }),
-  processes: () => open({ size: 1, checkClones: true, isolation: 'process' }),
+  threads: () => open({ size: 1 }),
+  processes: () => open({ size: 1, isolation: 'process' }),
 };
 
 it.each(Object.entries(WAYS))('the table of the guide is true for %s', async (column, openWay) => {
@@ -19,10 +19,7 @@ it.each(Object.entries(WAYS))('the table of the guide is true for %s', async (co
 });
 
 it('inline workers get what threads get', async () => {
-  await using pool = createPool(
-    inlineWorker(({ value }: { value: unknown }) => value),
-    { checkClones: true },
-  );
+  await using pool = createPool(inlineWorker(({ value }: { value: unknown }) => value));
   expect(await whatTravels((value) => pool.run({ value }))).toEqual(travelColumn('threads'));
 });
 

@@ -1,7 +1,7 @@
 // The `#codec` of browsers: frames are posted as they are, and the browser clones them. See codec-types.ts.
 
 import { DEVELOPMENT } from '#development';
-import { checkClone, discard, type Prepared, pack, unpack } from '../serialization/structured-clone.js';
+import { discard, type Prepared, pack, unpack } from '../serialization/structured-clone.js';
 import type { CloneRules } from '../serialization/value-format.js';
 import type { TransferList } from '../types/transfer-list.js';
 import type { OutboxEnv, PoolCodec, TaskWriter } from './codec-types.js';
@@ -29,7 +29,7 @@ export function createPoolCodec(rules: CloneRules, _compile?: unknown): PoolCode
   return {
     pack(frame, moved) {
       if (frame.type !== 'tasks') return frame;
-      if (DEVELOPMENT) for (const task of frame.values) checkClone('task', task, rules, moved);
+      if (DEVELOPMENT) for (const task of frame.values) rules.cloneWarning?.check('task', task, moved);
       return { ...frame, values: frame.values.map((task) => pack(task, moved)), isMoved: moved !== undefined };
     },
     createReader: () => ({ receive: (message: Prepared) => [readAnswer(message)] }),
@@ -88,7 +88,7 @@ export function createTaskWriter(rules: CloneRules, post: OutboxEnv['post']): Ta
       // Only these can wait for a batch, because they neither change nor fail to be cloned.
       if (typeof task === 'number' || typeof task === 'string') return void primitives.push(task);
       flush();
-      if (DEVELOPMENT) checkClone('task', task, rules, moved);
+      if (DEVELOPMENT) rules.cloneWarning?.check('task', task, moved);
       send([task], moved);
     },
     flush,

@@ -1,7 +1,7 @@
 import { DEVELOPMENT } from '#development';
 import { toMove, unwrapTransfer } from '../interop/transfer-descriptor.js';
 import { encodeWith, type Serializer } from '../serialization/serializer.js';
-import { checkClone, cloneError, discard, pack } from '../serialization/structured-clone.js';
+import { cloneError, discard, pack } from '../serialization/structured-clone.js';
 import type { TransferList } from '../types/transfer-list.js';
 import type { Attempt, Outbox, OutboxEnv } from './codec-types.js';
 import type { WorkerInit } from './handshake.js';
@@ -22,7 +22,7 @@ export function createOutbox(init: WorkerInit, env: OutboxEnv, _shared: unknown,
     outbox.isWriting = true;
     try {
       const value = isEncoded ? given : encodeWith(serializer, given);
-      if (DEVELOPMENT) checkClone('result', value, init, list);
+      if (DEVELOPMENT) init.cloneWarning?.check('result', value, list);
       post(frameOf(value), toMove(list));
     } catch (thrown) {
       discard(list);

@@ -42,4 +42,4 @@ export const unreadableFrame = (): Error =>
 /** The first frame to a thread or process. It starts it as a worker or as a scheduler. */
 export type StartFrame =
   | { readonly type: 'connect'; readonly welcome: WorkerInit }
-  | { readonly type: 'schedule'; readonly data: unknown; readonly checkClones: boolean | 'warn' };
+  | { readonly type: 'schedule'; readonly data: unknown; readonly reportsCloneLoss: boolean };

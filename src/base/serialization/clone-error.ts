@@ -1,6 +1,4 @@
-import type { TransferList } from '../types/transfer-list.js';
 import { describeClass, members } from './clone-fault.js';
-import { findCloneLoss } from './find-clone-loss.js';
 import { isProxy } from './value-format.js';
 
 /** The name of the checked value, with which a path begins: `task`, `result` … */
@@ -21,15 +19,6 @@ export function refusalOf(part: unknown, why = 'cannot be cloned', cause?: unkno
     const path = pathTo(part, value);
     return path === undefined ? `${root} holds ${what}, which ${why}` : `${root}${path} is ${what}, which ${why}`;
   });
-}
-
-/** Makes the error for a value that cloning would silently change. */
-export function lossError(whole: unknown, moved?: TransferList): DOMException {
-  const describe: Describe = (root, value) => {
-    const { steps = [], what } = findCloneLoss(value, moved) ?? findCloneLoss(whole, moved) ?? {};
-    return `${root}${steps.join('')} ${what} (checkClones): send plain data, or use the option serializer`;
-  };
-  return dataCloneError(describe('value', whole), undefined, describe);
 }
 
 /** Adds the path from `root` on to an error about a value that could not be sent. Returns `thrown` itself if it is not about cloning. */

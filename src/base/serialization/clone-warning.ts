@@ -2,9 +2,6 @@ import type { TransferList } from '../types/transfer-list.js';
 import type { CloneFault } from './clone-fault.js';
 import { findCloneLoss } from './find-clone-loss.js';
 
-/** What to do with a value that cloning would silently change: throw (`true`), nothing (`false`), or warn. */
-export type CloneCheck = boolean | CloneWarning;
-
 /** Carries a warning from a worker or a scheduler thread to the pool's `CloneWarning`. */
 export interface CloneLossFrame {
   readonly type: 'clone-loss';
@@ -33,9 +30,6 @@ export class CloneWarning {
     this.emit(loss);
   }
 }
-
-export const warningOf = (check: CloneCheck | undefined): CloneWarning | undefined =>
-  typeof check === 'object' ? check : undefined;
 
 /** Creates the check for another thread. It forwards to the pool, which warns once for all of its workers. */
 export const forwardedWarning = (post: (frame: CloneLossFrame) => void): CloneWarning =>

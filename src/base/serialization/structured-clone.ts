@@ -4,8 +4,7 @@ import { DEVELOPMENT } from '#development';
 import type { Wrapped } from '../interop/transfer-descriptor.js';
 import type { TransferList } from '../types/transfer-list.js';
 import { binaryBytes } from './byte-size.js';
-import { type CloneRoot, lossError, refusalOf, cloneError as withPath } from './clone-error.js';
-import { findCloneLoss } from './find-clone-loss.js';
+import { type CloneRoot, refusalOf, cloneError as withPath } from './clone-error.js';
 import { mediaIn, membersOf, scan, substitute } from './object-graph.js';
 import { encodeWith, type Serializer } from './serializer.js';
 import type { CloneRules } from './value-format.js';
@@ -76,7 +75,7 @@ export function snapshotWithTransfer(
   moved: TransferList = [],
 ): Wrapped {
   try {
-    if (DEVELOPMENT) checkClone(root, given, rules, moved);
+    if (DEVELOPMENT) rules.cloneWarning?.check(root, given, moved);
     const [message, taken] = structuredClone([pack(given, moved), moved] as const, { transfer: moved as never });
     const value = unpack(message);
     return { value, list: [...taken, ...mediaIn(value)] };
@@ -96,12 +95,6 @@ export function discard(value: unknown): void {
 
 export const sizeOf = (value: unknown): number => scan(value).bytes;
 
-/** Applies `checkClones`. */
-export function checkClone(root: CloneRoot, value: unknown, { checkClones }: CloneRules, moved?: TransferList): void {
-  if (typeof checkClones === 'object') checkClones.check(root, value, moved);
-  else if (checkClones && findCloneLoss(value, moved)) throw lossError(value, moved);
-}
-
 /** In development, adds the path to the error about a value that could not be sent. */
 export function cloneError(root: CloneRoot, value: unknown, thrown: unknown): unknown {
   if (!DEVELOPMENT || !(thrown instanceof DOMException)) return thrown;
@@ -109,7 +102,7 @@ export function cloneError(root: CloneRoot, value: unknown, thrown: unknown): un
   return withPath(root, value, culprit ? refusalOf(culprit, undefined, thrown) : thrown);
 }
 
-/** Finds a function or a symbol. For other values, the message of the browser or of `checkClones` names the class. */
+/** Finds a function or a symbol. For other values, the message of the browser names the class. */
 function findUncloneable(value: unknown): unknown {
   try {
     return [...scan([value]).objects]

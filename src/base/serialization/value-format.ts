@@ -1,4 +1,4 @@
-import type { CloneCheck } from './clone-warning.js';
+import type { CloneWarning } from './clone-warning.js';
 
 /**
  * Values as bytes. A list also holds the _natives_: parts that only the structured clone of the platform can carry, such
@@ -16,7 +16,7 @@ export const isPacked = (message: unknown): message is PackedMessage =>
 
 /** What may travel to the other end. */
 export interface CloneRules {
-  readonly checkClones?: CloneCheck | undefined;
+  readonly cloneWarning?: CloneWarning | undefined;
   /** Where the other end is, unless it is in this process. A journal gets a copy of what a view of shared memory shows. */
   readonly remote?: 'another process' | 'another machine' | 'a journal' | undefined;
 }

@@ -1,10 +1,10 @@
 import type { TransferList } from '../types/transfer-list.js';
 import { ByteWriter } from './byte-writer.js';
-import { lossError, refusalOf } from './clone-error.js';
+import { refusalOf } from './clone-error.js';
 import { isPlain, isUntagged, kindOf, tagOf } from './clone-fault.js';
-import type { CloneCheck } from './clone-warning.js';
+import type { CloneWarning } from './clone-warning.js';
 import { isDetached } from './detach.js';
-import { changesAny, findCloneLoss } from './find-clone-loss.js';
+import { changesAny } from './find-clone-loss.js';
 import { type Covers, coverOverlaps, type Span } from './overlapping-views.js';
 import { SeenObjects } from './seen-objects.js';
 import { ShapeTable } from './shape-table.js';
@@ -67,7 +67,7 @@ export class ValueWriter extends ByteWriter {
    * @param moved - objects that will be transferred with the message
    * @throws DOMException: `DataCloneError`, to which `cloneError` adds the path. Or what a getter throws.
    */
-  write(value: unknown, moved?: TransferList, checkClones?: boolean): void {
+  write(value: unknown, moved?: TransferList, warnsOfLoss = true): void {
     if (typeof value !== 'object' || value === null) return this.value(value, 0);
     const { length, lastKeys } = this;
     const natives = this.natives.length;
@@ -80,7 +80,7 @@ export class ValueWriter extends ByteWriter {
     // A very long key is a native.
     if (this.natives.length > natives) this.natives.length = natives;
     this.length = length;
-    this.anyObject(value, moved, checkClones ?? this.rules.checkClones);
+    this.anyObject(value, moved, warnsOfLoss ? this.rules.cloneWarning : undefined);
   }
 
   /** Writes a record of small primitives that has the keys of the one before, as most small tasks do. Gives up at anything else. */
@@ -106,7 +106,7 @@ export class ValueWriter extends ByteWriter {
     return true;
   }
 
-  private anyObject(value: object, moved: TransferList | undefined, checkClones: CloneCheck | undefined): void {
+  private anyObject(value: object, moved: TransferList | undefined, cloneWarning: CloneWarning | undefined): void {
     const { length } = this;
     const natives = this.natives.length;
     const shapes = this.shapes.count;
@@ -127,11 +127,8 @@ export class ValueWriter extends ByteWriter {
       }
       // Only after a record without objects is it worth trying `flatRecord`.
       if (this.seen.count > 1 || this.exotic || Array.isArray(value)) this.lastKeys = undefined;
-      if (checkClones && this.exotic) {
-        if (checkClones === true) {
-          if (changesAny(this.exotic, moved) && findCloneLoss(value, moved)) throw lossError(value, moved);
-        } else if (!checkClones.hasWarned && changesAny(this.exotic, moved)) checkClones.check(this.root, value, moved);
-      }
+      if (cloneWarning?.hasWarned === false && this.exotic && changesAny(this.exotic, moved))
+        cloneWarning.check(this.root, value, moved);
     } catch (error) {
       this.undo(length, natives, shapes);
       throw error;

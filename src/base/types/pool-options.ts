@@ -328,24 +328,6 @@ export interface PoolOptions {
    * `enqueue`, `reportProgress` and `broadcast` throw at the call. Default: none.
    */
   readonly serializer?: Serializer | undefined;
-  /**
-   * Whether to reject values that cloning would silently change. These are:
-   * - objects that arrive empty: `Headers`, `AbortSignal`, `URL` on Node 20, and instances of classes that keep all
-   *   their data in private fields;
-   * - maps, sets and dates with properties of their own;
-   * - errors that lose their `code`, `errors` or `name`.
-   *
-   * The check is a heuristic: it cannot tell an instance with private fields from one with no data, such as an empty
-   * protobuf message. So only `true` rejects a value, with a `DataCloneError` that names its path. `false` turns it off.
-   *
-   * Tasks, results, child tasks, progress, broadcasts and `workerData` are checked. Getters are not called. At most
-   * 10,000 values of each task or result are checked. An array of more than 64 elements is skipped if its first, middle
-   * and last element are primitive.
-   *
-   * Default: warn once per pool. The value is still sent. In Node, the default is `false` if `NODE_ENV` is
-   * `production`. In browsers, the check exists only under the `development` export condition, whatever this option says.
-   */
-  readonly checkClones?: boolean | undefined;
 }
 
 /** Options of `createPool`. */

@@ -1,5 +1,5 @@
 import type { SchedulerLike } from 'rxjs';
-import type { CloneCheck } from '../serialization/clone-warning.js';
+import type { CloneWarning } from '../serialization/clone-warning.js';
 import type { Serializer } from '../serialization/serializer.js';
 import type { FailedAttempt } from './outcome.js';
 import type { Producer, Ticket, UpstreamHandle } from './pipeline.js';
@@ -25,7 +25,7 @@ export interface HandoverWatch {
 
 /** Receives what a source produces. No call may follow `end` or `fail`. */
 export interface SourceSink<T> {
-  /** Present only with `checkClones`. */
+  /** Present only in development. */
   readonly handovers?: HandoverWatch | undefined;
   /** Delivers tasks, in order, and never more than there were credits for. */
   next(tasks: T[]): void;
@@ -151,8 +151,8 @@ export interface SourceStartOptions {
   readonly eventLoop?: EventLoop | undefined;
   /** The clock of the pool, for the source's timers. Default: one that tests can make virtual. */
   readonly clock?: SchedulerLike | undefined;
-  /** Whether tasks that cloning would silently change are refused, if tasks are cloned at all. Default false. */
-  readonly checkClones?: CloneCheck | undefined;
+  /** Reports tasks that cloning would silently change. Present only in development. */
+  readonly cloneWarning?: CloneWarning | undefined;
   /** Decodes the tasks of a scheduler thread. Default: none. */
   readonly serializer?: Serializer | undefined;
   /** Maximum time until the scheduler is ready. */

@@ -74,11 +74,10 @@ function registry(): Map<string, SharedPool> {
 /** A function is compared by its text, because a reloaded module makes a new one. */
 function originOf({ worker, options: given }: Recipe): unknown {
   const serializer = given.serializer && [given.serializer.encode, given.serializer.decode].map(String);
-  // The default is an object that remembers whether its pool has warned.
-  const checkClones = typeof given.checkClones === 'boolean' ? given.checkClones : undefined;
   const { timeout, retry } = given.taskDefaults ?? {};
   const taskDefaults = [timeout, retry?.count, retry?.delay, retry?.shouldRetry].map(String);
-  const options = { ...given, checkClones, serializer, taskDefaults };
+  // The clone warning remembers whether its pool has warned.
+  const options = { ...given, cloneWarning: undefined, serializer, taskDefaults };
   if (worker.kind === 'url') return { file: worker.url.href, version: fileVersion(worker.url), options };
   if (worker.kind === 'external') return { name: worker.name, options };
   const { setup, teardown, onBroadcast } = worker.kind === 'inline' ? worker.hooks : {};

@@ -16,7 +16,7 @@ import { checkAll, oneOf, or, type Rule, type Rules, refusal } from '../../platf
 import { type CheckedWorker, checkWorker } from '../../workers/check-worker.js';
 import { rateRule } from './key-option-rules.js';
 import { optionHint } from './option-hints.js';
-import { type CheckedPoolOptions, callRules, poolRules, sizeRule } from './pool-option-rules.js';
+import { type CheckedPoolOptions, callRules, createCloneWarning, poolRules, sizeRule } from './pool-option-rules.js';
 import {
   type CheckedSolveOptions,
   type CheckedTaskOptions,
@@ -47,7 +47,7 @@ export function checkCreatePoolOptions(
   defaults: { size: number },
 ): CheckedPoolOptions {
   const { timeout, retry, ...checked } = checkAll(options, { ...poolRules(defaults), ...callRules() }, hint);
-  return { ...checked, taskDefaults: { timeout, retry } };
+  return { ...checked, taskDefaults: { timeout, retry }, cloneWarning: createCloneWarning() };
 }
 
 /**
@@ -125,14 +125,14 @@ export function checkWorkerPoolOptions<T, R>(
   defaults: { size: number },
   allowedProtocols: readonly string[],
 ): CheckedWorkerPoolOptions<T, R> {
-  const rules: Rules<CheckedWorkerPoolOptions<T, R>> = {
+  const rules: Rules<Omit<CheckedWorkerPoolOptions<T, R>, 'cloneWarning'>> = {
     scheduler: schedulerRule<T>(),
     worker: (given) => checkWorker<T, R>(given, allowedProtocols),
     ...poolRules(defaults),
     ...solveRules<T, R>(),
   };
   const checked = checkCombination(checkAll(options, rules, hint));
-  return adaptToWorker(checked.worker, checked, options);
+  return adaptToWorker(checked.worker, Object.assign(checked, { cloneWarning: createCloneWarning() }), options);
 }
 
 /**

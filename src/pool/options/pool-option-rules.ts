@@ -1,7 +1,7 @@
 import { DEVELOPMENT } from '#development';
 import { nodeRules } from '#node-option-rules';
 import { isDevelopment, warn } from '#platform';
-import { type CloneCheck, CloneWarning } from '../../base/serialization/clone-warning.js';
+import { CloneWarning } from '../../base/serialization/clone-warning.js';
 import type { CreatePoolOptions, PoolOptions, Recycle, Retry } from '../../base/types/pool-options.js';
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import {
@@ -31,12 +31,16 @@ type Times = 'startTimeout' | 'stopTimeout' | 'idleTimeout';
 
 const warnOfCloneLoss = (loss: string): void =>
   warn(
-    `${loss}. If data is missing, send plain data or use the serializer option. Set checkClones: false to hide this warning, or true to make it an error`,
+    `${loss}. If data is missing, send plain data or use the serializer option. This warning does not appear in production`,
   );
+
+/** Creates a pool's warning about values that cloning silently changes. Production does without the check. */
+export const createCloneWarning = (): CloneWarning | undefined =>
+  DEVELOPMENT && isDevelopment() ? new CloneWarning(warnOfCloneLoss) : undefined;
 
 /** `PoolOptions` with their defaults. */
 export type CheckedPoolOptions = Checked<
-  Omit<PoolOptions, 'size' | 'recycle' | 'checkClones' | keyof CheckedNodeOptions>,
+  Omit<PoolOptions, 'size' | 'recycle' | keyof CheckedNodeOptions>,
   'spareWorkers' | 'concurrencyPerWorker' | 'batch' | Times
 > &
   KeyOptions &
@@ -46,7 +50,8 @@ export type CheckedPoolOptions = Checked<
     readonly taskDefaults?: TaskDefaults;
     /** Only with an `ExternalWorker`: the most that it may raise its concurrency to. Undefined: no limit. */
     readonly maxConcurrency?: number | undefined;
-    readonly checkClones: CloneCheck;
+    /** Present only in development. */
+    readonly cloneWarning?: CloneWarning | undefined;
     readonly size: { readonly min: number; readonly max: number };
     readonly recycle: Checked<Recycle, never>;
   };
@@ -70,7 +75,7 @@ const NEVER: CheckedPoolOptions['recycle'] = {
 };
 
 /** The rules for the options of a pool. `defaults.size` is the default number of workers. */
-export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions> => ({
+export const poolRules = (defaults: { size: number }): Rules<Omit<CheckedPoolOptions, 'cloneWarning'>> => ({
   size: or(sizeRule, { min: defaults.size, max: defaults.size }),
   spareWorkers: or(whole(0), 16),
   concurrencyPerWorker: or(whole(1), 1),
@@ -106,8 +111,6 @@ export const poolRules = (defaults: { size: number }): Rules<CheckedPoolOptions>
   spread: or(flag),
   workerData: (given) => given,
   serializer: serializerRule,
-  checkClones: (given, option) =>
-    given === undefined ? DEVELOPMENT && isDevelopment() && new CloneWarning(warnOfCloneLoss) : flag(given, option),
 });
 
 /** The options that the calls and streams of a pool inherit. */

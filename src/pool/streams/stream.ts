@@ -140,7 +140,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
   open(): void {
     const { id, definition, destination, pool, state$ } = this;
     const { signal, solver } = definition.options;
-    const reuse = DEVELOPMENT && pool.sourceOptions.checkClones ? new ReuseWatch() : undefined;
+    const reuse = DEVELOPMENT && pool.sourceOptions.cloneWarning ? new ReuseWatch() : undefined;
     const rejection = abortedBy(signal) ?? pool.checkSolver(solver);
     if (rejection) this.cancel(rejection.error);
     else {

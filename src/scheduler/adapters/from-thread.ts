@@ -6,7 +6,7 @@ import { decodeError } from '../../base/protocol/decode-error.js';
 import type { SchedulerUpFrame } from '../../base/protocol/scheduler-frames.js';
 import { canRead } from '../../base/protocol/serializer-sample.js';
 import type { EncodedError } from '../../base/protocol/worker-frames.js';
-import { describeLoss, warningOf } from '../../base/serialization/clone-warning.js';
+import { describeLoss } from '../../base/serialization/clone-warning.js';
 import { findCloneLoss } from '../../base/serialization/find-clone-loss.js';
 import { decodeWith, type Serializer } from '../../base/serialization/serializer.js';
 import type { MemberState } from '../../base/types/quorum.js';
@@ -24,7 +24,7 @@ import { reading, refusal } from '../../platform/option-rules.js';
 import { checkWorkerUrl, isClass, suggestFactory } from '../../workers/check-worker.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../../workers/link/scheduler-link.js';
 import { schedulerThread } from '../../workers/link/thread/scheduler-thread.js';
-import { failedSource, reportReleaseError, withAdapter } from '../source-lifecycle.js';
+import { reportReleaseError, withAdapter } from '../source-lifecycle.js';
 
 /** Starts a scheduler thread. Never calls `events` before it has returned. */
 export type StartScheduler = (
@@ -58,7 +58,6 @@ export type StartScheduler = (
  * received before are finished. This happens if
  * - `tasks` or its iterator throws,
  * - a task cannot be cloned, or the serializer throws,
- * - the pool has `checkClones: true` and cloning changes `data` or a task,
  * - the thread cannot be started or is not ready within the pool's `startTimeout`,
  * - the thread is lost: it exits, has an uncaught error or runs out of memory.
  *
@@ -95,7 +94,7 @@ const startScheduler: StartScheduler = (thread, data, sourceOptions, events) =>
 /**
  * Opens a scheduler made by `fromThread`.
  *
- * @param loss - what cloning changed in its `data`. It is reported when a run starts, because `checkClones` is a pool option.
+ * @param loss - what cloning changed in its `data`. It is reported when a run starts, because the warning belongs to the pool.
  */
 export function openThread<T>(
   { fromThread: worker, data }: ThreadScheduler<T>,
@@ -104,9 +103,7 @@ export function openThread<T>(
 ): OpenSource<T> {
   const thread = checkThread(worker, workerProtocols);
   return (sink, sourceOptions) => {
-    if (loss && sourceOptions?.checkClones === true)
-      return failedSource(sink, new SourceError(`${loss} (checkClones): send plain data`));
-    if (loss) warningOf(sourceOptions?.checkClones)?.report(loss);
+    if (loss) sourceOptions?.cloneWarning?.report(loss);
     return new ThreadSource(
       sink,
       (events) => start(thread, data, { ...DEFAULT_TIMEOUTS, ...sourceOptions }, events),

@@ -57,7 +57,7 @@ function exposeControl(): void {
   isExposed = true;
   expose({
     connect: (wire, welcome) => requireRole('connect')(wire, welcome),
-    schedule: (wire, data, checkClones) => requireRole('schedule')(wire, data, checkClones),
+    schedule: (wire, data, reportsCloneLoss) => requireRole('schedule')(wire, data, reportsCloneLoss),
   });
 }
 

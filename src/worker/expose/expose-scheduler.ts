@@ -59,12 +59,12 @@ function begin(
   { tasks, serializer }: SchedulerModule<unknown, never>,
   wire: WorkerWire,
   data: unknown,
-  checkClones: boolean | 'warn',
+  reportsCloneLoss: boolean,
 ): void {
   wire.listen((frame) => runtime.receive(frame as SchedulerDownFrame));
   const runtime = new SchedulerRuntime(tasks, data, {
     post: wire.post,
-    checkClones: checkClones === 'warn' ? DEVELOPMENT && forwardedWarning(wire.post) : checkClones,
+    cloneWarning: DEVELOPMENT && reportsCloneLoss ? forwardedWarning(wire.post) : undefined,
     serializer,
     now,
     later,

@@ -70,7 +70,7 @@ function begin(module: SolverModule<unknown, unknown>, wire: WorkerWire, sent: W
   const readFrame = createFrameReader(compileRecord);
   wire.listen((message) => runtime.receive(readFrame(message)));
   const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), workerData: unpack(sent.workerData) };
-  if (DEVELOPMENT && sent.reportsCloneLoss) welcome.checkClones = forwardedWarning(wire.post);
+  if (DEVELOPMENT && sent.reportsCloneLoss) welcome.cloneWarning = forwardedWarning(wire.post);
   forwardOutput?.((output) => {
     wire.post(output);
     runtime.outputSent();

@@ -8,7 +8,7 @@ import { encodeError } from '../../base/protocol/encode-error.js';
 import type { SchedulerDownFrame, SchedulerUpFrame } from '../../base/protocol/scheduler-frames.js';
 import { sampleOf } from '../../base/protocol/serializer-sample.js';
 import type { Sample } from '../../base/protocol/worker-frames.js';
-import type { CloneCheck } from '../../base/serialization/clone-warning.js';
+import type { CloneWarning } from '../../base/serialization/clone-warning.js';
 import { encodeWith, type Serializer } from '../../base/serialization/serializer.js';
 import type { Packed } from '../../base/serialization/value-format.js';
 import type { TaskFactory } from '../../base/types/thread-scheduler.js';
@@ -21,7 +21,7 @@ export interface SchedulerEnv extends Pick<ThreadEnv, 'now' | 'later' | 'leave' 
   /** Sends a frame, or tasks that are packed one after the other. */
   post(message: SchedulerUpFrame | Packed, transfer?: TransferList): void;
   /** Whether tasks are checked for values that cloning would silently change. */
-  readonly checkClones: CloneCheck;
+  readonly cloneWarning?: CloneWarning | undefined;
   readonly serializer?: Serializer | undefined;
 }
 

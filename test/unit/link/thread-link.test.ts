@@ -48,7 +48,6 @@ class FakeThread {
       workerData: 'data',
       startTimeout: 30_000,
       reportsMemory: true,
-      checkClones: true,
       clock: this.clock,
       lingering: this.lingering,
     });

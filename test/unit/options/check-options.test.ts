@@ -3,7 +3,6 @@ import fc from 'fast-check';
 import { Subject } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { OptionError } from '../../../src/base/errors/error-classes.js';
-import { CloneWarning } from '../../../src/base/serialization/clone-warning.js';
 import { checkAll } from '../../../src/platform/option-rules.js';
 import {
   checkSolveOptions,
@@ -69,7 +68,6 @@ const POOL_DEFAULTS = {
   spread: undefined,
   workerData: undefined,
   serializer: undefined,
-  checkClones: expect.any(CloneWarning),
 };
 
 const SOLVE_DEFAULTS = {
@@ -155,7 +153,6 @@ describe('good options', () => {
       spread: true,
       workerData: { level: 3 },
       serializer: { encode: String, decode: String },
-      checkClones: false,
     };
     expect(pool(given)).toStrictEqual(given);
     expect(pool(given).workerData).toBe(given.workerData);
@@ -236,7 +233,7 @@ const MS_0 = 'must be a number of milliseconds from 0, up to 2147483647: got';
 const DELAY = 'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function: got';
 const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-oldest, buffer: got';
 const POOL_NAMES =
-  'size, spareWorkers, concurrencyPerWorker, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, gracePeriod, recycle, isolation, resourceLimits, env, execArgv, spread, workerData, serializer, checkClones';
+  'size, spareWorkers, concurrencyPerWorker, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, gracePeriod, recycle, isolation, resourceLimits, env, execArgv, spread, workerData, serializer';
 const SOLVE_NAMES =
   'solver, deadLetters, processResult, resultCapacity, resultBytes, transferList, overflow, signal, total, maxCrashes, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, id, onProgress, onDropped, onInterrupted, onOutcome, payload';
 

@@ -1,6 +1,7 @@
 import vm from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { CloneWarning } from '../../../src/base/serialization/clone-warning.js';
 import { findCloneLoss } from '../../../src/base/serialization/find-clone-loss.js';
 import { snapshot } from '../../../src/base/serialization/pack-values.js';
 
@@ -29,10 +30,13 @@ const isRefused = (value: unknown): boolean => {
   return error !== undefined;
 };
 
-/** Does what the sender does. */
+/** Does what the sender does, and returns its error or its warning. */
 function failing(value: unknown): Error | undefined {
+  const cloneWarning = new CloneWarning((loss) => {
+    throw new Error(loss);
+  });
   try {
-    snapshot('task', value, { checkClones: true });
+    snapshot('task', value, { cloneWarning });
     return undefined;
   } catch (thrown) {
     return thrown as Error;
@@ -67,7 +71,6 @@ describe('refused, by the check or by the clone itself, as the runtime has it', 
     ['a function', () => 1],
     ['a symbol', Symbol('s')],
   ])('%s', (_, value) => {
-    expect(failing({ deep: [0, { it: value }] })).toMatchObject({ name: 'DataCloneError' });
     expect(failing({ deep: [0, { it: value }] })?.message).toMatch(/^task\.deep\[1\]\.it[. ]/);
   });
 });

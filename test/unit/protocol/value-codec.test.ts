@@ -8,6 +8,7 @@ import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { toMove } from '../../../src/base/interop/transfer-descriptor.js';
+import { CloneWarning } from '../../../src/base/serialization/clone-warning.js';
 import { detach } from '../../../src/base/serialization/detach.js';
 import { pack, snapshot, unpack } from '../../../src/base/serialization/pack-values.js';
 import { ReaderCache } from '../../../src/base/serialization/reader-cache.js';
@@ -275,7 +276,9 @@ it('an instance whose first field is called constructor keeps its cycle', () => 
 
 it('a loss is found behind a map of many dates', () => {
   const dates = new Map(Array.from({ length: 4_000 }, (_, at) => [at, new Date(at)]));
-  expect(() => copy([dates, { [Symbol()]: 1 }], { checkClones: true })).toThrow('task[1] has only symbols as keys');
+  const losses: string[] = [];
+  copy([dates, { [Symbol()]: 1 }], { cloneWarning: new CloneWarning((loss) => losses.push(loss)) });
+  expect(losses.join()).toContain('task[1] has only symbols as keys');
 });
 
 it('a loop that packs values keeps none of their memory', () => {

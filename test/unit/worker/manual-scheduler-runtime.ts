@@ -17,7 +17,6 @@ export class SchedulerByHand {
   constructor(tasks: TaskFactory<unknown, never>, data?: unknown) {
     this.runtime = new SchedulerRuntime(tasks, data, {
       post: (message, transfer) => void this.said.push(inShort(readSchedulerFrame(detach(message, transfer)))),
-      checkClones: true,
       now: () => this.now,
       later: (work) => void this.turns.push(work),
       leave: () => void this.ends.push('leave'),

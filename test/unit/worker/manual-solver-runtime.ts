@@ -49,7 +49,6 @@ export class WorkerByHand {
         shared: createSharedBuffer(),
         clockOrigin: 0,
         reportsMemory: false,
-        checkClones: true,
         ...welcome,
       },
       {

@@ -79,9 +79,9 @@ const REMOTE = 'another machine';
  *
  * @throws DOMException: `DataCloneError`, with the path of the part that cannot be cloned.
  */
-export function packValue(root: 'task' | 'result', value: unknown, checkClones?: CloneRules['checkClones']): Packed {
+export function packValue(root: 'task' | 'result', value: unknown, cloneWarning?: CloneRules['cloneWarning']): Packed {
   try {
-    return detach(pack(value, { checkClones, remote: REMOTE }, undefined, root));
+    return detach(pack(value, { cloneWarning, remote: REMOTE }, undefined, root));
   } catch (thrown) {
     throw cloneError(root, value, thrown);
   }

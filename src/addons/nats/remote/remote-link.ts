@@ -109,7 +109,7 @@ export class RemoteLink implements Link {
       return 0;
     }
     // All are serialized first, because nothing may be sent if one of them throws.
-    const packed = values.map((value) => packValue('task', value, this.rules.checkClones));
+    const packed = values.map((value) => packValue('task', value, this.rules.cloneWarning));
     return packed.reduce((bytes, value, index) => bytes + this.ledger.add([first + index, value, solver]), 0);
   }
 

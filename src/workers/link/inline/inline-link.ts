@@ -22,7 +22,7 @@ import {
 } from '../../../base/protocol/shared-lease-state.js';
 import { RevocableTasks } from '../../../base/protocol/task-claims.js';
 import type { DownFrame, UpFrame } from '../../../base/protocol/worker-frames.js';
-import type { CloneCheck } from '../../../base/serialization/clone-warning.js';
+import type { CloneWarning } from '../../../base/serialization/clone-warning.js';
 import { detach } from '../../../base/serialization/detach.js';
 import type { LinkFault } from '../../../base/types/link-fault.js';
 import type { SolverModule } from '../../../base/types/solver.js';
@@ -45,7 +45,7 @@ export interface InlineLinkConfig {
   readonly reportsMemory?: boolean | undefined;
   readonly recycleOn?: WorkerInit['recycleOn'];
   readonly sample?: WorkerInit['sample'];
-  readonly checkClones?: CloneCheck | undefined;
+  readonly cloneWarning?: CloneWarning | undefined;
 }
 
 /**
@@ -95,13 +95,13 @@ class InlineLink implements Link {
 
   constructor(id: number, events: LinkEvents, config: InlineLinkConfig, gate: MicrotaskGate) {
     const { module, concurrency, workerData, clock = asyncScheduler, faults = [] } = config;
-    const { reportsMemory = false, checkClones = false } = config;
+    const { reportsMemory = false, cloneWarning } = config;
     this.id = id;
     this.events = events;
     this.block = createLeaseBlock(concurrency);
     const shared = createSharedBuffer();
     this.revocable = shared && new RevocableTasks(new ThreadMemory(shared));
-    this.codec = createPoolCodec({ checkClones });
+    this.codec = createPoolCodec({ cloneWarning });
     this.answers = this.codec.createReader();
     this.whenGone = new Promise((resolve) => {
       this.resolveGone = resolve;
@@ -122,7 +122,7 @@ class InlineLink implements Link {
         reportsMemory,
         recycleOn: config.recycleOn,
         sample: config.sample,
-        checkClones,
+        cloneWarning,
       },
       {
         post: (message, transfer) => this.post(message, transfer),

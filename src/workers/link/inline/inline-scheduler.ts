@@ -2,7 +2,7 @@ import type { SchedulerLike, Subscription } from 'rxjs';
 import { snapshot } from '#codec';
 import { captureContext } from '#platform';
 import { readSchedulerFrame, type SchedulerDownFrame } from '../../../base/protocol/scheduler-frames.js';
-import type { CloneCheck } from '../../../base/serialization/clone-warning.js';
+import type { CloneWarning } from '../../../base/serialization/clone-warning.js';
 import { detach } from '../../../base/serialization/detach.js';
 import type { Serializer } from '../../../base/serialization/serializer.js';
 import type { TaskFactory } from '../../../base/types/thread-scheduler.js';
@@ -17,7 +17,7 @@ export interface InlineSchedulerConfig {
   readonly serializer?: Serializer | undefined;
   readonly data: unknown;
   readonly stopTimeout: number;
-  readonly checkClones?: CloneCheck | undefined;
+  readonly cloneWarning?: CloneWarning | undefined;
   readonly clock: SchedulerLike;
 }
 
@@ -27,7 +27,7 @@ export interface InlineSchedulerConfig {
  * If it cannot be released in time, it is abandoned: there is no thread to terminate.
  */
 export function inlineScheduler(config: InlineSchedulerConfig, events: SchedulerThreadEvents): SchedulerThread {
-  const { tasks, serializer, data, stopTimeout, clock, checkClones = false } = config;
+  const { tasks, serializer, data, stopTimeout, clock, cloneWarning } = config;
   let stopTimer: Subscription | undefined;
   let isGone = false;
   const gone = (): void => {
@@ -42,7 +42,7 @@ export function inlineScheduler(config: InlineSchedulerConfig, events: Scheduler
       const copy = readSchedulerFrame(detach(message, transfer));
       soon(() => isGone || events.frame(copy));
     },
-    checkClones,
+    cloneWarning,
     serializer,
     now: () => clock.now(),
     later: (work) => soon(() => inContext(work)),

@@ -5,7 +5,7 @@ import {
   type SchedulerDownFrame,
   type SchedulerUpFrame,
 } from '../../../base/protocol/scheduler-frames.js';
-import { type CloneLossFrame, warningOf } from '../../../base/serialization/clone-warning.js';
+import type { CloneLossFrame } from '../../../base/serialization/clone-warning.js';
 import type { SourceStartOptions } from '../../../base/types/source.js';
 import type { WorkerSource } from '../../../platform/platform-types.js';
 import { warnOfStuckScheduler } from '../../../platform/scheduler-timeout-warning.js';
@@ -24,8 +24,7 @@ export interface SchedulerThreadConfig extends SourceStartOptions {
  * always released.
  */
 export function schedulerThread(config: SchedulerThreadConfig, events: SchedulerThreadEvents): SchedulerThread {
-  const { source, data, startTimeout, stopTimeout, clock, checkClones } = config;
-  const warning = warningOf(checkClones);
+  const { source, data, startTimeout, stopTimeout, clock, cloneWarning } = config;
   let stopTimer: Subscription | undefined;
   const handle = new ThreadHandle(
     {
@@ -34,12 +33,12 @@ export function schedulerThread(config: SchedulerThreadConfig, events: Scheduler
       startTimeout,
       clock,
       call: 'exposeScheduler',
-      startFrame: () => ({ type: 'schedule', data: pack(data), checkClones: warning ? 'warn' : checkClones === true }),
+      startFrame: () => ({ type: 'schedule', data: pack(data), reportsCloneLoss: cloneWarning !== undefined }),
     },
     {
       frame(message) {
         const frame = readSchedulerFrame(message) as SchedulerUpFrame | CloneLossFrame;
-        if (frame.type === 'clone-loss') return warning?.report(frame.loss);
+        if (frame.type === 'clone-loss') return cloneWarning?.report(frame.loss);
         if (frame.type === 'ready' && !handle.ready()) return;
         if (frame.type === 'ended' || frame.type === 'released') {
           stopTimer?.unsubscribe();

@@ -23,7 +23,7 @@ import {
 } from '../../../base/protocol/shared-lease-state.js';
 import { RevocableTasks, type Revoked } from '../../../base/protocol/task-claims.js';
 import type { DownFrame, UpFrame } from '../../../base/protocol/worker-frames.js';
-import { type CloneLossFrame, type CloneWarning, warningOf } from '../../../base/serialization/clone-warning.js';
+import type { CloneLossFrame, CloneWarning } from '../../../base/serialization/clone-warning.js';
 import type { TransferList } from '../../../base/types/transfer-list.js';
 import type {
   LingeringThreads,
@@ -74,10 +74,10 @@ class ThreadLink implements Link {
   private lastRunning: readonly RunningLease[] | undefined;
 
   constructor(id: number, events: LinkEvents, config: ThreadLinkConfig, codec: PoolCodec<SharedMemory>) {
-    const { source, thread, startTimeout, clock, lingering, openCarrier, ...instructions } = config;
+    const { source, thread, startTimeout, clock, lingering, openCarrier, cloneWarning, ...instructions } = config;
     this.id = id;
     this.events = events;
-    this.cloneWarning = warningOf(config.checkClones);
+    this.cloneWarning = cloneWarning;
     const carrier = openCarrier?.(instructions.concurrency);
     this.leaseFile = carrier?.leaseFile;
     this.codec = codec;
@@ -89,7 +89,6 @@ class ThreadLink implements Link {
     this.revocable = this.shared && new RevocableTasks(this.shared);
     const welcome: WorkerInit = {
       ...instructions,
-      checkClones: config.checkClones === true,
       reportsCloneLoss: this.cloneWarning?.hasWarned === false,
       workerId: id,
       block: this.block,

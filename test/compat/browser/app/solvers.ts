@@ -14,7 +14,7 @@ export async function namedSolvers(): Promise<unknown[]> {
 
 const anyWorker: WorkerOf<typeof import('./workers/any.worker.js')> = () =>
   new Worker(new URL('./workers/any.worker.ts', import.meta.url), { type: 'module' });
-const openAny = (size: number) => createPool(anyWorker, { size, checkClones: true });
+const openAny = (size: number) => createPool(anyWorker, { size });
 
 export async function travels(): Promise<Record<string, string>> {
   const pool = openAny(1);

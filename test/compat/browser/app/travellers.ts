@@ -61,7 +61,6 @@ const TRAVELLERS: Record<string, Traveller> = {
     (arrived: { x: number }) => classOf(arrived) === 'Object' && arrived.x === 1 && 'a plain object',
   ],
   'a proxy': async () => [new Proxy({ x: 1 }, {}), ({ x }: { x: number }) => x === 1 && 'a copy'],
-  '`URL`, `Headers`, `AbortSignal` and other objects without public fields': () => keepsClass(new Headers()),
   'functions, symbols, promises, `WeakMap`': () => keepsClass(() => 1),
 };
 

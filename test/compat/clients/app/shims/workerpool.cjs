@@ -3,7 +3,7 @@ const { availableParallelism } = require('node:os');
 const { pathToFileURL } = require('node:url');
 
 function pool(file, { maxWorkers }) {
-  const options = { size: maxWorkers, isolation: 'process', checkClones: false };
+  const options = { size: maxWorkers, isolation: 'process' };
   const own = require('rearguard').createPool(pathToFileURL(file), options);
   return {
     exec: (solver, args) => own.run(args, { solver }).catch((error) => Promise.reject(error.cause ?? error)),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { pullFrom, solveWith } from 'rearguard';
-import { all, errorOf, withPool, withSharedPool } from '../support.mjs';
+import { all, withSharedPool } from '../support.mjs';
 
 const echo = (value) => ({ do: 'echo', value });
 
@@ -30,13 +30,6 @@ export const promises = {
       const cells = new Int32Array(new SharedArrayBuffer(4));
       await Promise.all(Array.from({ length: 50 }, () => pool.run({ do: 'add', cells })));
       assert.equal(cells[0], 50);
-    }),
-
-  'a value that would arrive empty is refused, with its path': () =>
-    withPool({ checkClones: true }, async (pool) => {
-      const error = await errorOf(pool.run(echo({ headers: new Headers() })));
-      assert.equal(error.cause.name, 'DataCloneError');
-      assert.match(error.message, /task\.value\.headers/);
     }),
 
   'a buffer is moved to the worker and back, and is empty on the side that gave it': () =>
