@@ -11,7 +11,7 @@ const pools = name === 'two' ? [open(), open()] : [open()];
 const same = map((n) => n);
 const PIPES = {
   one: (tasks) => pullFrom(tasks).pipe(solveWith(pools[0]), same),
-  pushed: (tasks) => from(tasks).pipe(solveWith(pools[0], { overflow: { strategy: 'buffer' } }), same),
+  pushed: (tasks) => pullFrom(from(tasks), { overflow: { strategy: 'buffer' } }).pipe(solveWith(pools[0]), same),
   pulled: (tasks) => pullFrom(tasks).pipe(solveWith(pools[0]), same),
   two: (tasks) => pullFrom(tasks).pipe(solveWith(pools[0]), same, solveWith(pools[1])),
 };

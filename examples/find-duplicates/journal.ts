@@ -16,7 +16,8 @@ export interface Journals {
 export function openJournals(root: string, resume: boolean): Journals {
   const name = join(tmpdir(), `find-duplicates-${createHash('sha256').update(root).digest('hex').slice(0, 16)}`);
   // A kill loses the tables, and the files that wait between the pools. So each pool emits its earlier results again.
-  const open = (pool: string) => fileJournal(`${name}.${pool}.journal`, { replay: 'results', retryFailed: true });
+  const open = (pool: string) =>
+    fileJournal(`${name}.${pool}.journal`, { id: String, replay: 'results', retryFailed: true });
   const [gzip, hash] = [open('gzip'), open('hash')];
   const remove = (): void => {
     for (const journal of [hash, gzip]) journal.remove();

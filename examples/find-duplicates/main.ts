@@ -25,7 +25,6 @@ async function scanFolder({ root, workers, resume }: ScanOptions): Promise<Scan>
   const tally = new Tally();
   const unread = { gzip: new Unread(), hash: new Unread() };
   const { signal, release } = onInterrupt(() => progress.end());
-  const id = (path: string): string => path;
 
   const compressors = createPool(gzipWorker, {
     size: workers,
@@ -39,12 +38,12 @@ async function scanFolder({ root, workers, resume }: ScanOptions): Promise<Scan>
 
   // A full stage pauses those before it, so the walk goes only as fast as the slower pool.
   const scan$ = pullFrom(walk(root, notes)).pipe(
-    solveWith(compressors, { journal: journals.gzip, id, deadLetters: unread.gzip, signal }),
+    solveWith(compressors, { journal: journals.gzip, deadLetters: unread.gzip, signal }),
     tap((file) => tally.add(file)),
     // Only files of the same size can be copies, and empty ones waste nothing.
     filter((file) => file.bytes > 0),
     mergeMap((file) => tally.withSameSize(file)),
-    solveWith(hashers, { journal: journals.hash, id, deadLetters: unread.hash, signal }),
+    solveWith(hashers, { journal: journals.hash, deadLetters: unread.hash, signal }),
     tap((file) => tally.compare(file)),
   );
 

@@ -20,7 +20,7 @@ export type {
 } from './streams/middleware.js';
 export type { Consumer, ResultConsumer, ResultSink, SinkEvents } from '../results/result-sink.js';
 export type { DispatchGate } from '../dispatch/dispatch-state.js';
-export { SOURCE } from './streams/definition.js';
+export { plainSource, SOURCE } from './streams/definition.js';
 export { taskError } from '../dispatch/task-errors.js';
 export { serializerRule } from '../workers/check-worker.js';
 

@@ -115,7 +115,7 @@ export function countTasks({ closedCounters, streams }: Dispatcher, solver?: str
   return sum;
 }
 
-/** Returns the number of tasks so far plus those still to come, or undefined if an open scheduler has no `total`. */
+/** Returns the number of tasks so far plus those still to come, or undefined if the size of an open scheduler is unknown. */
 export function expectedTotal(
   { dispatcher, streams }: PoolParts,
   { pulled, enqueued }: TaskCounts,

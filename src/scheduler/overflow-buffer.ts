@@ -215,7 +215,7 @@ export class OverflowBuffer<T> implements InputBuffer {
       'REARGUARD_BACKLOG',
       () =>
         `${(-this.missing).toLocaleString('en-US')} values (an estimated ${Math.ceil(this.bytes / MIB)} MiB) are ` +
-        `buffered because their source cannot be paused. Set the overflow option, or ${this.pusher.advice}.`,
+        `buffered because their source cannot be paused. Set a limit with pullFrom(source$, { overflow }), or ${this.pusher.advice}.`,
     );
   }
 

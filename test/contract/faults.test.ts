@@ -1,6 +1,7 @@
 import {
   OptionError,
   OverflowError,
+  pullFrom,
   SourceError,
   SpawnError,
   TaskError,
@@ -140,8 +141,8 @@ describeContract((hire) => {
   });
 
   it.each(['error', 'drop-newest', 'drop-oldest'] as const)('follows the overflow strategy %s', async (strategy) => {
-    const options = { queueCapacity: 2, overflow: { strategy, limit: 3 } };
-    const { results, failure, status } = await report(hire().mission(from(jobs(50)), options));
+    const jobs$ = pullFrom(from(jobs(50)), { overflow: { strategy, limit: 3 } });
+    const { results, failure, status } = await report(hire().mission(jobs$, { queueCapacity: 2 }));
     expect(failure?.error instanceof OverflowError).toBe(strategy === 'error');
     expect(results.length).toBeLessThanOrEqual(6);
     expect(results.includes(49)).toBe(strategy === 'drop-oldest');

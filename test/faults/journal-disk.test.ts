@@ -76,7 +76,7 @@ it('after a row was deleted, its task and its child tasks are executed again, an
       for (const child of task.length === 1 ? ['1', '2'] : []) enqueue(task + child);
       return task;
     });
-    const options = { scheduler: tasks, size: 1, id: String, journal: fileJournal(path) };
+    const options = { scheduler: tasks, size: 1, journal: fileJournal(path, { id: String }) };
     return lastValueFrom(workerPool({ ...options, worker }).pipe(take(count), toArray()));
   };
   // Each run ends with a record of what its consumer has taken, and leaves results behind.

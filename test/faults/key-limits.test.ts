@@ -24,8 +24,7 @@ it.each([
 ])('resumes an ordered stream with %s from a journal that has more results than there is room for', async (_, more) => {
   const pool = open({ size: 1 });
   const options = {
-    journal: fileJournal(join(folder(), 'job.journal'), { replay: 'results' }),
-    id: ({ value }: Deed) => String(value),
+    journal: fileJournal(join(folder(), 'job.journal'), { id: ({ value }: Deed) => String(value), replay: 'results' }),
     key: () => 1,
     ...more,
     ordered: true,

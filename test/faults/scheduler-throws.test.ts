@@ -1,4 +1,4 @@
-import { OverflowError, SourceError, workerPool } from 'rearguard';
+import { OverflowError, pullFrom, SourceError, workerPool } from 'rearguard';
 import { firstValueFrom, Subject } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
@@ -32,11 +32,10 @@ it('takes a thrown undefined for a failure too', async () => {
 it('errors with the number and the way out when a push scheduler outruns its bound', async () => {
   const values$ = new Subject<Deed>();
   const pool$ = workerPool({
-    scheduler: values$,
+    scheduler: pullFrom(values$, { overflow: { strategy: 'error', limit: 3 } }),
     worker: anyWorker,
     size: 1,
     queueCapacity: 1,
-    overflow: { strategy: 'error', limit: 3 },
   });
   const ended = report(pool$);
   for (let value = 0; value < 6; value++) values$.next({ do: 'echo', value });

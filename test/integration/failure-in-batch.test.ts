@@ -114,7 +114,7 @@ it.each<[number | 'always', Options]>([
 ])(
   'a journal (syncInterval %s, %o) gives the results before a failure, and the others next time',
   async (syncInterval, rest) => {
-    const options = { ...rest, id: String, journal: fileJournal(join(folder(), 'job.journal'), { syncInterval }) };
+    const options = { ...rest, journal: fileJournal(join(folder(), 'job.journal'), { id: String, syncInterval }) };
     expect(await seen(subscribe, open(), options)).toEqual([...before, ERROR]);
     const again = await seen(subscribe, open(inlineWorker((task: number) => task)), options);
     expect(new Set(again)).toEqual(new Set(tasks.slice(BAD)));

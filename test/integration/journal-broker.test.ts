@@ -24,7 +24,10 @@ const messageOf = (n: number) => {
 type Message = ReturnType<typeof messageOf>;
 type Options = SolveOptions<Message, string, string, number>;
 
-function consumer(given: Options = {}, poolOptions: CreatePoolOptions = {}) {
+function consumer(
+  { id = ({ n }) => String(n), ...given }: Options & Pick<FileJournalOptions<Message>, 'id'> = {},
+  poolOptions: CreatePoolOptions = {},
+) {
   const path = join(folder(), 'job.journal');
   const [solved, saved, letters] = [[], [], []] as [number[], number[], number[]];
   const solve = (n: number) => {
@@ -37,8 +40,7 @@ function consumer(given: Options = {}, poolOptions: CreatePoolOptions = {}) {
   const acknowledge = (outcome: Outcome<Message, string>) =>
     outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
   const options = (journal?: FileJournalOptions): Options => ({
-    journal: fileJournal(path, journal),
-    id: ({ n }) => String(n),
+    journal: fileJournal(path, { ...journal, id }),
     payload: ({ n }) => n,
     async processResult(result, { n }) {
       saved.push(await turn(n));

@@ -39,10 +39,8 @@ describe('a task without an id', () => {
 
   it('is among the outcomes', async () => {
     await using pool = createPool(inlineWorker<Task, Task>((task) => task));
-    const journal = fileJournal(join(folder(), 'job.journal'));
-    const outcomes = await lastValueFrom(
-      outcomesOn(pool, range(2, 3), { id: throwing, journal, ordered: true }).pipe(toArray()),
-    );
+    const journal = fileJournal(join(folder(), 'job.journal'), { id: throwing });
+    const outcomes = await lastValueFrom(outcomesOn(pool, range(2, 3), { journal, ordered: true }).pipe(toArray()));
     expect(outcomes.map(({ task, status }) => `${task} ${status}`)).toEqual(['2 done', '3 failed', '4 done']);
   });
 

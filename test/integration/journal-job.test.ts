@@ -70,7 +70,7 @@ describe('a worker file', () => {
 
   it('may be mended and moved, and another one is refused, in any kind of pool', async () => {
     const home = folder();
-    const kept = (project: string) => ({ id: String, journal: fileJournal(join(home, project, 'job.journal')) });
+    const kept = (project: string) => ({ journal: fileJournal(join(home, project, 'job.journal'), { id: String }) });
     const run = (project: string, word: string, scheduler: number[]) => {
       const worker = solver(join(home, project, 'resize.mjs'), word);
       return lastValueFrom(workerPool({ worker, scheduler, size: 1, ...kept(project) }).pipe(toArray()));

@@ -24,7 +24,7 @@ type Save = (result: number) => Promise<unknown>;
 /** A job whose journal can be read as the next run would find it. */
 function job(solve: Solve<number, number> = (task) => task, given: Options = {}, pool = open(solve)) {
   const path = join(folder(), 'job.journal');
-  const options = { ...given, id: String, journal: fileJournal(path) };
+  const options = { ...given, journal: fileJournal(path, { id: String }) };
   const next = (journal = options.journal) =>
     lastValueFrom(solveOn(pool, TASKS, { ...options, journal }).pipe(toArray()));
   const allStored = () => waitUntil(async () => (await readJournal(path).summary()).done === TASKS.length);
@@ -32,7 +32,7 @@ function job(solve: Solve<number, number> = (task) => task, given: Options = {},
   const afterKill = async (count: number) => {
     await waitUntil(() => acknowledged(path) === count);
     copyJournal(path, `${path}.copy`);
-    return sorted(await next(fileJournal(`${path}.copy`)));
+    return sorted(await next(fileJournal(`${path}.copy`, { id: String })));
   };
   return { pool, path, options, next, allStored, afterKill };
 }

@@ -87,8 +87,7 @@ it('results, tasks, child tasks, dead letters and ids come back as they were del
           worker,
           size: 1,
           scheduler,
-          id: ([kind]) => name + kind,
-          journal: fileJournal(path, { replay: 'results' }),
+          journal: fileJournal(path, { id: ([kind]) => name + kind, replay: 'results' }),
           processResult: (result, task) => seen.push(partsOf(result), partsOf(task)),
           deadLetters: { next: (letter) => letters.push(letter) },
         }),
@@ -122,7 +121,9 @@ it('of a view, only its own bytes are in the file', async () => {
   const task = [own(6, 12), own(1007, 1020), own(1010, 1030)];
   const path = join(folder(), 'job.journal');
   const worker = inlineWorker((views: Buffer[]) => views.length);
-  await lastValueFrom(workerPool({ worker, size: 1, scheduler: [task], id: () => 'a', journal: fileJournal(path) }));
+  await lastValueFrom(
+    workerPool({ worker, size: 1, scheduler: [task], journal: fileJournal(path, { id: () => 'a' }) }),
+  );
   const text = String(sql(path, 'SELECT * FROM outcomes'));
   const [, stored = ''] = /"\$packed":\["(.+?)"/.exec(text) ?? [];
   expect(text.length).toBeLessThan(1000);

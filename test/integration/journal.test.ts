@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { createPool, workerPool } from 'rearguard';
+import { createPool, pullFrom, workerPool } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { lastValueFrom, of, takeWhile, toArray } from 'rxjs';
@@ -229,7 +229,7 @@ describe('every way to consume goes on', () => {
     );
   const options = () => {
     const path = join(folder(), 'job.journal');
-    return { journal: fileJournal(path), id: String };
+    return { journal: fileJournal(path, { id: String }) };
   };
   const tasks = [...Array(9).keys()];
   const halves = (values: { half: number }[]) => values.map(({ half }) => half);
@@ -267,10 +267,10 @@ describe('a stream that could not go on is refused at once:', () => {
   it.each<[string, object, RegExp]>([
     ['an array without id', { scheduler: [1] }, /must know which task is which: give the option id/],
     ['a function that ignores where to begin', { scheduler: () => [1] }, /make scheduler a function \(from\)/],
-    ['moved tasks', { scheduler: [1], id: String, transferList: () => [] }, /transferList cannot be combined/],
+    ['moved tasks', { scheduler: [1], transferList: () => [] }, /transferList cannot be combined/],
     [
       'tasks that are dropped and counted',
-      { scheduler: (from: number) => [from], overflow: { strategy: 'drop-newest' } },
+      { scheduler: pullFrom((from) => [from], { overflow: { strategy: 'drop-newest' } }) },
       /cannot count tasks if overflow drops/,
     ],
     [
@@ -303,7 +303,9 @@ describe('what the consumer has taken is written down', () => {
     const copy = `${path}.copy`;
     copyJournal(path, copy);
     const pool = open();
-    const left = await lastValueFrom(solveOn(pool, tasks, { journal: fileJournal(copy), id: String }).pipe(toArray()));
+    const left = await lastValueFrom(
+      solveOn(pool, tasks, { journal: fileJournal(copy, { id: String }) }).pipe(toArray()),
+    );
     await pool.close();
     return left.sort((a, b) => a - b);
   };
@@ -316,7 +318,7 @@ describe('what the consumer has taken is written down', () => {
     onTestFinished(() => clock.mockRestore());
     const pool = open();
     let left: Promise<number[]> | undefined;
-    await solveOn(pool, tasks, { journal: fileJournal(path), id: String }).forEach((task) => {
+    await solveOn(pool, tasks, { journal: fileJournal(path, { id: String }) }).forEach((task) => {
       if (task === 50) left = leftIn(path);
     });
     expect((await left)?.[0]).toBeGreaterThan(45);
@@ -337,7 +339,7 @@ describe('what the consumer has taken is written down', () => {
       }
       return task;
     };
-    const options = { journal: fileJournal(path), id: String, resultCapacity: 3_000, processResult };
+    const options = { journal: fileJournal(path, { id: String }), resultCapacity: 3_000, processResult };
     await lastValueFrom(solveOn(pool, many, options));
     await pool.close();
     expect(notes.some((line) => line.includes('[['))).toBe(true);
@@ -351,7 +353,7 @@ describe('what the consumer has taken is written down', () => {
     const pool = open();
     let left: Promise<number[]> | undefined;
     let isLocked: boolean | undefined;
-    const results$ = solveOn(pool, tasks, { journal: fileJournal(path), id: String });
+    const results$ = solveOn(pool, tasks, { journal: fileJournal(path, { id: String }) });
     await results$.pipe(takeWhile((task) => task !== 50, true)).forEach((task) => {
       if (task !== 50) return;
       for (const listener of process.listeners('exit')) if (!before.includes(listener)) listener(0);
@@ -370,7 +372,7 @@ describe('what the consumer has taken is written down', () => {
     const endless = (function* () {
       for (let n = 0; ; n++) yield n;
     })();
-    for await (const task of iterateOn(pool, endless, { journal: fileJournal(path), id: String })) {
+    for await (const task of iterateOn(pool, endless, { journal: fileJournal(path, { id: String }) })) {
       if (task !== 50) continue;
       await waitUntil(() => acknowledged(path) === 50);
       left = await leftIn(path);

@@ -24,8 +24,7 @@ it('outcomes from a journal are counted, and no worker is drawn for them', async
         return task;
       }),
       size: 1,
-      id: (task) => task,
-      journal: fileJournal(join(folder, 'journal'), { replay: 'results' }),
+      journal: fileJournal(join(folder, 'journal'), { id: String, replay: 'results' }),
       deadLetters: { next: () => undefined },
     });
   await job(['a', 'bad', 'b']).forEach(() => {});

@@ -117,8 +117,8 @@ it('there is no warning if the earlier task was cancelled, or passed over by a j
   controller.abort();
   await expect(cancelled).rejects.toThrow();
   await pool.run(Object.assign(row, { id: 1 }));
-  const journal = fileJournal(join(folder(), 'job.journal'));
-  const options = { journal, id: (task: unknown) => JSON.stringify(task) };
+  const journal = fileJournal(join(folder(), 'job.journal'), { id: (task) => JSON.stringify(task) });
+  const options = { journal };
   await all(solveOn(pool, [{ id: 0 }, { id: 1 }], options));
   expect(await all(solveOn(pool, later(rows(3)), options))).toEqual([{ id: 2 }]);
   expect(codes()).toEqual([]);

@@ -9,6 +9,7 @@ import {
   fromThread,
   OptionError,
   type Pool,
+  pullFrom,
   type Serializer,
   sharedPool,
   workerPool,
@@ -94,7 +95,7 @@ describe('a scheduler in a thread', () => {
     const [results, dropped]: [unknown[], unknown[]] = [[], []];
     const worker = inlineWorker((task: unknown) => (task as Money).cents, { serializer });
     const onDropped = (task: unknown) => void dropped.push((task as Money).cents);
-    const error = await workerPool({ worker, scheduler, size: 1, serializer, onDropped })
+    const error = await workerPool({ worker, scheduler: pullFrom(scheduler, { onDropped }), size: 1, serializer })
       .forEach((result) => void results.push(result))
       .catch((error: Error) => `${error.name}: ${error.cause ?? error.message}`);
     return { results, dropped, error };

@@ -43,7 +43,7 @@ it('has one pool for each name', async () => {
 });
 
 it.each([
-  ['the options have changed', () => shared({ name: 'changed' })],
+  ['the options have changed', () => shared({ queueCapacity: 9 })],
   [
     'the worker file has changed',
     () => {

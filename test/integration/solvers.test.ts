@@ -31,7 +31,7 @@ describe('a journal', () => {
     const path = join(folder(), 'journal');
     const worker = inlineWorker({ a: (n: number) => n, b: (n: number) => -n });
     const run = (solver: 'a' | 'b') =>
-      all(workerPool({ scheduler: [1], worker, solver, id: String, journal: fileJournal(path) }));
+      all(workerPool({ scheduler: [1], worker, solver, journal: fileJournal(path, { id: String }) }));
     await expect(run('c' as 'a')).rejects.toThrow('solver must be one of a, b');
     expect([await run('a'), await run('a')]).toEqual([[1], []]);
     await expect(run('b')).rejects.toThrow('of [a function, solver "a"], not of [a function, solver "b"]');

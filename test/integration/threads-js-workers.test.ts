@@ -215,8 +215,7 @@ describe('beside threads.js', () => {
           spread: true,
           size: 1,
           scheduler: [[new Money(21)]],
-          id: () => 'only',
-          journal: fileJournal(path, { replay: 'results' }),
+          journal: fileJournal(path, { id: () => 'only', replay: 'results' }),
         }),
       );
     expect([...(await run()), ...(await run())].map(centsOf)).toEqual([42, 42]);

@@ -87,8 +87,7 @@ it('resumes from a journal', async () => {
         worker: remote(where('resumed')),
         scheduler: numbers(100),
         ordered: true,
-        journal: fileJournal(join(server().folder, 'journal')),
-        id: String,
+        journal: fileJournal(join(server().folder, 'journal'), { id: String }),
         processResult(result) {
           if (result === failAt) throw new Error('disk full');
           saved.push(result);

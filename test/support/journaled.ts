@@ -50,6 +50,7 @@ export type Task = string | number;
 
 export interface JobOptions extends Omit<Partial<WorkerPoolOptions<Task, unknown>>, 'journal' | 'worker'> {
   readonly solve?: Solve<Task, unknown>;
+  readonly id?: (task: Task) => string;
   readonly journal?: FileJournalOptions;
   /** The process is killed when the consumer has got so many results: what is in the file then is all that the next run has. */
   readonly killAfter?: number;
@@ -71,7 +72,14 @@ export function job(defaults: JobOptions = {}) {
   const home = folder();
   const path = join(home, 'job.journal');
   const run = async (options: JobOptions = {}): Promise<Run> => {
-    const { solve = (task: Task) => `${task}!`, journal, killAfter, killWhen, ...rest } = { ...defaults, ...options };
+    const {
+      solve = (task: Task) => `${task}!`,
+      id,
+      journal,
+      killAfter,
+      killWhen,
+      ...rest
+    } = { ...defaults, ...options };
     const ran: Task[] = [];
     const results: unknown[] = [];
     const letters: DeadLetter<Task>[] = [];
@@ -87,7 +95,7 @@ export function job(defaults: JobOptions = {}) {
         if (!isKilled) ran.push(task);
         return solve(task, context);
       }),
-      journal: fileJournal(path, journal),
+      journal: fileJournal(path, { ...journal, ...(id && { id }) }),
     });
     const kill = (): void => {
       isKilled = true;

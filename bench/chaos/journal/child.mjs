@@ -10,7 +10,7 @@ const worker = new URL('./job.worker.mjs', import.meta.url);
 const poolOptions = { size: job.size, isolation: job.isolation };
 const { scheduler, ...options } = {
   ...streamOf(job),
-  journal: fileJournal(job.journal, { syncInterval: job.syncInterval }),
+  journal: fileJournal(job.journal, { id: job.byId ? String : undefined, syncInterval: job.syncInterval }),
   // With this, a task that is blamed for the kills gets a record in the journal, where it is found.
   deadLetters: { next() {} },
 };

@@ -89,5 +89,5 @@ export function allNames(job) {
 export function streamOf(job) {
   const tasks = tasksOf(job);
   const { byId, ordered } = job;
-  return byId ? { scheduler: tasks, id: (name) => name, ordered } : { scheduler: (from) => tasks.slice(from), ordered };
+  return byId ? { scheduler: tasks, ordered } : { scheduler: (from) => tasks.slice(from), ordered };
 }

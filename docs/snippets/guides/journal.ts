@@ -12,8 +12,7 @@ const counts$ = workerPool({
   scheduler: ['one', 'two words', 'now three words', 'and here are five words'],
   worker,
   size: 1,
-  journal: fileJournal(join(folder, 'words.journal')),
-  id: (text) => text,
+  journal: fileJournal(join(folder, 'words.journal'), { id: (text: string) => text }),
   // Save results here: a call that a kill interrupts is made again.
   processResult(count, text) {
     appendFileSync(join(folder, 'counts.txt'), `${count} ${text}\n`);

@@ -1,7 +1,9 @@
-import { solveWith } from 'rearguard';
+import { pullFrom, solveWith } from 'rearguard';
 import { from } from 'rxjs';
 
-// With pullFrom in place of from, the source would be paused.
-from(Array(10_000).fill('two words'))
-  .pipe(solveWith(new URL('./words.worker.js', import.meta.url), { size: 1, overflow: { limit: 100 } }))
+// Unlike the array itself, this Observable cannot be paused.
+const texts$ = from(Array(10_000).fill('two words'));
+
+pullFrom(texts$, { overflow: { limit: 100 } })
+  .pipe(solveWith(new URL('./words.worker.js', import.meta.url), { size: 1 }))
   .subscribe({ error: (error) => console.log(error.name, error.limit) });

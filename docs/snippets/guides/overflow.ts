@@ -1,14 +1,13 @@
-import { type WorkerOf, workerPool } from 'rearguard';
+import { pullFrom, type WorkerOf, workerPool } from 'rearguard';
 import { firstValueFrom, Subject } from 'rxjs';
 
 const readings$ = new Subject<string>();
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
 const counts$ = workerPool({
-  scheduler: readings$,
+  scheduler: pullFrom(readings$, { overflow: { strategy: 'drop-oldest', limit: 5 } }),
   worker,
   size: 1,
-  overflow: { strategy: 'drop-oldest', limit: 5 },
 });
 
 counts$.subscribe({

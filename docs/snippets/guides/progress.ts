@@ -6,7 +6,6 @@ const texts = ['a task', 'a longer task', 'the longest task of them all'];
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: texts,
-  total: texts.length,
   worker,
 });
 

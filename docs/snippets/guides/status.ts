@@ -3,10 +3,7 @@ import { lastValueFrom, takeWhile } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
 const counts$ = workerPool({
-  *scheduler() {
-    for (let i = 0; i < 5_000; i++) yield `text number ${i}`;
-  },
-  total: 5_000,
+  scheduler: Array.from({ length: 5_000 }, (_, i) => `text number ${i}`),
   worker,
 });
 

@@ -1,7 +1,17 @@
 import { rmSync } from 'node:fs';
 import { OptionError } from '../../base/errors/error-classes.js';
 import type { Journal } from '../../base/types/journal.js';
-import { checkAll, flag, milliseconds, need, oneOf, or, type Rules, text } from '../../platform/option-rules.js';
+import {
+  callable,
+  checkAll,
+  flag,
+  milliseconds,
+  need,
+  oneOf,
+  or,
+  type Rules,
+  text,
+} from '../../platform/option-rules.js';
 import type { MiddlewareSession, StreamControl, StreamInfo, StreamMiddleware } from '../../pool/extension.js';
 import { JournalRun, type JournalSettings } from './journal-run.js';
 import { JournalSink } from './journal-sink.js';
@@ -11,7 +21,18 @@ import { storageError } from './storage/journal-reader.js';
 import { lockJournal } from './storage/writer-lock.js';
 
 /** Options of `fileJournal`. An option that is `undefined` has its default. */
-export interface FileJournalOptions {
+export interface FileJournalOptions<T = unknown> {
+  /**
+   * Returns the id of a task, such as its path or its database key. Ids must be unique within a stream, unless a broker
+   * redelivers its messages: see `duplicateIds`.
+   *
+   * A task for which the function throws or does not return a string fails, in every run. If it returns a number or a
+   * similar value before any string, the stream errors.
+   *
+   * Default: tasks are identified by their position, and `scheduler` must be a function `(from) => …` that produces the
+   * tasks from that position on.
+   */
+  id?(task: T): string;
   /**
    * Which stored results a resumed run emits, without executing their tasks:
    * - `none`: only those that the consumer had not acknowledged. After a kill, this can include those of the last 50 ms.
@@ -54,7 +75,7 @@ export interface FileJournalOptions {
 }
 
 /** A journal in a SQLite database file, created by `fileJournal`. */
-export interface FileJournal extends Journal {
+export interface FileJournal<T = unknown> extends Journal<T> {
   /** The path of the database. */
   readonly path: string;
   /**
@@ -66,6 +87,7 @@ export interface FileJournal extends Journal {
 }
 
 const RULES: Rules<Omit<JournalSettings, 'path'>> = {
+  id: or(callable()),
   replay: or(oneOf('none', 'results'), 'none'),
   retryFailed: or(flag, false),
   duplicateIds: or(oneOf('error', 'skip'), 'error'),
@@ -107,16 +129,18 @@ const RULES: Rules<Omit<JournalSettings, 'path'>> = {
  *
  * **Cancellation** Tasks that were cancelled, or left by `drain()`, have no outcome, so the next run executes them.
  *
+ * @typeParam T - task. It is checked against the tasks of the stream. `solveWith` infers it; in `workerPool`, annotate the
+ * parameter of `id`.
  * @param path - the database, on a local file system. The first run creates it. During a run and after a kill, there
  * are also files with the suffixes `-wal`, `-shm`, `.lock` and `.running`.
- * @param options - what a resumed run emits, and how often the journal is flushed.
+ * @param options - how tasks are identified, what a resumed run emits, and how often the journal is flushed.
  * @returns a journal for any number of consecutive runs. A run errors with `JournalError` if the file is in use, corrupt,
  * not a journal of this job, or cannot be written, and with `RearguardError` if the SQLite package is not installed.
  * @throws OptionError: an option is unknown or invalid.
  * @example
  * {@includeCode ../../../docs/snippets/guides/journal.ts}
  */
-export function fileJournal(path: string, options?: FileJournalOptions): FileJournal {
+export function fileJournal<T = unknown>(path: string, options?: FileJournalOptions<T>): FileJournal<T> {
   const checkedPath = need<string>('the path of a file', (given) => typeof given === 'string' && given !== '')(
     path,
     'path',
@@ -125,9 +149,10 @@ export function fileJournal(path: string, options?: FileJournalOptions): FileJou
   const journal: FileJournal & StreamMiddleware = {
     path: checkedPath,
     job: settings.job,
+    ...(settings.id && { id: settings.id }),
     remove: () => removeJournal(checkedPath),
     wrapStream(stream: StreamInfo) {
-      checkStream(stream);
+      checkStream(stream, settings);
       return (control) => createSession(stream, control, settings);
     },
   };
@@ -161,8 +186,8 @@ function createSession(stream: StreamInfo, control: StreamControl, settings: Jou
 }
 
 /** @throws OptionError: the tasks of the stream cannot be stored, or identified in a later run. */
-function checkStream({ scheduler, options }: StreamInfo): void {
-  const { id, transferList, overflow, onOutcome, payload } = options;
+function checkStream({ scheduler, overflow, options }: StreamInfo, { id }: JournalSettings): void {
+  const { transferList, onOutcome, payload } = options;
   if (transferList) {
     const why = 'a task that was moved to its worker cannot be written down with its outcome. Leave one of them out';
     throw new OptionError('transferList', transferList, `transferList cannot be combined with a journal: ${why}`);
@@ -170,18 +195,20 @@ function checkStream({ scheduler, options }: StreamInfo): void {
   if (id) return;
   if (onOutcome ?? payload) {
     const message = `a journal beside ${onOutcome ? 'onOutcome' : 'payload'} must know a message that comes again`;
-    throw new OptionError('id', id, `${message}: give the option id, which names it: id: (message) => message.id`);
+    throw new OptionError(
+      'id',
+      id,
+      `${message}: give the option id, which names it: fileJournal(path, { id: (message) => message.id })`,
+    );
   }
   const advice =
-    'give the option id, which names a task: id: (task) => task.path. Or make scheduler a function (from) => … that makes the tasks from that number on';
+    'give the option id, which names a task: fileJournal(path, { id: (task) => task.path }). Or make scheduler a function (from) => … that makes the tasks from that number on';
   // Functions that ignore the number are the reason to look at the length.
   if (typeof scheduler !== 'function' || scheduler.length === 0) {
     throw new OptionError('id', id, `a journal must know which task is which: ${advice}`);
   }
-  if (!overflow.strategy?.startsWith('drop')) return;
-  throw new OptionError(
-    'id',
-    id,
-    `a journal cannot count tasks if overflow drops some of them: give the option id, which names a task`,
-  );
+  if (overflow?.strategy?.startsWith('drop')) {
+    const message = 'a journal cannot count tasks if overflow drops some of them';
+    throw new OptionError('id', id, `${message}: use fileJournal(path, { id })`);
+  }
 }

@@ -15,6 +15,7 @@ import { TaskKeys } from './task-keys.js';
 
 export interface JournalSettings {
   readonly path: string;
+  readonly id: ((task: unknown) => string) | undefined;
   readonly job: string;
   readonly force: boolean;
   readonly replay: 'none' | 'results';
@@ -86,7 +87,7 @@ export class JournalRun {
   *open(): Generator<undefined, void> {
     const { path, job: text, retryFailed } = this.settings;
     const journal = this.connect();
-    const tasks = this.options.id ? 'id' : 'number';
+    const tasks = this.settings.id ? 'id' : 'number';
     let job: Meta['job'] = { ...jobOf(this.stream, text, path, this.realPath), tasks, startedAt: Date.now() };
     if (!journal.isNew) {
       journal.checkIntegrity();

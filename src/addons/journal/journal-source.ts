@@ -66,7 +66,7 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
     run.listener = this;
     this.advance();
     // A scheduler that pushes would lose tasks if it were opened only after the journal is verified.
-    if (run.options.id && !this.isClosed) this.scheduler = this.openScheduler();
+    if (run.settings.id && !this.isClosed) this.scheduler = this.openScheduler();
   }
 
   get handovers(): HandoverWatch | undefined {
@@ -86,11 +86,11 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
   }
 
   get upstream(): Source['upstream'] {
-    return this.run.options.id && this.scheduler?.upstream;
+    return this.run.settings.id && this.scheduler?.upstream;
   }
 
   get watch(): Source['watch'] {
-    if (this.run.options.id) return this.scheduler?.watch?.bind(this.scheduler);
+    if (this.run.settings.id) return this.scheduler?.watch?.bind(this.scheduler);
     return (report) => {
       report('busy');
       this.reportState = report;
@@ -120,7 +120,8 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
 
   /** Numbered tasks need no draining, because the next run creates them again. */
   drain(): boolean {
-    const { id, ordered } = this.run.options;
+    const { id } = this.run.settings;
+    const { ordered } = this.run.options;
     const isPulling = this.filter && (ordered || !this.hasLeftovers);
     return Boolean(id && isPulling && !this.isClosed && this.scheduler?.drain?.());
   }
@@ -216,7 +217,7 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
         yield* this.waitForConsumer(replay);
       } else if (this.ending || this.credits <= this.requested + this.buffered) yield 'wait';
       else {
-        if (!this.run.options.id) this.seek(filter, replay.nextNeeded(filter.number));
+        if (!this.run.settings.id) this.seek(filter, replay.nextNeeded(filter.number));
         const count = this.credits - this.requested - this.buffered;
         this.requested += count;
         yield count;

@@ -119,7 +119,7 @@ export class TaskFilter {
 
   /** Returns an error if only this task has no id, and throws if the option `id` itself is wrong. */
   private keyOf(task: unknown): TaskKey | Error {
-    const { id } = this.run.options;
+    const { id } = this.run.settings;
     if (!id) return { kind: 'number', value: this.number++ };
     let value: unknown;
     try {

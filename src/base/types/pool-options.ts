@@ -5,7 +5,6 @@ import type { Journal } from './journal.js';
 import type { Choice, Given, Named, ResultFor, Scheduled, TaskFor } from './named-solvers.js';
 import type { DeadLetter, Outcome } from './outcome.js';
 import type { Scheduler } from './scheduler.js';
-import type { Overflow } from './source.js';
 import type { TransferList } from './transfer-list.js';
 import type { WorkerSource } from './worker-source.js';
 
@@ -494,18 +493,6 @@ export interface SolveOptions<T, R, P = R, U = T> {
    */
   transferList?(task: T): TransferList;
   /**
-   * What to do when an Observable emits faster than the pool takes tasks. Default: it is paused or buffered.
-   *
-   * ```marbles
-   * overflow: 'drop-oldest', limit 1
-   *
-   * scheduler  abcdefg(h|)
-   * worker 1   a====e=======h====----
-   * pool$      -----A-------E----(H|)
-   * ```
-   */
-  readonly overflow?: Overflow | undefined;
-  /**
    * Maximum running time of one attempt in milliseconds, above 0. The time in the queue does not count.
    * `Infinity` means no limit. Default: the `timeout` of the pool, if it has one.
    * It does not apply while Node is open for a debugger, unless `NODE_ENV` is `production`.
@@ -526,13 +513,6 @@ export interface SolveOptions<T, R, P = R, U = T> {
    * reports are dropped.
    */
   onProgress?(value: unknown, task: T): void;
-  /**
-   * Receives each task that was taken from the scheduler but never entered the queue, so that you can put it back: those
-   * that `overflow` drops, and those that are left when the stream ends early. `PoolStatus.dropped` counts them. It may be
-   * called after the end, if a read of the scheduler takes that long. What it throws errors the stream, or becomes a
-   * warning once that has ended. Default: a drain that leaves such tasks warns.
-   */
-  onDropped?(task: T): void;
   /**
    * Called if a graceful shutdown has cut the stream short: after its last result, and before it ends. `reason` has the
    * task counts, and lists the cancelled tasks in `cancelledTasks`. Default: a warning, unless you called `drain()` and no task
@@ -576,28 +556,11 @@ export interface SolveOptions<T, R, P = R, U = T> {
    */
   readonly maxCrashes?: number | undefined;
   /**
-   * Number of tasks that you expect from the scheduler, a whole number from 0. Used only by `status$`, to estimate the
-   * remaining time. Default: unknown until the scheduler has finished.
-   */
-  readonly total?: number | undefined;
-  /**
    * Keeps the outcome of each task, so that the work goes on where it was after the process was killed. Give
    * `fileJournal(path)` of `rearguard/journal`. Save results in `processResult`, `mapAsync` or a loop: one that is saved
    * in `concatMap`, for example, can be lost when the process is killed. Default: nothing is kept.
    */
-  readonly journal?: Journal | undefined;
-  /**
-   * Returns the name by which the `journal` identifies a task, such as its path or its key in a database. Requires
-   * `journal`. Two tasks of one stream may not have the same name, except with `onOutcome` or `payload`: a message that
-   * a broker delivers again then gets the stored outcome of its first delivery.
-   *
-   * A task for which the function throws or returns no string fails, in every run. If it returns a number or the like
-   * before any string, the stream errors.
-   *
-   * Default: the journal identifies tasks by their number, and `scheduler` must be a function `(from) => …` that makes
-   * the tasks from that number on.
-   */
-  id?(task: T): string;
+  readonly journal?: Journal<NoInfer<T>> | undefined;
 }
 
 /** `SolveOptions` for the solver that the option `solver` names. The type parameters are those of `solveWith`. */

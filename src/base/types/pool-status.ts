@@ -66,7 +66,7 @@ export interface PoolStatus {
   readonly retried: number;
   /**
    * Number of tasks that were taken from a scheduler but never entered the queue: the `overflow` policy dropped them, or
-   * their stream ended early. They do not count as pulled. `onDropped` receives them.
+   * their stream ended early. They do not count as pulled. `PullFromOptions.onDropped` receives them.
    */
   readonly dropped: number;
   /** Number of workers that stopped unexpectedly or were terminated because of a task. */
@@ -75,8 +75,8 @@ export interface PoolStatus {
   readonly lingering: number;
   /**
    * Expected number of tasks in total, including the child tasks found so far. For each stream, this is the number of
-   * pulled tasks once its scheduler has finished, and `SolveOptions.total` before. `undefined` while the number is
-   * unknown for any open stream.
+   * pulled tasks once its scheduler has finished. Before that, it is known only for an array, a Set or a Map, also
+   * inside `pullFrom`, and without a `journal`. `undefined` while the number is unknown for any open stream.
    */
   readonly total: number | undefined;
   /**

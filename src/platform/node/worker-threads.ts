@@ -18,8 +18,8 @@ import { warnOnce } from './process-warnings.js';
 import requireThreads from './require-threads/main.js';
 import { newThread } from './start/create-thread.js';
 import { refuseEndlessNesting } from './start/recursion-guard.js';
-import { resolveWorkerFile } from './worker-file.js';
 import { writeOutput } from './thread-output.js';
+import { resolveWorkerFile } from './worker-file.js';
 
 let threads: Threads | undefined;
 

@@ -104,7 +104,7 @@ export class PoolObservable<R> extends PausableObservable<R> {
    * Stops pulling tasks from the scheduler, finishes and delivers those that were asked for or accepted, then completes.
    * If the scheduler is a pipeline, its head is stopped and every stage finishes. `onInterrupted` tells whether input
    * was left unread. Tasks that have
-   * not entered the queue after `stopTimeout` go to `onDropped`. A paused run is resumed. Does nothing if no run is active.
+   * not entered the queue after `stopTimeout` go to `PullFromOptions.onDropped`. A paused run is resumed. Does nothing if no run is active.
    *
    * ```marbles
    * drain(): what was taken is finished

@@ -248,7 +248,7 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * Takes no new tasks, finishes those that were accepted, then stops all workers after their `teardown`.
    *
    * Each open stream stops the head of its pipeline, finishes the values in flight, and completes. `onInterrupted`
-   * tells whether it was cut short; without it, a `for await` loop over the results fails with `PoolClosedError`. See `onDropped`
+   * tells whether it was cut short; without it, a `for await` loop over the results fails with `PoolClosedError`. See `PullFromOptions.onDropped`
    * for tasks that have not entered the queue after `stopTimeout`. A paused pool is
    * resumed. There is no time limit for running solvers and for consumers; call `terminate` to end the wait. If nothing
    * moves for longer than `stopTimeout`, one process warning names what it waits for.

@@ -3,23 +3,44 @@ import { captureContext } from '#platform';
 import type { Scheduler } from '../../base/types/scheduler.js';
 import type { Overflow } from '../../base/types/source.js';
 import { Outlet } from '../../pipeline/outlet.js';
-import { callable, checkAll, or } from '../../platform/option-rules.js';
+import { byteCount, callable, checkAll, nested, oneOf, or, type Rule, whole } from '../../platform/option-rules.js';
 import { PausableEmitter } from '../../scheduler/pausable-emitter.js';
-import { overflowRule } from '../options/solve-option-rules.js';
-import { SCHEDULER, SOURCE, sourceFor } from '../streams/definition.js';
+import { SOURCE, sourceFor } from '../streams/definition.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
 
 /** Options of `pullFrom`. */
 export interface PullFromOptions<T = unknown> {
-  /** What to do with an Observable that cannot be paused, once it is too far ahead. Default: it is buffered. */
+  /**
+   * What to do when an Observable that cannot be paused emits faster than its values are taken. Default: they are
+   * buffered, with a warning if the backlog grows large.
+   *
+   * ```marbles
+   * overflow: 'drop-oldest', limit 1
+   *
+   * scheduler  abcdefg(h|)
+   * worker 1   a====e=======h====----
+   * pool$      -----A-------E----(H|)
+   * ```
+   */
   readonly overflow?: Overflow | undefined;
   /**
-   * Receives each value that was taken from the source and is never emitted, such as that of a read which is under way at
-   * the end. What it throws becomes a warning. Default: such values are dropped. A pool that follows at once
-   * finishes or reports them as its own.
+   * Receives each value that was taken from the source but never passed on, so that you can put it back: those that
+   * `overflow` drops, and those that are left when the stream ends early. It may be called after the end, if a pending
+   * read takes that long. Default: a graceful shutdown that leaves such values warns.
+   *
+   * If a pool follows directly, this receives every task that never entered the pool's queue, `PoolStatus.dropped` counts
+   * them, and an exception errors the stream while it is active. Otherwise, an exception becomes a warning. To include
+   * the values of other operators, wrap them too: `pullFrom(source$.pipe(map(parse)), { onDropped })`.
    */
   onDropped?(value: T): void;
 }
+
+const overflowRule: Rule<Overflow> = (given = {}, option) =>
+  nested<Overflow>({
+    strategy: or(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer')),
+    bytes: or(byteCount),
+    limit: or(whole(0)),
+  })(given, option);
 
 /**
  * Makes an Observable that takes a value from its source only when the pipe has room for it. Use it in place of `from`
@@ -58,26 +79,23 @@ export interface PullFromOptions<T = unknown> {
  * {@includeCode ../../../docs/snippets/guides/whole-pipe.ts}
  */
 export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<NoInfer<T>>): PausableObservable<T> {
-  const { overflow, onDropped } = checkAll(options, {
+  const checked = checkAll(options, {
     overflow: overflowRule,
     onDropped: or(callable<(value: T) => void>()),
   });
-  const open = sourceFor(scheduler, overflow);
+  const source = sourceFor(scheduler, checked);
   const values$ = new PausableObservable<T>((subscriber) => {
     const inContext = captureContext();
     const outlet = new Outlet();
-    const emitter = new PausableEmitter<T>(outlet, subscriber, inContext, onDropped as PullFromOptions<T>['onDropped']);
+    const emitter = new PausableEmitter<T>(outlet, subscriber, inContext, source.onDropped);
     subscriber.add(() => inContext(() => emitter.close()));
     outlet.supplier = emitter;
     outlet.connect(subscriber);
     outlet.onResume = () => emitter.run();
-    emitter.open(open);
+    emitter.open(source.open);
     asapScheduler.schedule(() => emitter.start());
   });
-  if (options === undefined) {
-    Object.defineProperty(values$, SCHEDULER, { value: scheduler });
-    if (scheduler instanceof PausableObservable)
-      values$[Symbol.asyncIterator] = () => scheduler[Symbol.asyncIterator]();
-  }
-  return onDropped ? values$ : Object.defineProperty(values$, SOURCE, { value: open });
+  if (options === undefined && scheduler instanceof PausableObservable)
+    values$[Symbol.asyncIterator] = () => scheduler[Symbol.asyncIterator]();
+  return Object.defineProperty(values$, SOURCE, { value: source });
 }

@@ -40,7 +40,7 @@ type CrewOptions<A, K> = { readonly spread?: A | undefined } & ('quorum$' extend
  *
  * **Backpressure** When its queue is full, it pauses the stages before it, across ordinary operators: `pullFrom`,
  * `mapAsync` and other pools. Later stages can pause it in turn. A source that cannot be paused, such as
- * `from(array)`, is buffered unless `overflow` sets a limit.
+ * `from(array)`, is buffered unless `pullFrom(source$, { overflow })` sets a limit.
  *
  * **Graceful shutdown** Closing or draining the pool stops the head of the pipeline. Every stage finishes its values and
  * completes. `onInterrupted` tells whether the input was cut short.

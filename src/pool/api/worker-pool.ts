@@ -35,7 +35,7 @@ import { PoolObservable } from './pool-observable.js';
  * plain module that exports functions. With `exposeSolver`, a solver also gets hooks and a `TaskContext`.
  *
  * **Backpressure** At most `queueCapacity + size × concurrencyPerWorker` tasks of the scheduler are pulled and unsettled at any
- * time. An Observable is paused if it comes from this package; otherwise its `overflow` policy applies. Results that wait
+ * time. An Observable is paused if it comes from this package; otherwise it is buffered: see `pullFrom`. Results that wait
  * for a later stage of the pipe or for `processResult` count against `resultCapacity` and `resultBytes`, so a slow
  * consumer slows down the workers.
  *

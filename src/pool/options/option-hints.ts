@@ -59,7 +59,6 @@ addAliases(
 );
 addAliases('retry (retries after an error) or maxCrashes (workers that one task may crash)', 'attempts maxattempts');
 addAliases('rate, { limit, interval }', 'limit ratelimit interval intervalcap');
-addAliases('overflow, { strategy, bytes, limit }', 'strategy buffersize');
 addAliases(
   'resourceLimits, { maxOldGenerationSizeMb, … }',
   'maxoldgenerationsizemb maxyounggenerationsizemb coderangesizemb stacksizemb memorylimit maxmemory',
@@ -86,6 +85,9 @@ for (const name of ['setup', 'teardown', 'onbroadcast']) {
 }
 for (const name of ['batchtimeout', 'maxbatchsize'])
   ADVICE.set(name, 'to give a solver an array of tasks, use bufferTime or bufferCount before solveWith');
+for (const name of ['overflow', 'ondropped', 'strategy', 'buffersize'])
+  ADVICE.set(name, 'use pullFrom(source$, { overflow, onDropped }) as the source');
+ADVICE.set('id', 'it is an option of fileJournal; to skip repeated tasks, use distinct from RxJS');
 ADVICE.set('scheduler', 'the scheduler is an argument of solve, outcomes and iterate, and an option of workerPool');
 
 /** One option of each group above. Hints are given only to functions that have one of them. */

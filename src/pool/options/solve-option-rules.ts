@@ -2,7 +2,6 @@ import type { NextObserver } from 'rxjs';
 import { OptionError } from '../../base/errors/error-classes.js';
 import type { DeadLetter } from '../../base/types/outcome.js';
 import type { Rerun, Retry, SolveOptions, TaskOptions } from '../../base/types/pool-options.js';
-import type { Overflow } from '../../base/types/source.js';
 import {
   byteCount,
   type Checked,
@@ -24,25 +23,16 @@ import {
   text,
   whole,
 } from '../../platform/option-rules.js';
-import { isDropping, queueShareOf } from '../../scheduler/overflow-buffer.js';
 import { checkKeyOptions, keyOptionRules } from './key-option-rules.js';
 
 /** `SolveOptions` with their defaults. */
 export type CheckedSolveOptions<T, R> = Checked<
-  Omit<SolveOptions<T, R>, 'overflow' | 'retry' | 'deadLetters'>,
+  Omit<SolveOptions<T, R>, 'retry' | 'deadLetters'>,
   'resultCapacity' | 'resultBytes' | 'maxCrashes' | 'ordered' | 'processConcurrency' | 'rerun'
 > & {
   readonly retry: Retry<T> | undefined;
   readonly deadLetters: NextObserver<DeadLetter<T>> | undefined;
-  readonly overflow: Overflow;
 };
-
-export const overflowRule: Rule<Overflow> = (given = {}, option) =>
-  nested<Overflow>({
-    strategy: or(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer')),
-    bytes: or(byteCount),
-    limit: or(whole(0)),
-  })(given, option);
 
 const isSignal = (given: Partial<AbortSignal> | null): boolean =>
   typeof given?.aborted === 'boolean' &&
@@ -98,26 +88,10 @@ const timeoutRule =
  * @throws OptionError: `ordered` with `priority`. Tasks with a high priority would finish first, then wait for all
  * earlier tasks and fill `resultCapacity`.
  */
-export function checkCombination<
-  O extends Pick<
-    CheckedSolveOptions<unknown, unknown>,
-    'ordered' | 'priority' | 'onOutcome' | 'overflow' | 'id' | 'journal'
-  >,
->(options: O): O {
+export function checkCombination<O extends Pick<CheckedSolveOptions<unknown, unknown>, 'ordered' | 'priority'>>(
+  options: O,
+): O {
   checkKeyOptions(options);
-  if (options.id && !options.journal)
-    throw refusal('id', options.id, 'left out without a journal (to skip repeated tasks, use distinct from RxJS)');
-  const { strategy } = options.overflow;
-  // An offset would be committed behind a message that was dropped.
-  if (options.ordered && options.onOutcome && isDropping(options.overflow))
-    throw refusal('overflow.strategy', strategy, 'error or buffer where onOutcome is called in order');
-  // The pool then has no queue in which tasks could overtake each other.
-  if (options.priority && queueShareOf(options.overflow) === 0)
-    throw refusal(
-      'overflow.strategy',
-      strategy,
-      'error or buffer if tasks have a priority, unless overflow.limit is above 100 and overflow.bytes is not set',
-    );
   if (!options.ordered || !options.priority) return options;
   const message =
     'ordered must be left out where there is a priority: results come in the order of the tasks, or by rank';
@@ -132,9 +106,7 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   resultCapacity: or(whole(1), 1024),
   resultBytes: or(byteCount, 64 * 2 ** 20),
   transferList: or(callable()),
-  overflow: overflowRule,
   signal: or(abortSignal),
-  total: or(whole(0)),
   maxCrashes: or(whole(1), 3),
   timeout: or(timeoutRule<T>()),
   retry: or(retryRule<T>()),
@@ -147,9 +119,7 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   journal: or(
     need('a journal, such as fileJournal(path)', (given: { wrapStream?: unknown } | null) => given?.wrapStream),
   ),
-  id: or(callable()),
   onProgress: or(callable()),
-  onDropped: or(callable()),
   onInterrupted: or(callable()),
   onOutcome: or(callable()),
   payload: or(callable()),

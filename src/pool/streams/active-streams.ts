@@ -40,9 +40,11 @@ export class OpenStreams {
     return this.snapshot().flatMap(({ awaited }) => awaited ?? []);
   }
 
-  /** Returns the `total` option of a stream. */
+  /** Returns the number of tasks that a stream will pull, if it is known. */
   total(id: StreamId): number | undefined {
-    return this.byId.get(id)?.definition.options.total;
+    const definition = this.byId.get(id)?.definition;
+    // A journal skips the tasks that earlier runs have finished.
+    return definition?.options.journal ? undefined : definition?.count();
   }
 
   newId(): StreamId {

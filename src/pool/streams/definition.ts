@@ -9,47 +9,92 @@ import type { StreamConfig, StreamHandlers } from '../../dispatch/types.js';
 import { refusal } from '../../platform/option-rules.js';
 import type { InContext } from '../../results/result-sink.js';
 import { sourceOf } from '../../scheduler/open-scheduler.js';
-import { isDropping } from '../../scheduler/overflow-buffer.js';
+import { isDropping, queueShareOf } from '../../scheduler/overflow-buffer.js';
 import { keyRulesOf } from '../options/key-option-rules.js';
 import type { CreateSession, StreamInfo, StreamMiddleware, StreamOptions } from './middleware.js';
 
+/** How to open a scheduler, with the options that `pullFrom` has given it. */
+export interface TaskSource<T> {
+  /** The scheduler, without any `pullFrom` around it. */
+  readonly scheduler: unknown;
+  readonly open: OpenSource<T>;
+  readonly overflow: Overflow | undefined;
+  readonly onDropped: ((value: T) => void) | undefined;
+  /** Returns the number of tasks, if it is known without reading them. */
+  count(): number | undefined;
+}
+
 /** A scheduler with its options. Like a cold Observable, it can be run once for each subscription. */
-export interface StreamDefinition extends StreamInfo {
+export interface StreamDefinition extends StreamInfo, TaskSource<unknown> {
   readonly createSession: CreateSession | undefined;
 }
 
-/** @throws OptionError: `scheduler` is not a scheduler, or the journal does not support the stream. */
+/** @throws OptionError: `scheduler` is not a scheduler, or its overflow strategy or the journal does not support the stream. */
 export function defineStream(
-  given: unknown,
+  scheduler: unknown,
   options: StreamOptions,
   poolOptions: StreamDefinition['poolOptions'],
 ): StreamDefinition {
-  const scheduler = schedulerOf(given);
-  const open = sourceFor(scheduler, options.overflow);
+  const source = sourceFor(scheduler as Scheduler<unknown>);
+  const { open, overflow } = source;
+  checkOverflow(overflow, options);
   const middleware = (options.journal ?? ('wrapStream' in open ? open : undefined)) as StreamMiddleware | undefined;
-  const stream = { scheduler, open, options, poolOptions };
+  const stream = { ...source, options, poolOptions };
   return { ...stream, createSession: middleware?.wrapStream(stream) };
 }
 
-/** Holds the argument of `pullFrom(…)`. A pool that follows directly uses it as its own scheduler. */
-export const SCHEDULER: unique symbol = Symbol('scheduler');
+function checkOverflow(overflow: Overflow | undefined, { ordered, onOutcome, priority }: StreamOptions): void {
+  const strategy = overflow?.strategy;
+  // An offset would be committed behind a message that was dropped.
+  if (ordered && onOutcome && isDropping(overflow))
+    throw refusal('overflow.strategy', strategy, 'error or buffer where onOutcome is called in order');
+  // The pool then has no queue in which tasks could overtake each other.
+  if (priority && queueShareOf(overflow) === 0)
+    throw refusal(
+      'overflow.strategy',
+      strategy,
+      'error or buffer if tasks have a priority, unless overflow.limit is above 100 and overflow.bytes is not set',
+    );
+}
 
-const schedulerOf = (given: unknown): Scheduler<unknown> =>
-  ((given as { [SCHEDULER]?: unknown } | undefined)?.[SCHEDULER] ?? given) as Scheduler<unknown>;
-
-/** Holds the source of a scheduler such as `pullFrom(…)`. The pool reads it directly, so that a drain loses nothing. */
+/** Holds the `TaskSource` of a scheduler such as `pullFrom(…)`. The pool reads it directly, so that a drain loses nothing. */
 export const SOURCE: unique symbol = Symbol('source');
 
 /**
- * Returns the function that opens a scheduler as a source.
+ * Returns the source of a scheduler, without opening it.
  *
  * @throws OptionError: `scheduler` is not a scheduler.
  */
-export function sourceFor<T>(scheduler: Scheduler<T>, overflow: Overflow | undefined): OpenSource<T> {
-  const own = (scheduler as { [SOURCE]?: OpenSource<T> } | undefined)?.[SOURCE];
-  // An overflow strategy applies to what an Observable emits, so it has to be subscribed to.
-  if (own && !(isDropping(overflow) && isObservable(scheduler))) return own;
-  return sourceOf<T>(scheduler, overflow).open;
+export function sourceFor<T>(
+  scheduler: Scheduler<T>,
+  options?: Pick<TaskSource<T>, 'overflow' | 'onDropped'>,
+): TaskSource<T> {
+  const [overflow, onDropped] = [options?.overflow, options?.onDropped];
+  const own = (scheduler as { [SOURCE]?: TaskSource<T> } | undefined)?.[SOURCE];
+  // These options apply to what an Observable emits, so it has to be subscribed to.
+  const mustSubscribe = own && isObservable(scheduler) && (isDropping(overflow) || (onDropped && own.onDropped));
+  if (own && !mustSubscribe) return { ...own, onDropped: onDropped ?? own.onDropped };
+  return {
+    scheduler,
+    open: sourceOf<T>(scheduler, overflow).open,
+    overflow,
+    onDropped,
+    count: () => sizeOf(scheduler),
+  };
+}
+
+/** Describes a source of unknown size that has no options. */
+export const plainSource = <T>(scheduler: unknown, open: OpenSource<T>): TaskSource<T> => ({
+  scheduler,
+  open,
+  overflow: undefined,
+  onDropped: undefined,
+  count: () => undefined,
+});
+
+function sizeOf(scheduler: unknown): number | undefined {
+  if (Array.isArray(scheduler)) return scheduler.length;
+  return scheduler instanceof Set || scheduler instanceof Map ? scheduler.size : undefined;
 }
 
 /** Derives the dispatcher's settings for a stream whose source is open. */

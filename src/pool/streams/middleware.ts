@@ -5,7 +5,7 @@
 // To learn when the consumer has finished with a result, a session attaches a `Ticket` to it.
 
 import type { Serializer } from '../../base/serialization/serializer.js';
-import type { OpenSource } from '../../base/types/source.js';
+import type { OpenSource, Overflow } from '../../base/types/source.js';
 import type { StreamId, Task } from '../../base/types/task.js';
 import type { DispatchGate } from '../../dispatch/dispatch-state.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
@@ -44,6 +44,7 @@ export interface StreamInfo {
   /** The scheduler as it was given. */
   readonly scheduler: unknown;
   readonly open: OpenSource<unknown>;
+  readonly overflow: Overflow | undefined;
   readonly options: StreamOptions;
   readonly poolOptions: { readonly worker: CheckedWorker; readonly serializer?: Serializer | undefined };
 }

@@ -236,7 +236,8 @@ export class Stream implements SinkEvents, Stage, Supplier {
   }
 
   drop(values: readonly unknown[], cause: Ending = this.cancellation): void {
-    const { onDropped, onOutcome } = this.definition.options;
+    const { onDropped } = this.definition;
+    const { onOutcome } = this.definition.options;
     if (onOutcome)
       this.sink.drop?.(values, cause ? cause.error : new DOMException('the task was dropped', 'AbortError'));
     const { interruption } = this;
@@ -250,7 +251,9 @@ export class Stream implements SinkEvents, Stage, Supplier {
     if (onDropped || onOutcome || cause || !interruption) return;
     // In all other cases, the error of the interruption lists these tasks.
     if (interruption.request.isWanted || this.phase === 'ended')
-      warn(`a drain has left ${values.length} tasks of the scheduler unsolved. To get them, give the option onDropped`);
+      warn(
+        `a drain has left ${values.length} tasks of the scheduler unsolved. To get them, use pullFrom(scheduler, { onDropped })`,
+      );
   }
 
   releaseFailed(error: unknown): boolean {
@@ -275,7 +278,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
 
   /** A value that the overflow strategy drops must not be delivered again, so such a stream takes no tickets. */
   get holds(): boolean {
-    return !isDropping(this.definition.options.overflow);
+    return !isDropping(this.definition.overflow);
   }
 
   get slots(): number {

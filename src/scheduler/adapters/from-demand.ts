@@ -22,7 +22,7 @@ import { isAnyObservable, openPushed, toObservable } from './from-observable.js'
  *
  * **Backpressure** `demand$` emits how many more tasks the pool has room for. It asks in pages, like `min_demand` of
  * GenStage: when the queue is half empty, or has no task that could start. Tasks beyond the demand wait, and are
- * subject to the `overflow` option. Demand is kept while `demand$` has no subscriber. A new subscriber also gets the
+ * subject to `PullFromOptions.overflow`. Demand is kept while `demand$` has no subscriber. A new subscriber also gets the
  * demand that the previous one did not answer, so a `retry` starts with everything that is still missing.
  *
  * With `onOutcome` or `payload` and no `queueCapacity`, a page holds about half a second of work, and the next one is

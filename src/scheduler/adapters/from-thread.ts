@@ -51,7 +51,7 @@ export type StartScheduler = (
  *
  * **Cancellation** When the run needs no more tasks, the signal of `tasks` is aborted. The iterator's `return()` is
  * called once and awaited, then the thread ends. If this takes longer than the pool's `stopTimeout`, the thread is
- * terminated, with a warning. A drain finishes the tasks that the thread has taken; otherwise they go to `onDropped`.
+ * terminated, with a warning. A drain finishes the tasks that the thread has taken; otherwise they go to `PullFromOptions.onDropped`.
  * The run ends only after the thread has ended.
  *
  * **Errors** The run ends with a `SourceError` that has the original error as its `cause`, after the tasks that were

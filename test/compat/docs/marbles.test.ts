@@ -130,7 +130,13 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const scheduler = film.show('scheduler', letters('abcdefgh', 1));
     const worker = film.workers(1, { a: 5, b: 5, c: 5, d: 5, e: 5, f: 5, g: 5, h: 5 });
     const overflow = { strategy: 'drop-oldest', limit: 1 } as const;
-    const pool$ = workerPool({ scheduler, worker, size: 1, queueCapacity: 1, batch: 1, overflow });
+    const pool$ = workerPool({
+      scheduler: pullFrom(scheduler, { overflow }),
+      worker,
+      size: 1,
+      queueCapacity: 1,
+      batch: 1,
+    });
     film.show('pool$', pool$).subscribe();
     return film.develop("overflow: 'drop-oldest', limit 1", 24);
   },

@@ -257,8 +257,9 @@ describe('onOutcome', () => {
   });
 
   it('cannot commit offsets in order beside an overflow that drops', () => {
-    const options = { ordered: true, onOutcome: String, overflow: { strategy: 'drop-oldest' } } as const;
-    expect(() => workerPool({ scheduler: [1], worker: echo, ...options })).toThrow('overflow.strategy must be');
+    const options = { ordered: true, onOutcome: String };
+    const scheduler = pullFrom(range(1), { overflow: { strategy: 'drop-oldest' } });
+    expect(() => workerPool({ scheduler, worker: echo, ...options })).toThrow('overflow.strategy must be');
   });
 
   it.each(['at once', 'behind an operator'])('loses no read of pullFrom at a close: %s', async (where) => {
@@ -278,7 +279,9 @@ describe('onOutcome', () => {
   it('hears of what overflow drops, and status counts what an option refuses', async () => {
     const onOutcome = vi.fn();
     const options = { worker: echo, size: 1, queueCapacity: 1, onOutcome };
-    collect(workerPool({ ...options, scheduler: range(9), overflow: { strategy: 'drop-newest', limit: 2 } }));
+    collect(
+      workerPool({ ...options, scheduler: pullFrom(range(9), { overflow: { strategy: 'drop-newest', limit: 2 } }) }),
+    );
     await settle();
     expect(onOutcome).toHaveBeenCalledTimes(9);
     expect(onOutcome.mock.calls[0]).toMatchObject([{ status: 'cancelled', index: -1, reason: { name: 'AbortError' } }]);
@@ -348,7 +351,7 @@ it('ordered outcomes have failed tasks in their turn', async () => {
 
 describe('a journal', () => {
   const id = String;
-  const journalIn = (path: string, duplicateIds?: 'skip') => fileJournal(join(path, 'journal'), { duplicateIds });
+  const journalIn = (path: string, duplicateIds?: 'skip') => fileJournal(join(path, 'journal'), { id, duplicateIds });
 
   it.each(['payload', 'onOutcome'])('needs an id beside %s', (option) => {
     const options = { scheduler: [1], [option]: String };
@@ -363,7 +366,7 @@ describe('a journal', () => {
     const path = folder();
     const run = (scheduler: number[], duplicateIds?: 'skip') =>
       lastValueFrom(
-        workerPool({ scheduler, worker: echo, size: 1, id, ordered, journal: journalIn(path, duplicateIds) }).pipe(
+        workerPool({ scheduler, worker: echo, size: 1, ordered, journal: journalIn(path, duplicateIds) }).pipe(
           toArray(),
         ),
       );
@@ -374,12 +377,12 @@ describe('a journal', () => {
   it('warns if a scheduler that pushes falls silent after tasks were passed over', async () => {
     vi.useRealTimers();
     const path = folder();
-    const options = { worker: echo, id, journal: journalIn(path) };
+    const options = { worker: echo, journal: journalIn(path) };
     await lastValueFrom(workerPool({ ...options, scheduler: [1] }));
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const passed = vi.fn(id);
     const scheduler = concat(new Observable<number>((out) => out.next(1)), NEVER);
-    const pool$ = workerPool({ ...options, id: passed, scheduler });
+    const pool$ = workerPool({ ...options, journal: fileJournal(options.journal.path, { id: passed }), scheduler });
     collect(pool$);
     while (passed.mock.calls.length === 0) await new Promise(setImmediate);
     await vi.advanceTimersByTimeAsync(10_000);
@@ -390,7 +393,7 @@ describe('a journal', () => {
 
   it('gives a dead letter again whose call had not ended', async () => {
     vi.useRealTimers();
-    const options = { scheduler: [1], worker: failing, id, journal: journalIn(folder()) };
+    const options = { scheduler: [1], worker: failing, journal: journalIn(folder()) };
     const next = vi.fn<() => unknown>(() => stuck().pass(0));
     const first$ = workerPool({ ...options, stopTimeout: 1, deadLetters: { next } });
     collect(first$);

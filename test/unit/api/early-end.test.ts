@@ -49,10 +49,19 @@ beforeEach(() => {
 const worker = inlineWorker((n: number) => wait(10).then(() => n));
 const sorted = (values: number[]) => values.toSorted((a, b) => a - b);
 
-function mission(scheduler: Scheduler<number>, options: Partial<WorkerPoolOptions<number, number>> = {}) {
+function mission(
+  scheduler: Scheduler<number>,
+  { overflow, ...options }: Partial<WorkerPoolOptions<number, number>> & Parameters<typeof pullFrom>[1] = {},
+) {
   const dropped: number[] = [];
   const onDropped = (task: number) => void dropped.push(task);
-  const pool$ = workerPool({ scheduler, worker, size: 1, queueCapacity: 8, onDropped, ...options });
+  const pool$ = workerPool({
+    scheduler: pullFrom(scheduler, { overflow, onDropped }),
+    worker,
+    size: 1,
+    queueCapacity: 8,
+    ...options,
+  });
   return { pool$, dropped, run: collect(pool$) };
 }
 
@@ -136,16 +145,21 @@ describe('a drain', () => {
     const fast = inlineWorker((n: number) => n);
     const named = mission(concat(range(0, 100), NEVER), {
       worker: fast,
-      id: String,
-      journal: fileJournal(join(folder(), 'a')),
+      journal: fileJournal(join(folder(), 'a'), { id: String }),
     });
     named.pool$.pipe(take(1)).subscribe(() => named.pool$.drain());
     const journal = fileJournal(join(folder(), 'b'));
-    const numbered = () => mission((first) => range(first, 100 - first), { worker: fast, journal });
-    const stopped = numbered();
-    stopped.pool$.pipe(take(1)).subscribe(() => stopped.pool$.drain());
-    await waitUntil(() => named.run.ending && stopped.run.ending);
-    expect([named.run.values.length, named.dropped, stopped.dropped]).toEqual([100, [], []]);
+    const numbered$ = workerPool({
+      scheduler: (first) => range(first, 100 - first),
+      worker: fast,
+      size: 1,
+      queueCapacity: 8,
+      journal,
+    });
+    const stopped = collect(numbered$);
+    numbered$.pipe(take(1)).subscribe(() => numbered$.drain());
+    await waitUntil(() => named.run.ending && stopped.ending);
+    expect([named.run.values.length, named.dropped, warnings.mock.calls]).toEqual([100, [], []]);
   });
 
   it('warns if it leaves tasks and nobody takes them', async () => {

@@ -109,7 +109,7 @@ test.each<[SolveOptions<string, string>, RegExp]>([
   ],
   [{ key: initial, perKey: { rate: { limit: 1, interval: 0 } } }, /^perKey.rate.interval must be/],
   [{ key: initial, perKey: fair }, /^perKey.fair must be left out where results come in the order/],
-  [{ id: initial }, /^id must be left out without a journal .* distinct/],
+  [{ id: initial } as never, /fileJournal.* distinct/],
 ])('refuses %o', async (options, message) => {
   const { pool } = await open({ size: 1 });
   const [error] = await finish(solveAll(pool, ['a'], options));

@@ -441,17 +441,19 @@ describe('like a for await loop', () => {
 
 describe('a dropping overflow strategy', () => {
   const overflow = { strategy: 'drop-oldest', limit: 1 } as const;
+  const keepLatest: Step = (events$) => pullFrom(events$, { overflow });
   const slow = inlineWorker(taking(1000));
   it.each<[string, Step]>([
-    ['on the pool', solveWith(slow, { size: 1, overflow })],
+    ['directly before the pool', rx.pipe(keepLatest, solveWith(slow, { size: 1 }))],
     [
       'after mapAsync',
       rx.pipe(
         mapAsync(async (n: number) => n),
-        solveWith(slow, { size: 1, overflow }),
+        keepLatest,
+        solveWith(slow, { size: 1 }),
       ),
     ],
-    ['after pullFrom', (events$) => pullFrom(events$).pipe(solveWith(slow, { size: 1, overflow }))],
+    ['after pullFrom', (events$) => pullFrom(events$).pipe(keepLatest, solveWith(slow, { size: 1 }))],
     ['on pullFrom', (events$) => pullFrom(events$, { overflow }).pipe(rx.map(Number), solveWith(slow, { size: 1 }))],
   ])('%s runs only the first and the latest event', async (_, solve) => {
     const run = collect(rx.interval(10).pipe(rx.take(60), solve));
@@ -462,21 +464,22 @@ describe('a dropping overflow strategy', () => {
   it.each([mapAsync(taking(900)), rx.concatMap(taking(900))])(
     'does not collect stale results before a slow consumer',
     async (save) => {
-      const run = collect(rx.interval(10).pipe(rx.take(60), solveWith(quick, { size: 1, overflow }), save));
+      const run = collect(rx.interval(10).pipe(rx.take(60), keepLatest, solveWith(quick, { size: 1 }), save));
       await settle();
       expect([run.values.length <= 7, run.values.at(-1)]).toEqual([true, 59]);
     },
   );
 
   it('with a large limit counts the queue, in which tasks can still overtake each other', async () => {
-    const options = { size: 1, batch: 1, priority: Number, overflow: { strategy: 'drop-newest', limit: 200 } } as const;
-    const run = collect(rx.range(500).pipe(solveWith(quick, options)));
+    const options = { size: 1, batch: 1, priority: Number };
+    const events$ = pullFrom(rx.range(500), { overflow: { strategy: 'drop-newest', limit: 200 } });
+    const run = collect(events$.pipe(solveWith(quick, options)));
     await settle();
     expect([run.values.length, run.values[0]]).toEqual([201, 20]);
   });
 
   it('with a small limit is rejected together with priorities', () => {
-    expect(() => rx.of(1).pipe(solveWith(quick, { overflow, priority: Number }))).toThrow(
+    expect(() => rx.of(1).pipe(keepLatest, solveWith(quick, { priority: Number }))).toThrow(
       /overflow.strategy.*priority/,
     );
   });

@@ -161,7 +161,9 @@ describe('a pause reaches a pool', () => {
 
   it('before an overflow limit fails the stream', () =>
     expectBounded((tasks, slow) =>
-      pullFrom(tasks).pipe(rx.map(Number), solveWith(inlineWorker(slow), { ...SMALL, overflow: { limit: 0 } })),
+      pullFrom(pullFrom(tasks).pipe(rx.map(Number)), { overflow: { limit: 0 } }).pipe(
+        solveWith(inlineWorker(slow), SMALL),
+      ),
     ));
 });
 

@@ -189,7 +189,7 @@ it('a journal keeps the results that wait in a pause or in the next stage for th
   let solved = 0;
   const worker = inlineWorker((n: number) => (++solved ? n : 0));
   const job = () =>
-    workerPool({ scheduler: [...counted(100)], id: String, worker, size: 1, journal: fileJournal(path) });
+    workerPool({ scheduler: [...counted(100)], worker, size: 1, journal: fileJournal(path, { id: String }) });
   const first$ = job();
   const emitted: number[] = [];
   const run = collect(
@@ -209,9 +209,13 @@ it('a journal replays large results only as fast as they are taken', async () =>
   vi.useRealTimers();
   const path = join(folder(), 'job.journal');
   const worker = inlineWorker((n: number) => `${n}`.padEnd(100_000));
-  const options = { scheduler: [...counted(100)], id: String, worker, size: 1 };
-  await lastValueFrom(workerPool({ ...options, journal: fileJournal(path) }));
-  const pool$ = workerPool({ ...options, resultBytes: 1_000_000, journal: fileJournal(path, { replay: 'results' }) });
+  const options = { scheduler: [...counted(100)], worker, size: 1 };
+  await lastValueFrom(workerPool({ ...options, journal: fileJournal(path, { id: String }) }));
+  const pool$ = workerPool({
+    ...options,
+    resultBytes: 1_000_000,
+    journal: fileJournal(path, { id: String, replay: 'results' }),
+  });
   let mostAhead = 0;
   const slowly = mapAsync((_, { index }) => {
     mostAhead = Math.max(mostAhead, latest(pool$.status$).done - index);

@@ -21,9 +21,8 @@ function printingJob(solve: Solve<number, unknown>, options: Partial<WorkerPoolO
     const pool$ = workerPool({
       worker: inlineWorker<number, unknown>(solve),
       scheduler: upTo(count),
-      id: String,
       size: 2,
-      journal: printingJournal(fileJournal(path, { replay: 'results' }), given),
+      journal: printingJournal(fileJournal(path, { id: String, replay: 'results' }), given),
       processResult: (result) => turn(printed.push(result)),
       processConcurrency: 1_024,
       deadLetters: ({ error }) => void failed.push(error.message),

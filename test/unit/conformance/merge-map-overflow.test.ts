@@ -1,4 +1,4 @@
-import { createPool, type SolveOptions, workerPool } from 'rearguard';
+import { createPool, pullFrom, type SolveOptions, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { ignoreElements, map, type Observable, of, take, tap, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -33,7 +33,7 @@ describe.each(WAYS)('more than %s can take', (_, solve) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('(abcde)|');
       const failure = error('OverflowError', { limit: overflow?.limit });
-      expectObservable(solve(source, slow, crew, { overflow })).toBe(expected.trim(), undefined, failure);
+      expectObservable(solve(pullFrom(source, { overflow }), slow, crew)).toBe(expected.trim(), undefined, failure);
       expectSubscriptions(source.subscriptions).toBe(subscribed);
     })();
   });
@@ -43,7 +43,9 @@ describe.each(WAYS)('more than %s can take', (_, solve) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('abc---d--e|');
       const expected = '           ---a--b--c--d--(e|)';
-      expectObservable(solve(source, slow, crew, { overflow: { strategy: 'error', limit: 1 } })).toBe(expected);
+      expectObservable(solve(pullFrom(source, { overflow: { strategy: 'error', limit: 1 } }), slow, crew)).toBe(
+        expected,
+      );
       expectSubscriptions(source.subscriptions).toBe('^---------!');
     }),
   );
@@ -54,7 +56,7 @@ describe.each(WAYS)('more than %s can take', (_, solve) => {
     ['takes the place of the oldest', { strategy: 'drop-oldest', limit: 3 }, '---b--c--d--(e|)'],
   ])('from a synchronous source, which is subscribed to before there is credit: %s', (_what, overflow, expected) => {
     marbles(({ expectObservable }) => {
-      const result$ = solve(of('a', 'b', 'c', 'd', 'e'), slow, crew, { overflow });
+      const result$ = solve(pullFrom(of('a', 'b', 'c', 'd', 'e'), { overflow }), slow, crew);
       expectObservable(result$).toBe(expected, undefined, error('OverflowError'));
     })();
   });

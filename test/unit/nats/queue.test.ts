@@ -508,7 +508,10 @@ it.for(['mapAsync', 'for await', 'batches'])(
 
 it.for(['map', 'mapAsync after a journal'])('saves all results but the one that throws in %s', async (where) => {
   const { queue, counts, letters } = await queueOf(numbers(20), { maxDeliveries: 3 });
-  const journal = where === 'map' ? undefined : fileJournal(join(folder(), 'job.journal'));
+  const journal =
+    where === 'map'
+      ? undefined
+      : fileJournal(join(folder(), 'job.journal'), { id: ({ data }: { data: number }) => String(data) });
   const saved = new Set<number>();
   const check = (n: number) => {
     if (n === 3) throw new Error('malformed');
@@ -518,7 +521,7 @@ it.for(['map', 'mapAsync after a journal'])('saves all results but the one that 
     ...queue.consume({ untilEmpty: true }),
     worker: sleeper(1),
     size: 1,
-    ...(journal && { journal, id: ({ data }: { data: number }) => String(data) }),
+    ...(journal && { journal }),
   }).pipe(
     map((n) => (where === 'map' ? check(n) : n)),
     mapAsync((n) => wait(20).then(() => saved.add(check(n)))),

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { Subject } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { OptionError } from '../../../src/base/errors/error-classes.js';
+import { CloneWarning } from '../../../src/base/serialization/clone-warning.js';
 import { checkAll } from '../../../src/platform/option-rules.js';
 import {
   checkSolveOptions,
@@ -77,9 +78,7 @@ const SOLVE_DEFAULTS = {
   resultCapacity: 1024,
   resultBytes: 64 * 2 ** 20,
   transferList: undefined,
-  overflow: { strategy: undefined, bytes: undefined, limit: undefined },
   signal: undefined,
-  total: undefined,
   maxCrashes: 3,
   timeout: undefined,
   retry: undefined,
@@ -90,9 +89,7 @@ const SOLVE_DEFAULTS = {
   processConcurrency: 1,
   rerun: 'skip',
   journal: undefined,
-  id: undefined,
   onProgress: undefined,
-  onDropped: undefined,
   onInterrupted: undefined,
   onOutcome: undefined,
   payload: undefined,
@@ -166,9 +163,7 @@ describe('good options', () => {
       resultCapacity: 1,
       resultBytes: 1,
       transferList: () => [],
-      overflow: { strategy: 'buffer', bytes: 1, limit: 0 },
       signal: AbortSignal.abort(),
-      total: 12,
       maxCrashes: 1,
       timeout: 0.5,
       retry: { count: 0, delay: () => 5, shouldRetry: () => true },
@@ -179,9 +174,7 @@ describe('good options', () => {
       processConcurrency: 2,
       rerun: 'fail',
       journal: { name: '', wrapStream() {} },
-      id: () => 'a',
       onProgress: () => undefined,
-      onDropped: () => undefined,
       onInterrupted: () => undefined,
       onOutcome: () => undefined,
       payload: () => undefined,
@@ -231,11 +224,10 @@ const MS = 'must be a number of milliseconds above 0, up to 2147483647: got';
 const TIMEOUT = 'must be a number of milliseconds above 0, up to 2147483647, or Infinity: got';
 const MS_0 = 'must be a number of milliseconds from 0, up to 2147483647: got';
 const DELAY = 'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function: got';
-const STRATEGY = 'overflow.strategy must be one of error, drop-newest, drop-oldest, buffer: got';
 const POOL_NAMES =
   'size, spareWorkers, concurrencyPerWorker, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, gracePeriod, recycle, isolation, resourceLimits, env, execArgv, spread, workerData, serializer';
 const SOLVE_NAMES =
-  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferList, overflow, signal, total, maxCrashes, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, id, onProgress, onDropped, onInterrupted, onOutcome, payload';
+  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferList, signal, maxCrashes, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, onProgress, onInterrupted, onOutcome, payload';
 
 describe('a wrong option of a pool is refused with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([
@@ -386,27 +378,10 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
     [{ resultCapacity: 0 }, 'resultCapacity', 'resultCapacity must be a whole number from 1: got 0'],
     [{ maxCrashes: 0 }, 'maxCrashes', 'maxCrashes must be a whole number from 1: got 0'],
     [{ maxCrashes: 10n }, 'maxCrashes', 'maxCrashes must be a whole number from 1: got 10n'],
-    [{ overflow: 'buffer' }, 'overflow', 'overflow must be an object: got "buffer"'],
-    [
-      { overflow: { bytes: 0 } },
-      'overflow.bytes',
-      'overflow.bytes must be a whole number of bytes from 1, or Infinity: got 0',
-    ],
     [
       { resultBytes: '1MB' },
       'resultBytes',
       'resultBytes must be a whole number of bytes from 1, or Infinity: got "1MB"',
-    ],
-    [{ overflow: { strategy: 'drop' } }, 'overflow.strategy', `${STRATEGY} "drop"`],
-    [
-      { overflow: { strategy: 'error', limit: -1 } },
-      'overflow.limit',
-      'overflow.limit must be a whole number from 0: got -1',
-    ],
-    [
-      { overflow: { strategy: 'error', limits: 1 } },
-      'overflow.limits',
-      'unknown option "overflow.limits": did you mean "overflow.limit"?',
     ],
     [
       { signal: new AbortController() },
@@ -430,8 +405,6 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
     [{ retry: { count: 1, delay: '1s' } }, 'retry.delay', `${DELAY} "1s"`],
     [{ retry: { count: 1, shouldRetry: true } }, 'retry.shouldRetry', 'retry.shouldRetry must be a function: got true'],
     [{ retry: { count: 1, delays: 5 } }, 'retry.delays', 'unknown option "retry.delays": did you mean "retry.delay"?'],
-    [{ total: -1 }, 'total', 'total must be a whole number from 0: got -1'],
-    [{ total: '9' }, 'total', 'total must be a whole number from 0: got "9"'],
     [false, 'options', 'options must be an object: got false'],
   ])('%o', (options, option, message) => {
     expect(refused(() => solve(options))).toMatchObject({ option, message });
@@ -473,7 +446,7 @@ describe('the options of one task', () => {
     [
       { colour: 2 },
       'colour',
-      'unknown option "colour": allowed are solver, signal, timeout, retry, transferList, key, priority, delay, queueTimeout, maxCrashes, onProgress',
+      'unknown option "colour": allowed are solver, signal, timeout, retry, transferList, key, priority, queueTimeout, maxCrashes, onProgress',
     ],
     [null, 'options', 'options must be an object: got null'],
   ])('are refused when wrong: %o', (options, option, message) => {
@@ -484,7 +457,7 @@ describe('the options of one task', () => {
 describe('an object of a class in place of the options', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
   const TASK =
-    'options must be an object with any of solver, signal, timeout, retry, transferList, key, priority, delay, queueTimeout, maxCrashes, onProgress: got an instance of';
+    'options must be an object with any of solver, signal, timeout, retry, transferList, key, priority, queueTimeout, maxCrashes, onProgress: got an instance of';
 
   test('is refused if it has none of them', () => {
     expect(refused(() => task(AbortSignal.abort())).message).toBe(`${TASK} AbortSignal`);
@@ -523,6 +496,7 @@ describe('the options of a mission', () => {
     const scheduler = [1, 2, 3];
     const checked = mission({ scheduler, worker: url, size: 2, maxCrashes: 1 });
     expect(checked).toStrictEqual({
+      cloneWarning: expect.any(CloneWarning),
       ...POOL_DEFAULTS,
       ...SOLVE_DEFAULTS,
       size: { min: 2, max: 2 },
@@ -576,7 +550,7 @@ describe('the options of a mission', () => {
 test('the refused value comes along', () => {
   const given = { min: '1', max: 2 };
   expect(refused(() => pool({ size: given })).given).toBe('1');
-  expect(refused(() => pool({ name: given })).given).toBe(given);
+  expect(refused(() => pool({ isolation: given })).given).toBe(given);
 });
 
 test('whatever is given is accepted or refused with an OptionError', () => {

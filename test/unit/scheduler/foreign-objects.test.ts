@@ -6,6 +6,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Scheduler } from '../../../src/base/types/scheduler.js';
 import type { SolveOptions } from '../../../src/index.js';
 import { createPool } from '../../../src/pool/api/create-pool.js';
+import { pullFrom } from '../../../src/pool/api/pull-from.js';
 import { workerPool } from '../../../src/pool/api/worker-pool.js';
 import { sourceOf } from '../../../src/scheduler/open-scheduler.js';
 import {
@@ -90,7 +91,9 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
 
   it('is stopped while it emits without end', async () => {
     const observable = make(endless);
-    await expect(results(observable, { overflow: { strategy: 'error', limit: 9 } })).rejects.toMatchObject({
+    await expect(
+      results(pullFrom(observable as Scheduler<unknown>, { overflow: { strategy: 'error', limit: 9 } })),
+    ).rejects.toMatchObject({
       name: 'OverflowError',
     });
     expect(observable.open).toBe(0);

@@ -104,6 +104,14 @@ describe('the display', () => {
     progress.end();
   });
 
+  it('uses the given total while the pool knows none', () => {
+    const to = terminal(100);
+    const { progress } = shown(to, { total: 7_400 }, { ...RUNNING, total: undefined, remainingTime: undefined });
+    vi.advanceTimersByTime(80);
+    expect(to.text()).toMatch(/ of 7,400 tasks.* left/);
+    progress.end();
+  });
+
   it('counts where the end is not known, and says what is not to be expected', () => {
     const to = terminal(80);
     const { status$, progress } = shown(to, {}, { ...RUNNING, total: undefined, remainingTime: undefined, failed: 0 });

@@ -30,10 +30,10 @@ export class RunScreen {
     this.restoreOutput = redirectOutput(this.showsProgress && stderr.isTTY ? linesTo(this.messages) : stderr);
   }
 
-  watch(pool: Watchable): void {
+  watch(pool: Watchable, total?: number): void {
     if (!this.showsProgress) return;
     const { stdout, stderr } = this;
-    this.progress = showProgress(pool, { screen: stdout.isTTY && stderr.isTTY ? stdout : stderr });
+    this.progress = showProgress(pool, { screen: stdout.isTTY && stderr.isTTY ? stdout : stderr, total });
   }
 
   /** Explains the graceful shutdown when a signal starts it. */

@@ -55,11 +55,6 @@ export async function runTasks(given: RunArguments): Promise<void> {
     ...journaled,
     scheduler: () =>
       new TaskReader(files, given, { begun: () => failures.begin(), broken: (line) => failures.line(line), room }),
-    // With --output, what earlier runs have done is delivered again.
-    total:
-      screen.showsProgress && !queue
-        ? leftOf(countLines(files), given.output === undefined ? earlier : undefined)
-        : undefined,
     signal: closed.signal,
     onInterrupted(reason) {
       throw reason;
@@ -83,7 +78,9 @@ export async function runTasks(given: RunArguments): Promise<void> {
   const pool$ = workerPool({ ...(queue?.consume(all) ?? all), worker });
   drainOnSignals(pool$, { timeout: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
   await writeAbout(pool$, given, earlier);
-  screen.watch(pool$);
+  // With --output, what earlier runs have done is delivered again.
+  const skipped = given.output === undefined ? earlier : undefined;
+  screen.watch(pool$, screen.showsProgress && !queue ? leftOf(countLines(files), skipped) : undefined);
   const hint = screen.announceInterrupt(pool$);
   try {
     await lastValueFrom(pool$, { defaultValue: undefined }).finally(() => hint.unsubscribe());
@@ -120,7 +117,7 @@ const fieldOptions = ({ key, priority }: RunArguments): Pick<SolveOptions<unknow
   ...(priority !== undefined && { priority: (task) => Number(fieldOf(task, priority)) }),
 });
 
-function journalOptions(given: RunArguments): Pick<SolveOptions<unknown, unknown>, 'journal' | 'id'> {
+function journalOptions(given: RunArguments): Pick<SolveOptions<unknown, unknown>, 'journal'> {
   const { journal, id, output } = given;
   if (!journal) return {};
   const { file, resume, ...options } = journal;
@@ -129,7 +126,7 @@ function journalOptions(given: RunArguments): Pick<SolveOptions<unknown, unknown
   }
   // The file of the results is checked against all that the journal has.
   if (output !== undefined) Object.assign(options, { replay: 'results' });
-  return { journal: printingJournal(fileJournal(file, options), given), id: taskIdentity(id) };
+  return { journal: printingJournal(fileJournal(file, { ...options, id: taskIdentity(id) }), given) };
 }
 
 /** Whether tasks have failed before a resumed run, which has not solved them again. */

@@ -22,7 +22,7 @@ export class Replay {
     this.replaysAll = run.settings.replay === 'results';
     this.visited = new Uint8Array(tracker.lastSeq + 1);
     this.rows = this.replaysAll ? journal.outcomes() : this.read(unacknowledged);
-    if (!options.ordered || options.id) return;
+    if (!options.ordered || run.settings.id) return;
     for (const { number } of this.read(unacknowledged)) if (number !== null) this.dueNumbers.push(number);
     this.dueNumbers.sort((a, b) => a - b);
   }

@@ -1,7 +1,7 @@
 import picocolors from 'picocolors';
 import type { Observable } from 'rxjs';
 import type { PoolStatus } from '../../../base/types/pool-status.js';
-import { callable, checkAll, need, or, type Rules } from '../../../platform/option-rules.js';
+import { callable, checkAll, need, or, type Rules, whole } from '../../../platform/option-rules.js';
 import type { Unit } from './format-numbers.js';
 import { displayLines } from './progress-display.js';
 import { lastLine, logLine, type Scene } from './progress-lines.js';
@@ -18,6 +18,8 @@ export interface ProgressOptions {
   readonly screen?: ProgressScreen | undefined;
   /** The word for a task: `'file'`, or `['entry', 'entries']` if the plural is irregular. Default `'task'`. */
   readonly unit?: string | readonly [one: string, many: string] | undefined;
+  /** The expected number of tasks, a non-negative integer. Used while `PoolStatus.total` is unknown. Default: none. */
+  readonly total?: number | undefined;
   /** Returns a line of your own, shown below the display. Called each time the display is drawn. Default: none. */
   details?(): string;
   /** Whether the display is removed at the end. Default false: it is replaced by one line that sums up the work. */
@@ -53,7 +55,7 @@ const LINES_MS = 5_000;
  * {@includeCode ../../../../docs/snippets/guides/progress.ts}
  */
 export function showProgress(pool: Watchable, options?: ProgressOptions): Progress {
-  const { screen, unit, details, clear } = checkAll<Checked>(options, RULES);
+  const { screen, unit, total, details, clear } = checkAll<Checked>(options, RULES);
   const surface = surfaceOf(screen, process.env);
   const colors = picocolors.createColors(surface.hasColors);
   let status: PoolStatus | undefined;
@@ -96,12 +98,20 @@ export function showProgress(pool: Watchable, options?: ProgressOptions): Progre
   const subscription = pool.status$.subscribe((latest) => {
     if (ended) return;
     const hasStartedClosing = latest.closing && status?.closing === false;
-    status = latest;
+    status = withTotal(latest, total);
     if (beganAt === undefined && latest.phase !== 'new') begin();
     if (hasStartedClosing && beganAt !== undefined) draw();
     if (isOver(latest)) queueMicrotask(end);
   });
   return { log: (text) => surface.print(text), end, [Symbol.dispose]: end };
+}
+
+function withTotal(status: PoolStatus, expected: number | undefined): PoolStatus {
+  if (expected === undefined || status.total !== undefined) return status;
+  const { pulled, enqueued, done, failed, cancelled, rate } = status;
+  const total = Math.max(expected, pulled) + enqueued;
+  const remaining = total - done - failed - cancelled;
+  return { ...status, total, remainingTime: rate > 0 ? (remaining * 1000) / rate : undefined };
 }
 
 const isOver = ({ phase, workers }: PoolStatus): boolean =>
@@ -113,6 +123,7 @@ const unitOf = (unit: string | readonly [string, string]): Unit =>
 interface Checked {
   readonly screen: ProgressScreen;
   readonly unit: string | readonly [one: string, many: string];
+  readonly total: number | undefined;
   readonly details: (() => string) | undefined;
   readonly clear: boolean;
 }
@@ -135,6 +146,7 @@ const RULES: Rules<Checked> = {
     ),
     'task',
   ),
+  total: or(whole(0)),
   details: or(callable<() => string>()),
   clear: or(
     need<boolean>('true or false', (given) => typeof given === 'boolean'),

@@ -2,7 +2,7 @@ import { describeValue } from '../../../base/errors/describe-value.js';
 import { OptionError } from '../../../base/errors/error-classes.js';
 import { keptBytes } from '../../../base/serialization/serializer.js';
 import type { OpenSource } from '../../../base/types/source.js';
-import { SOURCE, type StreamInfo, type StreamOptions } from '../../../pool/extension.js';
+import { plainSource, SOURCE, type StreamInfo, type StreamOptions } from '../../../pool/extension.js';
 import { unlessAborted } from '../connection.js';
 import { ConnectionError } from '../errors.js';
 import { addAll } from './add-all.js';
@@ -78,7 +78,9 @@ export function createNatsQueue<T = unknown>(options: NatsQueueOptions<T>): Nats
         () =>
           trackResults(opener(options), options);
       return {
-        scheduler: Object.assign(() => rejectDirectUse(), { [SOURCE]: Object.assign(opener(), { wrapStream }) }),
+        scheduler: Object.assign(() => rejectDirectUse(), {
+          [SOURCE]: plainSource(rejectDirectUse, Object.assign(opener(), { wrapStream })),
+        }),
         payload: (message: QueueMessage<T>) => message.data,
         onOutcome,
       };

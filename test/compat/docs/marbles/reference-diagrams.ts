@@ -1,6 +1,6 @@
 // The diagrams that only doc comments show.
 import { join } from 'node:path';
-import { createPool, drainOnSignals, fromThread, solveWith, workerPool } from 'rearguard';
+import { createPool, drainOnSignals, fromThread, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { Pool, spawn, type Worker } from 'rearguard/threads';
 import { exposeScheduler, RetryAfterError } from 'rearguard/worker';
@@ -180,9 +180,9 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
 
   journal: (film) => {
     const path = join(folder(), 'job.journal');
-    const journal = fileJournal(path);
+    const journal = fileJournal(path, { id: String });
     const worker = film.workers(1, { a: 3, b: 3, c: 3, d: 3 });
-    const job$ = () => workerPool({ scheduler: [...'abcd'], id: (task) => task, worker, ...ONE, journal });
+    const job$ = () => workerPool({ scheduler: [...'abcd'], worker, ...ONE, journal });
     const first = watch(film.show('first run', job$()));
     const second$ = film.show('second run', job$());
     at(8, () => first.unsubscribe());
@@ -215,7 +215,12 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
   'overflow-error': (film) => {
     const scheduler = film.show('scheduler', letters('abcdef', 1));
     const worker = film.workers(1, { a: 5, b: 5, c: 5 });
-    watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE, queueCapacity: 1, overflow: { limit: 1 } })));
+    watch(
+      film.show(
+        'pool$',
+        workerPool({ scheduler: pullFrom(scheduler, { overflow: { limit: 1 } }), worker, ...ONE, queueCapacity: 1 }),
+      ),
+    );
     return film.develop('overflow: limit 1, and d is one too many', 24);
   },
 

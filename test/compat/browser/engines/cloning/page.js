@@ -59,8 +59,8 @@ export async function waitingResults(kind) {
 
 export const overflow = (kind) =>
   lastValueFrom(
-    pullFrom(range(40).pipe(map(create[kind]))).pipe(
-      solveWith(pool, { ordered: true, solver: 'openBitmaps', overflow: { bytes: 4 * MIB } }),
+    pullFrom(range(40).pipe(map(create[kind])), { overflow: { bytes: 4 * MIB } }).pipe(
+      solveWith(pool, { ordered: true, solver: 'openBitmaps' }),
       toArray(),
     ),
   ).catch((error) => String(error));

@@ -134,7 +134,7 @@ export const promises = {
     withPool({ queueCapacity: 1 }, async (pool) => {
       const fast$ = new Subject();
       const results = collector();
-      const stream$ = fast$.pipe(solveWith(pool, { overflow: { strategy: 'error', limit: 5 } }));
+      const stream$ = pullFrom(fast$, { overflow: { strategy: 'error', limit: 5 } }).pipe(solveWith(pool));
       const end = errorOf(stream$.forEach(results.next));
       for (let n = 0; n < 50; n++) fast$.next(echo(n));
       const error = await end;
@@ -146,7 +146,7 @@ export const promises = {
   'with drop-oldest only the newest values wait, and the others are counted': () =>
     withPool({ queueCapacity: 1 }, async (pool) => {
       const fast$ = new Subject();
-      const results = all(fast$.pipe(solveWith(pool, { overflow: { strategy: 'drop-oldest', limit: 3 } })));
+      const results = all(pullFrom(fast$, { overflow: { strategy: 'drop-oldest', limit: 3 } }).pipe(solveWith(pool)));
       for (let n = 0; n < 50; n++) fast$.next(echo(n));
       fast$.complete();
       assert.deepEqual(await results, [0, 47, 48, 49]);

@@ -28,7 +28,7 @@ export const promises = {
     const { showProgress } = await import('rearguard/terminal');
     let shown = '';
     const screen = { write: (text) => (shown += text) };
-    const results$ = workerPool({ scheduler: [1, 2, 3].map(echo), worker: deeds, size: 1, total: 3 });
+    const results$ = workerPool({ scheduler: [1, 2, 3].map(echo), worker: deeds, size: 1 });
     const progress = showProgress(results$, { screen, unit: 'text' });
     await all(results$);
     progress.end();
