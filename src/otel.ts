@@ -15,4 +15,4 @@ export type {
   WorkerStatus,
 } from './base/types/pool-status.js';
 export type { MemberState } from './base/types/quorum.js';
-export type { ResultStream, Solve, SolverResult, Steps, TaskContext } from './base/types/solver.js';
+export type { ResultGenerator, ResultStream, Solve, SolverResult, TaskContext } from './base/types/solver.js';

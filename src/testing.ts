@@ -9,11 +9,11 @@ export { type InlineWorkerOptions, inlineWorker } from './addons/testing/inline-
 export type { LinkFault } from './base/types/link-fault.js';
 export type { Solvers, SolversModule } from './base/types/named-solvers.js';
 export type {
+  ResultGenerator,
   ResultStream,
   Solve,
   SolverHooks,
   SolverModule,
   SolverResult,
-  Steps,
   TaskContext,
 } from './base/types/solver.js';

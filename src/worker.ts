@@ -8,12 +8,12 @@
 export type { Serializer } from './base/serialization/serializer.js';
 export type { Solvers, SolversModule } from './base/types/named-solvers.js';
 export type {
+  ResultGenerator,
   ResultStream,
   Solve,
   SolverHooks,
   SolverModule,
   SolverResult,
-  Steps,
   TaskContext,
 } from './base/types/solver.js';
 export type { SchedulerModule, TaskFactory } from './base/types/thread-scheduler.js';

@@ -38,8 +38,8 @@ export const SYSTEMS = {
     startServer: startNatsServer,
     async consume(port, size) {
       const pool = await startPool(size);
-      const { scheduler, ...hooks } = createNatsQueue(natsAt(port)).consume();
-      pullFrom(scheduler).pipe(solveWith(pool, hooks)).subscribe();
+      const { scheduler, worker, onOutcome } = createNatsQueue(natsAt(port)).consume(pool);
+      pullFrom(scheduler).pipe(solveWith(worker, { onOutcome })).subscribe();
     },
     connect(port) {
       const queue = createNatsQueue(natsAt(port));

@@ -63,14 +63,14 @@ const between = (modules$) =>
 
 const PIPES = {
   async rearguard() {
-    const { mapAsync, pullFrom, solveWith } = await import('../../dist/node/index.js');
+    const { mapAsync, namedSolver, pullFrom, solveWith } = await import('../../dist/node/index.js');
     const worker = new URL('./rearguard.worker.mjs', import.meta.url);
     const limits = capacity && { queueCapacity: Number(capacity), resultCapacity: Number(capacity) };
     await pullFrom(counted())
       .pipe(
-        solveWith(worker, { size: SIZE, solver: parser }),
+        solveWith(namedSolver(worker, parser), { size: SIZE }),
         between,
-        solveWith(worker, { size: SIZE, solver: 'compress', ...limits }),
+        solveWith(namedSolver(worker, 'compress'), { size: SIZE, ...limits }),
         mapAsync(write, { concurrency: WRITES }),
       )
       .forEach(noop);

@@ -6,7 +6,7 @@ import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Application, Converter, DefaultTheme, JSX, MarkdownEvent, PageEvent, RendererEvent } from 'typedoc';
 import { drawMarbles } from '../../scripts/draw-marbles.mjs';
-import { trackExports } from './exported-names.mjs';
+import { hideOpaqueDefinitions } from './opaque-types.mjs';
 import { GROUPS, PAGES } from './page-order.mjs';
 import { documented, pagesByUse, regroup } from './reference-groups.mjs';
 import { ReferenceContext } from './reference-pages.mjs';
@@ -105,7 +105,7 @@ export function load(app) {
     page.frontmatter.group = PAGES.get(relative(docs, file).replaceAll('\\', '/'));
   });
 
-  trackExports(app.converter);
+  hideOpaqueDefinitions(app);
   app.converter.on(Converter.EVENT_END, ({ project }) => regroup(project));
 
   app.renderer.defineTheme('site', SiteTheme);

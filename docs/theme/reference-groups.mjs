@@ -1,6 +1,5 @@
 // Groups the reference by use. TypeDoc groups by kind, or by tags, which cannot give an order or reach across entry points.
 import { ReflectionGroup, ReflectionKind } from 'typedoc';
-import { isExported } from './exported-names.mjs';
 import { OPTION_TOPICS, POOL_TOPICS, USES } from './reference-order.mjs';
 
 /** More options than these are too many for one list. */
@@ -28,7 +27,7 @@ const isCallable = (each) =>
 
 /** `USES` with pages in place of names. */
 export function pagesByUse(project) {
-  const callable = (module) => module.children.filter((each) => isCallable(each) && isExported(each));
+  const callable = (module) => module.children.filter(isCallable);
   const taken = new Set();
   const pagesOf = (name) => {
     const module = project.children.find((each) => each.name === name);
@@ -89,7 +88,7 @@ export function regroup(project) {
   const inMenu = new Set(uses.flatMap(({ children }) => children));
   for (const module of project.children) {
     const own = uses.map(({ title, children }) => ({ title, children: children.filter((c) => c.parent === module) }));
-    const others = module.children.filter((each) => !inMenu.has(each) && isExported(each));
+    const others = module.children.filter((each) => !inMenu.has(each));
     setGroups(module, [...own, { title: 'Other exports', children: others }]);
     for (const page of module.children) if (page.children) setGroups(page, memberSections(page));
   }

@@ -15,6 +15,7 @@ export const USES = {
     'WorkerSource',
     'WorkerOf',
   ],
+  'Adapt workers': ['namedSolver', 'spreadArgs', 'withPayload'],
   'Feed a pool': [
     'pullFrom',
     'mapAsync',
@@ -49,29 +50,20 @@ export const USES = {
 
 /** The sections of a long list of options. */
 export const OPTION_TOPICS = {
-  'Tasks and workers': [
-    'scheduler',
-    'worker',
-    'solver',
-    'spread',
-    'size',
-    'concurrencyPerWorker',
-    'workerData',
-    'signal',
-  ],
+  'Tasks and workers': ['scheduler', 'worker', 'size', 'concurrencyPerWorker', 'workerData', 'signal'],
   'Many machines': ['connection', 'ackWait', 'replicas'],
   Results: ['ordered', 'processResult', 'processConcurrency', 'onOutcome', 'onProgress'],
   Failures: ['retry', 'timeout', 'gracePeriod', 'deadLetters', 'maxCrashes', 'rerun', 'journal'],
   Backpressure: ['maxQueue', 'queueCapacity', 'queueBytes', 'resultCapacity', 'resultBytes'],
   Scheduling: ['priority', 'rate', 'key', 'perKey'],
-  Messages: ['payload', 'transferList', 'batch', 'serializer'],
+  Messages: ['transferList', 'batch', 'serializer'],
   'Threads and processes': ['isolation', 'env', 'execArgv', 'resourceLimits'],
   'Starting and stopping': ['recycle', 'spareWorkers', 'startTimeout', 'idleTimeout', 'stopTimeout'],
 };
 
 /** The sections of the page of a pool. */
 export const POOL_TOPICS = {
-  'Run tasks': ['run', 'queue', 'call', 'map', 'solve', 'iterate', 'outcomes', 'transform'],
+  'Run tasks': ['run', 'queue', 'solver', 'map', 'solve', 'iterate', 'outcomes', 'transform'],
   Control: ['pause', 'resume', 'resize', 'setRate', 'broadcast'],
   Watch: ['status$', 'quorum$', 'events', 'size', 'queued', 'utilization'],
   Wait: ['ready', 'room', 'idle', 'completed', 'settled', '[asyncIterator]'],

@@ -1,6 +1,5 @@
 // The pages of the reference. Each opens with what it does, a marble diagram, an example and the options. Signatures come after.
 import { Comment, DefaultThemeRenderContext, JSX, PageKind, ReflectionKind } from 'typedoc';
-import { isExported } from './exported-names.mjs';
 import { memberTable, optionsOf, optionTable, table } from './member-table.mjs';
 import { optionSections, pagesByUse } from './reference-groups.mjs';
 
@@ -77,9 +76,8 @@ export class ReferenceContext extends DefaultThemeRenderContext {
     const { parent } = model;
     if (model.isProject()) return 'The functions, classes and main types of all entry points, by use';
     if (parent.isProject()) return 'Entry point';
-    const isHelper = parent.kindOf(ReflectionKind.Module) && !isExported(model);
     const link = h('a', { href: this.urlTo(parent) }, parent.name);
-    return [ReflectionKind.singularString(model.kind), isHelper ? ', not exported, used by ' : ' in ', link];
+    return [ReflectionKind.singularString(model.kind), ' in ', link];
   }
 
   #entryPoint(module) {

@@ -1,4 +1,4 @@
-import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import { createPool, pullFrom, solveWith, type WorkerOf, withPayload } from 'rearguard';
 import type { Observable } from 'rxjs';
 import type { Filter } from './image.worker.js';
 
@@ -23,19 +23,19 @@ export function createThumbnails(
   onFailure: (file: File, error: Error) => void,
 ): Observable<Thumbnail> {
   return pullFrom(files).pipe(
-    solveWith(pool, {
-      solver: 'resize',
+    solveWith(pool.solver('resize'), {
       // If the filter falls behind, decoding pauses, so raw pixels cannot pile up between the stages.
       resultBytes: 8 * 1024 * 1024,
       processResult: (pixels, file) => ({ file, pixels }),
       deadLetters: ({ task, error }) => onFailure(task, error),
     }),
-    solveWith(pool, {
-      solver: 'applyFilter',
-      payload: ({ pixels }) => ({ pixels, filter }),
-      transferList: ({ pixels }) => [pixels.data.buffer],
-      processResult: (blob, { file }) => ({ file, blob }),
-      deadLetters: ({ task, error }) => onFailure(task.file, error),
-    }),
+    solveWith(
+      withPayload(pool.solver('applyFilter'), ({ pixels }) => ({ pixels, filter })),
+      {
+        transferList: ({ pixels }) => [pixels.data.buffer],
+        processResult: (blob, { file }) => ({ file, blob }),
+        deadLetters: ({ task, error }) => onFailure(task.file, error),
+      },
+    ),
   );
 }

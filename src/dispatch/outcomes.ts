@@ -34,7 +34,7 @@ import { revoke } from './work-stealing.js';
 import type { WorkerLeases } from './worker-leases.js';
 
 const NO_CHILDREN =
-  'a stream with payload cannot have child tasks, because they have no message: return them, and publish them in onOutcome';
+  'a stream that uses withPayload cannot have child tasks, because they have no message: return them, and publish them in onOutcome';
 
 /** Settles the tasks of a frame in its order. Consecutive results of one stream are delivered together. */
 export function onOutcomes(state: DispatchState, worker: WorkerLeases, frame: OutcomesFrame): void {

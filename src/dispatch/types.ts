@@ -67,7 +67,7 @@ export interface StreamConfig {
   readonly isLossy?: boolean | undefined;
   /** The sink keeps each task in memory until its result is consumed, as it does for `processResult` or `ordered`. */
   readonly retainsTasks?: boolean | undefined;
-  /** Set if tasks are messages of a broker (`onOutcome` or `payload`): the number that are acknowledged at a time. */
+  /** Set if tasks are messages of a broker (`onOutcome` or `withPayload`): the number that are acknowledged at a time. */
   readonly ackConcurrency?: number | undefined;
   readonly resultCapacity: number;
   readonly resultBytes: number | undefined;

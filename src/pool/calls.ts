@@ -82,6 +82,7 @@ export class Calls {
 
   /** `origin` holds the caller's stack, if that was recorded. */
   run(
+    solver: string | undefined,
     value: unknown,
     options: CheckedTaskOptions,
     origin: Error | undefined,
@@ -89,7 +90,7 @@ export class Calls {
   ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const { pool } = this;
-      const { solver, signal, key } = options;
+      const { signal, key } = options;
       const inContext = (options.retry ?? pool.options.taskDefaults?.retry ?? options.onProgress) && captureContext();
       const call: Call = { resolve, reject, origin, signal, options, inContext, childTaskError };
       const rejection = abortedBy(signal) ?? pool.rejection() ?? pool.checkSolver(solver) ?? this.checkCapacity();

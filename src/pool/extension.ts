@@ -6,6 +6,7 @@ export { drainOnSignals } from './api/drain-on-signals.js';
 export { mapAsync } from './api/map-async.js';
 export { createPool } from './api/create-pool.js';
 export type { Pool } from './api/pool.js';
+export { namedSolver, spreadArgs, withPayload } from './api/worker-adapters.js';
 export { workerPool } from './api/worker-pool.js';
 export { PoolObservable } from './api/pool-observable.js';
 

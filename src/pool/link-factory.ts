@@ -70,7 +70,7 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
 /** @throws OptionError: the worker is what `exposeSolver` or the like has returned */
 function spreading<T, R>({ solve, links, offer }: CheckedWorker<T, R> & { kind: 'inline' }) {
   if (offer || !links)
-    throw refusal('spread', true, 'left out, because the worker calls exposeSolver: write ([a, b]) => … there');
+    throw refusal('spreadArgs', true, 'left out, because the worker calls exposeSolver: write ([a, b]) => … there');
   return (task: unknown): unknown => Reflect.apply(solve, undefined, argumentsOf(task));
 }
 

@@ -17,8 +17,7 @@ export function selectSolver<S extends Solvers>(
   if (byName.size === 0) throw new TypeError(`${call}: give an object with at least one solver, such as { hash }`);
   for (const [name, solve] of byName) {
     if (typeof solve !== 'function') throw new TypeError(`${call}: "${name}" must be a function, not ${typeof solve}`);
-    // `await` and `JSON.stringify` would call such a method of `pool.call`.
-    if (['', 'then', 'toJSON'].includes(name)) throw new TypeError(`${call}: a solver cannot have the name "${name}"`);
+    if (name === '') throw new TypeError(`${call}: a solver cannot have the name "${name}"`);
   }
   return {
     solvers,

@@ -111,6 +111,8 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
     }
     if (!DEVELOPMENT) throw refusal('worker', worker, WORKER_FORMS);
     if (typeof tasks === 'function') throw refusal('worker', worker, 'what exposeSolver returned, not exposeScheduler');
+    if ('quorum$' in Object(worker))
+      throw new OptionError('worker', worker, 'worker must be a worker, not a pool: use solveWith(pool)');
     if (typeof postMessage === 'function')
       throw refusal('worker', worker, 'a function that makes workers: () => new Worker(…)');
     const name = exportedSolver(worker);

@@ -97,7 +97,7 @@ describeContract((hire) => {
 
   it('calls solvers by their names', async () => {
     const pool = hire({ env: { KIND: 'named' } }).open();
-    expect(await (pool.call as { double(job: Job): Promise<number> }).double({ n: 4 })).toBe(8);
+    expect(await pool.solver('double').run({ n: 4 })).toBe(8);
     await expect(pool.run({ n: 4 })).rejects.toThrow(OptionError);
     expect(latest(pool.status$).solvers).toMatchObject({ double: { done: 1 } });
   });

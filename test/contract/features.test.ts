@@ -154,8 +154,8 @@ describeContract((hire) => {
 
   it('chooses a solver by its name', async () => {
     const { mission } = hire({ env: { KIND: 'named' } });
-    expect(await all(mission(jobs(3), { solver: 'double' }))).toEqual([0, 2, 4]);
-    await expect(all(mission(jobs(3), { solver: 'triple' }))).rejects.toThrow(OptionError);
+    expect(await all(mission(jobs(3), {}, 'double'))).toEqual([0, 2, 4]);
+    await expect(all(mission(jobs(3), {}, 'triple'))).rejects.toThrow(OptionError);
   });
 
   it('awaits processResult, in the async context of the subscriber', async () => {

@@ -11,15 +11,15 @@ describe.each(['thread', 'process'] as const)('a task that blocks its %s', (isol
 
   it.each([...OBSERVABLES, 'generator', 'asyncGenerator'])('delivers what it emitted before: %s', async (solver) => {
     await using pool = open();
-    const values = await firstValueFrom(pullFrom([COUNT]).pipe(solveWith(pool, { solver }), take(COUNT), toArray()));
+    const values = await firstValueFrom(pullFrom([COUNT]).pipe(solveWith(pool.solver(solver)), take(COUNT), toArray()));
     expect(values).toEqual([...Array(COUNT).keys()]);
   });
 
   it.each(OBSERVABLES)('sees its timeout in subscriber.closed: %s', async (solver) => {
     await using pool = open();
-    const result = firstValueFrom(pullFrom([0]).pipe(solveWith(pool, { solver, timeout: 200 })));
+    const result = firstValueFrom(pullFrom([0]).pipe(solveWith(pool.solver(solver), { timeout: 200 })));
     await expect(result).rejects.toMatchObject({ name: 'TaskTimeoutError' });
-    expect(await pool.run(0, { solver: 'unblocked' })).toBe(1);
+    expect(await pool.solver('unblocked').run(0)).toBe(1);
   });
 
   it('is ended after its cancellation, although a later task runs beside it', async () => {
@@ -27,10 +27,10 @@ describe.each(['thread', 'process'] as const)('a task that blocks its %s', (isol
     await using pool = createPool(fixture('blocking-source.worker.mjs'), options);
     const abort = new AbortController();
     const onProgress = () => abort.abort('left');
-    const cancelled = pool.run(0, { solver: 'blockWhenJoined', onProgress, signal: abort.signal });
-    const later = pool.run(0, { solver: 'join' });
+    const cancelled = pool.solver('blockWhenJoined').run(0, { onProgress, signal: abort.signal });
+    const later = pool.solver('join').run(0);
     await expect(cancelled).rejects.toBe('left');
-    expect(await pool.run(0, { solver: 'unblocked' })).toBe(0);
+    expect(await pool.solver('unblocked').run(0)).toBe(0);
     await later;
   });
 
@@ -38,6 +38,6 @@ describe.each(['thread', 'process'] as const)('a task that blocks its %s', (isol
     await using pool = open();
     const abort = new AbortController();
     const onProgress = ({ n }: { n: number }) => n === COUNT && abort.abort('arrived');
-    await expect(pool.run(COUNT, { solver: 'progress', onProgress, signal: abort.signal })).rejects.toBe('arrived');
+    await expect(pool.solver('progress').run(COUNT, { onProgress, signal: abort.signal })).rejects.toBe('arrived');
   });
 });

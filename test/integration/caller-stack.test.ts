@@ -55,7 +55,10 @@ const CALLS: [string, string, () => Promise<unknown>][] = [
   [
     'TaskError',
     'call',
-    () => closing(createPool(inlineWorker({ parse: (text: string) => JSON.parse(text) }))).call.parse(''),
+    () =>
+      closing(createPool(inlineWorker({ parse: (text: string) => JSON.parse(text) })))
+        .solver('parse')
+        .run(''),
   ],
   ['TaskTimeoutError', 'run', () => open().run('wait', { timeout: 1 })],
   ['QueueFullError', 'run', () => full().run('')],

@@ -1,6 +1,15 @@
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { type CreatePoolOptions, createPool, type Outcome, pullFrom, type SolveOptions, solveWith } from 'rearguard';
+import {
+  type CreatePoolOptions,
+  createPool,
+  type Outcome,
+  type Pool,
+  pullFrom,
+  type SolveOptions,
+  solveWith,
+  withPayload,
+} from 'rearguard';
 import { type FileJournalOptions, fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { from, lastValueFrom, Subject, toArray } from 'rxjs';
@@ -22,7 +31,8 @@ const messageOf = (n: number) => {
   return { n, answers, answer: (text: string) => void answers.push(text) };
 };
 type Message = ReturnType<typeof messageOf>;
-type Options = SolveOptions<Message, string, string, number>;
+type Options = SolveOptions<Message, string>;
+const forMessages = (pool: Pool<number, string>) => withPayload(pool, ({ n }: Message) => n);
 
 function consumer(
   { id = ({ n }) => String(n), ...given }: Options & Pick<FileJournalOptions<Message>, 'id'> = {},
@@ -41,7 +51,6 @@ function consumer(
     outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
   const options = (journal?: FileJournalOptions): Options => ({
     journal: fileJournal(path, { ...journal, id }),
-    payload: ({ n }) => n,
     async processResult(result, { n }) {
       saved.push(await turn(n));
       return `saved ${result}`;
@@ -51,7 +60,7 @@ function consumer(
     ...given,
   });
   const run = (messages: Message[], ...journal: Parameters<typeof options>) =>
-    lastValueFrom(pullFrom(messages).pipe(solveWith(pool, options(...journal)), toArray()));
+    lastValueFrom(pullFrom(messages).pipe(solveWith(forMessages(pool), options(...journal)), toArray()));
   return { path, pool, options, run, solved, saved, letters };
 }
 
@@ -64,7 +73,8 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     const [first, second, third] = [10, 30, 30].map((count) => upTo(count).map(messageOf)) as [[], [], []];
     expect(await run(first)).toHaveLength(9);
     expect(await run(second)).toEqual(upTo(20).map((n) => `saved ${n + 10}!`));
-    for await (const result of pullFrom(pullFrom(third).pipe(solveWith(pool, options())))) expect.unreachable(result);
+    for await (const result of pullFrom(pullFrom(third).pipe(solveWith(forMessages(pool), options()))))
+      expect.unreachable(result);
     const all = [...first, ...second, ...third];
     expect(answersOf(all)).toEqual(rightAnswers(all));
     expect([solved, saved, letters]).toEqual([upTo(30), upTo(30).filter((n) => n !== BAD), [BAD]]);
@@ -82,7 +92,7 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
       throw new Error('not saved');
     };
     const ended = lastValueFrom(
-      pullFrom(first).pipe(solveWith(pool, { ...options(), processResult, signal: leave.signal })),
+      pullFrom(first).pipe(solveWith(forMessages(pool), { ...options(), processResult, signal: leave.signal })),
     );
     await expect(ended).rejects.toThrow('enough');
     const second = [3, 5, 1].map(messageOf);
@@ -97,7 +107,7 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     const { pool, path, options, solved } = consumer({ ordered });
     const messages$ = new Subject<Message>();
     const messages = [1, 1, BAD, BAD, 1, BAD].map(messageOf);
-    const run = collect(messages$.pipe(solveWith(pool, options())));
+    const run = collect(messages$.pipe(solveWith(forMessages(pool), options())));
     for (const message of messages.slice(0, 4)) messages$.next(message);
     await waitUntil(() => answersOf(messages.slice(0, 4)).every(Boolean));
     for (const message of messages.slice(4)) messages$.next(message);
@@ -115,7 +125,9 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
       while (messages.length < 5_000) yield messages[messages.push(messageOf(1)) - 1] as Message;
     }
     pool.pause();
-    const subscription = pullFrom(redeliver()).pipe(solveWith(pool, options())).subscribe();
+    const subscription = pullFrom(redeliver())
+      .pipe(solveWith(forMessages(pool), options()))
+      .subscribe();
     await waitUntil(() => messages.length > 1_000);
     subscription.unsubscribe();
     await pool.close();
@@ -127,7 +139,7 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     const { pool, options } = consumer({ ordered, onInterrupted() {} }, { queueCapacity: 4, stopTimeout: 3_600_000 });
     const messages = upTo(100).map((n) => messageOf(n >> 1));
     pool.pause();
-    const run = collect(from(messages).pipe(solveWith(pool, options())));
+    const run = collect(from(messages).pipe(solveWith(forMessages(pool), options())));
     await waitUntil(() => latest(pool.status$).queued > 0);
     await pool.close({ waiting: 'cancel' });
     expect([run.ending, answersOf(messages)]).toEqual(['complete', messages.map(() => 'cancelled')]);
@@ -169,7 +181,7 @@ it('ends the stream if onOutcome closes the pool after a write to the disk', asy
     },
   });
   const settings = { ...options({ syncInterval: 'always' }), resultCapacity: 1, onInterrupted: () => undefined };
-  const run = collect(pullFrom([0, 1].map(messageOf)).pipe(solveWith(pool, settings)));
+  const run = collect(pullFrom([0, 1].map(messageOf)).pipe(solveWith(forMessages(pool), settings)));
   await waitUntil(() => run.ending);
   expect(statuses).toEqual(['done', 'cancelled']);
   await pool.close();
@@ -220,11 +232,11 @@ it('gives back the messages behind one whose id ends the stream', async () => {
 it('messages that come again while the first is solved share its record', async () => {
   const { pool, path, options, solved } = consumer();
   const messages = [1, 1, 2, BAD, BAD, 1, 2, BAD].map(messageOf);
-  await lastValueFrom(pullFrom(messages).pipe(solveWith(pool, options()), toArray()));
+  await lastValueFrom(pullFrom(messages).pipe(solveWith(forMessages(pool), options()), toArray()));
   expect([answersOf(messages), solved.toSorted()]).toEqual([rightAnswers(messages), [1, 2, BAD]]);
   expect(await readJournal(path).summary()).toMatchObject({ done: 2, failed: 1 });
   const again = [1, 2, BAD].map(messageOf);
-  expect(await lastValueFrom(pullFrom(again).pipe(solveWith(pool, options()), toArray()))).toEqual([]);
+  expect(await lastValueFrom(pullFrom(again).pipe(solveWith(forMessages(pool), options()), toArray()))).toEqual([]);
   expect(answersOf(again)).toEqual(rightAnswers(again));
   await pool.close();
 });

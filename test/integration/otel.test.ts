@@ -169,10 +169,10 @@ it('spans and metrics name the solver, also of calls that began before the pool 
   const metricExporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
   const provider = new MeterProvider({ readers: [new PeriodicExportingMetricReader({ exporter: metricExporter })] });
   const pool = createPool(inlineWorker({ a: (n: number) => n, b: (n: number) => n }), { size: 1 });
-  await pool.call.a(1);
+  await pool.solver('a').run(1);
   instrument(pool, { name: 'sums', meter: provider.getMeter('test') });
-  await pool.call.a(1);
-  await lastValueFrom(pullFrom([1]).pipe(solveWith(pool, { ordered: true, solver: 'b' }), toArray()));
+  await pool.solver('a').run(1);
+  await lastValueFrom(pullFrom([1]).pipe(solveWith(pool.solver('b'), { ordered: true }), toArray()));
   await provider.forceFlush();
   const metrics = metricExporter.getMetrics().at(-1)?.scopeMetrics[0]?.metrics ?? [];
   await Promise.all([provider.shutdown(), pool.close()]);

@@ -1,7 +1,16 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { createPool, type PoolOptions, pullFrom, SpawnError, solveWith, TaskTimeoutError } from 'rearguard';
+import {
+  createPool,
+  type PoolOptions,
+  pullFrom,
+  SpawnError,
+  solveWith,
+  spreadArgs,
+  TaskTimeoutError,
+  type WorkerSource,
+} from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeSolver } from 'rearguard/worker';
 import { lastValueFrom, toArray } from 'rxjs';
@@ -24,8 +33,8 @@ function file(name: string, text: string): URL {
   return pathToFileURL(path);
 }
 
-function open(worker: URL, options: PoolOptions = {}) {
-  const pool = createPool<unknown, unknown>(worker, { size: 1, ...POLLING, ...options });
+function open<T>(worker: WorkerSource<T, unknown>, options: PoolOptions = {}) {
+  const pool = createPool(worker, { size: 1, ...POLLING, ...options });
   onTestFinished(() => pool.terminate().catch(() => undefined));
   return pool;
 }
@@ -36,11 +45,11 @@ describe.each(['thread', 'process'] as const)('a plain module in a %s', (isolati
   it('gets one argument, offers its names, and is ended when its task is aborted', async () => {
     const pool = open(plain, { isolation, concurrencyPerWorker: 2 });
     expect(await pool.run([1, 2])).toEqual([[1, 2]]);
-    await expect(pool.run(1, { solver: 'spun' })).rejects.toThrow('one of fill, spin, waitOnce: got "spun"');
+    await expect(pool.solver('spun').run(1)).rejects.toThrow('one of fill, spin, waitOnce: got "spun"');
     const [waits, spins, controller] = [cells(), cells(), new AbortController()];
-    const other = pool.run(waits.cells, { solver: 'waitOnce', maxCrashes: 1 });
+    const other = pool.solver('waitOnce').run(waits.cells, { maxCrashes: 1 });
     await waits.arrived(1);
-    const aborted = pool.run(spins.cells, { solver: 'spin', signal: controller.signal });
+    const aborted = pool.solver('spin').run(spins.cells, { signal: controller.signal });
     await spins.arrived(1);
     controller.abort('enough');
     await expect(aborted).rejects.toBe('enough');
@@ -67,9 +76,12 @@ describe.each(['thread', 'process'] as const)('a plain module in a %s', (isolati
 
 it('does not wait for a plain function at a time limit or at terminate', async () => {
   const pool = open(plain);
-  await expect(pool.run(gate().cells, { solver: 'spin', timeout: 5 })).rejects.toBeInstanceOf(TaskTimeoutError);
+  await expect(pool.solver('spin').run(gate().cells, { timeout: 5 })).rejects.toBeInstanceOf(TaskTimeoutError);
   const spins = gate();
-  const call = pool.run(spins.cells, { solver: 'spin' }).catch(() => 'cancelled');
+  const call = pool
+    .solver('spin')
+    .run(spins.cells)
+    .catch(() => 'cancelled');
   await spins.arrived(1);
   await pool.terminate();
   expect(await call).toBe('cancelled');
@@ -83,10 +95,10 @@ it('takes what Piscina.move returns: a call moves it, and a stream copies it', a
   const pool = open(plain);
   const bytes = new Uint8Array(2 ** 18);
   const [copied] = (await lastValueFrom(
-    pullFrom([move(bytes)]).pipe(solveWith(pool, { ordered: true, solver: 'fill' }), toArray<unknown>()),
+    pullFrom([move(bytes)]).pipe(solveWith(pool.solver('fill'), { ordered: true }), toArray<unknown>()),
   )) as Uint8Array[];
   expect([copied?.at(-1), bytes.at(-1)]).toEqual([7, 0]);
-  const moved = (await pool.run(move(bytes), { solver: 'fill' })) as Uint8Array;
+  const moved = (await pool.solver('fill').run(move(bytes))) as Uint8Array;
   expect([moved.at(-1), bytes.length]).toEqual([7, 0]);
 });
 
@@ -115,15 +127,22 @@ it.each([
 it('moves nothing to a worker that is about to be ended', async () => {
   const pool = open(plain, { concurrencyPerWorker: 2 });
   const [spins, controller, bytes] = [gate(), new AbortController(), new Uint8Array(2 ** 18)];
-  pool.run(spins.cells, { solver: 'spin', signal: controller.signal }).catch(() => undefined);
+  pool
+    .solver('spin')
+    .run(spins.cells, { signal: controller.signal })
+    .catch(() => undefined);
   await spins.arrived(1);
   controller.abort();
-  expect(await pool.run(bytes, { solver: 'fill', transferList: [bytes.buffer] })).toHaveLength(2 ** 18);
+  expect(await pool.solver('fill').run(bytes, { transferList: [bytes.buffer] })).toHaveLength(2 ** 18);
 });
 
 it('keeps the listeners of a file from the end that never comes', async () => {
   const text = 'let ends = 0; process.on("beforeExit", () => ends++); export const count = () => ends;';
-  expect(await open(new URL(`data:text/javascript,${text}`)).run(0, { solver: 'count' })).toBe(0);
+  expect(
+    await open(new URL(`data:text/javascript,${text}`))
+      .solver('count')
+      .run(0),
+  ).toBe(0);
 });
 
 it('fails with the reason of a promise of a handler', async () => {
@@ -136,22 +155,22 @@ describe('spread', () => {
     const args = ['run', fileURLToPath(plain), '--spread', '--size', '1'];
     const { code, stdout, stderr } = await runCommand(args, '[1,2]\n3\n');
     expect({ code, stdout }).toEqual({ code: 1, stdout: '[1,2]\n' });
-    expect(stderr).toContain('with the option spread, a task must be an array of arguments: got 3');
+    expect(stderr).toContain('with spreadArgs, a task must be an array of arguments: got 3');
   });
 
   it('works for a function on this thread', async () => {
     const worker = inlineWorker<unknown, unknown>((...args: unknown[]) => args);
-    const pool = createPool(worker, { size: 1, spread: true });
+    const pool = createPool(spreadArgs(worker), { size: 1 });
     expect(await pool.run([1, 2, 3])).toEqual([1, 2, 3]);
     await pool.close();
   });
 
   it('is refused by a worker that calls exposeSolver', async () => {
-    expect(() => createPool(exposeSolver(String), { spread: true })).toThrow('spread must be left out');
-    const error = await open(own, { spread: true })
+    expect(() => createPool(spreadArgs(exposeSolver(String)))).toThrow('spreadArgs must be left out');
+    const error = await open(spreadArgs(own))
       .run([1])
       .catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(SpawnError);
-    expect(String(error)).toContain('spread must be left out');
+    expect(String(error)).toContain('spreadArgs must be left out');
   });
 });

@@ -19,7 +19,7 @@ describe.each(['thread', 'process'] as const)('in a %s, each task gets its own r
 
   it('from a builder of flatbuffers that is cleared and reused', async () => {
     const names = Array.from({ length: 1_000 }, (_, at) => `monster ${at}`);
-    const results = await all(pullFrom(names).pipe(solveWith(pool, { solver: 'flatbuffers', ordered: true })));
+    const results = await all(pullFrom(names).pipe(solveWith(pool.solver('flatbuffers'), { ordered: true })));
     expect((results as Uint8Array[]).map(nameIn)).toEqual(names);
   });
 
@@ -29,7 +29,9 @@ describe.each(['thread', 'process'] as const)('in a %s, each task gets its own r
   ])('from the memory of %s', async (_, solver) => {
     const levels = [...Array(100).keys()];
     const signals = levels.map((level) => new Float32Array(16).fill(level));
-    const spectra = (await all(pullFrom(signals).pipe(solveWith(pool, { solver, ordered: true })))) as Float32Array[];
+    const spectra = (await all(
+      pullFrom(signals).pipe(solveWith(pool.solver(solver), { ordered: true })),
+    )) as Float32Array[];
     // The first number of a spectrum is the sum of the samples.
     expect(spectra.map((spectrum) => spectrum[0])).toEqual(levels.map((level) => 16 * level));
     // Not the 16 MB of the whole module.

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { createPool, workerPool } from 'rearguard';
+import { createPool, namedSolver, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
@@ -19,7 +19,7 @@ describe.each(['thread', 'process'] as const)('in a %s', (isolation) => {
   it('a task reaches its solver, also after a lost worker', async () => {
     const pool = createPool<number, number>(named, options);
     const ends = await Promise.allSettled(
-      ['double', 'negate', 'survive', 'other'].map((solver) => pool.run(3, { solver })),
+      ['double', 'negate', 'survive', 'other'].map((solver) => pool.solver(solver).run(3)),
     );
     await pool.close();
     expect(ends).toMatchObject([{ value: 6 }, { value: -3 }, { value: 3 }, { reason: { name: 'OptionError' } }]);
@@ -31,7 +31,9 @@ describe('a journal', () => {
     const path = join(folder(), 'journal');
     const worker = inlineWorker({ a: (n: number) => n, b: (n: number) => -n });
     const run = (solver: 'a' | 'b') =>
-      all(workerPool({ scheduler: [1], worker, solver, journal: fileJournal(path, { id: String }) }));
+      all(
+        workerPool({ scheduler: [1], worker: namedSolver(worker, solver), journal: fileJournal(path, { id: String }) }),
+      );
     await expect(run('c' as 'a')).rejects.toThrow('solver must be one of a, b');
     expect([await run('a'), await run('a')]).toEqual([[1], []]);
     await expect(run('b')).rejects.toThrow('of [a function, solver "a"], not of [a function, solver "b"]');

@@ -2,7 +2,17 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
-import { createPool, type Pool, type PoolOptions, pullFrom, solveWith, type TaskError, workerPool } from 'rearguard';
+import {
+  createPool,
+  namedSolver,
+  type Pool,
+  type PoolOptions,
+  pullFrom,
+  solveWith,
+  spreadArgs,
+  type TaskError,
+  workerPool,
+} from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { of, take, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -35,15 +45,19 @@ const WAYS = {
 };
 
 describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js, by %s', (way) => {
-  const open = (name: string, options: PoolOptions = {}): Pool<unknown, unknown> => {
+  const open = (name: string, { spread, ...options }: PoolOptions & { spread?: true } = {}): Pool<unknown, unknown> => {
     const { worker, ...rest } = WAYS[way](file(name));
-    return createPool(worker, { size: 1, ...rest, ...options });
+    return createPool<readonly unknown[], unknown>(spread ? spreadArgs<unknown, unknown>(worker) : worker, {
+      size: 1,
+      ...rest,
+      ...options,
+    });
   };
 
   describe('with a module', () => {
     let pool: Pool<unknown, unknown>;
-    const run = (solver: string, ...args: unknown[]) => pool.run(args, { solver });
-    const solve = (solver: string, ...args: unknown[]) => pullFrom([args]).pipe(solveWith(pool, { solver }));
+    const run = (solver: string, ...args: unknown[]) => pool.solver(solver).run(args);
+    const solve = (solver: string, ...args: unknown[]) => pullFrom([args]).pipe(solveWith(pool.solver(solver)));
     const causeOf = (call: Promise<unknown>) =>
       call.then(
         () => expect.unreachable(),
@@ -161,7 +175,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
       const pool = open('faults.worker.mjs', { spread: true });
       const folder = temporaryFolder();
       const once = (fault: string, options = {}) =>
-        pool.run([fault, join(folder, fault)], { solver: 'once', ...options });
+        pool.solver('once').run([fault, join(folder, fault)], { ...options });
       const calls = [once('exit'), once('uncaught'), once('rejection'), once('throw', { retry: 1 })];
       await pool.close();
       expect(await Promise.all(calls)).toEqual(Array(4).fill('recovered'));
@@ -176,14 +190,14 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
 
     it('names the uncaught error, ends a call that hangs, and goes on', async () => {
       const pool = open('faults.worker.mjs');
-      await expect(pool.run('uncaught', { solver: 'always', maxCrashes: 1 })).rejects.toMatchObject({
+      await expect(pool.solver('always').run('uncaught', { maxCrashes: 1 })).rejects.toMatchObject({
         name: 'WorkerLostError',
         message: expect.stringContaining('nobody catches this'),
       });
-      await expect(pool.run('hang', { solver: 'always', timeout: 20 })).rejects.toMatchObject({
+      await expect(pool.solver('always').run('hang', { timeout: 20 })).rejects.toMatchObject({
         name: 'TaskTimeoutError',
       });
-      expect(await pool.run([1, 2], { solver: 'echo' })).toEqual([1, 2]);
+      expect(await pool.solver('echo').run([1, 2])).toEqual([1, 2]);
       await pool.close();
     });
 
@@ -210,9 +224,7 @@ describe('beside threads.js', () => {
     const run = () =>
       all(
         workerPool({
-          worker: file('module.worker.mjs'),
-          solver: 'double',
-          spread: true,
+          worker: namedSolver(spreadArgs(file('module.worker.mjs')), 'double'),
           size: 1,
           scheduler: [[new Money(21)]],
           journal: fileJournal(path, { id: () => 'only', replay: 'results' }),
@@ -240,7 +252,7 @@ describe('beside threads.js', () => {
   it('fails the task if a serializer cannot read one of several results', async () => {
     const pool = createPool(file('faults.worker.mjs'), { size: 1 });
     const seen: unknown[] = [];
-    const results$ = pullFrom([['not for reading', 'later']]).pipe(solveWith(pool, { solver: 'each', maxCrashes: 1 }));
+    const results$ = pullFrom([['not for reading', 'later']]).pipe(solveWith(pool.solver('each'), { maxCrashes: 1 }));
     await expect(all(results$.pipe(tap((value) => seen.push(value))))).rejects.toMatchObject({
       name: 'TaskError',
       cause: expect.any(SyntaxError),

@@ -25,11 +25,13 @@ describe('a view of the memory of WebAssembly', () => {
     // More than may be under way, so some have to wait in the worker.
     ['emitted', [NUMBERS.length]],
   ])('that is %s with `transfer` leaves the rest of the memory behind', async (solver, tasks) => {
-    expect(memoryOf(await all(pullFrom(tasks).pipe(solveWith(pool, { solver, ordered: true }))))).toEqual(NUMBERS);
+    expect(memoryOf(await all(pullFrom(tasks).pipe(solveWith(pool.solver(solver), { ordered: true }))))).toEqual(
+      NUMBERS,
+    );
   });
 
   it('fails its task if the memory has grown since, and the error says so', async () => {
-    await expect(pool.run(1, { solver: 'grown' })).rejects.toThrow(/result\.view .* WebAssembly memory has grown/);
+    await expect(pool.solver('grown').run(1)).rejects.toThrow(/result\.view .* WebAssembly memory has grown/);
   });
 });
 

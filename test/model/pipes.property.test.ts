@@ -122,7 +122,7 @@ async function run({ count, isAsync, head, stages, shared, end }: Pipe) {
     const options = { ordered: true, resultCapacity, resultBytes };
     const solve = solverOf(stage);
     const worker = inlineWorker<number, number>(solve);
-    if (kind === 'shared pool') return solveWith(pool, { ...options, solver: `stage${at}` }) as Step;
+    if (kind === 'shared pool') return solveWith(pool.solver(`stage${at}`), { ...options }) as Step;
     if (kind === 'solveWith') return solveWith(worker, { ...options, ...crew });
     if (kind === 'workerPool') return (scheduler) => workerPool({ ...options, ...crew, scheduler, worker });
     const project = async (n: number) => solve(n) as number;

@@ -1,6 +1,6 @@
 // Random pipelines are run with the stages of this package, and with the RxJS operators that they replace.
 import fc from 'fast-check';
-import { createPool, mapAsync, type Pool, type PoolClosedError, pullFrom, solveWith } from 'rearguard';
+import { createPool, mapAsync, type Pool, type PoolClosedError, pullFrom, solveWith, withPayload } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import * as rx from 'rxjs';
 import { expect, test } from 'vitest';
@@ -35,19 +35,24 @@ const PLAIN: Kit = {
 const worker = inlineWorker((ms: number) => later(ms, ms));
 const SMALL = { size: 2, queueCapacity: 4 };
 
-const solving = (ms: number) => ({
+const SOLVING = {
   resultCapacity: 4,
-  payload: (_: Item) => ms,
   processResult: (_: number, item: Item) => item,
-});
+};
 
 const kitOf = (pool: Pool<number, number>, options: object = {}): Kit => ({
   from: (items) => pullFrom(items),
   flatten: (project, concurrency) => mapAsync(project, { concurrency }),
   solve: (ms, isShared) =>
     isShared
-      ? solveWith(pool, { ...solving(ms), ...options })
-      : solveWith(worker, { ...solving(ms), ...SMALL, ...options }),
+      ? solveWith(
+          withPayload(pool, (_: Item) => ms),
+          { ...SOLVING, ...options },
+        )
+      : solveWith(
+          withPayload(worker, (_: Item) => ms),
+          { ...SOLVING, ...SMALL, ...options },
+        ),
 });
 
 type MakeStep = (kit: Kit, ms: number, k: number) => Step;

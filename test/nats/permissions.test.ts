@@ -66,7 +66,7 @@ describe('a queue with the permissions of the guide', () => {
     return queue;
   }
   const consume = (): Promise<unknown[]> =>
-    lastValueFrom(workerPool({ ...open('consumer').consume({ untilEmpty: true }), worker, size: 1 }).pipe(toArray()));
+    lastValueFrom(workerPool({ ...open('consumer').consume(worker, { untilEmpty: true }), size: 1 }).pipe(toArray()));
   const take = async () => (await jetstream(await login('consumer')).consumers.get('RG_texts_TASKS', 'workers')).next();
 
   beforeAll(async () => {

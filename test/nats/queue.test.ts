@@ -36,9 +36,7 @@ async function client() {
 }
 
 const solveAll = <T>(queue: NatsQueue<T>, solve = (task: T): unknown => task) =>
-  lastValueFrom(
-    workerPool({ ...queue.consume({ untilEmpty: true }), worker: inlineWorker(solve), size: 2 }).pipe(toArray()),
-  );
+  lastValueFrom(workerPool({ ...queue.consume(inlineWorker(solve), { untilEmpty: true }), size: 2 }).pipe(toArray()));
 
 async function lettersOf<T>(queue: NatsQueue<T>) {
   const letters = [];
@@ -114,8 +112,7 @@ describe('a queue', () => {
     await queue.addAll([0, 1]);
     const worker = inlineWorker((n: number, { attempt }) => (n === 0 && attempt < 3 ? Promise.reject('later') : n));
     const deliveries$ = workerPool({
-      ...queue.consume({ untilEmpty: true }),
-      worker,
+      ...queue.consume(worker, { untilEmpty: true }),
       size: 1,
       retry: { count: 2, delay: 20 },
       processResult: (_, { deliveries }) => deliveries,
@@ -132,7 +129,7 @@ describe('a queue', () => {
       hasStarted ||= text !== '';
       if (text) await once(signal, 'abort');
     });
-    const pool$ = workerPool({ ...queue.consume(), worker, size: 1 });
+    const pool$ = workerPool({ ...queue.consume(worker), size: 1 });
     pool$.subscribe({ error: () => undefined });
     await waitFor(() => expect(hasStarted).toBe(true));
     expect((await queue.counts()).waiting).toBeGreaterThanOrEqual(14);
@@ -150,7 +147,7 @@ describe('a queue', () => {
     const queue = open<number>('cancelled', { ackWait: 3_600_000 });
     await queue.addAll(numbers(10));
     const worker = inlineWorker((_: number, { signal }) => once(signal, 'abort'));
-    const pool$ = workerPool({ ...queue.consume(), worker, size: 3 });
+    const pool$ = workerPool({ ...queue.consume(worker), size: 3 });
     pool$.subscribe({ error: () => undefined });
     await waitFor(async () => expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 7, active: 3 }));
     await pool$.terminate();
@@ -248,7 +245,7 @@ describe('a queue', () => {
   it('goes on adding and solving after its server was killed', async () => {
     const queue = open<number>('restart', { ackWait: 1_000 });
     const seen = new Set<number>();
-    const pool$ = workerPool({ ...queue.consume(), worker: inlineWorker((n: number) => n), size: 2 });
+    const pool$ = workerPool({ ...queue.consume(inlineWorker((n: number) => n)), size: 2 });
     pool$.subscribe({ next: (n) => seen.add(n), error: () => undefined });
     await queue.addAll(numbers(100));
     await server().kill();

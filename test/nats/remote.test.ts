@@ -55,7 +55,7 @@ it('calls named solvers, whose errors keep their name, fields and cause', async 
   machine('named', solvers);
   const pool = createPool(remote<typeof solvers>(where('named')));
   onTestFinished(() => pool.close());
-  await expect(pool.call.check(7)).rejects.toMatchObject({
+  await expect(pool.solver('check').run(7)).rejects.toMatchObject({
     name: 'TaskError',
     cause: { name: 'RangeError', message: 'too high', limit: 7, cause: { name: 'TypeError' } },
   });

@@ -7,8 +7,10 @@ import { beforeAll, describe, expect, test } from 'vitest';
 
 const HERE = dirname(fileURLToPath(import.meta.url));
 const HEAD = `
-  import { createPool, solveWith, workerPool, type WorkerOf } from 'rearguard';
+  import { createPool, namedSolver, solveWith, spreadArgs, withPayload, workerPool, type WorkerOf } from 'rearguard';
+  import { remote } from 'rearguard/nats';
   import { of } from 'rxjs';
+  import type solver from './worker.js';
   const url = new URL('./worker.js', import.meta.url);
   const worker: WorkerOf<(text: string) => number> = url;
   const named: WorkerOf<{ hash(text: string): string; half(n: number): number }> = url;
@@ -17,72 +19,78 @@ const HEAD = `
   const numbers = [1];
 `;
 
-/**
- * Each mistake, with marks around what TypeScript underlines, and a part of what it says. The first word of a mistake is the
- * option that the compiler has to name.
- */
+/** Each mistake, with marks around what TypeScript underlines, and a part of its message. */
 const MISTAKES: Record<string, readonly (readonly [code: string, message: string])[]> = {
   'concurrencyPerWorker is misspelt': [
     ['workerPool({ scheduler, worker, «concurencyPerWorker»: 2 })', "Did you mean to write 'concurrencyPerWorker'?"],
     ['createPool(url, { «concurencyPerWorker»: 2 })', "Did you mean to write 'concurrencyPerWorker'?"],
     ["of('a').pipe(solveWith(worker, { «concurencyPerWorker»: 2 }))", "Did you mean to write 'concurrencyPerWorker'?"],
   ],
-  'size has the wrong type': [
-    ["workerPool({ scheduler, worker, «size»: '4' })", "'string' is not assignable to type '((number"],
-    ["createPool(url, { «size»: '4' })", "'string' is not assignable to type '((number"],
-    ["of(1).pipe(solveWith((n) => n, { «size»: '4' }))", "'string' is not assignable to type '((number"],
+  'an option has the wrong type': [
+    ["workerPool({ scheduler, worker, «size»: '4' })", "'string' is not assignable to type 'number |"],
+    ["createPool(url, { «size»: '4' })", "'string' is not assignable to type 'number |"],
+    ["solveWith(worker, { «size»: '4' })", "'string' is not assignable to type 'number |"],
+    ["createPool(worker).run('a', { «timeout»: '5s' })", "'string' is not assignable to type 'number'"],
   ],
-  'size is given for a pool that is open': [
-    ["of('a').pipe(solveWith(createPool(worker), { «size»: 4 }))", "'size' does not exist"],
-    ['createPool(worker).map(scheduler, { «size»: 4 })', "'size' does not exist"],
-  ],
-  'scheduler gives tasks that the worker does not take': [
+  'the worker takes other tasks': [
+    ['createPool(worker).run(«1»)', "'number' is not assignable to parameter of type 'string'"],
+    ['of(1).pipe(«solveWith(worker)»)', "'number' is not assignable to type 'string'"],
     ['workerPool({ «scheduler»: numbers, worker })', "'number' is not assignable to type 'string'"],
     ['workerPool({ «scheduler»: of(1), worker })', 'a scheduler of the tasks that the worker takes'],
     ['workerPool({ async *«scheduler»() { yield 1; }, worker })', 'a scheduler of the tasks that the worker takes'],
-    [
-      "workerPool({ «scheduler»: numbers, worker: named, solver: 'hash' })",
-      "'number' is not assignable to type 'string'",
-    ],
+    ["createPool(named).solver('hash').run(«1»)", "'number' is not assignable to parameter of type 'string'"],
+    ['withPayload(worker, «(n: number) => n»)', "'number' is not assignable to type 'string'"],
+    ['createPool(spreadArgs(add)).run(«[1]»)', '[a: number, b: number]'],
   ],
-  'tasks is no option': [['workerPool({ «tasks»: scheduler, worker })', "'tasks' does not exist"]],
-  'timeout is a text': [
-    ["createPool(worker).run('a', { «timeout»: '5s' })", "'string' is not assignable"],
-    ["createPool(worker).map(scheduler, { «timeout»: '5s' })", "'string' is not assignable"],
+  'an option does not exist': [
+    ['workerPool({ «tasks»: scheduler, worker })', "'tasks' does not exist"],
+    ["createPool(worker).run('a', { «size»: 4 })", "'size' does not exist in type 'TaskOptions<string>'"],
   ],
-  'worker is missing, a path, or a file without a solver': [
+  'the worker is missing or invalid': [
     ['workerPool(«{ scheduler }»)', "'worker' is missing"],
     ["workerPool({ scheduler, «worker»: './worker.js' })", "'string' is not assignable to type 'WorkerSource<"],
+    ['createPool(«(n: number) => n»)', "not assignable to parameter of type 'WorkerSource<"],
     ["const «none»: WorkerOf<typeof import('./no-solver.js')> = url", 'the worker file must export a function'],
   ],
   'processResult takes other results': [
     [
-      'workerPool({ scheduler, worker, «processResult»: (n: string) => n })',
+      'workerPool({ scheduler, «worker», processResult: (n: string) => n })',
       "'number' is not assignable to type 'string'",
     ],
     [
-      'createPool(worker).map(scheduler, { «processResult»: (n: string) => n })',
+      'solveWith(createPool(worker), { «processResult»: (n: string) => n })',
       "'number' is not assignable to type 'string'",
     ],
   ],
-  'payload is not what the worker takes': [
-    ['workerPool({ scheduler: numbers, worker, «payload»: (n) => n })', "'number' is not assignable to type 'string'"],
-    ['createPool(worker).solve(numbers, { «payload»: (n) => n })', "'number' is not assignable to type 'string'"],
+  'the name of a solver is unknown': [
+    ["namedSolver(named, «'hsah'»)", `'"hsah"' is not assignable to parameter of type '"ha`],
+    ["createPool(named).solver(«'hsah'»)", `'"hsah"' is not assignable to parameter of type '"ha`],
+    ["namedSolver(add, «'add'»)", 'the worker has no named solvers'],
   ],
-  'solver has an unknown name': [
-    ["workerPool({ scheduler, worker: named, «solver»: 'hsah' })", `'"hsah"' is not assignable to type '(("`],
-    ["createPool(named).run('a', { «solver»: 'hsah' })", `'"hsah"' is not assignable to type '(("`],
+  'no solver is selected': [
+    ['workerPool({ «scheduler», worker: named })', 'namedSolver(worker, name)'],
+    ["createPool(named).run(«'a'»)", 'choose a solver with pool.solver(name)'],
+    ["of('a').pipe(«solveWith(named)»)", 'namedSolver(worker, name)'],
   ],
-  'solver is missing': [
-    ['workerPool({ scheduler, «worker»: named })', 'choose one with the option solver'],
-    ["createPool(named).run(«'a'»)", 'choose one with the option solver'],
-    ["of('a').pipe(solveWith(«named»))", 'choose one with the option solver'],
+  'spreadArgs is missing': [
+    ['workerPool({ scheduler: [«[1, 2]»], worker: add })', 'needs spreadArgs(worker)'],
+    ['of([1, 2]).pipe(«solveWith(add)»)', 'needs spreadArgs(worker)'],
+    ['createPool(add).run(«[1, 2]»)', 'needs spreadArgs(worker)'],
   ],
-  'spread is missing': [
-    ['workerPool({ scheduler: [[1, 2]], «worker»: add })', 'needs the option spread: true'],
-    ['of([1, 2]).pipe(solveWith(«add»))', 'needs the option spread: true'],
-    ['createPool(«add»)', 'needs the option spread: true'],
-  ],
+};
+
+/** Expressions, and the types that an editor shows for them. */
+const HOVERS = {
+  solveWith:
+    '<T, R, P = R>(worker: WorkerSource<T, R> | Pool<T, R>, options?: SolveOptions<T, R, P> & PoolOptions) => OperatorFunction<T, NoInfer<P>>',
+  workerPool: '<T = any, R = unknown, P = R>(options: WorkerPoolOptions<T, R, P>) => PoolObservable<NoInfer<P>>',
+  createPool: '<T, R, S = unknown>(worker: WorkerSource<T, R, S>, options?: CreatePoolOptions) => Pool<T, R, S>',
+  'createPool(worker).run': '(task: string, options?: TaskOptions<string> | undefined) => Promise<number>',
+  "createPool(named).solver('half')": 'Pool<number, number, unknown>',
+  "namedSolver(named, 'hash')": 'WorkerSource<string, string>',
+  'solveWith(spreadArgs(add))': 'OperatorFunction<readonly [a: number, b: number], number>',
+  "remote<typeof solver>({ connection: 'localhost', name: 'sums' })":
+    'WorkerSource<{ a: number; b: number; }, string, unknown>',
 };
 
 const unmarked = (code: string): string => code.replace(/[«»]/g, '');
@@ -94,6 +102,7 @@ const exportAll = (entry: string): string => `export * from '${entry}';`;
 const withHead = (code: string): string => HEAD + unmarked(code);
 const PIECES = [
   ...Object.values(MISTAKES).flatMap((each) => each.map(([code]) => withHead(code))),
+  ...Object.keys(HOVERS).map(withHead),
   ...ENTRIES.map(exportAll),
 ];
 const EXPORTED = join(HERE, 'exported.ts');
@@ -123,15 +132,23 @@ function complaintsAbout(code: string): { marked: string; lines: string[] } {
   return { marked, lines: errors.flatMap(linesOf) };
 }
 
-describe.each(Object.entries(MISTAKES))('%s', (mistake, examples) => {
+describe.each(Object.entries(MISTAKES))('%s', (_, examples) => {
   test.each(examples)('%s', (code, message) => {
     const { marked, lines } = complaintsAbout(withHead(code));
     expect(marked).toBe(HEAD + code);
     expect(lines.join('\n')).toContain(message);
-    expect(lines.length, lines.join('\n')).toBeLessThanOrEqual(5);
-    expect(lines.join('\n')).not.toMatch(/overload|TaskFor|SolverTask|NoInfer/);
-    expect(lines.join('\n')).toMatch(new RegExp(mistake.split(' ')[0] as string, 'i'));
+    // For any operator, TypeScript adds lines about the members of Observable.
+    expect(lines.length, lines.join('\n')).toBeLessThanOrEqual(code.includes('pipe(«') ? 8 : 5);
+    expect(lines.join('\n')).not.toMatch(/overload|type 'never'|TaskOf|ResultOf|NoInfer/);
   });
+});
+
+test.each(Object.entries(HOVERS))('the hover of %s is readable', (code, hover) => {
+  const checker = program.getTypeChecker();
+  const { statements } = program.getSourceFile(fileOf(withHead(code))) as ts.SourceFile;
+  const { expression } = statements.at(-1) as ts.ExpressionStatement;
+  const flags = ts.TypeFormatFlags.NoTruncation | ts.TypeFormatFlags.UseAliasDefinedOutsideCurrentScope;
+  expect(checker.typeToString(checker.getTypeAtLocation(expression), expression, flags)).toBe(hover);
 });
 
 function exportsOf(entry: string): ts.Symbol[] {
@@ -141,10 +158,18 @@ function exportsOf(entry: string): ts.Symbol[] {
   return names.map((name) => (name.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(name) : name));
 }
 
-test('rearguard exports at most 45 names, values and types together', () => {
-  const names = exportsOf('rearguard').map(({ name }) => name);
-  expect(names).toEqual(expect.arrayContaining(['workerPool', 'WorkerOf']));
-  expect(names.length, names.join(' ')).toBeLessThanOrEqual(45);
+test('rearguard exports at most 30 functions and classes', () => {
+  const names = exportsOf('rearguard')
+    .filter(({ flags }) => flags & ts.SymbolFlags.Value)
+    .map(({ name }) => name);
+  expect(names.length, names.join(' ')).toBeLessThanOrEqual(30);
+});
+
+test.each(ENTRIES)('nothing in %s has more than three type parameters', (entry) => {
+  const hasMore = (declaration: ts.Declaration): boolean =>
+    ts.getEffectiveTypeParameterDeclarations(declaration as ts.DeclarationWithTypeParameters).length > 3;
+  const symbols = exportsOf(entry).flatMap((symbol) => [symbol, ...(symbol.members?.values() ?? [])]);
+  expect(symbols.filter(({ declarations }) => declarations?.some(hasMore)).map(({ name }) => name)).toEqual([]);
 });
 
 test.each(ENTRIES)('each function and method of %s has one signature', (entry) => {

@@ -1,20 +1,22 @@
 import { createPool, type PoolObservable, pullFrom, solveWith, workerPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, type Observable, of } from 'rxjs';
 
 // What is emitted is never told by where it goes.
-const pool = createPool((text: string) => text.length);
+const pool = createPool(inlineWorker((text: string) => text.length));
 // @ts-expect-error: numbers come out
 const _solved$: Observable<string> = pullFrom(['a']).pipe(solveWith(pool));
 // @ts-expect-error: numbers come out
-const _iterated: AsyncIterableIterator<string> = pullFrom(pullFrom(['a']).pipe(solveWith(pool)));
+const _iterated: AsyncIterable<string> = pullFrom(pullFrom(['a']).pipe(solveWith(pool)));
 // @ts-expect-error: numbers come out
-const _pair: TransformStream<string, string> = pool.transform();
-// @ts-expect-error: numbers come out
-const _mission$: PoolObservable<string> = workerPool({ scheduler: ['a'], worker: (text: string) => text.length });
+const _mission$: PoolObservable<string> = workerPool({
+  scheduler: ['a'],
+  worker: inlineWorker((text: string) => text.length),
+});
 // @ts-expect-error: numbers come out
 const _onPool$: Observable<string> = of('a').pipe(solveWith(pool));
 // @ts-expect-error: numbers come out
-const _onCrew$: Observable<string> = of('a').pipe(solveWith((text: string) => text.length));
+const _onCrew$: Observable<string> = of('a').pipe(solveWith(inlineWorker((text: string) => text.length)));
 // @ts-expect-error: numbers come out
 const _last: Promise<string> = lastValueFrom(pullFrom(['a']).pipe(solveWith(pool)));
 // @ts-expect-error: numbers come out

@@ -1,8 +1,17 @@
 // What a library exports without writing its types. Its declarations must get along with the names that are exported.
-import { createPool, fromDemand, fromThread, solveWith, type WorkerOf, workerPool } from 'rearguard';
+import {
+  createPool,
+  fromDemand,
+  fromThread,
+  type Outcome,
+  solveWith,
+  spreadArgs,
+  type WorkerOf,
+  workerPool,
+} from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeSolvers } from 'rearguard/worker';
-import { map } from 'rxjs';
+import { map, type Observable } from 'rxjs';
 
 const url = new URL('./worker.js', import.meta.url);
 const worker: WorkerOf<typeof import('./worker.js')> = url;
@@ -11,16 +20,18 @@ const tasks: WorkerOf<typeof import('./tasks.js')> = url;
 
 export const settings = { worker, plain, tasks };
 export const pool = createPool(worker);
-export const plainPool = createPool(plain, { spread: true });
+export const plainPool = createPool(spreadArgs(plain));
 export const namedPool = createPool(exposeSolvers({ twice: (n: number) => 2 * n }));
 export const inline = inlineWorker((n: number) => n);
-export const { call, status$, quorum$ } = namedPool;
+export const { status$, quorum$ } = namedPool;
 export const scheduler = fromThread(tasks, { upTo: 3 });
 export const demanded = fromDemand((demand$) => demand$);
 export const sums$ = workerPool({ scheduler, worker, processResult: (sum) => ({ sum }) });
 export const operator = solveWith(pool);
-export const outcomes$ = pool.outcomes(scheduler);
+declare const outcomes$: Observable<Outcome<number, string>>;
 export const done$ = outcomes$.pipe(map((outcome) => (outcome.status === 'done' ? outcome : undefined)));
 export const parts$ = status$.pipe(map((status) => ({ ...status, first: status.workers[0] })));
 export const members$ = quorum$.pipe(map(({ members }) => members));
 export const workers$ = status$.pipe(map(({ phase, workers }) => ({ phase, workers })));
+export const twice = namedPool.solver('twice');
+export const adapted = spreadArgs(plain);

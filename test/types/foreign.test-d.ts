@@ -1,4 +1,15 @@
-import { createPool, type Pool, type PoolObservable, solveWith, type WorkerOf, workerPool } from 'rearguard';
+import {
+  createPool,
+  namedSolver,
+  type Pool,
+  type PoolObservable,
+  solveWith,
+  spreadArgs,
+  type WorkerOf,
+  withPayload,
+  workerPool,
+} from 'rearguard';
+import type { SolverModule } from 'rearguard/worker';
 import { type Observable, of } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
@@ -9,53 +20,58 @@ declare function workerOf<M>(): WorkerOf<M>;
 const worker: WorkerOf<typeof import('./plain.js')> = url;
 const pool = createPool(worker);
 expectTypeOf(pool.run('a')).toEqualTypeOf<Promise<number>>();
-expectTypeOf(pool.call.negate(1)).toEqualTypeOf<Promise<number>>();
-expectTypeOf(pool.call.later(true)).toEqualTypeOf<Promise<string>>();
-expectTypeOf<keyof typeof pool.call>().toEqualTypeOf<'add' | 'negate' | 'later'>();
+expectTypeOf(pool.solver('negate').run(1)).toEqualTypeOf<Promise<number>>();
+expectTypeOf(pool.solver('later').run(true)).toEqualTypeOf<Promise<string>>();
+expectTypeOf<Parameters<typeof pool.solver>[0]>().toEqualTypeOf<'add' | 'negate' | 'later'>();
 expectTypeOf(workerPool({ scheduler: ['a'], worker, processResult: (n) => [n] })).toEqualTypeOf<
   PoolObservable<number[]>
 >();
-expectTypeOf(of(true).pipe(solveWith(worker, { solver: 'later' }))).toEqualTypeOf<Observable<string>>();
+expectTypeOf(of(true).pipe(solveWith(namedSolver(worker, 'later')))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(of('a').pipe(solveWith(pool))).toEqualTypeOf<Observable<number>>();
-// @ts-expect-error: it needs spread
-void pool.call.add([1, 2]);
+// @ts-expect-error: it needs spreadArgs
+void pool.solver('add').run([1, 2]);
 
-// With `spread`, each task is the tuple of the arguments.
-const spread = createPool(worker, { spread: true });
-expectTypeOf(spread.call.add([1, 2])).toEqualTypeOf<Promise<number>>();
+// With `spreadArgs`, each task is the tuple of the arguments.
+const spread = createPool(spreadArgs(worker));
+expectTypeOf(spread.solver('add').run([1, 2])).toEqualTypeOf<Promise<number>>();
 expectTypeOf(spread.run(['a'])).toEqualTypeOf<Promise<number>>();
-expectTypeOf(spread.map([[1]], { solver: 'negate' })).toEqualTypeOf<Promise<number[]>>();
+expectTypeOf(of([1] as const).pipe(solveWith(spread.solver('negate')))).toEqualTypeOf<Observable<number>>();
 // @ts-expect-error: it takes a tuple
-void spread.call.negate(1);
+void spread.solver('negate').run(1);
 // @ts-expect-error: one is missing
-void spread.call.add([1]);
+void spread.solver('add').run([1]);
 
 const add: WorkerOf<(a: number, b: number) => string> = url;
 declare const pairs$: Observable<[number, number]>;
-expectTypeOf(createPool(add, { spread: true }).run([1, 2])).toEqualTypeOf<Promise<string>>();
-expectTypeOf(workerPool({ scheduler: [[1, 2]], worker: add, key: ([a]) => a.toFixed(), spread: true })).toEqualTypeOf<
+expectTypeOf(createPool(spreadArgs(add)).run([1, 2])).toEqualTypeOf<Promise<string>>();
+expectTypeOf(workerPool({ scheduler: [[1, 2]], worker: spreadArgs(add), key: ([a]) => a.toFixed() })).toEqualTypeOf<
   PoolObservable<string>
 >();
-expectTypeOf(pairs$.pipe(solveWith(add, { spread: true }))).toEqualTypeOf<Observable<string>>();
-workerPool({ scheduler: ['a'], worker: add, spread: true, payload: (text): [number, number] => [text.length, 1] });
-// @ts-expect-error: it needs spread
-createPool(add);
-// @ts-expect-error: it needs spread
-workerPool({ scheduler: [[1, 2]], worker: add, spread: false });
-// @ts-expect-error: it needs spread
+expectTypeOf(pairs$.pipe(solveWith(spreadArgs(add)))).toEqualTypeOf<Observable<string>>();
+workerPool({
+  scheduler: ['a'],
+  worker: withPayload(spreadArgs(add), (text: string): [number, number] => [text.length, 1]),
+});
+// @ts-expect-error: it needs spreadArgs
+void createPool(add).run([1, 2]);
+// @ts-expect-error: it needs spreadArgs
+workerPool({ scheduler: [[1, 2]], worker: add });
+// @ts-expect-error: it needs spreadArgs
 pairs$.pipe(solveWith(add));
-void createPool(worker, { spread: undefined }).run('a');
-createPool<string, number>(url, { spread: undefined });
 // A parameter that is optional does not need it.
-expectTypeOf(createPool(workerOf<(n: number, radix?: number) => string>())).toEqualTypeOf<Pool<number, string>>();
+expectTypeOf(createPool(workerOf<(n: number, radix?: number) => string>())).toExtend<Pool<number, string>>();
 
 // A promise of a handler, and the forms of CommonJS.
 type Length = (text: string) => number;
 expectTypeOf(createPool(workerOf<{ default: Promise<Length> }>())).toEqualTypeOf<Pool<string, number>>();
 expectTypeOf(createPool(workerOf<Promise<Length>>())).toEqualTypeOf<Pool<string, number>>();
 expectTypeOf(createPool(workerOf<{ default: { default: Length } }>())).toEqualTypeOf<Pool<string, number>>();
-expectTypeOf(createPool(workerOf<Length & { twice: Length }>()).call.twice('a')).toEqualTypeOf<Promise<number>>();
-expectTypeOf(createPool(workerOf<{ default: { twice: Length } }>()).call.twice('a')).toEqualTypeOf<Promise<number>>();
+expectTypeOf(createPool(workerOf<Length & { twice: Length }>()).solver('twice').run('a')).toEqualTypeOf<
+  Promise<number>
+>();
+expectTypeOf(createPool(workerOf<{ default: { twice: Length } }>()).solver('twice').run('a')).toEqualTypeOf<
+  Promise<number>
+>();
 // A file without declarations.
 // biome-ignore lint/suspicious/noExplicitAny: that is the type of such a file
 expectTypeOf(createPool(workerOf<any>())).toEqualTypeOf<Pool<unknown, unknown>>();
@@ -80,11 +96,15 @@ interface Exposed {
   reset(): void;
 }
 const exposed = createPool(workerOf<Exposed>());
-expectTypeOf(exposed.map([1], { solver: 'count' })).toEqualTypeOf<Promise<number[]>>();
-expectTypeOf(exposed.map(['a'], { solver: 'letters' })).toEqualTypeOf<Promise<string[]>>();
-expectTypeOf(exposed.call.bytes(1)).toEqualTypeOf<Promise<ArrayBuffer>>();
-expectTypeOf(exposed.map([1], { solver: 'chunks' })).toEqualTypeOf<Promise<ArrayBuffer[]>>();
-expectTypeOf(exposed.call.mail('a')).toEqualTypeOf<Promise<{ send: boolean; transferables: string[] }>>();
-expectTypeOf(exposed.call.reset(undefined)).toEqualTypeOf<Promise<void>>();
+expectTypeOf(of(1).pipe(solveWith(exposed.solver('count')))).toEqualTypeOf<Observable<number>>();
+expectTypeOf(of('a').pipe(solveWith(exposed.solver('letters')))).toEqualTypeOf<Observable<string>>();
+expectTypeOf(exposed.solver('bytes').run(1)).toEqualTypeOf<Promise<ArrayBuffer>>();
+expectTypeOf(of(1).pipe(solveWith(exposed.solver('chunks')))).toEqualTypeOf<Observable<ArrayBuffer>>();
+expectTypeOf(exposed.solver('mail').run('a')).toEqualTypeOf<Promise<{ send: boolean; transferables: string[] }>>();
+expectTypeOf(exposed.solver('reset').run(undefined)).toEqualTypeOf<Promise<void>>();
 // @ts-expect-error: no solver
 void exposed.run(1);
+
+// A file that calls `exposeSolver` may use `Transfer` too.
+type Allocate = SolverModule<number, TransferDescriptor<ArrayBuffer>>;
+expectTypeOf(createPool(workerOf<Allocate>()).run(1)).toEqualTypeOf<Promise<ArrayBuffer>>();

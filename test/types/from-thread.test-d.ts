@@ -1,4 +1,5 @@
 import { fromThread, type PoolObservable, type ThreadScheduler, type WorkerOf, workerPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
 import { exposeScheduler, exposeSolver } from 'rearguard/worker';
 import { expectTypeOf } from 'vitest';
 
@@ -41,9 +42,9 @@ expectTypeOf(
 ).toEqualTypeOf<PoolObservable<string>>();
 // @ts-expect-error: the worker file solves { a, b }
 workerPool({ scheduler: fromThread<number>(url), worker });
-workerPool({ scheduler: fromThread<number>(url), worker: (n: number) => n });
+workerPool({ scheduler: fromThread<number>(url), worker: inlineWorker((n: number) => n) });
 // @ts-expect-error: the solver takes strings
-workerPool({ scheduler: fromThread<number>(url), worker: (text: string) => text });
+workerPool({ scheduler: fromThread<number>(url), worker: inlineWorker((text: string) => text) });
 // A file may be both.
 type Both = { tasks: typeof inline; solver: ReturnType<typeof exposeSolver<number, Date>> };
 const both: WorkerOf<Both> = url;

@@ -2,7 +2,6 @@ import {
   createPool,
   fromDemand,
   type Outcome,
-  type PausableObservable,
   type Pool,
   type PoolObservable,
   type PoolStatus,
@@ -34,16 +33,22 @@ workerPool({ scheduler: [1], worker });
 expectTypeOf(createPool(worker)).toEqualTypeOf<Pool<{ a: number; b: number }, string>>();
 
 // From an inline solver.
-expectTypeOf(workerPool({ scheduler: [1, 2], worker: (n: number) => n > 1 })).toEqualTypeOf<PoolObservable<boolean>>();
+expectTypeOf(workerPool({ scheduler: [1, 2], worker: inlineWorker((n: number) => n > 1) })).toEqualTypeOf<
+  PoolObservable<boolean>
+>();
 expectTypeOf(workerPool({ scheduler: [1, 2], worker: inlineWorker(async (n: number) => `${n}`) })).toEqualTypeOf<
   PoolObservable<string>
 >();
 // @ts-expect-error: the solver takes numbers
-workerPool({ scheduler: ['one'], worker: (n: number) => n });
+workerPool({ scheduler: ['one'], worker: inlineWorker((n: number) => n) });
 
 // What processResult returns is what is emitted.
 expectTypeOf(
-  workerPool({ scheduler: [1], worker: (n: number) => n, processResult: async (result, task) => `${result}${task}` }),
+  workerPool({
+    scheduler: [1],
+    worker: inlineWorker((n: number) => n),
+    processResult: async (result, task) => `${result}${task}`,
+  }),
 ).toEqualTypeOf<PoolObservable<string>>();
 
 // Every kind of scheduler.
@@ -60,8 +65,7 @@ workerPool<number, number>({
 
 const pool = createPool<number, string>(url, { size: 2 });
 expectTypeOf(pool.run(1)).toEqualTypeOf<Promise<string>>();
-expectTypeOf(pullFrom([1]).pipe(solveWith(pool))).toEqualTypeOf<PausableObservable<string>>();
-expectTypeOf(pool.outcomes([1])).toEqualTypeOf<PausableObservable<Outcome<number, string>>>();
+expectTypeOf(pullFrom([1]).pipe(solveWith(pool))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(pool.status$).toEqualTypeOf<Observable<PoolStatus>>();
 expectTypeOf(pool.quorum$).toEqualTypeOf<Observable<Quorum>>();
 expectTypeOf(pool.close()).toEqualTypeOf<Promise<void>>();
@@ -125,7 +129,7 @@ expectTypeOf(
     yield `${n}`;
   }),
 ).toEqualTypeOf<SolverModule<number, string>>();
-expectTypeOf(workerPool({ scheduler: [1], worker: (n: number) => of(n, n > 1) })).toEqualTypeOf<
+expectTypeOf(workerPool({ scheduler: [1], worker: inlineWorker((n: number) => of(n, n > 1)) })).toEqualTypeOf<
   PoolObservable<number | boolean>
 >();
 expectTypeOf(
@@ -137,6 +141,3 @@ expectTypeOf(
     ),
   ),
 ).toEqualTypeOf<Observable<string>>();
-pullFrom([1]).pipe(solveWith(pool, { rerun: 'fail' }));
-// @ts-expect-error: no such way
-pullFrom([1]).pipe(solveWith(pool, { rerun: 'always' }));

@@ -1,42 +1,43 @@
 import {
   createPool,
   type DeadLetter,
-  type PausableObservable,
   type PoolObservable,
   pullFrom,
   solveWith,
   type WorkerOf,
   workerPool,
 } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
 import { type Observable, of, Subject } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
 const length = (text: string): number => text.length;
-const pool = createPool(length);
+const pool = createPool(inlineWorker(length));
 const worker: WorkerOf<typeof import('./worker.js')> = new URL('./worker.js', import.meta.url);
 
 // What processResult returns is what comes out, a promise awaited.
 const even = (count: number): boolean => count % 2 === 0;
 const evenLater = async (count: number, task: string): Promise<string> => `${task} is ${even(count)}`;
-expectTypeOf(workerPool({ scheduler: ['a'], worker: length, processResult: even })).toEqualTypeOf<
+expectTypeOf(workerPool({ scheduler: ['a'], worker: inlineWorker(length), processResult: even })).toEqualTypeOf<
   PoolObservable<boolean>
 >();
-expectTypeOf(workerPool({ scheduler: ['a'], worker: length, processResult: evenLater })).toEqualTypeOf<
+expectTypeOf(workerPool({ scheduler: ['a'], worker: inlineWorker(length), processResult: evenLater })).toEqualTypeOf<
   PoolObservable<string>
 >();
-expectTypeOf(of('a').pipe(solveWith(length, { processResult: even }))).toEqualTypeOf<Observable<boolean>>();
-expectTypeOf(of('a').pipe(solveWith(length, { processResult: evenLater }))).toEqualTypeOf<Observable<string>>();
+expectTypeOf(of('a').pipe(solveWith(inlineWorker(length), { processResult: even }))).toEqualTypeOf<
+  Observable<boolean>
+>();
+expectTypeOf(of('a').pipe(solveWith(inlineWorker(length), { processResult: evenLater }))).toEqualTypeOf<
+  Observable<string>
+>();
 expectTypeOf(of('a').pipe(solveWith(pool, { processResult: even }))).toEqualTypeOf<Observable<boolean>>();
 expectTypeOf(of('a').pipe(solveWith(pool, { processResult: evenLater }))).toEqualTypeOf<Observable<string>>();
-expectTypeOf(pullFrom(['a']).pipe(solveWith(pool, { processResult: even }))).toEqualTypeOf<
-  PausableObservable<boolean>
+expectTypeOf(pullFrom(['a']).pipe(solveWith(pool, { processResult: even }))).toEqualTypeOf<Observable<boolean>>();
+expectTypeOf(pullFrom(pullFrom(['a']).pipe(solveWith(pool, { processResult: evenLater })))).toExtend<
+  AsyncIterable<string>
 >();
-expectTypeOf(pullFrom(pullFrom(['a']).pipe(solveWith(pool, { processResult: evenLater })))).toEqualTypeOf<
-  AsyncIterableIterator<string>
->();
-expectTypeOf(pool.transform({ processResult: even })).toEqualTypeOf<TransformStream<string, boolean>>();
 expectTypeOf(pullFrom(['a']).pipe(solveWith(pool, { processResult: () => undefined }))).toEqualTypeOf<
-  PausableObservable<undefined>
+  Observable<undefined>
 >();
 expectTypeOf(workerPool({ scheduler: [{ a: 1, b: 2 }], worker, processResult: (sum) => new Date(sum) })).toEqualTypeOf<
   PoolObservable<Date>
@@ -61,7 +62,11 @@ pullFrom([{ a: 1, b: 2 }]).pipe(
 );
 // Of a task with several results, each of them.
 expectTypeOf(
-  workerPool({ scheduler: ['a'], worker: (text: string) => of(text.length), processResult: (each) => [each] }),
+  workerPool({
+    scheduler: ['a'],
+    worker: inlineWorker((text: string) => of(text.length)),
+    processResult: (each) => [each],
+  }),
 ).toEqualTypeOf<PoolObservable<number[]>>();
 // @ts-expect-error: results are numbers
 pullFrom(['a']).pipe(solveWith(pool, { processResult: (result: string) => result }));
@@ -69,8 +74,6 @@ pullFrom(['a']).pipe(solveWith(pool, { processResult: (result: string) => result
 of('a').pipe(solveWith(pool, { processResult: (_: number, task: number) => task }));
 // @ts-expect-error: numbers come out, not texts
 const _texts$: Observable<string> = pullFrom(['a']).pipe(solveWith(pool, { processResult: (n) => n }));
-// @ts-expect-error: outcomes are for what consumes them
-const _flags$: Observable<boolean> = pool.outcomes(['a'], { processResult: even });
 
 // The other options see the task.
 pullFrom(['a']).pipe(
@@ -89,7 +92,9 @@ pullFrom(['a']).pipe(
     deadLetters: { next: (letter) => expectTypeOf(letter).toEqualTypeOf<DeadLetter<string>>() },
   }),
 );
-of('a').pipe(solveWith(length, { deadLetters: new Subject<DeadLetter<string>>(), key: (task) => task.length }));
+of('a').pipe(
+  solveWith(inlineWorker(length), { deadLetters: new Subject<DeadLetter<string>>(), key: (task) => task.length }),
+);
 pullFrom(['a']).pipe(
   solveWith(pool, { retry: 3, deadLetters: (letter) => expectTypeOf(letter).toEqualTypeOf<DeadLetter<string>>() }),
 );
@@ -103,15 +108,9 @@ pullFrom(['a']).pipe(solveWith(pool, { deadLetters: new Subject<DeadLetter<numbe
 // @ts-expect-error: yes or no
 pullFrom(['a']).pipe(solveWith(pool, { retry: { count: 1, shouldRetry: () => 'yes' } }));
 
-// What belongs to the crew is no option of a stream on a pool that is open.
-// @ts-expect-error: the pool has its size
-pullFrom(['a']).pipe(solveWith(pool, { size: 2 }));
-// @ts-expect-error: the pool has its size
-of('a').pipe(solveWith(pool, { size: 2 }));
-of('a').pipe(solveWith(length, { size: 2 }));
+// With a worker, solveWith also takes the options of a pool.
+of('a').pipe(solveWith(inlineWorker(length), { size: 2 }));
 // @ts-expect-error: no such option
-of('a').pipe(solveWith(length, { siz: 2 }));
+of('a').pipe(solveWith(inlineWorker(length), { siz: 2 }));
 // @ts-expect-error: no such option
-workerPool({ scheduler: ['a'], worker: length, processresult: even });
-// @ts-expect-error: no such strategy
-pullFrom(['a']).pipe(solveWith(pool, { overflow: { strategy: 'drop' } }));
+workerPool({ scheduler: ['a'], worker: inlineWorker(length), processresult: even });

@@ -14,47 +14,52 @@ async function* lettersLater(word: string): AsyncGenerator<string> {
 const codes = (word: string): Observable<number> => from(word).pipe(map((letter) => letter.charCodeAt(0)));
 
 // The element is the result, for every way in and out.
-expectTypeOf(createPool(letters)).toEqualTypeOf<Pool<string, string>>();
-expectTypeOf(createPool(lettersLater)).toEqualTypeOf<Pool<string, string>>();
-expectTypeOf(createPool(codes)).toEqualTypeOf<Pool<string, number>>();
-expectTypeOf(createPool(async (word: string) => codes(word))).toEqualTypeOf<Pool<string, number>>();
-expectTypeOf(createPool(async (word: string) => letters(word))).toEqualTypeOf<Pool<string, string>>();
-expectTypeOf(workerPool({ scheduler: ['a'], worker: codes })).toEqualTypeOf<PoolObservable<number>>();
-expectTypeOf(workerPool({ scheduler: ['a'], worker: letters })).toEqualTypeOf<PoolObservable<string>>();
-expectTypeOf(of('a').pipe(solveWith(codes))).toEqualTypeOf<Observable<number>>();
-expectTypeOf(of('a').pipe(solveWith(lettersLater))).toEqualTypeOf<Observable<string>>();
-expectTypeOf(of('a').pipe(solveWith(createPool(codes)))).toEqualTypeOf<Observable<number>>();
-expectTypeOf(pullFrom(pullFrom(['a']).pipe(solveWith(createPool(codes))))).toEqualTypeOf<
-  AsyncIterableIterator<number>
+expectTypeOf(createPool(inlineWorker(letters))).toEqualTypeOf<Pool<string, string>>();
+expectTypeOf(createPool(inlineWorker(lettersLater))).toEqualTypeOf<Pool<string, string>>();
+expectTypeOf(createPool(inlineWorker(codes))).toEqualTypeOf<Pool<string, number>>();
+expectTypeOf(createPool(inlineWorker(async (word: string) => codes(word)))).toEqualTypeOf<Pool<string, number>>();
+expectTypeOf(createPool(inlineWorker(async (word: string) => letters(word)))).toEqualTypeOf<Pool<string, string>>();
+expectTypeOf(workerPool({ scheduler: ['a'], worker: inlineWorker(codes) })).toEqualTypeOf<PoolObservable<number>>();
+expectTypeOf(workerPool({ scheduler: ['a'], worker: inlineWorker(letters) })).toEqualTypeOf<PoolObservable<string>>();
+expectTypeOf(of('a').pipe(solveWith(inlineWorker(codes)))).toEqualTypeOf<Observable<number>>();
+expectTypeOf(of('a').pipe(solveWith(inlineWorker(lettersLater)))).toEqualTypeOf<Observable<string>>();
+expectTypeOf(of('a').pipe(solveWith(createPool(inlineWorker(codes))))).toEqualTypeOf<Observable<number>>();
+expectTypeOf(pullFrom(pullFrom(['a']).pipe(solveWith(createPool(inlineWorker(codes)))))).toExtend<
+  AsyncIterable<number>
 >();
-expectTypeOf(createPool(letters).transform()).toEqualTypeOf<TransformStream<string, string>>();
 expectTypeOf(exposeSolver(letters)).toEqualTypeOf<SolverModule<string, string>>();
 expectTypeOf(exposeSolver(lettersLater)).toEqualTypeOf<SolverModule<string, string>>();
 expectTypeOf(exposeSolver(codes)).toEqualTypeOf<SolverModule<string, number>>();
 expectTypeOf(inlineWorker(codes)).toEqualTypeOf<SolverModule<string, number>>();
 // @ts-expect-error: what a generator returns is no result
-const _lengths: Pool<string, number> = createPool(letters);
+const _lengths: Pool<string, number> = createPool(inlineWorker(letters));
 // @ts-expect-error: the generator takes words
-of(1).pipe(solveWith(letters));
+of(1).pipe(solveWith(inlineWorker(letters)));
 
 // Elements of several types.
 expectTypeOf(
-  createPool(function* (n: number) {
-    yield n;
-    yield `${n}`;
-  }),
+  createPool(
+    inlineWorker(function* (n: number) {
+      yield n;
+      yield `${n}`;
+    }),
+  ),
 ).toEqualTypeOf<Pool<number, string | number>>();
-expectTypeOf(createPool((n: number) => of(n, null))).toEqualTypeOf<Pool<number, number | null>>();
-expectTypeOf(createPool((n: number) => (n > 1 ? of(n) : EMPTY))).toEqualTypeOf<Pool<number, number>>();
-expectTypeOf(createPool((n: number) => (n > 1 ? interval(n) : throwError(() => n)))).toEqualTypeOf<
+expectTypeOf(createPool(inlineWorker((n: number) => of(n, null)))).toEqualTypeOf<Pool<number, number | null>>();
+expectTypeOf(createPool(inlineWorker((n: number) => (n > 1 ? of(n) : EMPTY)))).toEqualTypeOf<Pool<number, number>>();
+expectTypeOf(createPool(inlineWorker((n: number) => (n > 1 ? interval(n) : throwError(() => n))))).toEqualTypeOf<
   Pool<number, number>
 >();
 // An Observable or a generator of arrays: each array is a result.
-expectTypeOf(createPool((n: number) => of([n]))).toEqualTypeOf<Pool<number, number[]>>();
+expectTypeOf(createPool(inlineWorker((n: number) => of([n])))).toEqualTypeOf<Pool<number, number[]>>();
 // What is itself one result is not taken apart.
-expectTypeOf(createPool((n: number) => [n])).toEqualTypeOf<Pool<number, number[]>>();
-expectTypeOf(createPool((n: number) => new Map([[n, 'a']]))).toEqualTypeOf<Pool<number, Map<number, string>>>();
-expectTypeOf(createPool((n: number) => new Float64Array(n))).toEqualTypeOf<Pool<number, Float64Array<ArrayBuffer>>>();
+expectTypeOf(createPool(inlineWorker((n: number) => [n]))).toEqualTypeOf<Pool<number, number[]>>();
+expectTypeOf(createPool(inlineWorker((n: number) => new Map([[n, 'a']])))).toEqualTypeOf<
+  Pool<number, Map<number, string>>
+>();
+expectTypeOf(createPool(inlineWorker((n: number) => new Float64Array(n)))).toEqualTypeOf<
+  Pool<number, Float64Array<ArrayBuffer>>
+>();
 
 // The context has the solver's own type of task.
 exposeSolver(function* (word: string, { enqueue, signal }) {

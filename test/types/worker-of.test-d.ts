@@ -41,7 +41,7 @@ const _forgotten: WorkerOf<typeof import('./no-solver.js')> = url;
 // Literals keep their types.
 declare const steps: WorkerSource<{ do: 'wait'; ms: number } | { do: 'exit' }, void>;
 workerPool({ scheduler: [{ do: 'exit' }], worker: steps, key: (step) => step.do === 'wait' && step.ms });
-pullFrom([{ do: 'exit' }, { do: 'wait', ms: 1 }]).pipe(solveWith(createPool(steps)));
+pullFrom([{ do: 'exit' }, { do: 'wait', ms: 1 }] as const).pipe(solveWith(createPool(steps)));
 
 // Functions of your own, for any task and result.
 export function solveAll<T, R>(tasks: Iterable<T>, solver: WorkerSource<T, R>): PoolObservable<R> {

@@ -2,7 +2,6 @@ import { Worker } from 'node:worker_threads';
 import {
   createPool,
   fromThread,
-  type PausableObservable,
   type Pool,
   type PoolObservable,
   pullFrom,
@@ -38,30 +37,25 @@ workerPool({ scheduler: of(1), worker: made });
 // @ts-expect-error: b is missing
 workerPool({ scheduler: [{ a: 1 }], worker });
 // @ts-expect-error: another solver than that of the file
-const _other: WorkerOf<Sum> = (n: number) => `${n}`;
+const _other: WorkerOf<Sum> = inlineWorker((n: number) => `${n}`);
 // @ts-expect-error: a path is no URL
 const _path: WorkerOf<Sum> = './worker.js';
 // A double for the file.
-const double: WorkerOf<Sum> = ({ a, b }) => `${a + b}`;
+const double: WorkerOf<Sum> = inlineWorker(({ a, b }: Terms) => `${a + b}`);
 expectTypeOf(createPool(double)).toEqualTypeOf<Pool<Terms, string>>();
 
 // The pool of a file, wherever its tasks come from and its results go.
 const sums = createPool(worker);
 expectTypeOf(sums.run({ a: 1, b: 2 })).toEqualTypeOf<Promise<string>>();
-expectTypeOf(pullFrom(terms).pipe(solveWith(sums))).toEqualTypeOf<PausableObservable<string>>();
-expectTypeOf(pullFrom(pullFrom(terms).pipe(solveWith(sums)))).toEqualTypeOf<AsyncIterableIterator<string>>();
-expectTypeOf(sums.transform()).toEqualTypeOf<TransformStream<Terms, string>>();
+expectTypeOf(pullFrom(terms).pipe(solveWith(sums))).toEqualTypeOf<Observable<string>>();
+expectTypeOf(pullFrom(pullFrom(terms).pipe(solveWith(sums)))).toExtend<AsyncIterable<string>>();
 expectTypeOf(of(...terms).pipe(solveWith(sums))).toEqualTypeOf<Observable<string>>();
 // @ts-expect-error: the worker file solves { a, b }
 sums.run(1);
 // @ts-expect-error: the worker file solves { a, b }
 pullFrom([1]).pipe(solveWith(sums));
 // @ts-expect-error: the worker file solves { a, b }
-sums.outcomes(of('one'));
-// @ts-expect-error: the worker file solves { a, b }
 pullFrom(pullFrom(new Set([1])).pipe(solveWith(sums)));
-// @ts-expect-error: the worker file solves { a, b }
-new ReadableStream<number>().pipeThrough(sums.transform());
 // @ts-expect-error: the worker file solves { a, b }
 of(1).pipe(solveWith(sums));
 // @ts-expect-error: the scheduler file gives strings
@@ -85,29 +79,28 @@ expectTypeOf(of(...terms).pipe(solveWith(sum))).toEqualTypeOf<Observable<string>
 
 // From an inline function.
 const length = (text: string): number => text.length;
-expectTypeOf(createPool(length)).toEqualTypeOf<Pool<string, number>>();
-expectTypeOf(workerPool({ scheduler: ['a'], worker: length })).toEqualTypeOf<PoolObservable<number>>();
-expectTypeOf(of('a').pipe(solveWith(length))).toEqualTypeOf<Observable<number>>();
-expectTypeOf(createPool(async (text: string) => text.length)).toEqualTypeOf<Pool<string, number>>();
+expectTypeOf(createPool(inlineWorker(length))).toEqualTypeOf<Pool<string, number>>();
+expectTypeOf(workerPool({ scheduler: ['a'], worker: inlineWorker(length) })).toEqualTypeOf<PoolObservable<number>>();
+expectTypeOf(of('a').pipe(solveWith(inlineWorker(length)))).toEqualTypeOf<Observable<number>>();
+expectTypeOf(createPool(inlineWorker(async (text: string) => text.length))).toEqualTypeOf<Pool<string, number>>();
 expectTypeOf(createPool(inlineWorker(length))).toEqualTypeOf<Pool<string, number>>();
 expectTypeOf(createPool(exposeSolver(length))).toEqualTypeOf<Pool<string, number>>();
 expectTypeOf(of('a').pipe(solveWith(exposeSolver(length)))).toEqualTypeOf<Observable<number>>();
-// The task of the solver is that of the scheduler, and that of the source.
-expectTypeOf(workerPool({ scheduler: ['a'], worker: (text) => text.length })).toEqualTypeOf<PoolObservable<number>>();
-expectTypeOf(of('a').pipe(solveWith((text) => text.length))).toEqualTypeOf<Observable<number>>();
 // A solver that takes more than it is given.
-expectTypeOf(workerPool({ scheduler: ['a'], worker: (task: string | number) => `${task}` })).toEqualTypeOf<
-  PoolObservable<string>
+expectTypeOf(
+  workerPool({ scheduler: ['a'], worker: inlineWorker((task: string | number) => `${task}`) }),
+).toEqualTypeOf<PoolObservable<string>>();
+expectTypeOf(of('a').pipe(solveWith(inlineWorker((task: string | number) => `${task}`)))).toEqualTypeOf<
+  Observable<string>
 >();
-expectTypeOf(of('a').pipe(solveWith((task: string | number) => `${task}`))).toEqualTypeOf<Observable<string>>();
 // @ts-expect-error: the solver takes texts
-workerPool({ scheduler: [1], worker: length });
+workerPool({ scheduler: [1], worker: inlineWorker(length) });
 // @ts-expect-error: the solver takes texts
-of(1).pipe(solveWith(length));
+of(1).pipe(solveWith(inlineWorker(length)));
 // @ts-expect-error: the solver takes texts
 of(1).pipe(solveWith(inlineWorker(length), { size: 1 }));
 // @ts-expect-error: the solver takes texts
-createPool(length).run(1);
+createPool(inlineWorker(length)).run(1);
 // @ts-expect-error: a scheduler is no solver
 createPool({ tasks: () => [1] });
 

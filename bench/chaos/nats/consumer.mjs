@@ -15,9 +15,8 @@ const MODES = {
   queue: () =>
     lastValueFrom(
       workerPool({
-        ...createNatsQueue(queueOptionsOf(settings)).consume(),
+        ...createNatsQueue(queueOptionsOf(settings)).consume(worker),
         ...poolOptions,
-        worker,
         timeout,
         retry: retryOf(settings),
         processResult: (result) => write(folder, 'results', `${name} ${outcomeOf(result, settings)} ${now()}`),

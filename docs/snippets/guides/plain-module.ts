@@ -1,7 +1,7 @@
-import { createPool } from 'rearguard';
+import { createPool, spreadArgs } from 'rearguard';
 
-const pool = createPool(new URL('./arithmetic.js', import.meta.url), { size: 1, spread: true });
+const pool = createPool(spreadArgs(new URL('./arithmetic.js', import.meta.url)), { size: 1 });
 
 console.log(await pool.run([4]));
-console.log(await pool.run([2, 3], { solver: 'add' }));
+console.log(await pool.solver('add').run([2, 3]));
 await pool.close();

@@ -6,8 +6,7 @@ const queue = createNatsQueue<string>({ connection: process.env.NATS_URL ?? 'nat
 const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
 
 const counts$ = workerPool({
-  ...queue.consume({ untilEmpty: true }),
-  worker,
+  ...queue.consume(worker, { untilEmpty: true }),
   // Save the result here. The task is acknowledged afterwards.
   processResult: (words, message) => console.log(`${message.data}: ${words}`),
 });

@@ -10,12 +10,12 @@ const texts = ['one', 'two words', 'now three words'];
 await Promise.all(texts.map((text, at) => shards[at % shards.length]?.add(text)));
 
 // One pool consumes them all, and they share its workers.
-const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
-const pool = createPool(worker);
+const counter: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
+const pool = createPool(counter);
 const streams = shards.map((shard) => {
-  const { scheduler, ...hooks } = shard.consume({ untilEmpty: true });
+  const { scheduler, worker, onOutcome } = shard.consume(pool, { untilEmpty: true });
   return pullFrom(scheduler).pipe(
-    solveWith(pool, { ...hooks, processResult: (words, { data }) => console.log(`${data}: ${words}`) }),
+    solveWith(worker, { onOutcome, processResult: (words, { data }) => console.log(`${data}: ${words}`) }),
   );
 });
 await lastValueFrom(merge(...streams), { defaultValue: undefined });

@@ -1,12 +1,14 @@
 import { Pool } from 'pg';
-import { type WorkerOf, workerPool } from 'rearguard';
+import { type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import { save } from './save.js';
 
 const database = new Pool({ connectionString: process.env.BROKER_URL });
 await database.query('CREATE TABLE IF NOT EXISTS progress AS SELECT 0 AS last_id');
 
-async function* rowsAfter(last: number): AsyncGenerator<{ id: number; json: string }> {
+type Row = { id: number; json: string };
+
+async function* rowsAfter(last: number): AsyncGenerator<Row> {
   for (;;) {
     const { rows } = await database.query('SELECT id, json FROM texts WHERE id > $1 ORDER BY id LIMIT 100', [last]);
     if (rows.length === 0) return;
@@ -19,9 +21,8 @@ const [{ last_id }] = (await database.query('SELECT last_id FROM progress')).row
 const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: rowsAfter(last_id),
-  worker,
+  worker: withPayload(worker, (row: Row) => JSON.parse(row.json)),
   ordered: true,
-  payload: (row) => JSON.parse(row.json),
   async onOutcome(outcome) {
     if (outcome.status === 'cancelled') return;
     if (outcome.status === 'done') await save(outcome.value);

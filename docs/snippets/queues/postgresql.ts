@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { Client, Pool } from 'pg';
 import Cursor from 'pg-cursor';
-import { drainOnSignals, type WorkerOf, workerPool } from 'rearguard';
+import { drainOnSignals, type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import { save } from './save.js';
 
@@ -41,12 +41,11 @@ async function* rows(_from: number, signal: AbortSignal) {
 const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: rows,
-  worker,
+  worker: withPayload(worker, (row: Row) => JSON.parse(row.json)),
   signal: lost.signal,
   queueCapacity: 100,
   resultCapacity: 100,
   processConcurrency: 50,
-  payload: (row) => JSON.parse(row.json),
   // Unfinished tasks stay with the broker, so a shutdown needs no warning.
   onInterrupted: () => undefined,
   async onOutcome(outcome) {

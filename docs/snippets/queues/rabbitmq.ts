@@ -1,5 +1,5 @@
 import { type ConsumeMessage, connect } from 'amqplib';
-import { drainOnSignals, type WorkerOf, workerPool } from 'rearguard';
+import { drainOnSignals, type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom, Observable } from 'rxjs';
 import { save } from './save.js';
 
@@ -24,10 +24,9 @@ const messages$ = new Observable<ConsumeMessage>((subscriber) => {
 const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: messages$,
-  worker,
+  worker: withPayload(worker, (message: ConsumeMessage) => JSON.parse(message.content.toString())),
   signal: lost.signal,
   processConcurrency: 50,
-  payload: (message) => JSON.parse(message.content.toString()),
   // Unfinished tasks stay with the broker, so a shutdown needs no warning.
   onInterrupted: () => undefined,
   async onOutcome(outcome) {

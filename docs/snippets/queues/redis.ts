@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { Redis } from 'ioredis';
-import { drainOnSignals, type WorkerOf, workerPool } from 'rearguard';
+import { drainOnSignals, type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import { save } from './save.js';
 
@@ -54,11 +54,10 @@ async function* entries(_from: number, signal: AbortSignal) {
 const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: entries,
-  worker,
+  worker: withPayload(worker, ([, [, json]]: Entry) => JSON.parse(json)),
   queueCapacity: 100,
   resultCapacity: 100,
   processConcurrency: 50,
-  payload: ([, [, json]]) => JSON.parse(json),
   // Unfinished tasks stay with the broker, so a shutdown needs no warning.
   onInterrupted: () => undefined,
   async onOutcome(outcome) {

@@ -42,7 +42,7 @@ export interface FileJournalOptions<T = unknown> {
    */
   readonly replay?: 'none' | 'results' | undefined;
   /**
-   * Whether to delete the stored failures and execute their tasks again. With `onOutcome` or `payload`, this also
+   * Whether to delete the stored failures and execute their tasks again. With `onOutcome` or `withPayload`, this also
    * applies to a failed message that is redelivered in the same run. Default false.
    */
   readonly retryFailed?: boolean | undefined;
@@ -54,7 +54,7 @@ export interface FileJournalOptions<T = unknown> {
   readonly syncInterval?: number | 'always' | undefined;
   /**
    * What happens when the scheduler produces the same `id` twice in one run, as Redis's `SCAN` may: `error` ends the run
-   * with a `JournalError`, and `skip` ignores the second task. It does not apply with `onOutcome` or `payload`.
+   * with a `JournalError`, and `skip` ignores the second task. It does not apply with `onOutcome` or `withPayload`.
    * Default `error`.
    */
   readonly duplicateIds?: 'error' | 'skip' | undefined;
@@ -62,7 +62,7 @@ export interface FileJournalOptions<T = unknown> {
    * A string that distinguishes this job from others with the same worker, such as its settings. A journal with outcomes
    * of another job is rejected with a `JournalError` that names both. Default: none.
    *
-   * A job is also identified by its `solver` and the path of its worker file, but not by the file's content. The journal
+   * A job is also identified by the name of its solver and the path of its worker file, but not by the file's content. The journal
    * may move, alone or with the worker, and so may a package that contains the worker. A bundler's hash in the file name
    * is ignored. Workers that are given as functions cannot be told apart, so name their jobs here.
    */
@@ -123,7 +123,7 @@ const RULES: Rules<Omit<JournalSettings, 'path'>> = {
  * **A task that kills the process** fails after about five restarts, with a `TaskError` that names it. To find it, the
  * runs after a crash execute their first tasks one at a time, and then delay the suspect by 1 s or more.
  *
- * **Brokers** With `onOutcome` or `payload`, a message whose `id` has an outcome receives it without being executed, so
+ * **Brokers** With `onOutcome` or `withPayload`, a message whose `id` has an outcome receives it without being executed, so
  * that every delivery can be acknowledged. If the consumer has processed that outcome, only `onOutcome` sees it. Nothing
  * is replayed unless its message is redelivered. A message has one result, and only its payload is stored.
  *
@@ -194,7 +194,7 @@ function checkStream({ scheduler, overflow, options }: StreamInfo, { id }: Journ
   }
   if (id) return;
   if (onOutcome ?? payload) {
-    const message = `a journal beside ${onOutcome ? 'onOutcome' : 'payload'} must know a message that comes again`;
+    const message = `a journal beside ${onOutcome ? 'onOutcome' : 'withPayload'} must know a message that comes again`;
     throw new OptionError(
       'id',
       id,

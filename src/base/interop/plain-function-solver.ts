@@ -39,8 +39,8 @@ export function foreignSolver({ main, named, hooks = {}, isThreadsJs }: Foreign)
   };
 }
 
-/** @throws TypeError: the task is no array, which the option `spread` needs */
+/** @throws TypeError: the task is no array, which `spreadArgs` needs */
 export function argumentsOf(task: unknown): readonly unknown[] {
   if (Array.isArray(task)) return task;
-  throw new TypeError(`with the option spread, a task must be an array of arguments: got ${describeValue(task)}`);
+  throw new TypeError(`with spreadArgs, a task must be an array of arguments: got ${describeValue(task)}`);
 }

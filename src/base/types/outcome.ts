@@ -1,8 +1,7 @@
 import type { TaskError, TaskTimeoutError, WorkerLostError } from '../errors/error-classes.js';
 
-// No interface, so that the declarations of a user's code can spell it out.
 /** Facts about a settled task. */
-type OutcomeFacts<T> = {
+export interface OutcomeBase<T> {
   readonly task: T;
   /** Position in which the task was pulled from its scheduler, from 0. A child task has the index of its parent. -1: it was dropped before it entered the queue. */
   readonly index: number;
@@ -14,16 +13,16 @@ type OutcomeFacts<T> = {
   readonly waitTime: number;
   /** Running time of the last attempt in milliseconds, measured in the worker; 0 if the task was cancelled. */
   readonly runTime: number;
-};
+}
 
 /** The final outcome of a task. Check `status`, not `value`: any value is a valid result, including `undefined`. */
 export type Outcome<T, R> =
-  | (OutcomeFacts<T> & { readonly status: 'done'; readonly value: R })
-  | (OutcomeFacts<T> & {
+  | (OutcomeBase<T> & { readonly status: 'done'; readonly value: R })
+  | (OutcomeBase<T> & {
       readonly status: 'failed';
       readonly error: TaskError<T> | TaskTimeoutError<T> | WorkerLostError<T>;
     })
-  | (OutcomeFacts<T> & { readonly status: 'cancelled'; readonly reason: unknown });
+  | (OutcomeBase<T> & { readonly status: 'cancelled'; readonly reason: unknown });
 
 /** One failed attempt of a task. */
 export interface FailedAttempt {

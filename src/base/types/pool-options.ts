@@ -2,7 +2,6 @@ import type { NextObserver, ObservableInput } from 'rxjs';
 import type { PoolClosedError } from '../errors/error-classes.js';
 import type { Serializer } from '../serialization/serializer.js';
 import type { Journal } from './journal.js';
-import type { Choice, Given, Named, ResultFor, Scheduled, TaskFor } from './named-solvers.js';
 import type { DeadLetter, Outcome } from './outcome.js';
 import type { Scheduler } from './scheduler.js';
 import type { TransferList } from './transfer-list.js';
@@ -185,7 +184,7 @@ export interface PoolOptions {
    * Number of tasks that are pulled ahead of the workers, a whole number from 1. At most
    * `queueCapacity + size × concurrencyPerWorker` tasks of a scheduler are pulled and unsettled at any time.
    *
-   * Default 1,024. With `onOutcome` or `payload`, the default follows the rate of completion, so that a broker's leases
+   * Default 1,024. With `onOutcome` or `withPayload`, the default follows the rate of completion, so that a broker's leases
    * do not expire in the queue: the pool holds about half a second of work, and at least one task for each slot.
    *
    * ```marbles
@@ -203,7 +202,7 @@ export interface PoolOptions {
    *
    * A task counts until the pool releases it. With `processResult`, `onOutcome`, `ordered` or `outcomes()`, that is when
    * its result is consumed. Sizes are moving estimates from the serialized size of recent tasks and from samples of the
-   * queued ones, so this is not an exact bound. With `payload`, only the payload counts. Shared memory and blobs do not
+   * queued ones, so this is not an exact bound. With `withPayload`, only the payload counts. Shared memory and blobs do not
    * count. Child tasks and `run()` calls are not limited; for results see `resultBytes`.
    *
    * Default: adaptive. Tasks above 2 kB are pulled when the workers need them within a few milliseconds, or while less
@@ -296,13 +295,6 @@ export interface PoolOptions {
    */
   readonly execArgv?: readonly string[] | undefined;
   /**
-   * Whether each task is an array of arguments, as in `[2, 3]` for `add(a, b)`. It is for functions that get no context:
-   * those of a plain module or of `expose`, and one that runs on this thread. A task that is no array fails with a
-   * `TaskError`. A `workerData` that is an array is spread too, like `setupArgs` of jest-worker. A worker that calls
-   * `exposeSolver` refuses the option. Default `false`: the task is the only argument.
-   */
-  readonly spread?: boolean | undefined;
-  /**
    * Data for every worker: any value that can be cloned. It is copied when the pool is created. Default: none.
    *
    * It is passed to the `setup` hook. A second copy is the `workerData` of `node:worker_threads`, piscina and tinypool, in
@@ -360,15 +352,8 @@ export type Rerun = 'skip' | 'repeat' | 'fail';
  * @typeParam T - task.
  * @typeParam R - result.
  * @typeParam P - what `processResult` returns.
- * @typeParam U - what `payload` returns.
  */
-export interface SolveOptions<T, R, P = R, U = T> {
-  /**
-   * Name of the solver of these tasks and their child tasks. Required if the worker has only named solvers, refused
-   * if it has none. If it is missing or unknown, no task runs, and the stream errors with an `OptionError`: at once, or when
-   * the first worker has started. Default: none.
-   */
-  readonly solver?: string | undefined;
+export interface SolveOptions<T, R, P = R> {
   /**
    * A function, or an observer such as a `Subject`, that receives each task that failed for good; the stream then
    * continues without it. If the function or `next` returns a promise, it is awaited like that of `processResult`. What
@@ -400,15 +385,6 @@ export interface SolveOptions<T, R, P = R, U = T> {
    * Values that still wait inside a stream or an earlier stage of a pipe were not taken: see the guide on schedulers.
    */
   onOutcome?(outcome: Outcome<T, R>): unknown;
-  /**
-   * Returns the part of a task that travels to the worker, such as `(message) => message.data`. The task itself stays on
-   * this thread with its methods, and all other options get it.
-   *
-   * It is called once per attempt, just before the task is sent, and cannot be async. Its value is copied immediately, so
-   * it may reuse a buffer. If it throws, that task fails without a retry. A solver that enqueues child tasks errors the
-   * stream. Default: the whole task is sent.
-   */
-  payload?(task: T): U;
   /**
    * Maximum number of calls of `processResult` that run at the same time, a whole number from 1. It applies likewise to
    * `deadLetters`, and to `onOutcome` unless `ordered` is set. Calls start in the order in which the outcomes arrive. Results are emitted as
@@ -563,21 +539,8 @@ export interface SolveOptions<T, R, P = R, U = T> {
   readonly journal?: Journal<NoInfer<T>> | undefined;
 }
 
-/** `SolveOptions` for the solver that the option `solver` names. The type parameters are those of `solveWith`. */
-export type StreamOptions<T, R, S, N, P, M, K extends PropertyKey, A = false> = SolveOptions<
-  Scheduled<M, TaskFor<T, S, N, A>, K>,
-  ResultFor<R, S, N>,
-  P,
-  TaskFor<T, S, N, A>
-> &
-  Choice<S, N> &
-  Given<K> &
-  Named<SolveOptions<unknown, unknown>>;
-
 /** Options of `workerPool`: where the tasks come from, what solves them, and how. */
-export interface WorkerPoolOptions<T, R, P = R, U = T, W = WorkerSource<U, R>>
-  extends PoolOptions,
-    SolveOptions<T, R, P, U> {
+export interface WorkerPoolOptions<T, R, P = R> extends PoolOptions, SolveOptions<T, R, P> {
   /**
    * Where the tasks come from: an iterable, an async iterable, a web or Node stream, an Observable, `fromDemand(…)`,
    * `fromThread(…)`, or a function that makes one of these for each run.
@@ -587,7 +550,7 @@ export interface WorkerPoolOptions<T, R, P = R, U = T, W = WorkerSource<U, R>>
    * The URL of a worker file; those that call `expose` of threads.js run as they are, and in Node so do plain modules.
    * Others call `exposeSolver`. For factories, and for solvers without a thread, see `WorkerSource`.
    */
-  readonly worker: W;
+  readonly worker: WorkerSource<T, R>;
 }
 
 /**
@@ -596,11 +559,6 @@ export interface WorkerPoolOptions<T, R, P = R, U = T, W = WorkerSource<U, R>>
  * @typeParam T - task.
  */
 export interface TaskOptions<T = unknown> {
-  /**
-   * Name of the solver. Required if the worker has only named solvers, refused if it has none. If it is missing or
-   * unknown, `run` rejects with an `OptionError`: at once, or when the first worker has started. Default: none.
-   */
-  readonly solver?: string | undefined;
   /** Cancels the task when it is aborted: `run` rejects with the reason of the signal. Default: none. */
   readonly signal?: AbortSignal | undefined;
   /**

@@ -6,9 +6,6 @@ import type { MemberState } from './quorum.js';
  */
 export type Phase = 'new' | 'running' | 'draining' | 'stopped' | 'failed';
 
-/** `T` without its name, which `rearguard` does not export. So the declarations of a user's code can spell it out. */
-type Simplify<T> = T extends unknown ? { readonly [N in keyof T]: T[N] } : never;
-
 /** Status of one worker. */
 export interface WorkerStatus {
   readonly id: number;
@@ -90,14 +87,14 @@ export interface PoolStatus {
    * How long tasks waited until they were handed to a worker. Measured while `status$` has subscribers, and `undefined`
    * before. Of a large batch, eight tasks are measured.
    */
-  readonly waitTime: Simplify<Percentiles> | undefined;
+  readonly waitTime: Percentiles | undefined;
   /** How long attempts ran. Measured like `waitTime`. Of a batch, only the mean may be known. */
-  readonly runTime: Simplify<Percentiles> | undefined;
+  readonly runTime: Percentiles | undefined;
   readonly workers: readonly WorkerStatus[];
   /**
    * The share of each named solver that was given a call or a stream, by its name. Absent if there is none.
    */
-  readonly solvers?: Readonly<Record<string, Simplify<SolverStatus>>>;
+  readonly solvers?: Readonly<Record<string, SolverStatus>>;
   /** Mean `utilization` of the workers that have not stopped, from 0 to 1. */
   readonly utilization: number;
   /** Sums the status up in one line, for logs: `String(status)`. A copy of the status does not have this text. */

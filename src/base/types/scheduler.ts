@@ -26,7 +26,12 @@ type TasksOfTheWorker<T> = 'a scheduler of the tasks that the worker takes' & { 
 /** An Observable, in a form that leaves the explanation to `TasksOfTheWorker`. On a tie, TypeScript 7 takes the later name. */
 type RxjsObservable<T> = Observable<T> & object;
 
-/** One stream of tasks. A Node `Readable` is included, as it is an `AsyncIterable`. */
+/**
+ * One stream of tasks: an iterable, an async iterable such as a Node `Readable`, a web `ReadableStream`, an Observable, or
+ * what `fromDemand` or `fromThread` returned.
+ *
+ * @opaque
+ */
 export type TaskSource<T> =
   | ThreadScheduler<T>
   | DemandScheduler<T>

@@ -2,7 +2,7 @@ import type { InteropObservable, Observable } from 'rxjs';
 import type { Serializer } from '../serialization/serializer.js';
 
 /** A generator, or any other iterator that is itself iterable. */
-export interface Steps<R> {
+export interface ResultGenerator<R> {
   /** Returns the next result. */
   next(): IteratorResult<R, unknown>;
   /** Returns the iterator itself. */
@@ -16,7 +16,7 @@ export interface Steps<R> {
  * Every other value is a single result, including strings, bytes, arrays, maps and sets. A stream that is also
  * writable, such as a socket or a transform stream, is neither, and fails the task.
  */
-export type ResultStream<R> = Steps<R> | AsyncIterable<R> | Observable<R> | InteropObservable<R>;
+export type ResultStream<R> = ResultGenerator<R> | AsyncIterable<R> | Observable<R> | InteropObservable<R>;
 
 /** What a solver may return: one result, a `ResultStream` for many results, or a promise of either. */
 export type SolverResult<R> = R | ResultStream<R> | PromiseLike<R | ResultStream<R>>;

@@ -53,7 +53,7 @@ export interface Task extends KeyAndPriority {
   timeout: number | undefined;
   /** What is moved with it, so that it can be sent only once; `undefined` if all is copied. */
   transferList: TransferList | undefined;
-  /** A copy of what the `payload` option has returned for the current attempt. */
+  /** A copy of what `withPayload` has returned for the current attempt. */
   payload: { readonly value: unknown } | undefined;
   /** When the task was pulled or enqueued, in ms of the pool's clock. */
   readonly queuedAt: number;

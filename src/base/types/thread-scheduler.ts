@@ -13,11 +13,17 @@ export interface SchedulerModule<T, D = unknown> {
   readonly serializer?: Serializer | undefined;
 }
 
+/** Creates one `Worker`, in the form that bundlers recognize: `() => new Worker(new URL(…), { type: 'module' })`. */
+export type WorkerFactory = () => {
+  /** Sends a message to the worker. */
+  postMessage(data: unknown): void;
+};
+
 /**
  * What a scheduler thread is started from: the URL of a file that calls `exposeScheduler`, or a function without
  * parameters that makes the worker. `WorkerOf` gives it the types of its tasks and of its data.
  */
-export type ThreadInput<T = unknown, D = never> = (URL | (() => { postMessage(data: unknown): void })) & {
+export type SchedulerSource<T = unknown, D = never> = (URL | WorkerFactory) & {
   /**
    * Exists only as a type.
    *
@@ -29,7 +35,7 @@ export type ThreadInput<T = unknown, D = never> = (URL | (() => { postMessage(da
 /** A scheduler made by `fromThread`. */
 export interface ThreadScheduler<T> {
   /** What the scheduler is started from. */
-  readonly fromThread: ThreadInput | SchedulerModule<T, never>;
+  readonly fromThread: SchedulerSource | SchedulerModule<T, never>;
   /** What `tasks` of the scheduler is called with. */
   readonly data: unknown;
   /**
@@ -41,6 +47,3 @@ export interface ThreadScheduler<T> {
 }
 
 declare const scheduled: unique symbol;
-
-/** The argument `data`. It may be omitted if its type allows `undefined`. */
-export type DataArgument<D> = undefined extends D ? [data?: D] : [data: D];

@@ -1,75 +1,82 @@
-import type { NotSpread, PlainResult, SolversModule } from './named-solvers.js';
-import type { Solve, SolverModule } from './solver.js';
-import type { SchedulerModule, ThreadInput } from './thread-scheduler.js';
+import type { NeedsName, ResultOf, Signatures, TaskOf, Transferred } from './named-solvers.js';
+import type { ResultStream, SolverModule } from './solver.js';
+import type { SchedulerModule, SchedulerSource, WorkerFactory } from './thread-scheduler.js';
 
-// The parts of `WorkerSource` have no names: the declarations of a user's code must be able to spell each of them out.
+/**
+ * Attaches the types of a worker to its URL or factory. It adds nothing at run time.
+ *
+ * @typeParam T - task.
+ * @typeParam R - result.
+ * @typeParam S - the named solvers; see `WorkerSource`.
+ */
+export interface WorkerTypes<T, R, S = unknown> {
+  /** @hidden */
+  readonly '~types'?: (task: T) => [R, S];
+}
+
 /**
  * What solves the tasks. One of:
  * - the URL of a worker file: `new URL('./solve.worker.js', import.meta.url)`. The file calls `exposeSolver` or its kin, calls
  *   `expose` of threads.js, or is a plain module (in Node);
  * - a function without parameters that makes a worker, in the form that bundlers understand: `() => new Worker(new
  *   URL('./solve.worker.js', import.meta.url), { type: 'module' })`;
- * - for tests, a solver that runs on the current thread: what `exposeSolver`, `exposeSolvers` or `inlineWorker` returned,
- *   or a function with parameters. The first such function in a process causes a warning, because you may have expected
- *   it to run in a thread.
+ * - for tests, a solver that runs on the current thread: what `exposeSolver`, `exposeSolvers` or `inlineWorker` returned;
+ * - what `namedSolver`, `spreadArgs`, `withPayload` or `remote` returned.
  *
  * `WorkerOf` takes the types from the worker file. Write them yourself for a file that has none: `const worker:
  * WorkerSource<string, number> = new URL(…)`.
  *
  * @typeParam T - task.
  * @typeParam R - result.
- * @typeParam S - the named solvers, such as `{ hash(file: string): string }`. If there is no other, `T` and `R` are `never`.
+ * @typeParam S - the named solvers, such as `{ hash(file: string): string }`.
  */
 export type WorkerSource<T, R, S = unknown> =
-  | ((URL | (() => { postMessage(data: unknown): void }) | SolversModule<S>) & {
-      /**
-       * Exists only as a type. `R` is also a parameter, or TypeScript 7 infers from a factory that the worker is the result.
-       *
-       * @hidden
-       */
-      readonly '~types'?: (task: T, result: R) => [R, S];
-    })
-  | Solve<T, R>
-  | SolverModule<T, R>;
+  ((URL | WorkerFactory | { readonly solvers: unknown }) & WorkerTypes<T, R, S>) | SolverModule<T, R>;
 
 /**
  * The type of a worker, taken from its file. Give it to the URL or the factory, and everything that uses the worker knows
- * the types of tasks and results: `const worker: WorkerOf<typeof import('./solve.worker.js')> = new
- * URL('./solve.worker.js', import.meta.url)`.
+ * the types of tasks and results:
+ *
+ * ```ts
+ * import type solver from './hash.worker.js';
+ *
+ * const worker: WorkerOf<typeof solver> = new URL('./hash.worker.js', import.meta.url);
+ * ```
  *
  * | the file | `M` |
  * |---|---|
- * | exports what `exposeSolver`, `exposeSolvers` or `exposeScheduler` returned | `typeof import('./file.js')` |
+ * | exports what `exposeSolver`, `exposeSolvers` or `exposeScheduler` returned | the type of that export, or `typeof import('./file.js')` |
  * | exports functions, or a promise of one | `typeof import('./file.js')` |
  * | calls `expose` of threads.js | the type of the function or the object that it exposes |
  *
- * The task of a plain function is its first parameter. With the option `spread`, it is the tuple of all parameters.
+ * The task of a plain function is its first parameter. With `spreadArgs`, it is the tuple of all parameters.
  *
  * @typeParam M - the type of the file, or of what it exposes.
+ * @opaque
  */
 export type WorkerOf<M> = unknown extends M
   ? WorkerSource<unknown, unknown>
   : [Exported<M, SchedulerModule<unknown, never>>] extends [never]
     ? SolverOf<M>
     : Exported<M, SchedulerModule<unknown, never>> extends SchedulerModule<infer T, infer D>
-      ? ThreadInput<T, D> &
+      ? SchedulerSource<T, D> &
           ([Exported<M, OwnSolver>] extends [never]
             ? { readonly '~types'?: 'it has a scheduler, but no solver' }
             : SolverOf<M>)
       : never;
 
-type OwnSolver = SolverModule<never, unknown> | SolversModule<unknown>;
+type OwnSolver = SolverModule<never, unknown> | { readonly solvers: unknown; readonly hooks: unknown };
 type Callable = (...args: never) => unknown;
 
 /** Those exports of a file that are of a kind. In CommonJS, that may be the module itself. */
 type Exported<M, Kind> = Extract<M | { [N in keyof M]: unknown extends M[N] ? never : M[N] }[keyof M], Kind>;
 
 type SolverOf<M, Own = Exported<M, OwnSolver>> = [Own] extends [never]
-  ? PlainWorker<Functions<Awaited<M>>>
-  : [Own] extends [SolversModule<infer S>]
-    ? WorkerSource<never, never, S>
+  ? PlainWorker<PlainSignatures<Functions<Awaited<M>>>>
+  : [Own] extends [{ readonly solvers: infer S }]
+    ? WorkerSource<NeedsName, never, Signatures<S>>
     : [Own] extends [SolverModule<infer T, infer R>]
-      ? WorkerSource<T, R>
+      ? WorkerSource<T, Transferred<R>>
       : never;
 
 /** The default export of a module. One that was compiled to CommonJS has it twice. */
@@ -105,14 +112,42 @@ type Functions<M> = Members<M> &
   Members<Default<Default<M>>> &
   Unnamed<[Default<Default<M>>, Default<M>, M]>;
 
-type PlainWorker<F> = [keyof F] extends [never]
+/** The results of a plain function that returns `V`. The Observables of threads.js have only `subscribe`. */
+type PlainResult<V> = Transferred<
+  Awaited<V> extends infer Value
+    ? Value extends ResultStream<infer R>
+      ? R
+      : Value extends { subscribe(observer: { next(value: infer R): void }): unknown }
+        ? R
+        : Value
+    : never
+>;
+
+type PlainSignatures<F> = F extends unknown
+  ? { [N in keyof F & string]: F[N] extends (...args: infer A) => infer R ? (...args: A) => PlainResult<R> : never }
+  : never;
+
+type PlainWorker<S> = [keyof S] extends [never]
   ? 'the worker file must export a function, or what exposeSolver returned'
+  : S extends { '': (...args: infer A) => unknown }
+    ? // A single function of one parameter is fully described by its task and result.
+      WorkerSource<TaskOf<S, ''>, ResultOf<S, ''>, [keyof S, A] extends ['', [unknown]] ? unknown : S>
+    : WorkerSource<NeedsName, never, S>;
+
+/**
+ * What `spreadArgs` returns: a `WorkerSource` in which the task of each function is the tuple of its parameters.
+ *
+ * @typeParam T - task of the original worker.
+ * @typeParam R - result.
+ * @typeParam S - the named solvers of the original worker.
+ * @opaque
+ */
+export type SpreadWorker<T, R, S> = unknown extends S
+  ? WorkerSource<unknown extends T ? readonly unknown[] : readonly [T], R>
   : WorkerSource<
-      F extends { '': (...args: infer A) => unknown } ? NotSpread<A> : never,
-      F extends { '': (...args: never) => infer R } ? PlainResult<R> : never,
-      {
-        [N in keyof F & string]: F[N] extends (...args: infer A) => infer R
-          ? { args: A; result: PlainResult<R> }
-          : never;
-      }
+      S extends { '': (...args: infer A) => unknown } ? Readonly<A> : T,
+      R,
+      keyof S extends ''
+        ? unknown
+        : { [N in keyof S]: S[N] extends (...args: infer A) => infer V ? (task: Readonly<A>) => V : never }
     >;

@@ -1,7 +1,8 @@
 import { defaultSize, workerProtocols } from '#platform';
-import type { DefaultTask, Named, Openable, OpenSolvers } from '../../base/types/named-solvers.js';
+import { OptionError } from '../../base/errors/error-classes.js';
 import type { CreatePoolOptions } from '../../base/types/pool-options.js';
 import type { WorkerSource } from '../../base/types/worker-source.js';
+import { unwrapWorker } from '../../workers/adapted-worker.js';
 import { clockOf, openLinks } from '../link-factory.js';
 import {
   adaptToWorker,
@@ -36,8 +37,7 @@ import { Pool } from './pool.js';
  * @typeParam T - task. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
  * @typeParam R - result.
  * @typeParam S - the named solvers of the worker.
- * @typeParam A - the option `spread`.
- * @param worker - what solves the tasks: a URL, a factory or a solver; see `WorkerSource`.
+ * @param worker - what solves the tasks: a URL or a factory; see `WorkerSource`.
  * @param options - options of the pool.
  * @returns the pool. It accepts tasks at once, before its workers are ready.
  * @throws OptionError: an option is unknown or invalid. No worker was started. While no worker can be started, the
@@ -48,30 +48,41 @@ import { Pool } from './pool.js';
  * The main file:
  * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
  */
-export function createPool<T, R, S = unknown, A extends boolean | undefined = boolean>(
-  worker: unknown extends Openable<S, A> ? WorkerSource<T, R, S> : Openable<S, A>,
-  options?: CreatePoolOptions & {
-    readonly spread?: A | undefined;
-  } & Named<CreatePoolOptions>,
-): Pool<DefaultTask<T, S, A>, R, OpenSolvers<S, A>> {
-  return openAny(worker, options);
-}
-
-function openAny<T, R, S>(worker: unknown, given: CreatePoolOptions | undefined): Pool<T, R, S> {
-  const checked = checkWorker(worker, workerProtocols);
-  const options = adaptToWorker(checked, checkCreatePoolOptions(given, { size: defaultSize() }), given);
+export function createPool<T, R, S = unknown>(
+  worker: WorkerSource<T, R, S>,
+  options?: CreatePoolOptions,
+): Pool<T, R, S> {
+  const { target, adapters } = unwrapWorker(worker);
+  const { solver, spread, payload } = adapters;
+  if (payload) {
+    const advice = 'create the pool first, then use solveWith(withPayload(pool, …))';
+    throw new OptionError('worker', worker, `createPool does not support withPayload(worker): ${advice}`);
+  }
+  const checked = checkWorker(target, workerProtocols);
+  const config = adaptToWorker(
+    checked,
+    { ...checkCreatePoolOptions(options, { size: defaultSize() }), spread },
+    options,
+  );
   const open = (): Pool<T, R, S> => {
-    const links = openLinks(checked, options);
-    const engine = new PoolEngine({ worker: checked, options, links, clock: clockOf(checked), isOneOff: false });
-    return new Pool(engine, { ...options, worker: checked });
+    const links = openLinks(checked, config);
+    const engine = new PoolEngine({
+      worker: checked,
+      options: config,
+      links,
+      clock: clockOf(checked),
+      isOneOff: false,
+    });
+    return new Pool(engine, { ...config, worker: checked }, solver);
   };
-  return reuse.pool?.({ worker: checked, options }, open) ?? open();
+  return reuse.pool?.({ worker: checked, options: config, solver }, open) ?? open();
 }
 
 /** What a pool is opened with. */
 export interface Recipe {
   readonly worker: CheckedWorker<never, unknown>;
   readonly options: CheckedPoolOptions;
+  readonly solver: string | undefined;
 }
 
 /**

@@ -3,12 +3,12 @@
 import { lastValueFrom, type Observable, switchMap, takeUntil } from 'rxjs';
 import { DEVELOPMENT } from '#development';
 import { bareObject } from '../../base/interop/prototype-pollution.js';
-import type { Choice, Named, ResultFor, ResultOf, SolverTask, TaskFor } from '../../base/types/named-solvers.js';
+import type { ResultOf, SolverName, TaskOf } from '../../base/types/named-solvers.js';
 import type { Observer } from '../../base/types/pool-observer.js';
 import type { CloseOptions, PoolOptions, Rate, TaskOptions } from '../../base/types/pool-options.js';
 import type { PoolStatus } from '../../base/types/pool-status.js';
 import type { Quorum } from '../../base/types/quorum.js';
-import { refusal } from '../../platform/option-rules.js';
+import { text } from '../../platform/option-rules.js';
 import { CLOSED, withCause } from '../../quorum/interruption.js';
 import type { ExternalWorker } from '../../workers/external-worker.js';
 import { mayRecordStack, nameCaller } from '../caller-stack.js';
@@ -36,11 +36,11 @@ const NO_OPTIONS: CheckedTaskOptions = /* @__PURE__ */ bareObject();
  *
  * @typeParam T - task.
  * @typeParam R - result.
- * @typeParam S - the named solvers, such as `{ hash(file: string): string }`. If there is no other, `T` and `R` are `never`.
+ * @typeParam S - the named solvers, such as `{ hash(file: string): string }`.
  * @example
  * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
  */
-export class Pool<T, R, S = unknown> implements AsyncDisposable {
+export class Pool<T, R, out S = unknown> implements AsyncDisposable {
   /**
    * Emits the current status on subscription, then a new one while it changes: at most ten per second, and at once when
    * the phase changes. Completes after the final status, once `close` or `terminate` has stopped the pool. A later
@@ -52,12 +52,14 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   /** @internal */
   readonly core: PoolEngine;
   private readonly external: ExternalWorker | undefined;
-  private byName: object | undefined;
+  /** @internal */
+  readonly solverName: string | undefined;
   /** @internal */
   readonly streams: ResultStreams;
 
   /** @internal */
-  constructor(core: PoolEngine, options: StreamPoolOptions) {
+  constructor(core: PoolEngine, options: StreamPoolOptions, solverName?: string) {
+    this.solverName = solverName;
     this.core = core;
     this.external = options.worker.kind === 'external' ? options.worker : undefined;
     this.streams = new ResultStreams(core, options);
@@ -85,23 +87,23 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
   }
 
   /**
-   * One method for each named solver: `pool.call.hash(task, options)` is `pool.run(task, { ...options, solver: 'hash' })`,
-   * with the same backpressure, cancellation and errors.
+   * Selects one of the worker's named solvers: `pool.solver('hash').run(task)`, or `solveWith(pool.solver('hash'))`.
    *
-   * The calls of each solver wait in a queue of their own. Solvers with waiting calls get equal shares of the workers'
-   * time. `maxQueue` counts all calls together.
+   * The calls of each solver wait in a separate queue. Solvers with waiting calls get equal shares of the workers' time.
+   * `maxQueue` counts all calls together.
    *
+   * @typeParam N - the name.
+   * @param name - the solver of the tasks and their child tasks. If the worker has no such solver, streams and calls fail
+   * with an `OptionError`: at once, or when the first worker has started.
+   * @returns a view of this pool that sends its tasks to that solver. Everything else is shared: `status$` describes the
+   * whole pool, and `close()` closes it. A view holds no resources.
+   * @throws OptionError: `name` is not a string.
    * @example
    * {@includeCode ../../../docs/snippets/guides/named-solvers.ts}
    */
-  get call(): {
-    readonly [N in keyof S]: (
-      task: SolverTask<S[N]>,
-      options?: Omit<TaskOptions<SolverTask<S[N]>>, 'solver'>,
-    ) => Promise<ResultOf<S[N]>>;
-  } {
-    this.byName ??= callsByName((task, options) => this.run(task as never, options));
-    return this.byName as never;
+  solver<N extends SolverName<S>>(name: N): Pool<TaskOf<S, N>, ResultOf<S, N>> {
+    // All fields of a pool are read-only, so a view can inherit them.
+    return Object.assign(Object.create(this), { solverName: text(name, 'solver') });
   }
 
   /**
@@ -147,7 +149,6 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * **Cancellation** Through `options.signal`. A waiting task is dropped. For a running task,
    * `context.signal` is aborted and its result is ignored.
    *
-   * @typeParam N - the option `solver`.
    * @param task - any value that can be cloned. It is cloned when it is handed to a worker, not when `run` is called.
    * If you change an object while it waits, the worker gets the changed object, so pass a separate object to each call.
    * @param options - cancellation, transfer, time limit, retries, key, priority and progress.
@@ -165,16 +166,13 @@ export class Pool<T, R, S = unknown> implements AsyncDisposable {
    * @example
    * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
    */
-  run<N extends string | undefined = undefined>(
-    task: TaskFor<T, S, N>,
-    options?: TaskOptions<TaskFor<T, S, N>> & Choice<S, N> & Named<TaskOptions>,
-  ): Promise<ResultFor<R, S, N>> {
+  run(task: T, options?: TaskOptions<T>): Promise<R> {
     const origin = DEVELOPMENT && mayRecordStack() ? new Error() : undefined;
     try {
       const checked = options === undefined ? NO_OPTIONS : checkCallOptions(options);
       if (options) this.external?.checkOptions(checked);
       const childTaskError = (options as { [CHILD_TASK_ERROR]?: string } | undefined)?.[CHILD_TASK_ERROR];
-      return this.core.parts.calls.run(task, checked, origin, childTaskError) as Promise<ResultFor<R, S, N>>;
+      return this.core.parts.calls.run(this.solverName, task, checked, origin, childTaskError) as Promise<R>;
     } catch (error) {
       return Promise.reject(error);
     }
@@ -293,20 +291,4 @@ function checkCallOptions(options: object): CheckedTaskOptions {
   } catch (error) {
     throw nameCaller(error, new Error(), undefined);
   }
-}
-
-/** `await` and `JSON.stringify` would call these. */
-const CALLED_BY_LANGUAGE = ['then', 'toJSON'];
-
-/** Creates `pool.call`. It has a method for any name, because the names are not known before a worker has started. */
-function callsByName(run: (task: unknown, options: object) => Promise<unknown>): object {
-  const method = (solver: string) => async (task: unknown, options?: object) => {
-    const checked = options === undefined ? undefined : checkCallOptions(options);
-    if (checked?.solver !== undefined) throw refusal('solver', checked.solver, `left out in call.${solver}()`);
-    return run(task, { ...checked, solver });
-  };
-  return new Proxy(
-    {},
-    { get: (_, name) => (typeof name === 'string' && !CALLED_BY_LANGUAGE.includes(name) ? method(name) : undefined) },
-  );
 }

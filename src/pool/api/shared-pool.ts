@@ -72,12 +72,12 @@ function registry(): Map<string, SharedPool> {
 }
 
 /** A function is compared by its text, because a reloaded module makes a new one. */
-function originOf({ worker, options: given }: Recipe): unknown {
+function originOf({ worker, options: given, solver }: Recipe): unknown {
   const serializer = given.serializer && [given.serializer.encode, given.serializer.decode].map(String);
   const { timeout, retry } = given.taskDefaults ?? {};
   const taskDefaults = [timeout, retry?.count, retry?.delay, retry?.shouldRetry].map(String);
   // The clone warning remembers whether its pool has warned.
-  const options = { ...given, cloneWarning: undefined, serializer, taskDefaults };
+  const options = { ...given, solver, cloneWarning: undefined, serializer, taskDefaults };
   if (worker.kind === 'url') return { file: worker.url.href, version: fileVersion(worker.url), options };
   if (worker.kind === 'external') return { name: worker.name, options };
   const { setup, teardown, onBroadcast } = worker.kind === 'inline' ? worker.hooks : {};

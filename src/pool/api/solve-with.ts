@@ -2,20 +2,15 @@ import { type Observable, type OperatorFunction, type Subscriber, Subscription }
 import { DEVELOPMENT } from '#development';
 import { warnOnce } from '#platform';
 import { asGiven } from '../../base/interop/prototype-pollution.js';
-import type { Given, Named, ResultFor, Scheduled, Takes, TaskFor, Usable } from '../../base/types/named-solvers.js';
-import type { PoolOptions, SolveOptions, StreamOptions } from '../../base/types/pool-options.js';
+import type { PoolOptions, SolveOptions } from '../../base/types/pool-options.js';
 import type { WorkerSource } from '../../base/types/worker-source.js';
 import { sinkOf } from '../../pipeline/subscriber-chain.js';
+import { unwrapWorker } from '../../workers/adapted-worker.js';
 import { checkSolveOptions } from '../options/check-options.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
 import { Pool } from './pool.js';
 import type { PoolObservable } from './pool-observable.js';
 import { workerPoolFactory } from './worker-pool.js';
-
-/** The options of a crew, unless the names `K` show an open pool, whose crew has started. */
-type CrewOptions<A, K> = { readonly spread?: A | undefined } & ('quorum$' extends K
-  ? { readonly spread?: undefined }
-  : PoolOptions & Named<PoolOptions>);
 
 /**
  * Returns an operator that solves the tasks of an Observable: `source$.pipe(solveWith(pool))`.
@@ -49,13 +44,8 @@ type CrewOptions<A, K> = { readonly spread?: A | undefined } & ('quorum$' extend
  *
  * @typeParam T - task. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
  * @typeParam R - result.
- * @typeParam S - the named solvers of the worker.
- * @typeParam N - the option `solver`.
- * @typeParam A - the option `spread`.
- * @typeParam K - the names of the options that are given, and of the properties of `solver`.
- * @typeParam U - what the worker takes; it differs from `T` with the option `payload`.
  * @typeParam P - what is emitted: what `processResult` returns, or the result without it.
- * @param solver - an open pool, or what solves the tasks; see `WorkerSource`.
+ * @param worker - an open pool, or what solves the tasks; see `WorkerSource`.
  * @param options - the `SolveOptions` of the stream. With a worker, also the `PoolOptions` of its crew.
  * @returns an operator. The Observable that it returns is cold: each subscriber subscribes to the source and gets its
  * own results. They come in the order in which the tasks finish, unless `ordered` is set. It completes when the source has
@@ -70,35 +60,27 @@ type CrewOptions<A, K> = { readonly spread?: A | undefined } & ('quorum$' extend
  * {@includeCode ../../../docs/snippets/guides/first-pipeline.ts}
  * {@includeCode ../../../docs/snippets/guides/first-pipeline.out}
  */
-export function solveWith<
-  T,
-  R,
-  S = unknown,
-  N extends string | undefined = undefined,
-  A extends boolean | undefined = boolean,
-  K extends PropertyKey = never,
-  U = 'payload' extends K ? unknown : T,
-  P = ResultFor<R, S, N>,
->(
-  solver: Usable<Pool<U, R, S> | WorkerSource<U, R, S>, S, TaskFor<U, S, N, A>> & Given<K>,
-  options?: StreamOptions<U, R, S, N, P, T, K, A> & CrewOptions<A, K>,
-): OperatorFunction<Scheduled<T, Takes<U, S, N, A>, K>, NoInfer<P>> {
+export function solveWith<T, R, P = R>(
+  worker: WorkerSource<T, R> | Pool<T, R>,
+  options?: SolveOptions<T, R, P> & PoolOptions,
+): OperatorFunction<T, NoInfer<P>> {
   const given = (options === undefined ? {} : options) as SolveOptions<unknown, unknown, P>;
-  if (solver instanceof Pool) {
-    const checked = checkSolveOptions(given as never);
-    return (source$: Observable<unknown>) => solver.streams.observable<P>(source$, checked);
+  const { target, adapters } = unwrapWorker(worker);
+  if (target instanceof Pool) {
+    const checked = { ...checkSolveOptions(given as never), solver: target.solverName, payload: adapters.payload };
+    return (source$: Observable<unknown>) => target.streams.observable<P>(source$, checked);
   }
   return (scheduler) => {
     const createPool = workerPoolFactory<P>(
       // A spread alone would lose the options that are inherited, such as the methods of a class.
-      Object.setPrototypeOf({ ...given, scheduler, worker: solver }, asGiven(given)),
+      Object.setPrototypeOf({ ...given, scheduler, worker }, asGiven(given)),
     );
     const latestSubscribers = new WeakMap<object, Subscriber<P>>();
     return new PausableObservable<P>((subscriber) => {
       const pool$ = createPool();
       // `retry` and `repeat` subscribe to the same Observable again, which is not a pool per value.
       const sink = sinkOf(subscriber);
-      if (DEVELOPMENT && !latestSubscribers.get(sink)?.closed) warnOfPoolPerValue(solver, subscriber, pool$);
+      if (DEVELOPMENT && !latestSubscribers.get(sink)?.closed) warnOfPoolPerValue(target, subscriber, pool$);
       latestSubscribers.set(sink, subscriber);
       return pool$.subscribe(subscriber);
     });

@@ -1,17 +1,5 @@
 import { defaultSize, workerProtocols } from '#platform';
-import type {
-  Beside,
-  Choice,
-  Given,
-  Named,
-  ResultFor,
-  Scheduled,
-  Takes,
-  TaskFor,
-  Usable,
-} from '../../base/types/named-solvers.js';
-import type { PoolOptions, SolveOptions, WorkerPoolOptions } from '../../base/types/pool-options.js';
-import type { WorkerSource } from '../../base/types/worker-source.js';
+import type { WorkerPoolOptions } from '../../base/types/pool-options.js';
 import { openLinks } from '../link-factory.js';
 import { checkWorkerPoolOptions } from '../options/check-options.js';
 import { SharedRun } from '../shared-run.js';
@@ -47,11 +35,6 @@ import { PoolObservable } from './pool-observable.js';
  *
  * @typeParam T - task. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
  * @typeParam R - result.
- * @typeParam S - the named solvers of the worker.
- * @typeParam N - the option `solver`.
- * @typeParam A - the option `spread`.
- * @typeParam K - the names of the options that are given.
- * @typeParam U - what the worker takes; it differs from `T` with the option `payload`.
  * @typeParam P - what is emitted: what `processResult` returns, or the result without it.
  * @param options - the scheduler, the worker, and all options of `PoolOptions` and `SolveOptions`.
  * @returns an Observable whose subscribers share one run. The first subscriber starts the crew, later ones receive the
@@ -77,25 +60,11 @@ import { PoolObservable } from './pool-observable.js';
  * {@includeCode ../../../docs/snippets/guides/first-mission.ts}
  */
 export function workerPool<
-  T,
-  R,
-  S = unknown,
-  N extends string | undefined = undefined,
-  A extends boolean | undefined = boolean,
-  K extends PropertyKey = never,
-  U = 'payload' extends K ? unknown : T,
-  P = ResultFor<R, S, N>,
->(
-  options: WorkerPoolOptions<
-    Scheduled<T, Takes<U, S, N, A>, K>,
-    ResultFor<R, S, N>,
-    P,
-    Takes<U, S, N, A>,
-    Beside<K, Usable<WorkerSource<U, R, S>, S, TaskFor<U, S, N, A>>>
-  > & { readonly spread?: A | undefined } & Choice<S, N> &
-    Given<K> &
-    Named<PoolOptions & SolveOptions<unknown, unknown>>,
-): PoolObservable<NoInfer<P>> {
+  // biome-ignore lint/suspicious/noExplicitAny: without a scheduler nothing is inferred, and `unknown` would blame the worker
+  T = any,
+  R = unknown,
+  P = R,
+>(options: WorkerPoolOptions<T, R, P>): PoolObservable<NoInfer<P>> {
   return workerPoolFactory<P>(options)();
 }
 

@@ -13,6 +13,7 @@ import type {
 } from '../../base/types/pool-options.js';
 import type { Scheduler } from '../../base/types/scheduler.js';
 import { checkAll, oneOf, or, type Rule, type Rules, refusal } from '../../platform/option-rules.js';
+import { type Adapters, unwrapWorker } from '../../workers/adapted-worker.js';
 import { type CheckedWorker, checkWorker } from '../../workers/check-worker.js';
 import { rateRule } from './key-option-rules.js';
 import { optionHint } from './option-hints.js';
@@ -124,15 +125,20 @@ export function checkWorkerPoolOptions<T, R>(
   options: WorkerPoolOptions<T, R>,
   defaults: { size: number },
   allowedProtocols: readonly string[],
-): CheckedWorkerPoolOptions<T, R> {
+): CheckedWorkerPoolOptions<T, R> & Adapters {
   const rules: Rules<Omit<CheckedWorkerPoolOptions<T, R>, 'cloneWarning'>> = {
     scheduler: schedulerRule<T>(),
-    worker: (given) => checkWorker<T, R>(given, allowedProtocols),
+    worker: (given) => checkWorker<T, R>(unwrapWorker(given).target, allowedProtocols),
     ...poolRules(defaults),
     ...solveRules<T, R>(),
   };
   const checked = checkCombination(checkAll(options, rules, hint));
-  return adaptToWorker(checked.worker, Object.assign(checked, { cloneWarning: createCloneWarning() }), options);
+  const { adapters } = unwrapWorker(options.worker);
+  return adaptToWorker(
+    checked.worker,
+    { ...Object.assign(checked, { cloneWarning: createCloneWarning() }), ...adapters },
+    options,
+  );
 }
 
 /**
@@ -140,9 +146,14 @@ export function checkWorkerPoolOptions<T, R>(
  *
  * @throws OptionError: the worker does not support an option.
  */
-export function adaptToWorker<O>(worker: CheckedWorker<never>, checked: O, given: PoolOptions = {}): O {
+export function adaptToWorker<O extends Pick<Adapters, 'spread'>>(
+  worker: CheckedWorker<never>,
+  checked: O,
+  given: PoolOptions = {},
+): O {
   if (worker.kind !== 'external') return checked;
   worker.checkOptions(given);
+  worker.checkOptions({ spreadArgs: checked.spread });
   return { ...checked, size: { min: 1, max: 1 }, concurrencyPerWorker: 1, maxConcurrency: given.concurrencyPerWorker };
 }
 
@@ -158,7 +169,7 @@ export const schedulerRule =
   };
 
 /**
- * Returns why a worker cannot solve tasks with this option `solver`, or undefined if it can.
+ * Returns why a worker cannot solve tasks with this solver name, or undefined if it can.
  *
  * @param names - the names of its solvers; empty if it has only one, without a name. `''` stands for such a one among others
  */
@@ -166,7 +177,12 @@ export function solverNameError(solver: string | undefined, names: readonly stri
   if (names.includes(solver ?? '') || (solver === undefined && names.length === 0)) return undefined;
   if (names.length === 0) return refusal('solver', solver, 'left out, because the worker does not call exposeSolvers');
   const all = names.filter(Boolean).join(', ');
-  if (solver === undefined) return new OptionError('solver', solver, `solver is missing: give one of ${all}`);
+  if (solver === undefined)
+    return new OptionError(
+      'solver',
+      solver,
+      `solver is missing: give one of ${all} to pool.solver(), namedSolver() or --solver`,
+    );
   const near = closestName(solver, names);
   const suggestion = near === undefined ? '' : `; did you mean "${near}"?`;
   return new OptionError('solver', solver, `solver must be one of ${all}: got ${describeValue(solver)}${suggestion}`);

@@ -13,6 +13,7 @@ const groups = (): Record<string, object> => ({
 const WORKER_ADVICE =
   'the worker is an argument of createPool and solveWith, and the option worker of workerPool: a URL';
 const FACTORY_ADVICE = 'give a function that makes the worker with it: () => new Worker(url, { … })';
+const SOLVER_ADVICE = 'select a named solver with pool.solver(name) or namedSolver(worker, name)';
 const RECYCLE_HINT = 'recycle, { maxTasks, maxAge, maxHeapMb, maxRssMb }';
 const SIZE_HINT = 'size, a number or { min, max }';
 
@@ -69,7 +70,6 @@ addAliases(
   'resourceLimits, env and execArgv, each by itself',
   'workeropts workerthreadopts workeroptions forkopts forkargs',
 );
-addAliases('solver, a name of exposeSolvers', 'method methodname taskname handler');
 addAliases('scheduler', 'tasks source input');
 addAliases('deadLetters', 'onerror errorhandler');
 
@@ -88,6 +88,7 @@ for (const name of ['batchtimeout', 'maxbatchsize'])
 for (const name of ['overflow', 'ondropped', 'strategy', 'buffersize'])
   ADVICE.set(name, 'use pullFrom(source$, { overflow, onDropped }) as the source');
 ADVICE.set('id', 'it is an option of fileJournal; to skip repeated tasks, use distinct from RxJS');
+for (const name of ['solver', 'method', 'methodname', 'taskname', 'handler']) ADVICE.set(name, SOLVER_ADVICE);
 ADVICE.set('scheduler', 'the scheduler is an argument of solve, outcomes and iterate, and an option of workerPool');
 
 /** One option of each group above. Hints are given only to functions that have one of them. */
@@ -101,8 +102,8 @@ const functionsWith = (name: string): string =>
 /** Knows the options that belong to another function, and the names that other pools and queues use. */
 export const optionHint: Hint = (name, allowed, near) => {
   if (!GROUP_MARKERS.some((each) => allowed.includes(each))) return undefined;
-  // In piscina and tinypool, `name` chooses the function.
-  if (name === 'name' && allowed.includes('solver')) return 'did you mean "solver", a name of exposeSolvers?';
+  // In piscina and tinypool, the `name` of a task chooses the function.
+  if (name === 'name' && !allowed.includes('size')) return SOLVER_ADVICE;
   const functions = functionsWith(name);
   if (functions) return `it is an option of ${functions}`;
   const key = name.toLowerCase();

@@ -7,7 +7,6 @@ import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import {
   byteCount,
   type Checked,
-  flag,
   isRecord,
   isWhole,
   megabytes,
@@ -48,6 +47,8 @@ export type CheckedPoolOptions = Checked<
     /** Only for pools that take `run()` calls. Undefined: no limit. */
     readonly maxQueue?: number | undefined;
     readonly taskDefaults?: TaskDefaults;
+    /** Set by `spreadArgs`. */
+    readonly spread?: boolean | undefined;
     /** Only with an `ExternalWorker`: the most that it may raise its concurrency to. Undefined: no limit. */
     readonly maxConcurrency?: number | undefined;
     /** Present only in development. */
@@ -108,7 +109,6 @@ export const poolRules = (defaults: { size: number }): Rules<Omit<CheckedPoolOpt
     NEVER,
   ),
   ...nodeRules,
-  spread: or(flag),
   workerData: (given) => given,
   serializer: serializerRule,
 });

@@ -20,7 +20,6 @@ import {
   type Rule,
   type Rules,
   refusal,
-  text,
   whole,
 } from '../../platform/option-rules.js';
 import { checkKeyOptions, keyOptionRules } from './key-option-rules.js';
@@ -100,7 +99,6 @@ export function checkCombination<O extends Pick<CheckedSolveOptions<unknown, unk
 
 /** The rules for the options of one stream of tasks. */
 export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
-  solver: or(text),
   deadLetters: or(observer<DeadLetter<T>>),
   processResult: or(callable()),
   resultCapacity: or(whole(1), 1024),
@@ -122,7 +120,6 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   onProgress: or(callable()),
   onInterrupted: or(callable()),
   onOutcome: or(callable()),
-  payload: or(callable()),
 });
 
 /** The checked options of one task. */
@@ -134,7 +131,6 @@ const value = /* @__PURE__ */ need('a value, as only streams take a function', (
 
 /** The rules for the options of one task. */
 export const taskRules = (): Rules<CheckedTaskOptions> => ({
-  solver: or(text),
   signal: or(abortSignal),
   timeout: or(millisecondsOrInfinity),
   retry: or(retryRule()),

@@ -10,6 +10,7 @@ import type { StreamId, Task } from '../../base/types/task.js';
 import type { DispatchGate } from '../../dispatch/dispatch-state.js';
 import type { Dispatcher } from '../../dispatch/dispatcher.js';
 import type { ResultConsumer, ResultSink, SinkEvents } from '../../results/result-sink.js';
+import type { Adapters } from '../../workers/adapted-worker.js';
 import type { CheckedWorker } from '../../workers/check-worker.js';
 import type { CheckedSolveOptions } from '../options/check-options.js';
 
@@ -37,7 +38,7 @@ export interface MiddlewareSession {
 /** Creates the pool's own sink, which orders, processes and buffers the results for `target`. */
 export type MakeSink = (target: ResultConsumer, options: StreamOptions, events: SinkEvents) => ResultSink;
 
-export type StreamOptions = CheckedSolveOptions<unknown, unknown>;
+export type StreamOptions = CheckedSolveOptions<unknown, unknown> & Pick<Adapters, 'solver' | 'payload'>;
 
 /** A scheduler with its validated options. */
 export interface StreamInfo {

@@ -25,7 +25,7 @@ import { isAnyObservable, openPushed, toObservable } from './from-observable.js'
  * subject to `PullFromOptions.overflow`. Demand is kept while `demand$` has no subscriber. A new subscriber also gets the
  * demand that the previous one did not answer, so a `retry` starts with everything that is still missing.
  *
- * With `onOutcome` or `payload` and no `queueCapacity`, a page holds about half a second of work, and the next one is
+ * With `onOutcome` or `withPayload` and no `queueCapacity`, a page holds about half a second of work, and the next one is
  * requested only when it has arrived. So answer each request, and do not wait for demand to add up to a fixed size.
  *
  * **Cancellation** When the run stops, the Observable is unsubscribed once, then `demand$` completes. A drain completes

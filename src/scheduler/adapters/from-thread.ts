@@ -12,10 +12,9 @@ import { decodeWith, type Serializer } from '../../base/serialization/serializer
 import type { MemberState } from '../../base/types/quorum.js';
 import type { OpenSource, Source, SourceSink, SourceStartOptions, Stage } from '../../base/types/source.js';
 import type {
-  DataArgument,
   SchedulerModule,
+  SchedulerSource,
   TaskFactory,
-  ThreadInput,
   ThreadScheduler,
 } from '../../base/types/thread-scheduler.js';
 import { fairClock, rxjsClock } from '../../platform/clocks.js';
@@ -76,8 +75,8 @@ export type StartScheduler = (
  * {@includeCode ../../../docs/snippets/guides/notes.ts}
  */
 export function fromThread<T, D = unknown>(
-  worker: ThreadInput<T, D> | SchedulerModule<T, D>,
-  ...data: DataArgument<NoInfer<D>>
+  worker: SchedulerSource<T, D> | SchedulerModule<T, D>,
+  ...data: undefined extends D ? [data?: NoInfer<D>] : [data: NoInfer<D>]
 ): ThreadScheduler<T> {
   checkThread(worker, workerProtocols);
   const scheduler = { fromThread: worker, data: cloneOption('fromThread.data', data[0], {}) };

@@ -6,7 +6,7 @@ import { exposeModule } from './expose-solver.js';
 
 /**
  * Makes this file a worker with several solvers, like the named exports of piscina or the methods of workerpool. A pool
- * chooses one with `pool.call.NAME(task)`, or with the option `solver`. Otherwise it works like `exposeSolver`.
+ * chooses one with `Pool.solver` or `namedSolver`. Otherwise it works like `exposeSolver`.
  *
  * ```marbles
  * Two solvers take turns in one worker

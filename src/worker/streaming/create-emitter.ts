@@ -55,7 +55,7 @@ function assertCanStream(task: RunningTask, source: Source, kind: SourceKind): v
   }
   if (task.frame.credit === 0) {
     throw new TypeError(
-      `the solver returned ${describe(source)}, which gives several results, but this task can have only one: return an array instead. Several results are not supported with remote(), with a journal plus payload or onOutcome, or with onOutcome but no processResult. In place of run() on a local pool, use solveWith()`,
+      `the solver returned ${describe(source)}, which gives several results, but this task can have only one: return an array instead. Several results are not supported with remote(), with a journal plus withPayload or onOutcome, or with onOutcome but no processResult. In place of run() on a local pool, use solveWith()`,
     );
   }
 }

@@ -1,5 +1,5 @@
 import type { CreatePoolOptions, Pool, PoolObservable, PoolOptions, Scheduler, SolveOptions } from 'rearguard';
-import { createPool, workerPool } from 'rearguard';
+import { createPool, namedSolver, workerPool } from 'rearguard';
 import { afterEach, describe } from 'vitest';
 import { entries, note, numbersOf, once, openLedger } from '../../fixtures/contract-ledger.mjs';
 import { expectNothingLeftBehind } from '../footprint.js';
@@ -38,8 +38,15 @@ function crewOf(options: Partial<CrewOptions> = {}) {
   const { worker, ...crew } = { worker: fixture('contract.worker.mjs'), size: 1, workerData: ledger, ...options };
   const all = (event: Event): number[] => numbersOf(ledger, event);
   return {
-    mission: (scheduler: Scheduler<Job>, options?: MissionOptions) =>
-      audited(workerPool<Job, unknown>({ ...crew, ...options, worker, scheduler })),
+    mission: (scheduler: Scheduler<Job>, options?: MissionOptions, solver?: string) =>
+      audited(
+        workerPool<Job, unknown>({
+          ...crew,
+          ...options,
+          worker: solver ? namedSolver(worker, solver) : worker,
+          scheduler,
+        }),
+      ),
     open: (options?: CallsOptions) => audited(createPool<Job, unknown>(worker, { ...crew, ...options })),
     openGate: (gate: number): void => note(ledger, 'open', gate),
     /** The tasks that this has happened to, in order. */

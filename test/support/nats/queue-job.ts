@@ -8,5 +8,5 @@ export async function echoThroughQueue(options: NatsQueueOptions<number>, tasks:
   await using queue = createNatsQueue(options);
   await queue.addAll(tasks);
   const worker = inlineWorker((n: number) => n);
-  return await all(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1 }));
+  return await all(workerPool({ ...queue.consume(worker, { untilEmpty: true }), size: 1 }));
 }

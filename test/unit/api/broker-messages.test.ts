@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { createPool, type Outcome, pullFrom, solveWith, workerPool } from 'rearguard';
+import { createPool, type Outcome, pullFrom, solveWith, withPayload, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
@@ -39,11 +39,13 @@ describe('payload', () => {
     const run = collect(
       workerPool({
         scheduler: messages,
-        worker: inlineWorker((n: number) => 2 * n),
+        worker: withPayload(
+          inlineWorker((n: number) => 2 * n),
+          ({ data }: (typeof messages)[number]) => JSON.parse(data) as number,
+        ),
         batch: 3,
         ordered: true,
         retry: 2,
-        payload: ({ data }) => JSON.parse(data) as number,
         key: (message) => seen.add(message) && message,
         processResult: (result, message) => seen.add(message) && result,
         deadLetters: { next: ({ task }) => seen.add(task) },
@@ -64,13 +66,15 @@ describe('payload', () => {
   it('is what counts against the limits of bytes', async () => {
     const connection = { buffer: new Uint8Array(2 ** 20) };
     const scheduler = from(upTo(500).map((data) => ({ data, connection })));
-    const run = collect(workerPool({ scheduler, worker: echo, queueCapacity: 1, payload: ({ data }) => data }));
+    const run = collect(
+      workerPool({ scheduler, worker: withPayload(echo, ({ data }: { data: number }) => data), queueCapacity: 1 }),
+    );
     await settle();
     expect([run.values.length, run.ending]).toEqual([500, 'complete']);
   });
 
   it('fails its task if it is async, and leaves no rejection behind', async () => {
-    const run = collect(workerPool({ scheduler: [1], worker: echo, payload: () => Promise.reject(NO) as never }));
+    const run = collect(workerPool({ scheduler: [1], worker: withPayload(echo, () => Promise.reject(NO) as never) }));
     await settle();
     expect(String(run.ending)).toContain('payload must be a function that returns no promise');
   });
@@ -80,7 +84,7 @@ describe('payload', () => {
     let left = 100;
     const onOutcome = () => (--left > 0 ? messages$.next('?') : messages$.complete());
     const run = collect(
-      workerPool({ scheduler: messages$, worker: echo, payload: (text) => JSON.parse(text), onOutcome }),
+      workerPool({ scheduler: messages$, worker: withPayload(echo, (text: string) => JSON.parse(text)), onOutcome }),
     );
     await settle();
     messages$.next('?');
@@ -92,7 +96,13 @@ describe('payload', () => {
   it('refuses child tasks, and gives their parent back', async () => {
     const onOutcome = vi.fn();
     const worker = inlineWorker((n: number, { enqueue }: TaskContext<number>) => void enqueue(n + 1));
-    const run = collect(workerPool({ scheduler: [messageOf(1)], worker, payload: ({ data }) => data, onOutcome }));
+    const run = collect(
+      workerPool({
+        scheduler: [messageOf(1)],
+        worker: withPayload(worker, ({ data }: { data: number }) => data),
+        onOutcome,
+      }),
+    );
     await settle();
     expect(run.ending).toMatchObject({ option: 'payload', message: expect.stringContaining('child tasks') });
     expect(onOutcome.mock.calls).toMatchObject([[{ status: 'cancelled', reason: run.ending }]]);
@@ -165,11 +175,13 @@ describe('onOutcome', () => {
           const pool$ = workerPool({
             ...options,
             scheduler: { iterator: source, pushed: from(source), pullFrom: pullFrom(source) }[way],
-            worker: inlineWorker<(typeof specs)[number], number>(solve),
+            worker: withPayload(
+              inlineWorker<(typeof specs)[number], number>(solve),
+              ({ data }: { data: (typeof specs)[number] }) => data,
+            ),
             size: 2,
             queueCapacity: 4,
             signal: aborter.signal,
-            payload: ({ data }) => data,
             key: ({ n }) => trips('key', n) ?? n,
             ...(saves && {
               processResult(n: number) {
@@ -353,10 +365,11 @@ describe('a journal', () => {
   const id = String;
   const journalIn = (path: string, duplicateIds?: 'skip') => fileJournal(join(path, 'journal'), { id, duplicateIds });
 
-  it.each(['payload', 'onOutcome'])('needs an id beside %s', (option) => {
-    const options = { scheduler: [1], [option]: String };
+  it.each(['withPayload', 'onOutcome'])('needs an id beside %s', (option) => {
+    const options =
+      option === 'onOutcome' ? { worker: echo, onOutcome: String } : { worker: withPayload(echo, Number) };
     const scheduler = (from: number) => [from];
-    expect(() => workerPool({ ...options, scheduler, worker: echo, journal: fileJournal('unused') })).toThrow(
+    expect(() => workerPool({ ...options, scheduler, journal: fileJournal('unused') })).toThrow(
       new RegExp(`^a journal beside ${option} .* give the option id`),
     );
   });

@@ -1,4 +1,4 @@
-import { createPool, mapAsync, type Pool, pullFrom, solveWith } from 'rearguard';
+import { createPool, mapAsync, type Pool, pullFrom, solveWith, withPayload } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { Observable } from 'rxjs';
 import { describe, expect, test } from 'vitest';
@@ -60,7 +60,13 @@ describe('queueBytes counts a task', () => {
     ['onOutcome', (pool, tasks, onOutcome) => solveOn(pool, tasks, { onOutcome })],
     [
       'onOutcome, with payload',
-      (pool, tasks, onOutcome) => pullFrom(tasks).pipe(solveWith(pool, { onOutcome, payload: (task) => task })),
+      (pool, tasks, onOutcome) =>
+        pullFrom(tasks).pipe(
+          solveWith(
+            withPayload(pool, (task) => task),
+            { onOutcome },
+          ),
+        ),
     ],
     ['deadLetters', (pool, tasks, deadLetters) => solveOn(pool, tasks, { deadLetters }), { fails: true }],
     [

@@ -1,4 +1,14 @@
-import { createPool, pullFrom, sharedPool, solveWith, workerPool } from 'rearguard';
+import {
+  createPool,
+  namedSolver,
+  type Pool,
+  pullFrom,
+  sharedPool,
+  solveWith,
+  spreadArgs,
+  withPayload,
+  workerPool,
+} from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { exposeSolvers } from 'rearguard/worker';
@@ -23,39 +33,38 @@ function open(options = {}) {
 
 test('calls, streams and child tasks reach the solver that they name', async () => {
   const pool = open();
-  const { double } = await Promise.resolve(pool.call);
-  expect(await Promise.all([double(2), pool.run('[1]', { solver: 'parse' })])).toEqual([4, [1]]);
-  expect(await all(pullFrom([2]).pipe(solveWith(pool, { solver: 'countDown' })))).toEqual([2, 2, 1, 1]);
-  expect(await all(of(3).pipe(solveWith(pool, { solver: 'double' })))).toEqual([6]);
-  expect(await all(workerPool({ scheduler: [4], worker: exposeSolvers(solvers), solver: 'double' }))).toEqual([8]);
+  expect(await Promise.all([pool.solver('double').run(2), pool.solver('parse').run('[1]')])).toEqual([4, [1]]);
+  expect(await all(pullFrom([2]).pipe(solveWith(pool.solver('countDown'))))).toEqual([2, 2, 1, 1]);
+  expect(await all(of(3).pipe(solveWith(pool.solver('double'))))).toEqual([6]);
+  expect(await all(workerPool({ scheduler: [4], worker: namedSolver(exposeSolvers(solvers), 'double') }))).toEqual([8]);
 });
 
 test.each([
   ['doubled', 'solver must be one of double, parse, countDown: got "doubled"; did you mean "double"?'],
   ['toString', 'solver must be one of double, parse, countDown: got "toString"'],
-  [undefined, 'solver is missing: give one of double, parse, countDown'],
+  [undefined, 'solver is missing: give one of double, parse, countDown to pool.solver(), namedSolver() or --solver'],
 ])('the name %s is refused before and after a worker has started, and other tasks go on', async (name, message) => {
   const pool = open();
-  const options = { solver: name as 'double' };
+  const selected = (name ? pool.solver(name as 'double') : pool) as Pool<unknown, unknown>;
   for (let round = 0; round < 2; round++) {
     const refused = { reason: { name: 'OptionError', option: 'solver', message } };
     const ends = await Promise.allSettled([
-      pool.run(1, options),
-      lastValueFrom(pullFrom([1]).pipe(solveWith(pool, { ...options, ordered: true }), toArray())),
-      pool.call.double(1),
+      selected.run(1),
+      lastValueFrom(pullFrom([1]).pipe(solveWith(selected), toArray())),
+      pool.solver('double').run(1),
     ]);
     expect(ends).toMatchObject([refused, refused, { value: 2 }]);
   }
 });
 
-test('a name is refused if the only solver has none, and in the options of pool.call', async () => {
+test('a name is refused if the only solver has none, and in the options of run', async () => {
   const solve = vi.fn();
-  await expect(all(workerPool({ scheduler: [1], worker: inlineWorker(solve), solver: 'a' }))).rejects.toThrow(
+  await expect(all(workerPool({ scheduler: [1], worker: namedSolver(inlineWorker(solve), 'a') }))).rejects.toThrow(
     'solver must be left out',
   );
   expect(solve).not.toHaveBeenCalled();
-  await expect(open().call.double(1, { solver: 'parse' } as never)).rejects.toThrow('left out in call.double()');
-  await expect(open().run<'double'>(1, { name: 'double' } as never)).rejects.toThrow('did you mean "solver"');
+  const double = open().solver('double');
+  await expect(double.run(1, { name: 'parse' } as never)).rejects.toThrow('pool.solver(name)');
 });
 
 test.each([{}, null, solvers.double, { a: 1 }, { '': solvers.double }])('exposeSolvers refuses %j', (given) => {
@@ -66,11 +75,11 @@ test('the status counts and measures each solver apart', async () => {
   const pool = open();
   const measuring = pool.status$.subscribe();
   await Promise.allSettled([
-    pool.call.double(1),
-    lastValueFrom(pullFrom([1, 2]).pipe(solveWith(pool, { ordered: true, solver: 'double' }), toArray())),
-    pool.call.parse('{', { retry: 1 }),
+    pool.solver('double').run(1),
+    lastValueFrom(pullFrom([1, 2]).pipe(solveWith(pool.solver('double'), { ordered: true }), toArray())),
+    pool.solver('parse').run('{', { retry: 1 }),
   ]);
-  await lastValueFrom(pullFrom([]).pipe(solveWith(pool, { ordered: true, solver: 'countDown' }), toArray()));
+  await lastValueFrom(pullFrom([]).pipe(solveWith(pool.solver('countDown'), { ordered: true }), toArray()));
   measuring.unsubscribe();
   expect(latest(pool.status$)).toMatchObject({
     total: 4,
@@ -85,7 +94,7 @@ test('the status counts and measures each solver apart', async () => {
 test('a call does not wait behind the calls of another solver', async () => {
   const pool = open({ batch: 1 });
   const order: unknown[] = [];
-  const calls = [...Array.from({ length: 20 }, () => pool.call.double(1)), pool.call.parse('0')];
+  const calls = [...Array.from({ length: 20 }, () => pool.solver('double').run(1)), pool.solver('parse').run('0')];
   await Promise.all(calls.map(async (call) => order.push(await call)));
   expect(order.indexOf(0)).toBeLessThan(10);
 });
@@ -93,7 +102,11 @@ test('a call does not wait behind the calls of another solver', async () => {
 test('maxQueue counts the calls of all solvers, and a signal cancels only its own', async () => {
   const pool = open({ maxQueue: 1 });
   const controller = new AbortController();
-  const calls = [pool.call.double(1), pool.call.parse('0', { signal: controller.signal }), pool.call.countDown(1)];
+  const calls = [
+    pool.solver('double').run(1),
+    pool.solver('parse').run('0', { signal: controller.signal }),
+    pool.solver('countDown').run(1),
+  ];
   controller.abort();
   expect(await Promise.allSettled(calls)).toMatchObject([
     { value: 2 },
@@ -107,4 +120,40 @@ test('a shared pool is replaced when one of its solvers has changed', async () =
   const [first, same, other] = [shared(solvers.double), shared(solvers.double), shared((n) => n)];
   await Promise.all([first.close(), other.close()]);
   expect([same === first, other === first]).toEqual([true, false]);
+});
+
+test('a view shares the lifetime of its pool, and leaves its solver unchanged', async () => {
+  const pool = createPool(namedSolver(inlineWorker(solvers), 'double'), { size: 1 });
+  const parse = pool.solver('parse');
+  expect(await Promise.all([parse.run('3'), pool.run(3)])).toEqual([3, 6]);
+  await parse.close();
+  await expect(pool.run(1)).rejects.toMatchObject({ name: 'PoolClosedError' });
+});
+
+test('a shared pool is replaced when another solver is selected', async () => {
+  const shared = (name: 'double' | 'countDown') =>
+    sharedPool('selected', () => createPool(namedSolver(inlineWorker(solvers), name)));
+  const [first, same, other] = [shared('double'), shared('double'), shared('countDown')];
+  await Promise.all([first.close(), other.close()]);
+  expect([same === first, other === first]).toEqual([true, false]);
+});
+
+test('nested payloads apply from the outside in, and keep the selected solver', async () => {
+  for (const double of [open().solver('double'), namedSolver(inlineWorker(solvers), 'double')]) {
+    const ofText = withPayload(double, (text: string) => text.length);
+    const ofMessage = withPayload(ofText, ({ body }: { body: string }) => body);
+    expect(await all(of({ body: 'abc' }).pipe(solveWith(ofMessage)))).toEqual([6]);
+  }
+});
+
+test.each<[string, (pool: never) => unknown]>([
+  ['solver must be a string: got undefined', (pool: Pool<0, 0>) => pool.solver(undefined as never)],
+  ['solver must be a string: got 1', () => namedSolver(inlineWorker(solvers), 1 as never)],
+  ['not a pool: use pool.solver(name)', (pool) => namedSolver(pool, 'double')],
+  ['not a pool: use createPool(spreadArgs(worker))', (pool) => spreadArgs(pool)],
+  ['not a pool: use solveWith(pool)', (pool) => workerPool({ scheduler: [], worker: withPayload(pool, String) })],
+  ['payload must be a function', (pool) => withPayload(pool, 'data' as never)],
+  ['create the pool first', () => createPool(withPayload(inlineWorker(solvers.double), Number))],
+])('a misused adapter throws "%s"', (message, misuse) => {
+  expect(() => misuse(open() as never)).toThrow(message);
 });

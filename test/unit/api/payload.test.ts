@@ -1,5 +1,5 @@
 import { Builder, ByteBuffer } from 'flatbuffers';
-import { createPool, pullFrom, solveWith } from 'rearguard';
+import { createPool, pullFrom, solveWith, withPayload } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { expect, test } from 'vitest';
@@ -33,9 +33,9 @@ test.each<[string, (id: number) => unknown, (payload: never) => unknown]>([
     { size: 2, batch: 16 },
   );
   expect(
-    await lastValueFrom(pullFrom(ids).pipe(solveWith(pool, { ordered: true, payload }), toArray())).finally(() =>
-      pool.close(),
-    ),
+    await lastValueFrom(
+      pullFrom(ids).pipe(solveWith(withPayload(pool, payload), { ordered: true }), toArray()),
+    ).finally(() => pool.close()),
   ).toEqual(ids);
 });
 
@@ -60,7 +60,9 @@ test.each([true, false])(
           return Object.assign(row, { id });
         };
         expect(
-          await lastValueFrom(pullFrom(ids).pipe(solveWith(pool, { ordered: true, payload, retry: 1 }), toArray())),
+          await lastValueFrom(
+            pullFrom(ids).pipe(solveWith(withPayload(pool, payload), { ordered: true, retry: 1 }), toArray()),
+          ),
         ).toEqual(ids);
         expect(encoded.sort()).toEqual(started.sort());
         await pool.close();
@@ -83,7 +85,11 @@ test('a payload that throws or cannot be cloned fails alone, and none in its bat
   );
   const results = await lastValueFrom(
     pullFrom(ids).pipe(
-      solveWith(pool, { ordered: true, payload, retry: 2, deadLetters: ({ index }) => failed.push(index) }),
+      solveWith(withPayload(pool, payload), {
+        ordered: true,
+        retry: 2,
+        deadLetters: ({ index }) => failed.push(index),
+      }),
       toArray(),
     ),
   );

@@ -1,4 +1,12 @@
-import { type CreatePoolOptions, createPool, fromDemand, pullFrom, type SolveOptions, solveWith } from 'rearguard';
+import {
+  type CreatePoolOptions,
+  createPool,
+  fromDemand,
+  pullFrom,
+  type SolveOptions,
+  solveWith,
+  withPayload,
+} from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { concatAll, concatMap, take, takeWhile } from 'rxjs';
 import { describe, expect, test } from 'vitest';
@@ -47,7 +55,10 @@ function consume(source: string, consumer: Consumer) {
       hook === 'onOutcome'
         ? solveOn(pool, messages, { ...options, onOutcome: ({ task }) => acknowledge(task) })
         : pullFrom(messages).pipe(
-            solveWith(pool, { payload: (task: Message) => task, processResult: (_, task) => acknowledge(task) }),
+            solveWith(
+              withPayload(pool, (task: Message) => task),
+              { processResult: (_, task) => acknowledge(task) },
+            ),
           ),
     );
     await pool.close();

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { MsgHdrs } from '@nats-io/transport-node';
-import { createPool, mapAsync, OptionError, pullFrom, solveWith, workerPool } from 'rearguard';
+import { createPool, mapAsync, OptionError, pullFrom, solveWith, withPayload, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { createNatsQueue, type NatsQueueOptions } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
@@ -92,7 +92,7 @@ function watch<V>(results$: Observable<V>) {
 
 it('holds one long task for each slot, and keeps it beyond ackWait', async () => {
   const { queue, counts } = await queueOf(numbers(6), { ackWait: 500 });
-  const runs = [2, 3].map((size) => watch(workerPool({ ...queue.consume(), worker: sleeper(4_000), size })));
+  const runs = [2, 3].map((size) => watch(workerPool({ ...queue.consume(sleeper(4_000)), size })));
   await pass(3_000);
   expect(await counts()).toEqual({ ...EMPTY, waiting: 1, active: 5 });
   await pass(6_000);
@@ -103,7 +103,7 @@ it('holds one long task for each slot, and keeps it beyond ackWait', async () =>
 it('fetches more at a time as tasks are done faster, but no more than the pool has room for', async () => {
   const { queue } = await queueOf(numbers(1_000));
   const worker = inlineWorker((n: number) => n);
-  const run = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1, queueCapacity: 99 }));
+  const run = watch(workerPool({ ...queue.consume(worker, { untilEmpty: true }), size: 1, queueCapacity: 99 }));
   await pass(3_000);
   expect(run).toEqual({ values: numbers(1_000), end: 'complete' });
   expect(server.fetches[0]).toBe(1);
@@ -114,7 +114,7 @@ it('fetches more at a time as tasks are done faster, but no more than the pool h
 it('leaves no worker idle for a task that waits for its retry', async () => {
   const { queue } = await queueOf([0, 1]);
   const worker = inlineWorker((n: number) => n || Promise.reject(new Error('later')));
-  const run = watch(workerPool({ ...queue.consume(), worker, size: 1, retry: { count: 1, delay: 60_000 } }));
+  const run = watch(workerPool({ ...queue.consume(worker), size: 1, retry: { count: 1, delay: 60_000 } }));
   await pass(1_000);
   expect(run.values).toEqual([1]);
 });
@@ -123,10 +123,10 @@ it('acknowledges a task only after its result was taken', async () => {
   const { queue, counts } = await queueOf([7]);
   const pool = createPool(sleeper(1), { size: 1 });
   ends.push(() => pool.close());
-  const { scheduler, ...hooks } = queue.consume();
+  const { scheduler, worker, onOutcome } = queue.consume(pool);
   watch(
     pullFrom(scheduler).pipe(
-      solveWith(pool, { ...hooks, processResult: () => new Promise((saved) => setTimeout(saved, 2_000)) }),
+      solveWith(worker, { onOutcome, processResult: () => new Promise((saved) => setTimeout(saved, 2_000)) }),
     ),
   );
   await pass(1_500);
@@ -148,11 +148,14 @@ it.for([
   const { queue } = await queueOf(numbers(60), { ackWait: 500 });
   const pool = createPool(sleeper(1), { size: 2 });
   ends.push(() => pool.close());
-  const { scheduler, ...options } = { ...queue.consume({ untilEmpty: true }), ordered };
+  const { scheduler, worker, ...options } = {
+    ...queue.consume(loop === 'iterate' ? pool : sleeper(1), { untilEmpty: true }),
+    ordered,
+  };
   const results =
     loop === 'iterate'
-      ? pullFrom(pullFrom(scheduler).pipe(solveWith(pool, options)))
-      : workerPool({ ...options, scheduler, worker: sleeper(1), size: 2 });
+      ? pullFrom(pullFrom(scheduler).pipe(solveWith(worker, options)))
+      : workerPool({ ...options, scheduler, worker, size: 2 });
   const saved: number[] = [];
   const save = async () => {
     for await (const n of results) {
@@ -163,19 +166,25 @@ it.for([
   };
   await after(18_000, save());
   expect(inQueue()).toEqual(numbers(60).filter((n) => !saved.includes(n)));
-  const rest = watch(workerPool({ ...queue.consume(), worker: sleeper(1), size: 2, payload: (m) => m.deliveries }));
+  const rest = watch(
+    workerPool({
+      ...queue.consume(sleeper(1)),
+      size: 2,
+      worker: withPayload(sleeper(1), (m: { deliveries: number }) => m.deliveries),
+    }),
+  );
   await pass(400);
   expect([rest.values.length, Math.max(...rest.values), warnings]).toEqual([55, 2, []]);
 });
 
 it.for(['take', 'mapAsync', 'terminate', 'close'])('gives back the results that are dropped: %s', async (how) => {
   const { queue } = await queueOf(numbers(60), { ackWait: 3_600_000 });
-  const pool$ = workerPool({ ...queue.consume(), worker: sleeper(1), size: 2 });
+  const pool$ = workerPool({ ...queue.consume(sleeper(1)), size: 2 });
   const saved$ = how === 'take' ? pool$ : pool$.pipe(mapAsync((n) => wait(1_000).then(() => n), { concurrency: 1 }));
   const first = watch(saved$.pipe(take(how === 'take' || how === 'mapAsync' ? 5 : 60)));
   await pass(5_500);
   await after(2_000, how === 'close' ? queue.close() : pool$.terminate());
-  const rest = watch(workerPool({ ...(await queueOf([])).queue.consume(), worker: sleeper(1), size: 2 }));
+  const rest = watch(workerPool({ ...(await queueOf([])).queue.consume(sleeper(1)), size: 2 }));
   await pass(1_000);
   expect(new Set([...first.values, ...rest.values])).toEqual(new Set(numbers(60)));
   expect(first.values.length + rest.values.length).toBeLessThanOrEqual(61);
@@ -187,7 +196,7 @@ it('acknowledges a task with several results after the last of them', async () =
   const worker = inlineWorker(function* (n: number) {
     yield* [n, n, n];
   });
-  const pool$ = workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1, processResult: async (n) => n });
+  const pool$ = workerPool({ ...queue.consume(worker, { untilEmpty: true }), size: 1, processResult: async (n) => n });
   const run = watch(pool$.pipe(mapAsync(() => wait(2_000), { concurrency: 1 })));
   await pass(5_500);
   expect(inQueue()).toEqual([7]);
@@ -199,7 +208,7 @@ it.for([1, 2])('ends when the queue is empty although operators keep results: %i
   const { queue } = await queueOf(numbers(9), { ackWait: 3_000 });
   const runs = numbers(count).map(() =>
     watch(
-      workerPool({ ...queue.consume({ untilEmpty: true }), worker: sleeper(50), size: 1 }).pipe(
+      workerPool({ ...queue.consume(sleeper(50), { untilEmpty: true }), size: 1 }).pipe(
         filter((n) => n < 7),
         bufferCount(100),
         mapAsync(async (batch) => batch),
@@ -215,11 +224,11 @@ it.for([1, 2])('ends when the queue is empty although operators keep results: %i
 
 it('finishes its task in a drain, and gives back what an open fetch still brings', async () => {
   const { queue } = await queueOf([0], { ackWait: 3_600_000 });
-  const pool$ = workerPool({ ...queue.consume(), worker: sleeper(500), size: 2 });
+  const pool$ = workerPool({ ...queue.consume(sleeper(500)), size: 2 });
   const first = watch(pool$);
   await pass(100);
   await after(2_000, Promise.all([pool$.drain(), queue.add(1)]));
-  const second = watch(workerPool({ ...queue.consume(), worker: sleeper(1), size: 1 }));
+  const second = watch(workerPool({ ...queue.consume(sleeper(1)), size: 1 }));
   await pass(100);
   expect([first.values, second.values]).toEqual([[0], [1]]);
 });
@@ -229,13 +238,13 @@ it.for(['terminate', 'signal', 'close'])('makes no dead letter of a task that wa
   const { queue, counts } = await queueOf([0, 1], options);
   for (const _ of numbers(4)) {
     const [own, stop] = [(await queueOf([], options)).queue, new AbortController()];
-    const pool$ = workerPool({ ...own.consume(), worker: sleeper(1_000), size: 3, signal: stop.signal });
+    const pool$ = workerPool({ ...own.consume(sleeper(1_000)), size: 3, signal: stop.signal });
     watch(pool$);
     await pass(100);
     if (how === 'signal') stop.abort(new Error('a new version'));
     await after(2_000, how === 'close' ? own.close() : pool$.terminate());
   }
-  const run = watch(workerPool({ ...queue.consume(), worker: sleeper(1), size: 2 }));
+  const run = watch(workerPool({ ...queue.consume(sleeper(1)), size: 2 }));
   await pass(1_000);
   expect([run.values, await counts()]).toEqual([[0, 1], EMPTY]);
   expect(server.streams.get('RG_q_DEAD')?.messages).toEqual([]);
@@ -249,7 +258,7 @@ it('makes a dead letter of a task that ends each stream, and of none beside it',
   };
   const runs = [];
   for (const _ of numbers(3)) {
-    runs.push(watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker: sleeper(1), size: 3, key })));
+    runs.push(watch(workerPool({ ...queue.consume(sleeper(1), { untilEmpty: true }), size: 3, key })));
     await pass(4_000);
   }
   expect(runs.at(-1)?.end).toBe('complete');
@@ -260,7 +269,7 @@ it('makes a dead letter of a task that ends each stream, and of none beside it',
 it('makes a dead letter of a task whose consumer was lost while it ran alone', async () => {
   const { queue, letters } = await queueOf([0], { maxDeliveries: 2, ackWait: 3_600_000 });
   for (const _ of numbers(3)) {
-    watch(workerPool({ ...queue.consume(), worker: sleeper(1_000), size: 1 }));
+    watch(workerPool({ ...queue.consume(sleeper(1_000)), size: 1 }));
     await pass(100);
     for (const stored of server.streams.get('RG_q_TASKS')?.messages ?? []) stored.dueAt = 0;
   }
@@ -271,7 +280,7 @@ it('keeps what fails or cannot be decoded, for a retry', async () => {
   const { queue, counts, letters } = await queueOf([1]);
   await after(10, server.js.publish('rg.q.tasks', '{'));
   const worker = inlineWorker((_: number) => Promise.reject('no'));
-  watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1 }));
+  watch(workerPool({ ...queue.consume(worker, { untilEmpty: true }), size: 1 }));
   await pass(3_000);
   const [failed, broken] = (await letters()).sort((a, b) => (b.data ?? 0) - (a.data ?? 0));
   expect([failed?.error.message, broken?.error.name]).toEqual([expect.stringContaining('no'), 'SyntaxError']);
@@ -294,7 +303,7 @@ it('says only once that the server does not answer at all', async () => {
 
 it('says within 5 s that it waits, goes on afterwards, and does not repeat a task that it still runs', async () => {
   const { queue } = await queueOf([0], { ackWait: 4_000 });
-  const run = watch(workerPool({ ...queue.consume(), worker: sleeper(12_000), size: 4 }));
+  const run = watch(workerPool({ ...queue.consume(sleeper(12_000)), size: 4 }));
   await pass(100);
   server.isDown = true;
   const added = queue.add(1);
@@ -309,7 +318,7 @@ it('says within 5 s that it waits, goes on afterwards, and does not repeat a tas
 
 it('warns if its stream was deleted, and if its onOutcome was replaced', async () => {
   const { queue } = await queueOf([]);
-  watch(workerPool({ ...queue.consume(), worker: sleeper(1), size: 1, onOutcome: () => undefined }));
+  watch(workerPool({ ...queue.consume(sleeper(1)), size: 1, onOutcome: () => undefined }));
   await pass(100);
   server.streams.delete('RG_q_TASKS');
   await after(4_000, queue.add(1));
@@ -318,7 +327,7 @@ it('warns if its stream was deleted, and if its onOutcome was replaced', async (
 
 it('ends calls and consumers when it is closed, and a call when its signal is aborted', async () => {
   const { queue } = await queueOf([]);
-  const run = watch(workerPool({ ...queue.consume(), worker: sleeper(1), size: 1 }));
+  const run = watch(workerPool({ ...queue.consume(sleeper(1)), size: 1 }));
   server.isDown = true;
   const stop = new AbortController();
   const [aborted, closed] = [queue.add(1, { signal: stop.signal }), queue.add(2)];
@@ -342,7 +351,7 @@ it('takes the serializer of the pool as its codec', async () => {
   const { queue } = await queueOf([new Money(1), new Money(2)] as never, { codec: serializer });
   const cents: unknown[] = [];
   const worker = inlineWorker((money: unknown) => void cents.push((money as Money).cents), { serializer });
-  const run = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, serializer, size: 1 }));
+  const run = watch(workerPool({ ...queue.consume(worker, { untilEmpty: true }), serializer, size: 1 }));
   await pass(2_000);
   expect([run.end, cents]).toEqual(['complete', [1, 2]]);
 });
@@ -360,7 +369,7 @@ it('refuses a subject that its stream does not store', async () => {
   server.streams.set('OWN', { config: { subjects: ['a.*', 'b.>'] }, messages: [] });
   const endOf = async (subject: string) => {
     const { queue } = await queueOf([], { stream: 'OWN', subject });
-    const run = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker: sleeper(1), size: 1 }));
+    const run = watch(workerPool({ ...queue.consume(sleeper(1), { untilEmpty: true }), size: 1 }));
     await pass(2_000);
     return run.end;
   };
@@ -380,7 +389,7 @@ it('from a shell, makes dead letters of a task without its key and of a result t
     const circle: unknown[] = [];
     return (task as { user: string }).user === 'bob' && circle.push(circle) ? circle : 1;
   });
-  const run = watch(workerPool({ ...consume({ scheduler: [], size: 1, key: (task) => task }), worker }));
+  const run = watch(workerPool(consume({ scheduler: [], worker, size: 1, key: (task) => task })));
   await pass(3_000);
   expect([run.end, failures.task.mock.calls.length]).toEqual(['complete', 1]);
 
@@ -420,7 +429,7 @@ it('gives a codec bytes of its own, which it may view from their start and chang
   };
   const { queue, letters } = await queueOf([0.1], { codec });
   const worker = inlineWorker((n: number) => Promise.reject(new Error(`${n}`)));
-  watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1 }));
+  watch(workerPool({ ...queue.consume(worker, { untilEmpty: true }), size: 1 }));
   await pass(2_000);
   const bytes = Buffer.from(codec.encode(0.1));
   expect(await letters()).toMatchObject([{ data: 0.1, error: { message: '0.1' }, bytes }]);
@@ -432,7 +441,7 @@ it('refuses a promise from its codec, and leaves no rejection unhandled', async 
   const message = 'codec must be synchronous, got a promise';
   const { queue, letters } = await queueOf([1], { codec });
   await expect(queue.add(2)).rejects.toThrow(message);
-  watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker: sleeper(1), size: 1 }));
+  watch(workerPool({ ...queue.consume(sleeper(1), { untilEmpty: true }), size: 1 }));
   await pass(2_000);
   expect(await letters()).toMatchObject([{ data: undefined, error: { message } }]);
 });
@@ -465,7 +474,7 @@ it('goes on after an outage with a consumer that allows only short fetches', asy
   const { queue } = await queueOf([0]);
   const config = { ack_policy: 'explicit', ack_wait: 1e10, max_expires: 1.5e9 };
   await after(10, server.jsm.consumers.add('RG_q_TASKS', config));
-  const run = watch(workerPool({ ...queue.consume(), worker: sleeper(1), size: 1 }));
+  const run = watch(workerPool({ ...queue.consume(sleeper(1)), size: 1 }));
   for (const isDown of [false, true, false]) {
     server.isDown = isDown;
     await pass(300);
@@ -487,7 +496,7 @@ it.for(['mapAsync', 'for await', 'batches'])(
       for (const n of batch) saved.add(n);
     };
     const consume = async () => {
-      const pool$ = workerPool({ ...queue.consume({ untilEmpty: true }), worker: sleeper(1), size: 1 });
+      const pool$ = workerPool({ ...queue.consume(sleeper(1), { untilEmpty: true }), size: 1 });
       if (how === 'for await') for await (const n of pool$) await save(n);
       else
         await lastValueFrom(
@@ -518,8 +527,7 @@ it.for(['map', 'mapAsync after a journal'])('saves all results but the one that 
     return n;
   };
   const saved$ = workerPool({
-    ...queue.consume({ untilEmpty: true }),
-    worker: sleeper(1),
+    ...queue.consume(sleeper(1), { untilEmpty: true }),
     size: 1,
     ...(journal && { journal }),
   }).pipe(
@@ -536,7 +544,7 @@ it('makes no dead letter when a loop breaks at a different task each time', asyn
   const { queue, counts } = await queueOf(numbers(8), { maxDeliveries: 2 });
   const saveOne = async () => {
     let count = 0;
-    for await (const _ of workerPool({ ...queue.consume(), worker: sleeper(1), size: 8 })) if (++count === 2) break;
+    for await (const _ of workerPool({ ...queue.consume(sleeper(1)), size: 8 })) if (++count === 2) break;
   };
   for (const _ of numbers(5)) await after(500, saveOne());
   expect(await counts()).toEqual({ ...EMPTY, active: 3 });
@@ -550,8 +558,8 @@ it.for([
   { options: { concurrencyPerWorker: 16 }, maxDead: 5 },
 ])('leaves the tasks to others while everything fails in one consumer: $options', async ({ options, maxDead }) => {
   const { queue, counts } = await queueOf(numbers(100));
-  const healthy = watch(workerPool({ ...queue.consume(), worker: sleeper(100), size: 3 }));
-  watch(workerPool({ ...queue.consume(), ...options, worker: failing(), size: 1, deadLetters: () => undefined }));
+  const healthy = watch(workerPool({ ...queue.consume(sleeper(100)), size: 3 }));
+  watch(workerPool({ ...queue.consume(failing()), ...options, size: 1, deadLetters: () => undefined }));
   await pass(5_000);
   const { dead } = await counts();
   expect(dead).toBeLessThanOrEqual(maxDead);
@@ -561,7 +569,7 @@ it.for([
 
 it('works through a run of bad tasks if it is the only consumer, with a few warnings', async () => {
   const { queue, counts } = await queueOf(numbers(40));
-  const run = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker: failing(), size: 1 }));
+  const run = watch(workerPool({ ...queue.consume(failing(), { untilEmpty: true }), size: 1 }));
   await pass(5_000);
   expect([run.end, await counts()]).toEqual(['complete', { ...EMPTY, dead: 40 }]);
   expect(warnings).toEqual(numbers(3).map(() => expect.stringContaining('is a dead letter: Error: not mounted')));
@@ -569,7 +577,7 @@ it('works through a run of bad tasks if it is the only consumer, with a few warn
 
 it('counts attempts across consumers, and does not count a task that was only returned', async () => {
   const { queue, letters } = await queueOf([0], { maxDeliveries: 2 });
-  const cancelled$ = workerPool({ ...queue.consume(), worker: sleeper(500), size: 1 });
+  const cancelled$ = workerPool({ ...queue.consume(sleeper(500)), size: 1 });
   watch(cancelled$);
   await pass(100);
   await after(1_000, cancelled$.terminate());
@@ -578,8 +586,7 @@ it('counts attempts across consumers, and does not count a task that was only re
   const deadLetters = vi.fn();
   for (const n of numbers(3)) {
     const pool$ = workerPool({
-      ...queue.consume(),
-      worker,
+      ...queue.consume(worker),
       size: 1,
       deadLetters,
       retry: { count: 2, delay: 1_000 },
@@ -597,7 +604,7 @@ it('counts attempts across consumers, and does not count a task that was only re
 
 it.for([undefined, 1_000])('fetches at the pace of a slow consumer, with queueCapacity %s', async (queueCapacity) => {
   const { queue, counts } = await queueOf(numbers(100));
-  const pool$ = workerPool({ ...queue.consume(), worker: sleeper(1), size: 1, queueCapacity });
+  const pool$ = workerPool({ ...queue.consume(sleeper(1)), size: 1, queueCapacity });
   watch(pool$.pipe(mapAsync(() => wait(250), { concurrency: 1 })));
   await pass(3_000);
   expect((await counts()).active).toBeLessThanOrEqual(5);
@@ -606,10 +613,10 @@ it.for([undefined, 1_000])('fetches at the pace of a slow consumer, with queueCa
 it('returns unstarted tasks to an idle consumer when long tasks follow short ones', async () => {
   const { queue, counts } = await queueOf([...Array(200).fill(0), ...Array(8).fill(1_000)]);
   const worker = inlineWorker(async (ms: number) => ms && wait(ms));
-  const first = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1 }));
+  const first = watch(workerPool({ ...queue.consume(worker, { untilEmpty: true }), size: 1 }));
   await pass(600);
   expect(await counts()).toEqual({ ...EMPTY, active: 8 });
-  const second = watch(workerPool({ ...queue.consume({ untilEmpty: true }), worker, size: 1 }));
+  const second = watch(workerPool({ ...queue.consume(worker, { untilEmpty: true }), size: 1 }));
   await pass(6_000);
   expect([first.values.length, second.values.length, first.end, warnings]).toEqual([204, 4, 'complete', []]);
 });
@@ -630,7 +637,7 @@ it('adds each state of an object that an Observable reuses', async () => {
   ends.push(() => queue.close());
   const reused = [0];
   await after(200, queue.addAll(range(300).pipe(map((n) => reused.fill(n)))));
-  const run = watch(workerPool({ ...queue.consume(), worker: inlineWorker(([n]: number[]) => n), size: 1 }));
+  const run = watch(workerPool({ ...queue.consume(inlineWorker(([n]: number[]) => n)), size: 1 }));
   await pass(1_000);
   expect(run.values).toEqual(numbers(300));
 });
@@ -656,7 +663,7 @@ it('holds a task until the notifier of its retry emits, then retries through the
   const attempts: number[] = [];
   const worker = inlineWorker((_: number, { attempt }) => Promise.reject(attempts.push(attempt)));
   const retry = { count: 2, delay: (_error: unknown, retryCount: number) => wait(1_000 * retryCount) };
-  watch(workerPool({ ...queue.consume(), worker, size: 1, retry, deadLetters: () => undefined }));
+  watch(workerPool({ ...queue.consume(worker), size: 1, retry, deadLetters: () => undefined }));
   await pass(2_900);
   expect(attempts).toEqual([1, 2]);
   await pass(3_000);

@@ -140,7 +140,7 @@ describe('failures', () => {
   it('reports a timeout, an unknown solver and values that cannot be cloned', async () => {
     machine((n) => (n === 0 ? delayed(200, n) : new SharedArrayBuffer(1)), { timeout: 50 });
     const pool = createPool(remote(WHERE));
-    const calls = [pool.run(0), pool.run(1), pool.run(fail), pool.run(2, { solver: 'other' } as never)];
+    const calls = [pool.run(0), pool.run(1), pool.run(fail), pool.solver('other').run(2)];
     const names = await settled(Promise.all(calls.map((call) => call.catch(({ cause }) => cause.name))));
     expect(names).toEqual(['TaskTimeoutError', 'DataCloneError', 'DataCloneError', 'OptionError']);
   });

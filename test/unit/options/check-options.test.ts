@@ -66,13 +66,11 @@ const POOL_DEFAULTS = {
   env: undefined,
   execArgv: undefined,
   isolation: 'thread',
-  spread: undefined,
   workerData: undefined,
   serializer: undefined,
 };
 
 const SOLVE_DEFAULTS = {
-  solver: undefined,
   deadLetters: undefined,
   processResult: undefined,
   resultCapacity: 1024,
@@ -92,7 +90,6 @@ const SOLVE_DEFAULTS = {
   onProgress: undefined,
   onInterrupted: undefined,
   onOutcome: undefined,
-  payload: undefined,
 };
 
 describe('defaults', () => {
@@ -147,7 +144,6 @@ describe('good options', () => {
       env: { MODE: 'test' },
       execArgv: ['--import', 'tsx'],
       isolation: 'process',
-      spread: true,
       workerData: { level: 3 },
       serializer: { encode: String, decode: String },
     };
@@ -157,7 +153,6 @@ describe('good options', () => {
 
   test('all options of a stream come back as given', () => {
     const given = {
-      solver: 'hash',
       deadLetters: { next() {} },
       processResult: async () => {},
       resultCapacity: 1,
@@ -177,7 +172,6 @@ describe('good options', () => {
       onProgress: () => undefined,
       onInterrupted: () => undefined,
       onOutcome: () => undefined,
-      payload: () => undefined,
     };
     expect(solve(given)).toStrictEqual(given);
     expect(solve(given).signal).toBe(given.signal);
@@ -225,9 +219,9 @@ const TIMEOUT = 'must be a number of milliseconds above 0, up to 2147483647, or 
 const MS_0 = 'must be a number of milliseconds from 0, up to 2147483647: got';
 const DELAY = 'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function: got';
 const POOL_NAMES =
-  'size, spareWorkers, concurrencyPerWorker, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, gracePeriod, recycle, isolation, resourceLimits, env, execArgv, spread, workerData, serializer';
+  'size, spareWorkers, concurrencyPerWorker, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, gracePeriod, recycle, isolation, resourceLimits, env, execArgv, workerData, serializer';
 const SOLVE_NAMES =
-  'solver, deadLetters, processResult, resultCapacity, resultBytes, transferList, signal, maxCrashes, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, onProgress, onInterrupted, onOutcome, payload';
+  'deadLetters, processResult, resultCapacity, resultBytes, transferList, signal, maxCrashes, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, onProgress, onInterrupted, onOutcome';
 
 describe('a wrong option of a pool is refused with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([
@@ -418,7 +412,6 @@ describe('the options of one task', () => {
     expect(task(undefined)).toEqual({});
     const retry = { count: 1, delay: 5, shouldRetry: () => true };
     const given = {
-      solver: 'hash',
       signal: AbortSignal.abort(),
       timeout: 0.5,
       retry,
@@ -446,7 +439,7 @@ describe('the options of one task', () => {
     [
       { colour: 2 },
       'colour',
-      'unknown option "colour": allowed are solver, signal, timeout, retry, transferList, key, priority, queueTimeout, maxCrashes, onProgress',
+      'unknown option "colour": allowed are signal, timeout, retry, transferList, key, priority, queueTimeout, maxCrashes, onProgress',
     ],
     [null, 'options', 'options must be an object: got null'],
   ])('are refused when wrong: %o', (options, option, message) => {
@@ -457,7 +450,7 @@ describe('the options of one task', () => {
 describe('an object of a class in place of the options', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
   const TASK =
-    'options must be an object with any of solver, signal, timeout, retry, transferList, key, priority, queueTimeout, maxCrashes, onProgress: got an instance of';
+    'options must be an object with any of signal, timeout, retry, transferList, key, priority, queueTimeout, maxCrashes, onProgress: got an instance of';
 
   test('is refused if it has none of them', () => {
     expect(refused(() => task(AbortSignal.abort())).message).toBe(`${TASK} AbortSignal`);
@@ -503,6 +496,9 @@ describe('the options of a mission', () => {
       maxCrashes: 1,
       scheduler,
       worker: { kind: 'url', url },
+      solver: undefined,
+      spread: undefined,
+      payload: undefined,
     });
     expect(checked.scheduler).toBe(scheduler);
   });

@@ -113,7 +113,7 @@ describe('what gives several results', () => {
     await play(worker);
     expect(said(worker)).toEqual(['0!']);
     expect(failure(worker).message).toBe(
-      'the solver returned a Generator, which gives several results, but this task can have only one: return an array instead. Several results are not supported with remote(), with a journal plus payload or onOutcome, or with onOutcome but no processResult. In place of run() on a local pool, use solveWith()',
+      'the solver returned a Generator, which gives several results, but this task can have only one: return an array instead. Several results are not supported with remote(), with a journal plus withPayload or onOutcome, or with onOutcome but no processResult. In place of run() on a local pool, use solveWith()',
     );
     expect(log.lines).toEqual([]);
   });

@@ -93,8 +93,10 @@ export interface RunArguments {
   readonly progress: 'auto' | 'always' | 'never';
   readonly report: string | undefined;
   readonly trace: string | undefined;
+  readonly solver: string | undefined;
+  readonly spread: boolean | undefined;
   readonly options: PoolOptions &
-    Pick<SolveOptions<unknown, unknown>, 'solver' | 'ordered' | 'retry'> &
+    Pick<SolveOptions<unknown, unknown>, 'ordered' | 'retry'> &
     Pick<TaskOptions, 'timeout'>;
 }
 
@@ -131,6 +133,8 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
     progress: given.progress ?? 'auto',
     report: given.report,
     trace: given.trace,
+    solver: given.solver,
+    spread: given.spread,
     options: poolOptions(given),
   };
 }
@@ -180,17 +184,15 @@ function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {
 }
 
 function poolOptions(given: Given<typeof FLAGS>): RunArguments['options'] {
-  const { recycle, retry, solver, ordered, size, isolation, timeout, rate } = given;
+  const { recycle, retry, ordered, size, isolation, timeout, rate } = given;
   return {
     recycle,
     retry,
-    solver,
     ordered,
     size,
     concurrencyPerWorker: given['concurrency-per-worker'],
     isolation,
     timeout,
     rate,
-    spread: given.spread,
   };
 }

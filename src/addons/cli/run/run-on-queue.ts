@@ -1,13 +1,13 @@
 import type { WorkerPoolOptions } from '../../../base/types/pool-options.js';
 import { createNatsQueue } from '../../nats/queue/create-nats-queue.js';
-import type { QueueMessage } from '../../nats/queue/types.js';
+import type { ConsumeOptions, QueueMessage } from '../../nats/queue/types.js';
 import { connectionOptions } from '../queue/connection-options.js';
 import type { Failures } from './failures.js';
 import { checkLine, jsonLine, noJsonError, rawText } from './json-line.js';
 import type { QueueAddress, RunArguments } from './run-arguments.js';
 import { parseTask } from './task-reader.js';
 
-type Options = Omit<WorkerPoolOptions<unknown, unknown, void>, 'worker'>;
+type Options = WorkerPoolOptions<unknown, unknown, void>;
 
 const dataOf = (message: unknown): unknown => (message as QueueMessage<unknown>).data;
 
@@ -21,16 +21,17 @@ export function queueOfRun(
   const decode = (body: Uint8Array): unknown => (given.lines ? utf8.decode(body) : parseTask(utf8.decode(body), given));
   const connection = connectionOptions(servers, login, process.env);
   const queue = createNatsQueue({ connection, name, replicas, codec: { encode: jsonLine, decode } });
-  const consumer = queue.consume({
+  const consumeOptions: ConsumeOptions = {
     untilEmpty,
     onRejected({ bytes, error, deliveries }) {
       failures.task({ task: rawText(bytes), error: Object.assign(new Error(), error), attempts: deliveries });
     },
-  });
+  };
   /** A result that cannot be printed makes its task a dead letter. */
   const unprinted = new WeakMap<object, Error>();
-  const consume = ({ key, priority, deadLetters, processResult, ...options }: Options): Options =>
-    ({
+  const consume = ({ key, priority, deadLetters, processResult, ...options }: Options): Options => {
+    const consumer = queue.consume(options.worker, consumeOptions);
+    return {
       ...options,
       ...consumer,
       key: key && ((message: unknown) => key(dataOf(message))),
@@ -49,6 +50,7 @@ export function queueOfRun(
         const error = outcome.status === 'done' && unprinted.get(outcome.task);
         return consumer.onOutcome(error ? { ...outcome, status: 'failed', error: error as never } : outcome);
       },
-    }) as Options;
+    } as Options;
+  };
   return { consume, close: () => queue.close() };
 }

@@ -6,6 +6,7 @@ import { LONGEST_MS } from '../../../platform/option-rules.js';
 import { drainOnSignals, type PoolObservable, workerPool } from '../../../pool/extension.js';
 import { fileJournal } from '../../journal/file-journal.js';
 import { UsageError } from '../command-line.js';
+import { adaptWorker } from './adapt-worker.js';
 import { type Earlier, leftOf, tellEarlier } from './earlier-runs.js';
 import { Failures } from './failures.js';
 import { checkInputs, checkWorkerFile, countLines } from './input-files.js';
@@ -49,7 +50,8 @@ export async function runTasks(given: RunArguments): Promise<void> {
   // A journal and a queue take a task as done when its result is, so they wait until it is printed.
   const awaitsPrint = (given.journal ?? given.queue) !== undefined;
   const queue = given.queue && (await import('./run-on-queue.js')).queueOfRun(given.queue, given, failures);
-  const all: Omit<WorkerPoolOptions<unknown, unknown, void>, 'worker'> = {
+  const all: WorkerPoolOptions<unknown, unknown, void> = {
+    worker: adaptWorker(given),
     ...options,
     ...fieldOptions(given),
     ...journaled,
@@ -75,7 +77,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
     // Many results are written together.
     processConcurrency: awaitsPrint ? MOST_PROCESSING : 1,
   };
-  const pool$ = workerPool({ ...(queue?.consume(all) ?? all), worker });
+  const pool$ = workerPool(queue?.consume(all) ?? all);
   drainOnSignals(pool$, { timeout: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
   await writeAbout(pool$, given, earlier);
   // With --output, what earlier runs have done is delivered again.

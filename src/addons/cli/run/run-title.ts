@@ -4,7 +4,7 @@ import { STDIN } from './input-files.js';
 import type { RunArguments } from './run-arguments.js';
 
 /** Names the job and its input, for a report. A report is passed around, so it has no address of a server and no login. */
-export function titleOf({ worker, files, queue, options: { solver } }: RunArguments): { job: string; input: string } {
+export function titleOf({ worker, files, queue, solver }: RunArguments): { job: string; input: string } {
   const name = shortPath(fileURLToPath(worker));
   return {
     job: solver === undefined ? name : `${name}, solver ${solver}`,

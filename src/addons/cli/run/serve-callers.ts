@@ -4,6 +4,7 @@ import { LONGEST_MS } from '../../../platform/option-rules.js';
 import { createPool, drainOnSignals } from '../../../pool/extension.js';
 import { serve } from '../../nats/remote/serve.js';
 import { connectionOptions } from '../queue/connection-options.js';
+import { adaptWorker } from './adapt-worker.js';
 import { checkWorkerFile } from './input-files.js';
 import type { NatsAddress, RunArguments } from './run-arguments.js';
 import { RunScreen } from './run-screen.js';
@@ -15,16 +16,15 @@ export async function serveCallers(
 ): Promise<void> {
   checkWorkerFile(given.worker);
   const connection = connectionOptions(servers, login, process.env);
-  const { size, concurrencyPerWorker, isolation, recycle, rate, spread, timeout } = given.options;
+  const { size, concurrencyPerWorker, isolation, recycle, rate, timeout } = given.options;
   const screen = new RunScreen(given.progress);
-  const pool = createPool(given.worker, {
+  const pool = createPool(adaptWorker(given), {
     size,
     concurrencyPerWorker,
     isolation,
     recycle,
     rate,
     timeout,
-    spread,
   });
   drainOnSignals(pool, { timeout: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
 

@@ -2,7 +2,7 @@ import { describeValue } from '../../../base/errors/describe-value.js';
 import { OptionError } from '../../../base/errors/error-classes.js';
 import { keptBytes } from '../../../base/serialization/serializer.js';
 import type { OpenSource } from '../../../base/types/source.js';
-import { plainSource, SOURCE, type StreamInfo, type StreamOptions } from '../../../pool/extension.js';
+import { plainSource, SOURCE, type StreamInfo, type StreamOptions, withPayload } from '../../../pool/extension.js';
 import { unlessAborted } from '../connection.js';
 import { ConnectionError } from '../errors.js';
 import { addAll } from './add-all.js';
@@ -25,7 +25,7 @@ import type { NatsQueue, NatsQueueOptions, QueueCodec, QueueMessage } from './ty
  * pool$        --A-----------(C|)
  * ```
  *
- * Spread `queue.consume()` into the options of `workerPool`. A task is acknowledged once its result is processed: `processResult` and each `mapAsync` have finished, or a `for await` loop asks for the next. With any other consumer, it is acknowledged when the result is handed over.
+ * Spread `queue.consume(worker)` into the options of `workerPool`. A task is acknowledged once its result is processed: `processResult` and each `mapAsync` have finished, or a `for await` loop asks for the next. With any other consumer, it is acknowledged when the result is handed over.
  * The pool's `retry` goes through the server, so another machine can make the next attempt. A delay in milliseconds passes on the server. With an Observable or a promise, this consumer holds the task until that emits. With `ordered`, `key` or a `journal`, retries are local. A task becomes a dead letter if it has no attempts left, cannot be decoded, or repeatedly crashes or fails its consumer. If no handler sees that, there is a process warning.
  *
  * **Backpressure** A consumer fetches one task per free slot, less the results that wait downstream. It also prefetches as many short tasks as it acknowledged in the last 100 ms, up to 256, and returns them if it slows down and other consumers exist. A fetch is limited to 8 MiB, or one message if that is larger. After three consecutive failures, fetching backs off.
@@ -67,7 +67,7 @@ export function createNatsQueue<T = unknown>(options: NatsQueueOptions<T>): Nats
       checkTasks(tasks);
       return addAll(store, tasks, encode);
     },
-    consume(given = {}) {
+    consume(worker, given = {}) {
       const checked = checkConsume(given);
       const opener =
         (streamOptions?: StreamOptions): OpenSource<unknown> =>
@@ -81,7 +81,7 @@ export function createNatsQueue<T = unknown>(options: NatsQueueOptions<T>): Nats
         scheduler: Object.assign(() => rejectDirectUse(), {
           [SOURCE]: plainSource(rejectDirectUse, Object.assign(opener(), { wrapStream })),
         }),
-        payload: (message: QueueMessage<T>) => message.data,
+        worker: withPayload(worker, (message: QueueMessage<T>) => message.data),
         onOutcome,
       };
     },
@@ -95,7 +95,7 @@ export function createNatsQueue<T = unknown>(options: NatsQueueOptions<T>): Nats
 }
 
 function rejectDirectUse(): never {
-  const advice = 'give it to workerPool or solve, together with payload and onOutcome';
+  const advice = 'give it to workerPool or solve, together with the worker and onOutcome of consume()';
   throw new OptionError('scheduler', undefined, `the scheduler of a queue cannot be read alone: ${advice}`);
 }
 

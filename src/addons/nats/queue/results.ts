@@ -10,7 +10,7 @@ export function trackResults(open: OpenSource<unknown>, options: StreamOptions):
   const inTransit = new Set<unknown>();
   let isOver = false;
   const hold = (value: unknown, task: unknown): unknown => {
-    // Without the `payload` option, a solver may add child tasks, which are not messages.
+    // Without `withPayload`, a solver may add child tasks, which are not messages.
     if (!(task instanceof Message)) return value;
     const held = new Held(value, Message.deliveryOf(task).claim.join(undefined));
     if (isOver) return dropHeld(held);

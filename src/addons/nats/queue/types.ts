@@ -2,6 +2,8 @@ import type { MsgHdrs } from '@nats-io/transport-node';
 import type { Observable } from 'rxjs';
 import type { Outcome } from '../../../base/types/outcome.js';
 import type { Scheduler } from '../../../base/types/scheduler.js';
+import type { WorkerSource } from '../../../base/types/worker-source.js';
+import type { Pool } from '../../../pool/extension.js';
 import type { NatsOptions } from '../options.js';
 
 /** How a task becomes the body of a message, and back. Both functions are synchronous. A `Packr` of msgpackr fits. */
@@ -51,13 +53,13 @@ export interface ConsumeOptions {
 }
 
 /** The options that make a pool a consumer of a queue. Give it all three. */
-export interface QueueConsumer<T> {
+export interface QueueConsumer<T, R> {
   /** Fetches the messages. */
   readonly scheduler: Scheduler<QueueMessage<T>>;
-  /** Returns the task of a message. */
-  readonly payload: (message: QueueMessage<T>) => T;
+  /** The worker or pool, adapted so that its solver receives the `data` of each message. */
+  readonly worker: WorkerSource<QueueMessage<T>, R>;
   /** Acknowledges, requeues or dead-letters a message. If you pass your own `onOutcome`, end it with `return consumer.onOutcome(outcome)`. */
-  readonly onOutcome: (outcome: Outcome<QueueMessage<T>, unknown>) => Promise<void> | undefined;
+  readonly onOutcome: (outcome: Outcome<QueueMessage<T>, R>) => Promise<void> | undefined;
 }
 
 /** A message that has failed permanently. It stays on the server until it is retried or removed. */
@@ -95,8 +97,11 @@ export interface NatsQueue<T> extends AsyncDisposable {
   ): Promise<void>;
   /** Adds tasks, with up to 256 in flight, and resolves with their count once all are stored. An Observable is paused if it supports backpressure, and buffered otherwise. On an error it stops reading and rejects; a task that was already requested from an iterator is still sent. */
   addAll(tasks: Iterable<T> | AsyncIterable<T> | Observable<T>): Promise<number>;
-  /** Returns options for `workerPool` or `solveWith`. Nothing is fetched before the pool starts. */
-  consume(options?: ConsumeOptions): QueueConsumer<T>;
+  /**
+   * Returns the options for `workerPool` with which `worker` solves the tasks of this queue. For an existing pool, pass
+   * them on as `pullFrom(scheduler).pipe(solveWith(worker, { onOutcome }))`. Nothing is fetched before the subscription.
+   */
+  consume<R>(worker: WorkerSource<T, R> | Pool<T, R>, options?: ConsumeOptions): QueueConsumer<T, R>;
   /** Asks the server how many messages it has. */
   counts(): Promise<QueueCounts>;
   /** Reads the dead letters that exist when the loop begins, oldest first. */

@@ -57,7 +57,7 @@ const UNSUPPORTED: readonly (readonly [advice: string, options: readonly string[
       'env',
       'execArgv',
       'workerData',
-      'spread',
+      'spreadArgs',
       'gracePeriod',
       'startTimeout',
       'idleTimeout',

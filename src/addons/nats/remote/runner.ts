@@ -9,7 +9,10 @@ const MAX_CHUNK_SIZE = 512;
 /** Tasks that have not started after this time are given back, so that other machines can run them. */
 export const MAX_WAIT_MS = 100;
 
-export type Run = (task: unknown, options: Pick<TaskOptions, 'solver' | 'signal' | 'queueTimeout'>) => Promise<unknown>;
+export type Run = (
+  task: unknown,
+  options: Pick<TaskOptions, 'signal' | 'queueTimeout'> & { readonly solver?: string | undefined },
+) => Promise<unknown>;
 
 export type JobOutcome =
   | { readonly type: 'result'; readonly result: WireResult }

@@ -45,13 +45,12 @@ export interface PoolServer {
  *
  * @typeParam T - task.
  * @typeParam R - result.
- * @typeParam S - the named solvers.
  * @param pool - what `createPool` returned.
  * @param options - where the tasks come from.
  * @returns the running server.
  * @throws OptionError: `pool` is not an open pool, or an option is unknown or invalid.
  */
-export function serve<T, R, S>(pool: Pool<T, R, S>, options: ServeOptions): PoolServer {
+export function serve<T, R>(pool: Pool<T, R>, options: ServeOptions): PoolServer {
   if (typeof pool?.run !== 'function' || !pool.status$) throw refusal('pool', pool, 'what createPool returned');
   const { ackWait, maxCrashes, ...where } = checkAll(options, {
     ...natsRules(),
@@ -59,7 +58,10 @@ export function serve<T, R, S>(pool: Pool<T, R, S>, options: ServeOptions): Pool
     maxCrashes: or(whole(1)),
   });
   const runner = new Runner((task, { solver, signal, queueTimeout }) =>
-    pool.run(task as never, { solver, signal, queueTimeout, maxCrashes, [CHILD_TASK_ERROR]: NO_CHILD_TASKS } as never),
+    (solver === undefined ? pool : pool.solver(solver)).run(
+      task as never,
+      { signal, queueTimeout, maxCrashes, [CHILD_TASK_ERROR]: NO_CHILD_TASKS } as never,
+    ),
   );
   const machine = new Machine(new Broker(where), runner, pool.status$, ackWait);
   // A promise of its own, so that a fatal error is an unhandled rejection unless the user observes it.

@@ -7,7 +7,7 @@ const namedWorker: WorkerOf<typeof import('./workers/named.worker.js')> = () =>
 
 export async function namedSolvers(): Promise<unknown[]> {
   const named = createPool(namedWorker, { size: 1 });
-  const results = await Promise.all([named.call.double(2), named.call.negate(2)]);
+  const results = await Promise.all([named.solver('double').run(2), named.solver('negate').run(2)]);
   await named.close();
   return results;
 }

@@ -1,4 +1,4 @@
-import { createPool, pullFrom, solveWith } from 'rearguard';
+import { createPool, pullFrom, solveWith, spreadArgs } from 'rearguard';
 import { registerSerializer, Transfer } from 'rearguard/threads';
 import { Money, serializer } from '../../../../test/fixtures/threads-js/money.mjs';
 import url from './calls.worker.js?worker&url';
@@ -6,12 +6,16 @@ import url from './calls.worker.js?worker&url';
 registerSerializer(serializer);
 
 async function tryAll(worker) {
-  const pool = createPool(worker, { size: 1, spread: true });
-  const run = (solver, ...args) => pool.run(args, { solver });
-  const fault = (solver, options) => pool.run([], { solver, maxCrashes: 1, ...options }).catch(String);
+  const pool = createPool(spreadArgs(worker), { size: 1 });
+  const run = (solver, ...args) => pool.solver(solver).run(args);
+  const fault = (solver, options) =>
+    pool
+      .solver(solver)
+      .run([], { maxCrashes: 1, ...options })
+      .catch(String);
   const buffer = new ArrayBuffer(2 ** 18);
   const values = [];
-  for await (const value of pullFrom([[[0, false, '', null]]]).pipe(solveWith(pool, { solver: 'values' })))
+  for await (const value of pullFrom([[[0, false, '', null]]]).pipe(solveWith(pool.solver('values'))))
     values.push(value);
   const seen = {
     values,

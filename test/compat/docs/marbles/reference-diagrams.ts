@@ -125,7 +125,10 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
     for (const [frame, task] of [...'abcxy'].entries()) {
       at(frame, () => {
         (task < 'x' ? hashes : counts)(task);
-        return pool.call[task < 'x' ? 'hash' : 'count'](task).then(result);
+        return pool
+          .solver(task < 'x' ? 'hash' : 'count')
+          .run(task)
+          .then(result);
       });
     }
     return film.develop('Two solvers take turns in one worker', 20);

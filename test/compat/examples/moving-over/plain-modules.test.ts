@@ -22,8 +22,8 @@ test('an abort ends the thread, and the call rejects with its reason', async () 
 
 test.each(['piscina', 'tinypool'])('a worker may import %s to move its result', async (solver) => {
   const pool = poolOf('./moves.worker.mjs', { workerData: 2 ** 20 });
-  expect(await pool.run(undefined, { solver })).toHaveLength(2 ** 20);
-  expect(await pool.run(undefined, { solver: 'bytesLeft' })).toBe(0);
+  expect(await pool.solver(solver).run(undefined)).toHaveLength(2 ** 20);
+  expect(await pool.solver('bytesLeft').run(undefined)).toBe(0);
 });
 
 test.each(['thread', 'process'] as const)('piscina and tinypool export workerData in a %s', async (isolation) => {

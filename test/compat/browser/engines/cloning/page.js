@@ -1,4 +1,4 @@
-import { createPool, fromThread, mapAsync, pullFrom, solveWith } from 'rearguard';
+import { createPool, fromThread, mapAsync, pullFrom, solveWith, withPayload } from 'rearguard';
 import { firstValueFrom, lastValueFrom, map, range, take, toArray } from 'rxjs';
 import { copies, create, instancesIn, isOpen, MIB, openBitmaps, transferListOf } from './media.js';
 
@@ -9,7 +9,7 @@ function startWorker() {
 }
 
 const pool = createPool(startWorker, { size: 1, batch: 8 });
-const run = (solver, task, options) => pool.run(task, { solver, ...options });
+const run = (solver, task, options) => pool.solver(solver).run(task, { ...options });
 const firstThree = (results$) => lastValueFrom(results$.pipe(take(3), toArray()));
 const never = () => new Promise(() => undefined);
 
@@ -43,7 +43,7 @@ export function streamRoundTrip() {
 /** Returns how many results arrive for a consumer that takes only the first. */
 export async function waitingResults(kind) {
   const count = () => instancesIn(copies, kind).length;
-  const results$ = pullFrom(Array(60).fill(kind)).pipe(solveWith(pool, { solver: 'make', resultBytes: 4 * MIB }));
+  const results$ = pullFrom(Array(60).fill(kind)).pipe(solveWith(pool.solver('make'), { resultBytes: 4 * MIB }));
   const subscription = results$.pipe(mapAsync(never)).subscribe();
   let arrived;
   while (!arrived || arrived !== count()) {
@@ -60,7 +60,7 @@ export async function waitingResults(kind) {
 export const overflow = (kind) =>
   lastValueFrom(
     pullFrom(range(40).pipe(map(create[kind])), { overflow: { bytes: 4 * MIB } }).pipe(
-      solveWith(pool, { ordered: true, solver: 'openBitmaps' }),
+      solveWith(pool.solver('openBitmaps'), { ordered: true }),
       toArray(),
     ),
   ).catch((error) => String(error));
@@ -71,7 +71,10 @@ export function retryWithPayload() {
   const bitmap = create.ImageBitmap();
   return lastValueFrom(
     pullFrom([1, 2, 3, 4]).pipe(
-      solveWith(pool, { ordered: true, solver: 'failOnce', payload: () => ({ bitmap }), retry: 2 }),
+      solveWith(
+        withPayload(pool.solver('failOnce'), () => ({ bitmap })),
+        { ordered: true, retry: 2 },
+      ),
       toArray(),
     ),
   );
@@ -92,7 +95,7 @@ export async function cancel() {
 export function incrementShared() {
   const shared = { count: 0 };
   return lastValueFrom(
-    pullFrom(Array(8).fill({ shared })).pipe(solveWith(pool, { ordered: true, solver: 'increment' }), toArray()),
+    pullFrom(Array(8).fill({ shared })).pipe(solveWith(pool.solver('increment'), { ordered: true }), toArray()),
   );
 }
 
@@ -105,13 +108,16 @@ export async function reusedHeap() {
 export const reusedPayload = (reused = {}) =>
   lastValueFrom(
     pullFrom([1, 2, 3, 4]).pipe(
-      solveWith(pool, { ordered: true, solver: 'echo', payload: (n) => Object.assign(reused, { n }) }),
+      solveWith(
+        withPayload(pool.solver('echo'), (n) => Object.assign(reused, { n })),
+        { ordered: true },
+      ),
       toArray(),
     ),
   );
 
 export const resultBeforeEndlessTask = () =>
-  firstValueFrom(pullFrom([false, true, true, true]).pipe(solveWith(pool, { solver: 'block' })));
+  firstValueFrom(pullFrom([false, true, true, true]).pipe(solveWith(pool.solver('block'))));
 
 export const cloneErrorMessage = () => run('echo', { list: [() => 1] }).catch(({ cause }) => cause.message);
 
@@ -124,12 +130,12 @@ export async function afterDeepValues(depth) {
 }
 
 export const streams = async () => ({
-  returned: await firstThree(pullFrom([0]).pipe(solveWith(pool, { solver: 'counter' }))),
+  returned: await firstThree(pullFrom([0]).pipe(solveWith(pool.solver('counter')))),
   cancelled: await run('cancelledStreams'),
-  inThread: await firstThree(pullFrom(fromThread(startWorker)).pipe(solveWith(pool, { solver: 'echo' }))),
+  inThread: await firstThree(pullFrom(fromThread(startWorker)).pipe(solveWith(pool.solver('echo')))),
   inPage: await lastValueFrom(
     pullFrom(new Blob(['text']).stream().pipeThrough(new TextDecoderStream())).pipe(
-      solveWith(pool, { ordered: true, solver: 'echo' }),
+      solveWith(pool.solver('echo'), { ordered: true }),
       toArray(),
     ),
   ),

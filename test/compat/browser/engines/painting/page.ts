@@ -18,58 +18,72 @@ async function done(count: number): Promise<void> {
 }
 
 const consumers: Record<string, (show: () => void) => Promise<unknown>> = {
-  subscribe: (show) => pullFrom(rows).pipe(solveWith(pool, { solver })).forEach(show),
+  subscribe: (show) =>
+    pullFrom(rows)
+      .pipe(solveWith(pool.solver(solver)))
+      .forEach(show),
   generator: (show) =>
     pullFrom([rows.length])
-      .pipe(solveWith(pool, { solver: 'count' }))
+      .pipe(solveWith(pool.solver('count')))
       .forEach(show),
   processResult: (show) =>
-    lastValueFrom(pullFrom(rows).pipe(solveWith(pool, { ordered: true, solver, processResult: show }), toArray())),
+    lastValueFrom(
+      pullFrom(rows).pipe(solveWith(pool.solver(solver), { ordered: true, processResult: show }), toArray()),
+    ),
   onOutcome: (show) =>
     pullFrom(rows)
-      .pipe(solveWith(pool, { solver, onOutcome: show }))
+      .pipe(solveWith(pool.solver(solver), { onOutcome: show }))
       .forEach(noop),
   deadLetters: (show) =>
     pullFrom(rows)
-      .pipe(solveWith(pool, { solver: 'fail', deadLetters: { next: show } }))
+      .pipe(solveWith(pool.solver('fail'), { deadLetters: { next: show } }))
       .forEach(noop),
-  'two stages': (show) => pullFrom(rows).pipe(solveWith(pool, { solver }), solveWith(pool, { solver })).forEach(show),
+  'two stages': (show) =>
+    pullFrom(rows)
+      .pipe(solveWith(pool.solver(solver)), solveWith(pool.solver(solver)))
+      .forEach(show),
   'many streams': (show) =>
-    Promise.all(rows.map((row) => pullFrom([row]).pipe(solveWith(pool, { solver })).forEach(show))),
+    Promise.all(
+      rows.map((row) =>
+        pullFrom([row])
+          .pipe(solveWith(pool.solver(solver)))
+          .forEach(show),
+      ),
+    ),
   'before an error': (show) =>
     pullFrom([...rows, -1])
-      .pipe(solveWith(pool, { solver: 'failBelowZero' }))
+      .pipe(solveWith(pool.solver('failBelowZero')))
       .forEach(show)
       .catch(noop),
   'ordered release'(show) {
     // The first task fails, and its retry keeps the results of the others waiting.
     const options = { ordered: true, retry: { count: 1, delay: 200 }, deadLetters: { next: noop } } as const;
     return pullFrom([-1, ...rows])
-      .pipe(solveWith(pool, { solver: 'failBelowZero', ...options }))
+      .pipe(solveWith(pool.solver('failBelowZero'), { ...options }))
       .forEach(show);
   },
   'after a pause'(show) {
     const buffered = done(rows.length);
     return lastValueFrom(
       pullFrom(rows).pipe(
-        solveWith(pool, { solver }),
+        solveWith(pool.solver(solver)),
         mapAsync(() => buffered.then(show)),
       ),
     );
   },
   async iterate(show) {
-    for await (const _ of pullFrom(pullFrom(rows).pipe(solveWith(pool, { solver })))) show();
+    for await (const _ of pullFrom(pullFrom(rows).pipe(solveWith(pool.solver(solver))))) show();
   },
   async 'for await'(show) {
-    for await (const _ of pullFrom(rows).pipe(solveWith(pool, { solver }))) show();
+    for await (const _ of pullFrom(rows).pipe(solveWith(pool.solver(solver)))) show();
   },
   run(show) {
-    for (const row of rows) void pool.call.echo(row).then(show);
+    for (const row of rows) void pool.solver('echo').run(row).then(show);
     return pool.onIdle();
   },
   'aborted calls'(show) {
     const controller = new AbortController();
-    for (const row of rows) pool.call.echo(row, { signal: controller.signal }).catch(show);
+    for (const row of rows) pool.solver('echo').run(row, { signal: controller.signal }).catch(show);
     controller.abort();
     return pool.onIdle();
   },
@@ -108,7 +122,7 @@ export async function resultsAfterAbort() {
     if (hasAborted) late++;
   };
   await pullFrom(rows)
-    .pipe(solveWith(pool, { solver, signal: controller.signal }))
+    .pipe(solveWith(pool.solver(solver), { signal: controller.signal }))
     .forEach(show)
     .catch(noop);
   return late;

@@ -11,7 +11,10 @@ export async function closedAfterCancellation() {
   };
   const pool = poolOf('bitmaps');
   // A call takes one result, so it cancels the Observable before any of its values arrives.
-  await pool.call.emit(3).catch(() => {});
-  await pool.call.ping(0);
+  await pool
+    .solver('emit')
+    .run(3)
+    .catch(() => {});
+  await pool.solver('ping').run(0);
   return closed.size;
 }

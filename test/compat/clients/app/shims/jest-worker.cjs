@@ -1,14 +1,17 @@
 // Takes the place of jest-worker, as far as terser-webpack-plugin uses it: `node --require ./jest-worker.cjs …`.
 const { pathToFileURL } = require('node:url');
-const { createPool } = require('rearguard');
+const { spreadArgs, createPool } = require('rearguard');
 
 class Worker {
   constructor(file, { numWorkers, enableWorkerThreads }) {
     const isolation = enableWorkerThreads ? 'thread' : 'process';
-    this.pool = createPool(pathToFileURL(file), { size: numWorkers, isolation, spread: true });
+    this.pool = createPool(spreadArgs(pathToFileURL(file)), { size: numWorkers, isolation });
   }
   transform(...args) {
-    return this.pool.call.transform(args).catch((error) => Promise.reject(error.cause ?? error));
+    return this.pool
+      .solver('transform')
+      .run(args)
+      .catch((error) => Promise.reject(error.cause ?? error));
   }
   // The workers print by themselves.
   getStdout() {}

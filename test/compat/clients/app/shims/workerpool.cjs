@@ -6,7 +6,11 @@ function pool(file, { maxWorkers }) {
   const options = { size: maxWorkers, isolation: 'process' };
   const own = require('rearguard').createPool(pathToFileURL(file), options);
   return {
-    exec: (solver, args) => own.run(args, { solver }).catch((error) => Promise.reject(error.cause ?? error)),
+    exec: (solver, args) =>
+      own
+        .solver(solver)
+        .run(args)
+        .catch((error) => Promise.reject(error.cause ?? error)),
     terminate: (force) => (force ? own.terminate() : own.close({ waiting: 'cancel' })),
     stats() {
       let stats;
