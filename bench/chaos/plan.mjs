@@ -17,7 +17,6 @@ const poolShape = fc.record({
     [1, 3],
   ]),
   queueCapacity: fc.constantFrom(4, 32, 256),
-  batch: fc.constantFrom('auto', 'auto', 1, 8),
   idleTimeout: fc.constantFrom(5, 50, 200),
   gracePeriod: fc.constantFrom(0, 50),
   recycle: fc.constantFrom(undefined, { maxTasks: 20 }, { maxTasks: 75 }, { maxAge: 400 }),

@@ -7,7 +7,7 @@ const number = (value) => value.toLocaleString('en');
 
 /** Describes a plan in one line. */
 export function describe({ seed, rate, pool, streams }) {
-  const { size, concurrencyPerWorker, batch, queueCapacity, recycle, gracePeriod, idleTimeout } = pool;
+  const { size, concurrencyPerWorker, queueCapacity, recycle, gracePeriod, idleTimeout } = pool;
   const tasks = streams.reduce((sum, stream) => sum + stream.tasks.length, 0);
   const old = recycle ? Object.entries(recycle).map(([name, value]) => `recycle.${name} ${value}`) : [];
   const parts = [
@@ -15,7 +15,6 @@ export function describe({ seed, rate, pool, streams }) {
     `${rate} % faulty`,
     `workers ${size.min}–${size.max}`,
     `concurrencyPerWorker ${concurrencyPerWorker}`,
-    `batch ${batch}`,
     `queue ${queueCapacity}`,
     ...old,
     `gracePeriod ${gracePeriod}`,

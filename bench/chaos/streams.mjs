@@ -59,7 +59,7 @@ function startFeed(pool, stream, name, ledger) {
       const deadLetters = {
         next: ({ task, error, attempts, history }) => book(() => ledger.failed(task, error, attempts, history)),
       };
-      const processing = slowConsumer ? { processResult: slowly(), resultCapacity: 8 } : {};
+      const processing = slowConsumer ? { processResult: slowly() } : {};
       subscription = pullFrom(tasks)
         .pipe(solveWith(pool, { ...options, ...processing, deadLetters }))
         .subscribe({ ...observer, next: (value) => book(() => ledger.done(value)) });

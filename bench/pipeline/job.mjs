@@ -65,7 +65,7 @@ const PIPES = {
   async rearguard() {
     const { mapAsync, namedSolver, pullFrom, solveWith } = await import('../../dist/node/index.js');
     const worker = new URL('./rearguard.worker.mjs', import.meta.url);
-    const limits = capacity && { queueCapacity: Number(capacity), resultCapacity: Number(capacity) };
+    const limits = capacity && { queueCapacity: Number(capacity) };
     await pullFrom(counted())
       .pipe(
         solveWith(namedSolver(worker, parser), { size: SIZE }),

@@ -53,10 +53,10 @@ export const OPTION_TOPICS = {
   'Tasks and workers': ['scheduler', 'worker', 'size', 'concurrencyPerWorker', 'workerData', 'signal'],
   'Many machines': ['connection', 'ackWait', 'replicas'],
   Results: ['ordered', 'processResult', 'processConcurrency', 'onOutcome', 'onProgress'],
-  Failures: ['retry', 'timeout', 'gracePeriod', 'deadLetters', 'maxCrashes', 'rerun', 'journal'],
-  Backpressure: ['maxQueue', 'queueCapacity', 'queueBytes', 'resultCapacity', 'resultBytes'],
+  Failures: ['retry', 'timeout', 'gracePeriod', 'deadLetters', 'maxCrashes', 'journal'],
+  Backpressure: ['maxQueue', 'queueCapacity', 'resultBytes'],
   Scheduling: ['priority', 'rate', 'key', 'perKey'],
-  Messages: ['transferList', 'batch', 'serializer'],
+  Messages: ['transferList', 'serializer'],
   'Threads and processes': ['isolation', 'env', 'execArgv', 'resourceLimits'],
   'Starting and stopping': ['recycle', 'spareWorkers', 'startTimeout', 'idleTimeout', 'stopTimeout'],
 };

@@ -43,7 +43,7 @@ export class Crew {
       this.threads.push(thread);
       return thread;
     };
-    this.pool = createPool(worker, { size: this.size, queueCapacity: QUEUE_CAPACITY, batch: 1 });
+    this.pool = createPool(worker, { size: this.size, queueCapacity: QUEUE_CAPACITY });
   }
 
   /** All tiles of a view, at every level of detail. Unsubscribing cancels those that are not done. */

@@ -11,7 +11,8 @@ const worker: WorkerOf<typeof import('./image.worker.js')> = () =>
   new Worker(new URL('./image.worker.ts', import.meta.url), { type: 'module' });
 
 // Each worker holds one full-size photo at a time. In a component, call `pool.terminate()` when it is destroyed.
-const pool = createPool(worker, { size: Math.min(navigator.hardwareConcurrency, 4) });
+// If the filter falls behind, decoding pauses, so raw pixels cannot pile up between the stages.
+const pool = createPool(worker, { size: Math.min(navigator.hardwareConcurrency, 4), queueCapacity: 16 });
 
 /**
  * Emits a filtered thumbnail for each file. A file that fails goes to `onFailure`, and the others continue.
@@ -24,8 +25,6 @@ export function createThumbnails(
 ): Observable<Thumbnail> {
   return pullFrom(files).pipe(
     solveWith(pool.solver('resize'), {
-      // If the filter falls behind, decoding pauses, so raw pixels cannot pile up between the stages.
-      resultBytes: 8 * 1024 * 1024,
       processResult: (pixels, file) => ({ file, pixels }),
       deadLetters: ({ task, error }) => onFailure(task, error),
     }),

@@ -1,12 +1,12 @@
 // The two limits of a stream: how many tasks it may pull, and how many results it may produce.
 
 import { SMALL_TASK_BYTES } from '../base/serialization/estimate-bytes.js';
+import { MAX_BYTES } from '../base/stream-limits.js';
 import type { Task } from '../base/types/task.js';
 import type { DispatchState } from './dispatch-state.js';
 import type { TaskStream } from './task-stream.js';
 
-const DEFAULT_QUEUE_BYTES = 64 * 2 ** 20;
-/** By default, so many bytes of large tasks wait for a worker. They are still in the CPU cache when they are sent. */
+/** This many bytes of large tasks wait for a worker. They are still in the CPU cache when they are sent. */
 const PREFETCH_BYTES = 2 * 2 ** 20;
 /** Maximum number of results that a task may send ahead of the consumer. */
 export const MAX_CREDIT = 256;
@@ -34,22 +34,22 @@ export function demand(state: DispatchState, stream: TaskStream): number {
   return isAboveLowWaterMark ? Math.min(0, count) : count;
 }
 
-/** A task counts against `queueBytes` for as long as the pool refers to it. Each slot gets a task regardless. */
-function demandByBytes({ slots, options: { queueBytes } }: DispatchState, stream: TaskStream): number {
+/** A task counts against the byte limit for as long as the pool refers to it. Each slot gets a task regardless. */
+function demandByBytes({ slots }: DispatchState, stream: TaskStream): number {
   const { taskBytes, config, handlers } = stream;
   const { source } = handlers;
-  const isDefault = queueBytes === undefined;
-  if (queueBytes === Infinity || (isDefault && !source.revokeCredits && !source.watch)) return Infinity;
+  // A `fromDemand` source may leave demand unanswered, so a window that shrinks could stall it forever.
+  if (!source.revokeCredits && !source.watch) return Infinity;
   const held = stream.unsettled + stream.pendingOutcomes + (config.retainsTasks ? stream.unreleased : 0);
   if (taskBytes === 0) {
     // A large first request is safe only if it can be revoked when the tasks turn out to be large.
-    const canCorrect = isDefault && source.revokeCredits && !handlers.payload;
+    const canCorrect = source.revokeCredits && !handlers.payload;
     return canCorrect ? Infinity : slots + 1 - held;
   }
-  const count = slots + Math.max(1, Math.floor((queueBytes ?? DEFAULT_QUEUE_BYTES) / taskBytes)) - held;
+  const count = slots + Math.max(1, Math.floor(MAX_BYTES.tasks / taskBytes)) - held;
   // A queue that chooses among its tasks needs many of them, and pushed tasks are in memory anyway.
   const needsBacklog = source.isPushed || config.queue.ranked || config.queue.keyRules;
-  if (!isDefault || taskBytes <= SMALL_TASK_BYTES || needsBacklog) return count;
+  if (taskBytes <= SMALL_TASK_BYTES || needsBacklog) return count;
   return Math.min(
     count,
     Math.max(Math.ceil(PREFETCH_BYTES / taskBytes), slots * stream.batchSize) - stream.queue.ready,
@@ -75,21 +75,27 @@ function demandByPace({ slots, options, now }: DispatchState, stream: TaskStream
 }
 
 const isFullByBytes = ({ unconsumed, resultBytes, config }: TaskStream): boolean =>
-  unconsumed * resultBytes >= (config.resultBytes ?? Infinity);
+  unconsumed * resultBytes >= config.maxResultBytes;
 
 /** Returns how many results one batch or one grant of credit may stand for. All slots share a quarter of the limit. */
 export const resultsPerSlot = ({ slots }: DispatchState, { config, resultBytes }: TaskStream): number =>
-  Math.max(1, Math.floor((config.resultBytes ?? Infinity) / (4 * slots * resultBytes)));
+  Math.max(1, Math.floor(config.maxResultBytes / (4 * slots * resultBytes)));
 
-/** Each task in flight has a place in the result buffer. It keeps it for a rerun, unless results are streamed. */
-function unreservedPlaces({ slots }: DispatchState, stream: TaskStream): number {
-  const { streaming } = stream;
-  const capacity = stream.resultCapacity + (stream.config.isLossy ? 2 * slots - stream.config.resultCapacity : 0);
-  const reserved = streaming ? streaming.extraCredit : stream.parked.size + stream.queue.returned;
-  return capacity - stream.unconsumed - stream.inFlight - reserved;
+/** Returns the maximum number of tasks in flight plus unconsumed results. It grows with the pool, to keep it busy. */
+export function resultCapacity({ slots }: DispatchState, { config, drainAllowance }: TaskStream): number {
+  return slots + (config.isLossy ? slots : config.maxWaitingResults) + drainAllowance;
 }
 
-const headReserve = ({ resultCapacity }: TaskStream): number => Math.min(MAX_CREDIT, Math.ceil(resultCapacity / 4));
+/** Each task in flight has a place in the result buffer. It keeps it for a rerun, unless results are streamed. */
+function unreservedPlaces(state: DispatchState, stream: TaskStream): number {
+  const { streaming } = stream;
+  const reserved = streaming ? streaming.extraCredit : stream.parked.size + stream.queue.returned;
+  return resultCapacity(state, stream) - stream.unconsumed - stream.inFlight - reserved;
+}
+
+/** Returns how much of the result buffer only the head of an ordered stream may use. */
+export const headReserve = (state: DispatchState, stream: TaskStream): number =>
+  Math.min(MAX_CREDIT, Math.ceil((resultCapacity(state, stream) - state.slots) / 4));
 
 export const isHead = ({ order }: TaskStream, task: Task): boolean => task.seq === order?.head;
 
@@ -100,7 +106,7 @@ export function freeCapacity(state: DispatchState, stream: TaskStream): number {
   let reserve = 0;
   if (streaming && order) {
     const head = [...streaming.tasks].find((task) => isHead(stream, task));
-    reserve = Math.max(0, headReserve(stream) - (head?.streamed?.credit ?? 0));
+    reserve = Math.max(0, headReserve(state, stream) - (head?.streamed?.credit ?? 0));
   }
   return Math.max(0, unreservedPlaces(state, stream) - reserve);
 }
@@ -109,7 +115,10 @@ export function freeCapacity(state: DispatchState, stream: TaskStream): number {
 export function headCapacity(state: DispatchState, stream: TaskStream, credit = 0): number {
   const blocked = stream.order?.blocked ?? 0;
   const deliverable = stream.unconsumed - blocked + credit;
-  const places = blocked >= stream.resultCapacity ? headReserve(stream) - deliverable : unreservedPlaces(state, stream);
+  const places =
+    blocked >= resultCapacity(state, stream)
+      ? headReserve(state, stream) - deliverable
+      : unreservedPlaces(state, stream);
   const byBytes = isFullByBytes(stream) ? resultsPerSlot(state, stream) - deliverable : Infinity;
   return Math.max(deliverable > 0 ? 0 : 1, Math.min(places, byBytes));
 }

@@ -62,11 +62,10 @@ export const shouldCoalesce = (state: DispatchState, { batchSize, inFlight, task
 
 /** Whether tasks of a stream may wait inside a worker, which hides the message round trip. */
 function allowsPrefetch(state: DispatchState, stream: TaskStream): boolean {
-  const { batch } = state.options;
   if (state.isSelfPaced) return false;
   // A rate counts from when a task is sent. Without shared memory, so does a timeout.
   if (state.rateLimiter || stream.queue.startsAtOnce || (stream.hasTimeouts && !state.sharesMemory)) return false;
-  return (batch !== 'auto' && batch > 1) || isShort(state, stream.taskMs);
+  return isShort(state, stream.taskMs);
 }
 
 /** Whether a worker is expected to finish its tasks soon, so that more may wait behind them. */
@@ -75,7 +74,7 @@ export function canQueueIn(state: DispatchState, worker: WorkerLeases): boolean 
   // New tasks must not overtake revoked ones, nor wait in a worker that may have to be terminated.
   if (worker.revocation !== 'none' || worker.abandoned.size > 0 || worker.isSuspended(state.concurrency)) return false;
   const isOnTime = state.now - worker.activeAt <= backlogMs(state);
-  return isOnTime && (state.options.batch !== 'auto' || isShort(state, worker.taskMs));
+  return isOnTime && isShort(state, worker.taskMs);
 }
 
 /**
@@ -89,18 +88,17 @@ export function nextBatchSize(
   worker: WorkerLeases,
   available: number,
 ): number {
-  const { concurrency, workers, options } = state;
+  const { concurrency, workers } = state;
   const { load } = worker;
   const isPrefetch = load >= concurrency;
   if (available === 1 && !isPrefetch) return 1;
   const mayWait = allowsPrefetch(state, stream) && canQueueIn(state, worker);
   const isPulling = stream.phase === 'open' && stream.config.kind === 'stream';
-  const fullSize = (options.batch === 'auto' ? stream.batchSize : options.batch) * concurrency;
+  const fullSize = stream.batchSize * concurrency;
   // The tasks that a stream may hold have to make two batches for each worker.
-  const window = isPulling ? Math.min(maxUnsettled(state, stream), stream.resultCapacity) : Infinity;
+  const window = isPulling ? maxUnsettled(state, stream) : Infinity;
   const minSize = Math.ceil(Math.min(MIN_BATCH_MS / (stream.taskMs ?? MIN_BATCH_MS), window / 2));
-  const evenSize = Math.min(fullSize, Math.max(minSize, Math.ceil(window / (2 * workers.length))));
-  const size = options.batch === 'auto' ? evenSize : fullSize;
+  const size = Math.min(fullSize, Math.max(minSize, Math.ceil(window / (2 * workers.length))));
   const count = Math.min(size, (mayWait ? Math.max(concurrency, 2 * size) : concurrency) - load);
 
   if (isPrefetch) {
@@ -109,7 +107,7 @@ export function nextBatchSize(
     // Parked retries need a worker to become free, and running tasks need the result buffer.
     if (state.retryLines.size > 0 || (stream.streaming && [...stream.streaming.tasks].some(awaitsCredit))) return 0;
     // More tasks are worth waiting for only if they are sure to come. Callers may be waiting for their results.
-    const enough = isPulling ? evenSize / 2 : Math.min(evenSize / 2, load, minSize);
+    const enough = isPulling ? size / 2 : Math.min(size / 2, load, minSize);
     if (stream.phase === 'open') return available >= enough ? count : 0;
   }
   // Near the end of a stream, the rest is split so that all workers finish at about the same time.

@@ -1,5 +1,6 @@
 import type { SchedulerLike } from 'rxjs';
 import type { PoolSerializer } from '../base/interop/threads-js-serializers.js';
+import { DEFAULT_QUEUE_CAPACITY } from '../base/stream-limits.js';
 import type { StreamId, Task, WorkerId } from '../base/types/task.js';
 import type { QueueContext, SendTime } from '../base/types/task-queue.js';
 import { FairQueue } from './fair-queue.js';
@@ -9,8 +10,6 @@ import type { TaskStream } from './task-stream.js';
 import { TimerQueue } from './timer-queue.js';
 import type { DispatcherConfig, DispatchOptions, WorkerControl } from './types.js';
 import type { WorkerLeases } from './worker-leases.js';
-
-const DEFAULT_QUEUE_CAPACITY = 1024;
 
 /** Restricts which tasks of a stream start. The journal uses a gate to find the task that killed the process. */
 export interface DispatchGate {

@@ -7,7 +7,7 @@ import type { Rate } from '../base/types/pool-options.js';
 import type { Restored } from '../base/types/source.js';
 import type { Marks, StreamId, Task, WorkerId } from '../base/types/task.js';
 import type { Loss } from '../workers/link/link.js';
-import { demand } from './backpressure.js';
+import { demand, resultCapacity } from './backpressure.js';
 import { shouldCoalesce } from './batching.js';
 import { type DispatchGate, DispatchState } from './dispatch-state.js';
 import { assignTasks, updateReadiness } from './load-balancer.js';
@@ -166,10 +166,10 @@ export class Dispatcher {
     });
   }
 
-  /** Closes the source and finishes its tasks. With `makesRoom`, none of them waits for `resultCapacity`. */
+  /** Closes the source and finishes its tasks. With `makesRoom`, none of them waits for the consumer. */
   drain(id: StreamId, makesRoom: boolean): void {
     this.update(id, (stream) => {
-      if (makesRoom) stream.resultCapacity += stream.unsettled;
+      if (makesRoom) stream.drainAllowance += stream.unsettled;
       this.closeSource(stream);
     });
   }
@@ -487,7 +487,7 @@ export class Dispatcher {
 
   private failQueued(task: Task, cause: unknown): boolean {
     const stream = this.state.streams.get(task.streamId);
-    if (!stream || stream.unconsumed >= stream.resultCapacity || !stream.queue.remove(task)) return false;
+    if (!stream || stream.unconsumed >= resultCapacity(this.state, stream) || !stream.queue.remove(task)) return false;
     recordFailure(this.state, task, taskError(task, cause), 0, 0);
     fail(this.state, task);
     return true;

@@ -15,6 +15,7 @@ import { useCredit } from './streaming-results.js';
 import { taskError, workerLostError } from './task-errors.js';
 import {
   abort,
+  canRerun,
   complete,
   emitResults,
   endAttempts,
@@ -159,7 +160,7 @@ function thrownBySolver(state: DispatchState, task: Task, encoded: EncodedError)
     const backoffMs = restMsOf(encoded);
     if (backoffMs !== undefined) return backOff(state, task, cause, backoffMs, runTime);
     // Another task had corrupted the worker, so this failure does not count.
-    if (encoded[0]?.isExcused && task.maxCrashes > 1 && stream.canRerun(task)) return stream.queue.putBack([task]);
+    if (encoded[0]?.isExcused && task.maxCrashes > 1 && canRerun(task)) return stream.queue.putBack([task]);
     retryOrFail(state, task, taskError(task, cause), cause, runTime);
   };
 }
@@ -184,7 +185,7 @@ function backOff(state: DispatchState, task: Task, cause: unknown, ms: number, r
     const hasSameKey = ({ streamId, key }: Task): boolean => streamId === task.streamId && Object.is(key, task.key);
     for (const worker of state.workers) if (worker.tasks.some(hasSameKey)) revoke(state, worker, worker.load);
   }
-  if (!stream.canRerun(task)) return failWithoutRetry(state, task, cause, runTime);
+  if (!canRerun(task)) return failWithoutRetry(state, task, cause, runTime);
   park(state, task, 'retry', delay);
   reportRetry(state, task, delay, {
     attempt: task.attempts + 1,
@@ -265,7 +266,7 @@ export function onWorkerGone(
     const stream = state.streamOf(task);
     const wasRunning = running ? running.some(({ tag }) => tag === tagOf(task.lease)) : worker.load === 1;
     task.suspect ||= hasCrashed && (wasRunning || !running);
-    if (!loss || (stream.canRerun(task) && !(hasCrashed && wasRunning))) {
+    if (!loss || (canRerun(task) && !(hasCrashed && wasRunning))) {
       requeue(state, task);
       continue;
     }
@@ -273,7 +274,7 @@ export function onWorkerGone(
     task.losses++;
     endAttempts(state, stream, [task], runTime);
     recordFailure(state, task, workerLostError(task, loss), runTime);
-    if (task.losses >= task.maxCrashes || !stream.canRerun(task)) fail(state, task);
+    if (task.losses >= task.maxCrashes || !canRerun(task)) fail(state, task);
     else {
       stream.counters.retried++;
       stream.queue.putBack([task]);

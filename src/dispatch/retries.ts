@@ -5,6 +5,7 @@ import type { Task } from '../base/types/task.js';
 import type { DispatchState } from './dispatch-state.js';
 import { taskError } from './task-errors.js';
 import {
+  canRerun,
   failStream,
   failUnlessSignalled,
   lastFailure,
@@ -28,7 +29,7 @@ export function retryOrFail(state: DispatchState, task: Task, error: Error, thro
   recordFailure(state, task, error, runTime);
   const broker = brokerOf(state, task);
   broker?.attemptFailed(task.value, thrown);
-  if (!broker && !stream.canRerun(task)) failUnlessSignalled(state, task);
+  if (!broker && !canRerun(task)) failUnlessSignalled(state, task);
   else if (typeof delay === 'object') waitForNotifier(state, task, delay, thrown);
   else if (!scheduleRetry(state, task, delay, () => reportRetry(state, task, delay ?? 0)))
     failUnlessSignalled(state, task);
@@ -42,7 +43,7 @@ const brokerOf = (state: DispatchState, task: Task) =>
 function scheduleRetry(state: DispatchState, task: Task, delay: number | undefined, report: () => void): boolean {
   const stream = state.streamOf(task);
   const isRedelivered = brokerOf(state, task)?.redeliver(task.value, task.attempts, delay);
-  if (!isRedelivered && (delay === undefined || !stream.canRerun(task))) return false;
+  if (!isRedelivered && (delay === undefined || !canRerun(task))) return false;
   stream.counters.retried++;
   report();
   if (isRedelivered) settleReturned(state, stream, [task]);

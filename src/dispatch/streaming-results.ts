@@ -5,10 +5,19 @@ import { warn } from '#platform';
 import { describeValue } from '../base/errors/describe-value.js';
 import { OptionError } from '../base/errors/error-classes.js';
 import type { StreamingProgress, Task } from '../base/types/task.js';
-import { freeCapacity, headCapacity, isHead, MAX_CREDIT, nextTask, resultsPerSlot } from './backpressure.js';
+import {
+  freeCapacity,
+  headCapacity,
+  headReserve,
+  isHead,
+  MAX_CREDIT,
+  nextTask,
+  resultsPerSlot,
+} from './backpressure.js';
 import type { DispatchState } from './dispatch-state.js';
 import { blockedRetry } from './retry-placement.js';
 import type { Streaming, TaskStream } from './task-stream.js';
+import { awaitsCredit } from './worker-leases.js';
 
 /** Number of results that a new task may send, if its stream is known to stream them and has the capacity. */
 const INITIAL_CREDIT = 16;
@@ -19,26 +28,29 @@ const INITIAL_CREDIT = 16;
 const DEADLOCK_MS = 1_000;
 /** The same while other consumers make progress. Their tasks may free a worker soon, but may also never end. */
 const PARTIAL_DEADLOCK_MS = 10_000;
-/** An ordered stream fails if breaking a deadlock would buffer more than this, and more than `resultBytes`. */
+/** An ordered stream fails if breaking a deadlock would buffer more than this. */
 const MAX_OVERRUN_BYTES = 256 * 2 ** 20;
 const BUFFER_ENTRY_BYTES = 32;
 const MAX_NAMED_STREAMS = 5;
 
+/** Each of these slots needs capacity for one result. If other tasks held that as credit, the slot would stay idle. */
+function slotsWithoutCredit({ slots }: DispatchState, { inFlight }: TaskStream, { tasks }: Streaming): number {
+  return Math.max(0, slots - inFlight) + [...tasks].filter(awaitsCredit).length;
+}
+
 /** Reserves credit for tasks that have just been counted as in flight. Returns it, or 0 if they may not stream. */
 export function initialCredit(state: DispatchState, stream: TaskStream, tasks: readonly Task[]): number {
   const { streaming, config } = stream;
-  if (!streaming) return config.rerun === undefined ? 0 : 1;
+  if (!streaming) return config.allowsStreaming ? 1 : 0;
   const capacity =
     isHead(stream, tasks[0] as Task) && tasks.length === 1
       ? headCapacity(state, stream, 1)
       : freeCapacity(state, stream);
-  const share = Math.min(1 + capacity / (2 * tasks.length), resultsPerSlot(state, stream) / tasks.length);
+  const surplus = capacity - slotsWithoutCredit(state, stream, streaming);
+  const share = Math.min(1 + surplus / (2 * tasks.length), resultsPerSlot(state, stream) / tasks.length);
   const credit = Math.max(1, Math.floor(Math.min(INITIAL_CREDIT, share)));
   streaming.extraCredit += (credit - 1) * tasks.length;
-  for (const task of tasks) {
-    const delivered = config.rerun === 'repeat' ? 0 : (task.streamed?.delivered ?? 0);
-    task.streamed = { credit, received: 0, delivered };
-  }
+  for (const task of tasks) task.streamed = { credit, received: 0, delivered: task.streamed?.delivered ?? 0 };
   return credit;
 }
 
@@ -68,15 +80,18 @@ export function grantCreditBeforeNewTasks(state: DispatchState, stream: TaskStre
 }
 
 /** Shares the free capacity of the result buffer among the tasks that run low on credit. */
-export function grantCredit(state: DispatchState, stream: TaskStream, { tasks }: Streaming): void {
+export function grantCredit(state: DispatchState, stream: TaskStream, streaming: Streaming): void {
+  const { tasks } = streaming;
+  const reserved = slotsWithoutCredit(state, stream, streaming);
   const maxCredit = Math.min(MAX_CREDIT, resultsPerSlot(state, stream));
   for (const task of [...tasks]) {
     const { credit } = task.streamed as StreamingProgress;
     if (credit > INITIAL_CREDIT / 2) continue;
-    const share = isHead(stream, task)
-      ? headCapacity(state, stream, credit)
-      : Math.ceil(freeCapacity(state, stream) / tasks.size);
-    const count = Math.min(maxCredit - credit, share);
+    const isFirst = isHead(stream, task);
+    const capacity = isFirst ? headCapacity(state, stream, credit) : freeCapacity(state, stream);
+    const minCredit = isFirst ? headReserve(state, stream) : 1;
+    const share = Math.ceil((capacity - reserved) / (isFirst ? 1 : tasks.size));
+    const count = Math.min(capacity, maxCredit - credit, Math.max(minCredit - credit, share));
     // Smaller grants would cost a message for nearly every result.
     if (count > 0 && count >= credit) sendCredit(state, task, count);
   }
@@ -131,11 +146,10 @@ function deadlockPresumedAt({ emitting, workers, slots, concurrency }: DispatchS
   return Math.min((activeAt.at(-1) as number) + DEADLOCK_MS, (activeAt[spares] ?? Infinity) + PARTIAL_DEADLOCK_MS);
 }
 
-/** Frees a worker for the head of an ordered stream by letting the earliest running task exceed `resultCapacity`. */
+/** Frees a worker for the head of an ordered stream by letting the earliest running task overfill the result buffer. */
 function overrunBuffer(state: DispatchState, stream: TaskStream): void {
-  const limit = Math.max(MAX_OVERRUN_BYTES, stream.config.resultBytes ?? Infinity);
-  if (stream.unconsumed * (stream.resultBytes + BUFFER_ENTRY_BYTES) > limit) {
-    const message = `${stream.unconsumed} ordered results wait for an earlier task that has no worker, and no spare worker can be started: raise spareWorkers or resultBytes`;
+  if (stream.unconsumed * (stream.resultBytes + BUFFER_ENTRY_BYTES) > MAX_OVERRUN_BYTES) {
+    const message = `${stream.unconsumed} ordered results wait for an earlier task that has no worker, and no spare worker can be started: split the tasks into smaller ones, or remove ordered`;
     return void state.effects.push(() => stream.handlers.fatal(new OptionError('ordered', true, message)));
   }
   const earliest = [...(stream.streaming as Streaming).tasks].reduce((a, b) => (a.seq < b.seq ? a : b));
@@ -150,6 +164,6 @@ function describeDeadlock({ emitting, workers }: DispatchState): string {
   if (emitting.size > named.length) named.push(`${emitting.size - named.length} more`);
   return (
     `all ${workers.length} workers are held by tasks whose results nobody takes, and other tasks wait: ${named.join('; ')}. ` +
-    'Read or cancel these streams, give them a pool of their own, or add workers with size or spareWorkers'
+    'Read or cancel these streams, give them a pool of their own, or increase size'
   );
 }

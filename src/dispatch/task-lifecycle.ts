@@ -363,3 +363,6 @@ export function settleReturned(state: DispatchState, stream: TaskStream, tasks: 
     for (const observer of state.observers.all) observer.cancelled?.(tasks, 'returned to the broker', state.now);
   });
 }
+
+/** A task cannot run again if it has transferred something, because the pool no longer has that data. */
+export const canRerun = (task: Task): boolean => !task.transferList;

@@ -63,7 +63,8 @@ export class TaskStream {
   /** Tasks whose key stays locked because an abandoned attempt may still be running. */
   lockedKeys: Set<Task> | undefined = undefined;
 
-  resultCapacity: number;
+  /** Additional capacity of the result buffer, which lets a drain finish without the consumer. */
+  drainAllowance = 0;
   /** Number of results in the result buffer. */
   unconsumed = 0;
   /** Number of finished tasks with results in that buffer, at most. */
@@ -103,7 +104,6 @@ export class TaskStream {
     this.handlers = handlers;
     this.queue = keyRules ? new KeyedQueue(keyRules, ordered, context) : new PriorityQueue();
     this.order = ordered ? new ResultOrder() : undefined;
-    this.resultCapacity = config.resultCapacity;
     this.hasTimeouts = config.kind === 'calls';
   }
 
@@ -211,11 +211,6 @@ export class TaskStream {
   /** Returns about how many tasks the consumer has finished with in the last `RATE_WINDOW_MS`. */
   recentCompletions(now: number): number {
     return this.completions * Math.exp(Math.min(0, this.completedAt - now) / RATE_WINDOW_MS);
-  }
-
-  /** A task cannot run again if it has transferred something, or if its results must not be repeated. */
-  canRerun({ transferList, streamed }: Task): boolean {
-    return !transferList && !(this.config.rerun === 'fail' && streamed && streamed.delivered > 0);
   }
 }
 

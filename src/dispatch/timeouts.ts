@@ -7,7 +7,7 @@ import { DEFAULT_GRACE_MS } from '../platform/default-timeouts.js';
 import type { DispatchState } from './dispatch-state.js';
 import { retryOrFail } from './retries.js';
 import { timeoutError } from './task-errors.js';
-import { abort } from './task-lifecycle.js';
+import { abort, canRerun } from './task-lifecycle.js';
 import { TimerQueue } from './timer-queue.js';
 import type { AbandonedLease, WorkerLeases } from './worker-leases.js';
 
@@ -37,7 +37,7 @@ interface OtherTasks {
 function otherTasks(state: DispatchState, { tasks }: WorkerLeases, running: Running): OtherTasks {
   const started = tasks.filter(({ lease }) => (running ? findLease(running, lease) : state.concurrency > 1));
   return {
-    canRerun: tasks.every((task) => state.streamOf(task).canRerun(task)),
+    canRerun: tasks.every(canRerun),
     hasUnstarted: tasks.some(({ lease }) => !findLease(running, lease)),
     lastStarted: started.at(-1)?.lease,
   };

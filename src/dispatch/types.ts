@@ -4,7 +4,7 @@ import type { RunningLease } from '../base/protocol/shared-lease-state.js';
 import type { Revoked } from '../base/protocol/task-claims.js';
 import type { DownFrame } from '../base/protocol/worker-frames.js';
 import type { CloneWarning } from '../base/serialization/clone-warning.js';
-import type { Rate, Rerun } from '../base/types/pool-options.js';
+import type { Rate } from '../base/types/pool-options.js';
 import type { Source } from '../base/types/source.js';
 import type { Marks, StreamId, Task, WorkerId } from '../base/types/task.js';
 import type { QueueKind } from '../base/types/task-queue.js';
@@ -17,9 +17,7 @@ export interface DispatchOptions {
   readonly size: { readonly max: number };
   readonly concurrencyPerWorker: number;
   readonly maxConcurrency?: number | undefined;
-  readonly batch: 'auto' | number;
   readonly queueCapacity: number | undefined;
-  readonly queueBytes: number | undefined;
   readonly rate: Rate | undefined;
   readonly gracePeriod: number | undefined;
   readonly stopTimeout: number;
@@ -69,12 +67,13 @@ export interface StreamConfig {
   readonly retainsTasks?: boolean | undefined;
   /** Set if tasks are messages of a broker (`onOutcome` or `withPayload`): the number that are acknowledged at a time. */
   readonly ackConcurrency?: number | undefined;
-  readonly resultCapacity: number;
-  readonly resultBytes: number | undefined;
+  /** Number of results that may wait for the consumer while every slot still gets a task. */
+  readonly maxWaitingResults: number;
+  readonly maxResultBytes: number;
   readonly maxCrashes: number;
   readonly timeout: number | undefined;
-  /** Undefined if a task may have only one result. */
-  readonly rerun: Rerun | undefined;
+  /** Whether a task may have more than one result. */
+  readonly allowsStreaming: boolean;
 }
 
 /** Connects a stream to its source, its sink and the user's callbacks. */

@@ -51,9 +51,9 @@ export function rebalance(state: DispatchState): void {
     }
     // A task that blocks its thread also delays those in the other slots, but only an idle worker is better for them.
     const kept = hasIdleWorker && !state.rateLimiter ? 1 : concurrency;
-    // A batch stands if the user has chosen its size, or if no other worker can start before this one has exited.
-    const isFixed = state.options.batch !== 'auto' || (workers.length === 1 && !worker.isInService);
-    if (worker.load <= kept || (isFixed && !worker.isSuspended(concurrency))) continue;
+    // Revoking is pointless if no other worker can start before this one has exited.
+    const isLastWorker = workers.length === 1 && !worker.isInService;
+    if (worker.load <= kept || (isLastWorker && !worker.isSuspended(concurrency))) continue;
     // The margin is for a worker that shares its core for a while.
     const dueAt = waitingSince(worker, kept) + 2 * backlogMs(state);
     if (dueAt > now) state.wakeBy(dueAt);

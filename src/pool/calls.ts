@@ -208,12 +208,12 @@ class CallStream implements StreamHandlers {
         solver,
         kind: 'calls',
         queue: { ranked: false, ordered: false, keyRules },
-        resultCapacity: Infinity,
+        maxWaitingResults: Infinity,
+        maxResultBytes: Infinity,
+        allowsStreaming: false,
         maxCrashes: DEFAULT_MAX_CRASHES,
-        // Listed, so that they are not inherited from `Object.prototype`.
-        resultBytes: undefined,
+        // Listed, so that it is not inherited from `Object.prototype`.
         timeout: undefined,
-        rerun: undefined,
       },
       this,
     );

@@ -11,7 +11,7 @@ import type { InContext, ResultConsumer, ResultSink, SinkEvents } from './result
  */
 export function createSink(
   { wanted, consumer }: ResultConsumer,
-  options: ProcessingOptions & { readonly resultCapacity: number },
+  options: ProcessingOptions & { readonly maxWaitingResults: number },
   inContext: InContext,
   events: SinkEvents,
   slicer?: TimeSlicer,
@@ -19,7 +19,7 @@ export function createSink(
   const buffer =
     wanted === 'values'
       ? new PushBuffer(consumer, inContext, events, slicer)
-      : new PullBuffer(consumer, inContext, events, options.resultCapacity);
+      : new PullBuffer(consumer, inContext, events, options.maxWaitingResults);
   const handlesFailures = (options.deadLetters ?? options.onOutcome) !== undefined;
   const sink = handlesFailures || options.processResult ? new ProcessingSink(options, buffer, events, slicer) : buffer;
   return options.ordered ? new OrderedSink(sink, events, handlesFailures) : sink;

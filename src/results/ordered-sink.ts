@@ -15,7 +15,7 @@ interface EarlyResult {
 
 /**
  * Passes results on in the order of `seq`, with all results of a task before those of the next. Early results count as
- * unconsumed, so `resultCapacity` limits them.
+ * unconsumed, so `queueCapacity` limits them.
  */
 export class OrderedSink implements ResultSink {
   readonly timed: boolean;

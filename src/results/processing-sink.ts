@@ -55,7 +55,7 @@ function newItem(task: Task, kind: Item['kind'], value?: unknown, worker?: Worke
 
 /**
  * Passes results to `processResult` and failed tasks to `deadLetters`, then both to `onOutcome`, and awaits each call.
- * Waiting results count against `resultCapacity` and other outcomes against `queueCapacity`, so a slow callback slows
+ * Waiting results and other outcomes count against `queueCapacity`, so a slow callback slows
  * down the dispatch.
  */
 export class ProcessingSink implements ResultSink, Calls<Item> {

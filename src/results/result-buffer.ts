@@ -16,7 +16,7 @@ import type {
 } from './result-sink.js';
 
 /**
- * Holds the results of a stream until its consumer takes them. They count against `resultCapacity` and `resultBytes`
+ * Holds the results of a stream until its consumer takes them. They count against `queueCapacity`
  * until then, so the dispatcher never overfills it. A failed task that gets this far ends the stream.
  */
 export abstract class ResultBuffer implements ResultSink {

@@ -20,7 +20,7 @@ const LONGEST_MS = 2 ** 31 - 1;
  * that run go on. The rest holds within one pool, even if the task is cancelled.
  *
  * The task counts in `PoolStatus.waitingRetry`, and the channel `rearguard:task:retry` reports it. A task that cannot run
- * again, because it has moved something or because of `rerun: 'fail'`, fails with this error as its `cause`.
+ * again, because it has moved something, fails with this error as its `cause`.
  *
  * **Cancellation** A task may ask any number of times, and `close()` waits for it. To set a limit, give a `signal` such as
  * `AbortSignal.timeout(60_000)`, or close with `waiting: 'cancel'`.

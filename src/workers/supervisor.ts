@@ -27,13 +27,13 @@ import { delayWarning, lowLimitWarning, stagger } from './recycling.js';
 
 /** Interval between two polls for outcomes that are stuck in a worker behind a long task. The second poll finds them. */
 const COLLECT_MS = 10;
+/** Maximum number of workers beyond `size.max`. */
+const MAX_SPARE_WORKERS = 16;
 /** The idle timeout while there are spare workers, if `idleTimeout` is `Infinity`. */
 const SPARE_IDLE_MS = 10_000;
 
 export interface SupervisorConfig extends Omit<WorkerConfig, 'receive'>, BreakerConfig {
   readonly size: { readonly min: number; readonly max: number };
-  /** Maximum number of workers beyond `size.max`. */
-  readonly spareWorkers: number;
   readonly idleTimeout: number;
 }
 
@@ -173,7 +173,7 @@ export class Supervisor {
     if (!this.isOpen) return false;
     // A worker that is stopping is about to make room for another.
     if (this.isStarting || this.active.some(({ phase }) => phase === 'stopping')) return true;
-    if (this.breaker.down.size > 0 || this.size >= this.limits.max + this.config.spareWorkers) return false;
+    if (this.breaker.down.size > 0 || this.size >= this.limits.max + MAX_SPARE_WORKERS) return false;
     this.add({ failures: 0, downSince: 0, isSpare: true });
     return true;
   }
@@ -247,7 +247,7 @@ export class Supervisor {
     if (!this.isOpen || this.isAllDown) return 0;
     const { active } = this;
     const overdue = active.filter((worker) => worker.isOverdue).length;
-    const room = this.limits.max + Math.min(overdue, this.config.spareWorkers) - active.length;
+    const room = this.limits.max + Math.min(overdue, MAX_SPARE_WORKERS) - active.length;
     return Math.max(0, Math.min(this.target - this.staying, room) - this.breaker.down.size);
   }
 

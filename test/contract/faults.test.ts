@@ -14,6 +14,7 @@ import { describeContract, type Job } from '../support/contract/constructors.js'
 import { endlessJobs, jobs, letterBox, range, sorted } from '../support/contract/jobs.js';
 import { all, fixture, latest, report, until } from '../support/pools.js';
 import { withoutExtensions } from '../support/start-timeout.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 describeContract((hire) => {
   it('errors with all that the solver has thrown, and releases the scheduler', async () => {
@@ -75,9 +76,10 @@ describeContract((hire) => {
   it.each(['exit', 'uncaught', 'unhandled', 'outOfMemory'] as const)(
     'replaces a worker after %s, and charges only the task that ran',
     async (fault) => {
+      useBatchesOf(6);
       const crew = hire({ resourceLimits: { maxOldGenerationSizeMb: 32 } });
       const tasks = jobs(6, { answer: 'context' }).map((job) => (job.n === 0 ? { ...job, fault, times: 1 } : job));
-      const { results, status } = await report(crew.mission(tasks, { ordered: true, batch: 6 }));
+      const { results, status } = await report(crew.mission(tasks, { ordered: true }));
       expect(results).toMatchObject([2, 1, 1, 1, 1, 1].map((attempt) => ({ attempt })));
       expect(status.lostWorkers).toBe(1);
     },
@@ -172,8 +174,9 @@ describeContract((hire) => {
   });
 
   it('errors if a task fails while the results of its batch are on their way to processResult', async () => {
+    useBatchesOf(4);
     const tasks: Job[] = [{ n: 0, fault: 'throw' }, { n: 1 }, { n: 2, values: 2 }, { n: 3 }];
-    const pool$ = hire({ size: 1 }).mission(tasks, { batch: 4, processResult: (result) => result });
+    const pool$ = hire({ size: 1 }).mission(tasks, { processResult: (result) => result });
     expect((await report(pool$)).failure?.error).toBeInstanceOf(TaskError);
   });
 

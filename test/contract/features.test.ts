@@ -133,24 +133,26 @@ describeContract((hire) => {
     const processResult = () =>
       new Promise((resolve) => setImmediate(() => resolve(crew.all('yield').length - taken++)));
     const ahead = await all(
-      crew.mission([{ n: 0, values: 50_000 }], { resultCapacity: 4, processResult }).pipe(take(100)),
+      crew.mission([{ n: 0, values: 50_000 }], { queueCapacity: 3, processResult }).pipe(take(100)),
     );
     expect(Math.max(...ahead.map(Number))).toBeLessThanOrEqual(8);
     await crew.seen('end');
   });
 
   it.each([
-    ['skip', ['0.0', '0.1', '0.2'], undefined],
-    ['repeat', ['0.0', '0.1', '0.0', '0.1', '0.2'], undefined],
-    ['fail', ['0.0', '0.1'], { error: expect.any(WorkerLostError) }],
-  ] as const)('follows rerun: %s if a worker is lost within a generator', async (rerun, results, failure) => {
-    const crew = hire();
-    const pool$ = crew.mission([{ n: 0, values: 3, gate: 1, fault: 'exit', times: 1 }], { rerun });
-    const ended = report(pool$);
-    await until(pool$, (value) => value === '0.1');
-    crew.openGate(1);
-    expect(await ended).toMatchObject({ results, failure });
-  });
+    [3, ['0.0', '0.1', '0.2'], undefined],
+    [1, ['0.0', '0.1'], { error: expect.any(WorkerLostError) }],
+  ] as const)(
+    'repeats no result if a worker is lost within a generator, with maxCrashes: %i',
+    async (maxCrashes, results, failure) => {
+      const crew = hire();
+      const pool$ = crew.mission([{ n: 0, values: 3, gate: 1, fault: 'exit', times: 1 }], { maxCrashes });
+      const ended = report(pool$);
+      await until(pool$, (value) => value === '0.1');
+      crew.openGate(1);
+      expect(await ended).toMatchObject({ results, failure });
+    },
+  );
 
   it('chooses a solver by its name', async () => {
     const { mission } = hire({ env: { KIND: 'named' } });

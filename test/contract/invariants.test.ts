@@ -4,6 +4,7 @@ import { RevocableTasks } from '../../src/base/protocol/task-claims.js';
 import { describeContract, type Job } from '../support/contract/constructors.js';
 import { endlessJobs, jobs, letterBox, range, sorted } from '../support/contract/jobs.js';
 import { all, expectEnd, latest, report, until } from '../support/pools.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 describeContract((hire) => {
   it('gives each task exactly one outcome', async () => {
@@ -31,13 +32,13 @@ describeContract((hire) => {
     expect(Math.max(...ahead)).toBe(7);
   });
 
-  it('runs no further ahead of a slow consumer than resultCapacity', async () => {
+  it('runs no further ahead of a slow consumer than queueCapacity plus its slots', async () => {
     const crew = hire();
     const processResult = async (n: unknown) => {
       await crew.seen('end', Math.min(Number(n) + 3, 40));
       return crew.all('start').length - Number(n);
     };
-    const ahead = await all(crew.mission(jobs(40), { resultCapacity: 4, processResult }));
+    const ahead = await all(crew.mission(jobs(40), { queueCapacity: 3, processResult }));
     expect(Math.max(...ahead.map(Number))).toBeLessThanOrEqual(4);
   });
 
@@ -71,6 +72,7 @@ describeContract((hire) => {
   });
 
   it('still takes tasks back after a worker has begun all that it was asked for', async () => {
+    useBatchesOf(50);
     const crew = hire({ size: 2 });
     let gate = 1;
     const revoke = vi.spyOn(RevocableTasks.prototype, 'revoke').mockImplementationOnce(() => {
@@ -80,7 +82,7 @@ describeContract((hire) => {
     });
     onTestFinished(() => revoke.mockRestore());
     const scheduler = new Subject<Job>();
-    const ended = report(crew.mission(scheduler, { batch: 50 }));
+    const ended = report(crew.mission(scheduler));
     for (; gate <= 6; gate++) {
       for (const job of jobs(200)) scheduler.next(job.n === 120 ? { ...job, gate } : job);
       await crew.seen('end', 200 * gate - 1);

@@ -50,9 +50,9 @@ describe('with one broken worker of four and three attempts, no task fails', () 
   });
 
   it.each([1, 2])('in an ordered stream of generators, with concurrencyPerWorker %d', async (concurrencyPerWorker) => {
-    const pool = open({ failMs: 50, results: 30 }, { concurrencyPerWorker });
+    const pool = open({ failMs: 50, results: 30 }, { queueCapacity: 8, concurrencyPerWorker });
     const some = tasks.slice(0, 20);
-    const results = await all(solveOn(pool, some, { retry, ordered: true, resultCapacity: 16 }));
+    const results = await all(solveOn(pool, some, { retry, ordered: true }));
     expect(results).toEqual(some.flatMap((task) => new Array(30).fill(task)));
   });
 });

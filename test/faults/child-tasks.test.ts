@@ -41,7 +41,7 @@ it('stay when the worker dies as soon as their parent is done', async () => {
   const next = { do: 'exit', code: 1 };
   const { results, status } = await mission(
     Array.from({ length: 4 }, () => ({ do: 'resultThenAtOnce', first: parent, next })),
-    { size: 2, batch: 1, deadLetters: { next: () => undefined } },
+    { size: 2, deadLetters: { next: () => undefined } },
   );
   expect(results).toHaveLength(24);
   expect(status).toMatchObject({ pulled: 4, enqueued: 20, done: 24 });

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, type Deed, echoes, open } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -19,7 +20,8 @@ it('a worker that exits while a result is copied is lost under that task, not by
 });
 
 it('its neighbours in the batch lose nothing', async () => {
-  const pool = open({ size: 1, batch: 8 });
+  useBatchesOf(8);
+  const pool = open({ size: 1 });
   const tasks = [...echoes(5), exits, ...echoes(5)];
   const outcomes = await all(outcomesOn(pool, tasks, { maxCrashes: 1 }));
   expect(outcomes.filter(({ status }) => status === 'done')).toHaveLength(10);

@@ -29,7 +29,7 @@ it.each(Array.from({ length: 8 }, (_, round) => round))(
   async () => {
     const next = { do: 'exit', code: 0 };
     const tasks = echoes(4).map((first) => ({ do: 'resultThenAtOnce', first, next }));
-    const { results, failure, status } = await mission(tasks, { batch: 1 });
+    const { results, failure, status } = await mission(tasks);
     // It depends on timing whether the last worker was told to stop before it exited.
     if (failure) expect(failure.error).toBeInstanceOf(TeardownError);
     expect(results.sort()).toEqual([0, 1, 2, 3]);

@@ -6,6 +6,7 @@ import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, anyWorker, closed, type Deed, echoes, mission, open, until } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -62,11 +63,12 @@ it('does the task again in another worker, and nobody else pays for it', async (
 });
 
 it('hands back what waited behind the task in the same message, with no attempt lost', async () => {
+  useBatchesOf(41);
   const turns = [
     { do: 'exit', code: 1 },
     { do: 'echo', value: 20 },
   ];
-  const pool = open({ size: 1, batch: 41 });
+  const pool = open({ size: 1 });
   const tasks = [...echoes(20), { do: 'inTurn', turns }, ...echoes(20)];
   const outcomes = await all(outcomesOn(pool, tasks));
   expect(outcomes.map(({ index }) => index)).toEqual([...tasks.keys()]);
@@ -75,8 +77,9 @@ it('hands back what waited behind the task in the same message, with no attempt 
 });
 
 it('blames nobody but those that ran when a worker with several tasks at a time exits', async () => {
+  useBatchesOf(6);
   const held = gate();
-  const pool = open({ size: 1, concurrencyPerWorker: 2, batch: 6 });
+  const pool = open({ size: 1, concurrencyPerWorker: 2 });
   const turns = [
     { do: 'never', gate: held.cells },
     { do: 'echo', value: 'neighbour' },

@@ -20,6 +20,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { copyJournal, failWrites, folder, job, numbered, sql } from '../support/journaled.js';
 import { solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -28,7 +29,8 @@ const scheduler = numbered(40);
 const all = scheduler(0) as number[];
 
 it('a failed write ends the run, delivers nothing that is not stored, and leaves a journal that resumes', async () => {
-  const { run, path } = job({ scheduler, batch: 4 });
+  useBatchesOf(4);
+  const { run, path } = job({ scheduler });
   await run({ scheduler: numbered(0) });
   const repair = failWrites(path, 10);
   const first = await run();

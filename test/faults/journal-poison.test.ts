@@ -4,9 +4,10 @@ import { type DeadLetter, type WorkerPoolOptions, workerPool } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { afterCrash, type Evidence, NO_EVIDENCE } from '../../src/addons/journal/crashes/crash-evidence.js';
 import { folder } from '../support/journaled.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 // `test/chaos/poison-tasks.test.ts` kills real processes. Here, a run finds the file that a crash would have left.
 
@@ -41,11 +42,13 @@ async function afterACrash(left: Partial<Evidence>, options: Options = {}) {
   return { learned, letters, results };
 }
 
-describe.each<[string, Options]>([
-  ['batches', { batch: 8 }],
+describe.each<[string, Options, number?]>([
+  ['batches', {}, 8],
   ['concurrencyPerWorker', { concurrencyPerWorker: 4 }],
   ['order and keys', { ordered: true, key: (task) => task % 3 }],
-])('after a crash, with %s', (_, options) => {
+])('after a crash, with %s', (_, options, batchSize) => {
+  if (batchSize) beforeEach(() => useBatchesOf(batchSize));
+
   it('a task is noted before it begins, and none is a suspect yet', async () => {
     const { learned } = await afterACrash({}, options);
     expect(learned.get(0)?.careful).toBeGreaterThan(0);

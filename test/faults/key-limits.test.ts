@@ -22,13 +22,12 @@ it.each([
   ['keys', {}],
   ['limits', { perKey: { rate: { limit: 3, interval: HOUR_MS } } }],
 ])('resumes an ordered stream with %s from a journal that has more results than there is room for', async (_, more) => {
-  const pool = open({ size: 1 });
+  const pool = open({ size: 1, queueCapacity: 1 });
   const options = {
     journal: fileJournal(join(folder(), 'job.journal'), { id: ({ value }: Deed) => String(value), replay: 'results' }),
     key: () => 1,
     ...more,
     ordered: true,
-    resultCapacity: 2,
   };
   for await (const value of iterateOn(pool, echoes(6), options)) if (value === 2) break;
   expect(await all(solveOn(pool, echoes(6), options))).toEqual([0, 1, 2, 3, 4, 5]);

@@ -2,6 +2,7 @@ import { TaskError, WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { echoes, mission, open } from '../support/pools.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -36,13 +37,13 @@ it('rejects a run() whose task has moved away before', async () => {
 });
 
 it('fails those whose memory went with an earlier task', async () => {
+  useBatchesOf(11);
   const shared = new ArrayBuffer(LARGE);
   const bytes = new Uint8Array(shared);
   const letters: { index: number }[] = [];
   const tasks = [...echoes(4), ...[1, 2, 3].map((value) => ({ do: 'echo', value, bytes })), ...echoes(4)];
   const { results, status } = await mission(tasks, {
     size: 1,
-    batch: 11,
     transferList: (task) => ('bytes' in task ? [shared] : []),
     deadLetters: { next: (letter) => letters.push(letter) },
   });

@@ -23,11 +23,9 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** With a fixed batch, no task is taken back from a worker that is slow to begin it, so each worker runs its whole share. */
 const locked = (recycle: Recycle): Pool<Deed, unknown> =>
   createPool(typedFixture<Deed, unknown>('lock.worker.mjs'), {
     size: 1,
-    batch: 2,
     recycle,
     workerData: join(folder, 'lock'),
   });

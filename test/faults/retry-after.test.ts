@@ -4,13 +4,15 @@ import { expectNothingLeftBehind } from '../support/footprint.js';
 import { isolation } from '../support/isolation.js';
 import { expectEnd, fixture, until } from '../support/pools.js';
 import { solveAll } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
 const HOUR = 3_600_000;
 
 it('begins none of the tasks that wait in the worker, and goes on with other work', async () => {
-  const pool = createPool(fixture('rate-limited.worker.mjs'), { size: 1, batch: 20, isolation: isolation() });
+  useBatchesOf(20);
+  const pool = createPool(fixture('rate-limited.worker.mjs'), { size: 1, isolation: isolation() });
   const resting = expect(solveAll(pool, ['first', HOUR, ...Array(98).fill('behind')])).rejects.toBe('enough');
   await until(pool.status$, ({ waitingRetry, queued }) => waitingRetry === 1 && queued === 98);
   expect(await pool.run('other')).toBe(3);

@@ -4,11 +4,13 @@ import { expectNothingLeftBehind } from '../support/footprint.js';
 import { isolation } from '../support/isolation.js';
 import { all, typedFixture } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
 it('a trap in the middle of a batch fails only its task, even if the teardown traps too', async () => {
-  const options = { size: 1, batch: 16, isolation: isolation() };
+  useBatchesOf(16);
+  const options = { size: 1, isolation: isolation() };
   const pool = createPool(typedFixture<number | string, number>('traps.worker.mjs'), options);
   const tasks = Array.from({ length: 100 }, (_, at) => (at === 20 ? 'bad' : at));
   const outcomes = await all(outcomesOn(pool, tasks));

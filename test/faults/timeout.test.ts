@@ -4,6 +4,7 @@ import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, closed, type Deed, echoes, latest, mission, open, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -54,7 +55,8 @@ it('gives a solver its grace period before its worker is ended', async () => {
 it.each(['spin', 'never'])(
   'runs the neighbours of a task that was ended by force (%s) again, with no attempt lost',
   async (deed) => {
-    const pool = open({ size: 1, gracePeriod: 800, batch: 31 });
+    useBatchesOf(31);
+    const pool = open({ size: 1, gracePeriod: 800 });
     const tasks = [...echoes(10), { do: deed }, ...echoes(20)];
     const outcomes = await all(outcomesOn(pool, tasks, { timeout: unlessEcho(200) }));
     expect(outcomes.map(({ index }) => index).sort((a, b) => a - b)).toEqual([...tasks.keys()]);
@@ -90,17 +92,18 @@ it('counts from the begin of a task, not from its being queued', async () => {
 });
 
 it('counts for each task of a message by itself', async () => {
+  useBatchesOf(7);
   const tasks = Array.from({ length: 7 }, (_, value) => ({ do: 'busy', ms: 100, value }));
-  const { results, failure } = await mission(tasks, { size: 1, batch: 7, timeout: 600 });
+  const { results, failure } = await mission(tasks, { size: 1, timeout: 600 });
   expect(failure).toBeUndefined();
   expect(results).toHaveLength(7);
 });
 
 it('finds one that is too slow in the middle of a message', async () => {
+  useBatchesOf(41);
   const letters: { index: number; error: Error }[] = [];
   const { results } = await mission([...echoes(20), { do: 'spinUntilAborted' }, ...echoes(20)], {
     size: 1,
-    batch: 41,
     timeout: unlessEcho(300),
     deadLetters: { next: (letter) => letters.push(letter) },
   });
@@ -138,7 +141,6 @@ it('fences a late answer off', async () => {
 it('waits with the end of a run for nobody who goes on after its time', async () => {
   const { failure, status } = await mission([...echoes(10), { do: 'never' }], {
     size: 1,
-    batch: 1,
     timeout: unlessEcho(40),
     gracePeriod: 60_000,
     stopTimeout: 50,

@@ -62,7 +62,7 @@ it.each(['uncaught', 'unhandled'])('does a task again that left an error %s, and
 
 it('holds a rejection that comes after the result against no task', async () => {
   const next = { do: 'unhandled', message: 'too late' };
-  const pool = open({ batch: 1 });
+  const pool = open();
   const tasks = bystanders.slice(0, 6).map((first) => ({ do: 'resultThenAtOnce', first, next }));
   const outcomes = await all(outcomesOn(pool, tasks));
   expect(outcomes.map(({ index }) => index).sort()).toEqual([...tasks.keys()]);

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, echoes, mission, open } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -12,9 +13,9 @@ it.each([
   ['task', { do: 'echo', value: () => 'a function' }, 'task.value is a function'],
   ['result', { do: 'uncloneable' }, 'result is a function'],
 ])('fails the one whose %s cannot be cloned as it is, and no other', async (_, task, why) => {
+  useBatchesOf(16);
   const letters: { error: Error; task: unknown }[] = [];
   const { results, failure } = await mission([...bystanders, task, ...bystanders], {
-    batch: 16,
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(failure).toBeUndefined();
@@ -75,10 +76,10 @@ it('loses the children of a task whose result cannot be cloned together with its
 });
 
 it('fails a task whose child cannot be cloned, and no other', async () => {
+  useBatchesOf(16);
   const letters: unknown[] = [];
   const parent = { do: 'uncloneableChild' };
   const { results, status } = await mission([...bystanders, parent, ...bystanders], {
-    batch: 16,
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(results).toHaveLength(120);

@@ -25,12 +25,12 @@ describe('ordered', () => {
   it.each(['solve', 'iterate'])(
     'pulls nothing beyond the bound while the first task takes its time (%s)',
     async (way) => {
-      pool = open({ queueCapacity: 4, batch: 1 });
+      pool = open({ queueCapacity: 4 });
       const held = gate();
       const source = endless((value) =>
         value === 0 ? { do: 'gate', gate: held.cells, value } : { do: 'echo', value },
       );
-      const options = { ordered: true, resultCapacity: 8 };
+      const options = { ordered: true };
       const results: unknown[] = [];
       const leave = new AbortController();
       const take = (value: unknown): void => {
@@ -50,31 +50,31 @@ describe('ordered', () => {
       // One place for the task, more for the results behind it, and a full queue. One task may wait in the same worker.
       await until(
         pool.status$,
-        ({ done, inFlight, queued }) => inFlight <= 2 && done + inFlight === 8 && inFlight + queued === 6,
+        ({ done, inFlight, queued }) => inFlight <= 2 && done + inFlight === 6 && inFlight + queued === 6,
       );
       for (let n = 0; n < 20; n++) await turn();
-      expect(source.pulled).toBeLessThanOrEqual(8 + 5);
+      expect(source.pulled).toBeLessThanOrEqual(6 + 5);
       expect(results).toEqual([]);
       held.open();
       expect(await ended).toBe('enough');
       expect(results.slice(0, 100)).toEqual(numbers(100));
-      expect(source.furthest).toBeLessThanOrEqual(8 + 4 + 2);
+      expect(source.furthest).toBeLessThanOrEqual(6 + 4 + 2);
       expect(source.returned).toBe(1);
     },
   );
 
   it('keeps the order across lost workers', async () => {
-    pool = open({ queueCapacity: 16 });
+    pool = open({ queueCapacity: 6 });
     const tasks = numbers(60).map((n): Deed => (n % 20 === 3 ? fatalOnce(n) : { do: 'echo', value: n }));
-    expect(await all(solveOn(pool, tasks, { ordered: true, resultCapacity: 8 }))).toEqual(numbers(60));
+    expect(await all(solveOn(pool, tasks, { ordered: true }))).toEqual(numbers(60));
   });
 
   it('is held up by no task that failed', async () => {
-    pool = open();
+    pool = open({ queueCapacity: 2 });
     const letters: unknown[] = [];
     const tasks = numbers(200).map((n): Deed => (n % 3 === 0 ? { do: 'throw', message: n } : { do: 'echo', value: n }));
     const deadLetters = { next: ({ index }: { index: number }) => void letters.push(index) };
-    const results = await all(solveOn(pool, tasks, { ordered: true, resultCapacity: 4, deadLetters }));
+    const results = await all(solveOn(pool, tasks, { ordered: true, deadLetters }));
     expect(results).toEqual(numbers(200).filter((n) => n % 3 !== 0));
     expect(letters).toHaveLength(67);
   });
@@ -82,7 +82,7 @@ describe('ordered', () => {
 
 describe('keys', () => {
   it('let the next task of a key wait while the one before it is run again after a crash, and nobody else', async () => {
-    pool = open({ batch: 1 });
+    pool = open();
     const [crash, again] = [gate(), gate()];
     const first: Deed = {
       do: 'inTurn',
@@ -147,7 +147,7 @@ describe('priorities', () => {
   /** Creates options for a pool of one worker that is blocked until the queue is full. */
   const held = (levels: Iterable<number>, queueCapacity: number) => {
     const first = gate();
-    pool = open({ size: 1, batch: 1, queueCapacity });
+    pool = open({ size: 1, queueCapacity });
     function* scheduler(): Generator<Deed> {
       yield { do: 'gate', gate: first.cells, value: 'first', level: 100 };
       for (const level of levels) yield { do: 'echo', value: level, level };
@@ -175,7 +175,7 @@ describe('priorities', () => {
     }
     const { first, scheduler, options } = held(levels(), 8);
     const before: unknown[] = [];
-    const results = iterateOn(pool, scheduler, { ...options, resultCapacity: 1 });
+    const results = iterateOn(pool, scheduler, options);
     const starting = results.next();
     await first.arrived(1);
     await until(pool.status$, ({ queued }) => queued === 8);

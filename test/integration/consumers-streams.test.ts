@@ -57,15 +57,13 @@ describe('a pool between web streams', () => {
     pool = open({ queueCapacity: 8 });
     const source = endless();
     const cancelled: unknown[] = [];
-    const results = ReadableStream.from(
-      solveOn(pool, webStream(source.scheduler(), cancelled), { resultCapacity: 16 }),
-    );
+    const results = ReadableStream.from(solveOn(pool, webStream(source.scheduler(), cancelled)));
     const reader = results.getReader();
     for (let n = 0; n < 5; n++) await reader.read();
-    await until(pool.status$, ({ done, inFlight, queued }) => done === 5 + 16 && inFlight === 0 && queued === 10);
+    await until(pool.status$, ({ done, inFlight, queued }) => done === 5 + 10 && inFlight === 0 && queued === 10);
     for (let n = 0; n < 20; n++) await turn();
     // Each of the two streams of the pipe holds one chunk.
-    expect(source.pulled).toBe(5 + 16 + 10 + 2);
+    expect(source.pulled).toBe(5 + 10 + 10 + 2);
     await reader.cancel('enough');
     expect(cancelled).toEqual(['enough']);
     expect(source.returned).toBe(1);
@@ -76,15 +74,13 @@ describe('a pool between web streams', () => {
     pool = open({ queueCapacity: 4 });
     const source = endless();
     const taken = new Set<unknown>();
-    for await (const value of ReadableStream.from(
-      solveOn(pool, webStream(source.scheduler()), { resultCapacity: 4 }),
-    )) {
+    for await (const value of ReadableStream.from(solveOn(pool, webStream(source.scheduler())))) {
       source.taken = taken.add(value).size;
       for (let n = 0; n < 3; n++) await turn();
       if (taken.size === 300) break;
     }
     expect(taken.size).toBe(300);
-    expect(source.furthest).toBeLessThanOrEqual(4 + 6 + 2);
+    expect(source.furthest).toBeLessThanOrEqual(6 + 6 + 2);
     expect(source.returned).toBe(1);
     await expectService();
   });
@@ -212,20 +208,16 @@ describe('a pool in a pipeline of Node', () => {
     pool = open({ queueCapacity: 4 });
     const source = endless();
     const ended = failureOf(
-      piped(
-        readable(source),
-        async (_value, sink, done) => {
-          source.taken++;
-          await turn();
-          if (source.taken === 300) sink.destroy(new Error('enough'));
-          else done();
-        },
-        { resultCapacity: 4 },
-      ),
+      piped(readable(source), async (_value, sink, done) => {
+        source.taken++;
+        await turn();
+        if (source.taken === 300) sink.destroy(new Error('enough'));
+        else done();
+      }),
     );
     expect(await ended).toMatchObject({ message: 'enough' });
     // The capacities of the pool, and a few chunks in the buffers of four streams.
-    expect(source.furthest).toBeLessThanOrEqual(4 + 6 + 10);
+    expect(source.furthest).toBeLessThanOrEqual(6 + 6 + 10);
     await released(source);
     await expectService();
   });

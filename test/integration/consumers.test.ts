@@ -29,26 +29,26 @@ describe('iterate()', () => {
   it('pulls what the queue, the workers and the results that are not taken have room for, and no more', async () => {
     pool = open({ queueCapacity: 8 });
     const source = endless();
-    const results = iterateOn(pool, source.scheduler, { resultCapacity: 16 });
+    const results = iterateOn(pool, source.scheduler);
     for (let n = 0; n < 5; n++) await results.next();
-    await until(pool.status$, ({ done, inFlight, queued }) => done === 5 + 16 && inFlight === 0 && queued === 10);
+    await until(pool.status$, ({ done, inFlight, queued }) => done === 5 + 10 && inFlight === 0 && queued === 10);
     for (let n = 0; n < 20; n++) await turn();
-    expect(source.pulled).toBe(5 + 16 + 10);
+    expect(source.pulled).toBe(5 + 10 + 10);
     await results.return?.();
-    expect(source).toMatchObject({ pulled: 31, returned: 1 });
+    expect(source).toMatchObject({ pulled: 25, returned: 1 });
   });
 
   it.each([1, 7, 64, 3_000])('releases an endless scheduler once when its consumer leaves after %i', async (count) => {
     pool = open({ queueCapacity: 32 });
     const source = endless();
     const taken: unknown[] = [];
-    for await (const value of iterateOn(pool, source.scheduler, { resultCapacity: 100 })) {
+    for await (const value of iterateOn(pool, source.scheduler)) {
       source.taken = taken.push(value);
       if (taken.length === count) break;
     }
     const { pulled } = source;
     expect(new Set(taken).size).toBe(count);
-    expect(source.furthest).toBeLessThanOrEqual(100 + 32 + 2);
+    expect(source.furthest).toBeLessThanOrEqual(2 * (32 + 2));
     await expectService();
     expect(source).toMatchObject({ pulled, returned: 1 });
   });
@@ -115,10 +115,10 @@ describe('iterate()', () => {
   });
 
   it('rejects with the reason of a signal after what came before it', async () => {
-    pool = open();
+    pool = open({ queueCapacity: 2 });
     const controller = new AbortController();
     const source = endless();
-    const results = iterateOn(pool, source.scheduler, { signal: controller.signal, resultCapacity: 4 });
+    const results = iterateOn(pool, source.scheduler, { signal: controller.signal });
     await results.next();
     await until(pool.status$, ({ done }) => done === 5);
     controller.abort('enough');
@@ -132,19 +132,19 @@ describe('iterate()', () => {
     pool = open({ queueCapacity: 4 });
     const source = endless();
     const taken = new Set<unknown>();
-    for await (const value of iterateOn(pool, source.scheduler, { resultCapacity: 4 })) {
+    for await (const value of iterateOn(pool, source.scheduler)) {
       source.taken = taken.add(value).size;
       for (let n = 0; n < 3; n++) await turn();
       if (taken.size === 500) break;
     }
     expect(taken.size).toBe(500);
-    expect(source.furthest).toBeLessThanOrEqual(4 + 4 + 2);
+    expect(source.furthest).toBeLessThanOrEqual(2 * (4 + 2));
   });
 
   it('holds up nobody else while its consumer takes nothing', async () => {
     pool = open({ queueCapacity: 4 });
     const source = endless();
-    const idle = iterateOn(pool, source.scheduler, { resultCapacity: 4 });
+    const idle = iterateOn(pool, source.scheduler);
     expect(await idle.next()).toMatchObject({ done: false });
     expect(sorted(await collected(iterateOn(pool, echoes(2_000))))).toEqual(numbers(2_000));
     const later = new Set<unknown>();
@@ -178,28 +178,27 @@ describe('processResult', () => {
     const done = all(
       solveOn(pool, source.scheduler, {
         signal: stop.signal,
-        resultCapacity: 16,
         processConcurrency: 3,
         processResult: () => new Promise<void>((resolve) => finish.push(resolve)),
       }),
     ).catch((error: unknown) => error);
-    await until(pool.status$, ({ done, inFlight, queued }) => done === 16 && inFlight === 0 && queued === 10);
+    await until(pool.status$, ({ done, inFlight, queued }) => done === 10 && inFlight === 0 && queued === 10);
     expect(finish).toHaveLength(3);
-    expect(source.pulled).toBe(16 + 10);
+    expect(source.pulled).toBe(10 + 10);
     // One finished call makes room for one more call and one more task.
     finish[1]?.();
-    await until(pool.status$, ({ done, inFlight, queued }) => done === 17 && inFlight === 0 && queued === 10);
+    await until(pool.status$, ({ done, inFlight, queued }) => done === 11 && inFlight === 0 && queued === 10);
     expect(finish).toHaveLength(4);
-    expect(source.pulled).toBe(17 + 10);
+    expect(source.pulled).toBe(11 + 10);
     // Finished tasks are still processed, then the stream ends.
     stop.abort('enough');
-    for (let n = 0; n < 17; n++) {
+    for (let n = 0; n < 11; n++) {
       finish[n]?.();
       await turn();
     }
     expect(await done).toBe('enough');
-    expect(finish).toHaveLength(17);
-    expect(source).toMatchObject({ pulled: 17 + 10, returned: 1 });
+    expect(finish).toHaveLength(11);
+    expect(source).toMatchObject({ pulled: 11 + 10, returned: 1 });
     await expectService();
   });
 
@@ -223,13 +222,12 @@ describe('processResult', () => {
   });
 
   it('is never called more often at a time than it may be, and loses nothing', async () => {
-    pool = open();
+    pool = open({ queueCapacity: 30 });
     let running = 0;
     let most = 0;
     const results = await all(
       solveOn(pool, echoes(1_000), {
         processConcurrency: 4,
-        resultCapacity: 32,
         async processResult(value) {
           most = Math.max(most, ++running);
           await turn();
@@ -293,7 +291,7 @@ describe('processResult', () => {
     pool = open({ queueCapacity: 4 });
     const source = endless();
     const taken: string[] = [];
-    const options = { ordered: true, resultCapacity: 8, processConcurrency: 3 };
+    const options = { ordered: true, processConcurrency: 3 };
     const processResult = async (value: unknown): Promise<string> => {
       await turn();
       return `saved ${value}`;

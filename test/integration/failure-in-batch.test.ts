@@ -7,6 +7,7 @@ import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder } from '../support/journaled.js';
 import { all, report } from '../support/pools.js';
 import { iterateOn, outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -28,7 +29,8 @@ const throwNo = (): never => {
 };
 const nextTurn = (value: number): Promise<number> => new Promise((resolve) => setImmediate(resolve, value));
 
-function open(solver: unknown = worker, options: object = { batch: 40 }): Pool<number, number> {
+function open(solver: unknown = worker, options: object = {}, batchSize = 40): Pool<number, number> {
+  useBatchesOf(batchSize);
   const pool = createPool<number, number>(solver as typeof worker, { size: 1, ...options });
   onTestFinished(() => pool.close());
   return pool;
@@ -57,8 +59,8 @@ describe.each(Object.entries(ways))('%s', (_, consume) => {
     ['processed later', { processResult: nextTurn }],
     ['processed later, several at a time, in order', { processResult: nextTurn, processConcurrency: 4, ordered: true }],
   ])('gives the results before a failed task, %s, and none after it', async (_, options) => {
-    for (const pool of [open(worker, { batch: 1 }), open(worker, { batch: 'auto' }), open()])
-      expect(await seen(consume, pool, options)).toEqual([...before, ERROR]);
+    for (const batchSize of [1, 8, 40])
+      expect(await seen(consume, open(worker, {}, batchSize), options)).toEqual([...before, ERROR]);
   });
 });
 
@@ -99,11 +101,7 @@ it('an error of processResult for an earlier result comes in place of the failur
 
 it('a failure waits no longer than stopTimeout for processResult', async () => {
   const processResult = (value: number) => (value === 2 ? new Promise<number>(() => undefined) : value);
-  expect(await seen(subscribe, open(worker, { batch: 40, stopTimeout: 200 }), { processResult })).toEqual([
-    0,
-    1,
-    ERROR,
-  ]);
+  expect(await seen(subscribe, open(worker, { stopTimeout: 200 }), { processResult })).toEqual([0, 1, ERROR]);
 });
 
 it.each<[number | 'always', Options]>([

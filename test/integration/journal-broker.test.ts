@@ -46,7 +46,7 @@ function consumer(
     return `${n}!`;
   };
   // These tests need messages in the queue, so prefetch must not follow the rate of completion.
-  const pool = createPool(inlineWorker(solve), { size: 1, queueCapacity: 1024, queueBytes: Infinity, ...poolOptions });
+  const pool = createPool(inlineWorker(solve), { size: 1, queueCapacity: 1024, ...poolOptions });
   const acknowledge = (outcome: Outcome<Message, string>) =>
     outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
   const options = (journal?: FileJournalOptions): Options => ({
@@ -69,7 +69,7 @@ const rightAnswers = (messages: Message[]) => messages.map(({ n }) => (n === BAD
 
 describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered) => {
   it('acknowledges messages that come again, and neither solves, saves nor emits them', async () => {
-    const { pool, path, options, run, solved, saved, letters } = consumer({ ordered, resultCapacity: 4 });
+    const { pool, path, options, run, solved, saved, letters } = consumer({ ordered }, { queueCapacity: 3 });
     const [first, second, third] = [10, 30, 30].map((count) => upTo(count).map(messageOf)) as [[], [], []];
     expect(await run(first)).toHaveLength(9);
     expect(await run(second)).toEqual(upTo(20).map((n) => `saved ${n + 10}!`));
@@ -180,7 +180,7 @@ it('ends the stream if onOutcome closes the pool after a write to the disk', asy
       void pool.close({ waiting: 'cancel' });
     },
   });
-  const settings = { ...options({ syncInterval: 'always' }), resultCapacity: 1, onInterrupted: () => undefined };
+  const settings = { ...options({ syncInterval: 'always' }), onInterrupted: () => undefined };
   const run = collect(pullFrom([0, 1].map(messageOf)).pipe(solveWith(forMessages(pool), settings)));
   await waitUntil(() => run.ending);
   expect(statuses).toEqual(['done', 'cancelled']);

@@ -7,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder, type JobOptions, job, type Task } from '../support/journaled.js';
 import { outcomesOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -18,11 +19,12 @@ describe('a task without an id', () => {
   it.each<[string, JobOptions]>([
     ['if id throws', {}],
     ['if id returns nothing', { id: (task) => (isBad(task) ? (undefined as never) : String(task)) }],
-    ['in order', { ordered: true, size: 2, batch: 4, resultCapacity: 2 }],
-    ['in order, among stored results', { ordered: true, resultCapacity: 2, journal: { replay: 'results' } }],
+    ['in order', { ordered: true, size: 2, queueCapacity: 2 }],
+    ['in order, among stored results', { ordered: true, queueCapacity: 2, journal: { replay: 'results' } }],
     ['with keys', { key: (task) => Number(task) % 2, concurrencyPerWorker: 3 }],
-    ['if results wait for the disk', { journal: { syncInterval: 'always' }, batch: 8 }],
+    ['if results wait for the disk', { journal: { syncInterval: 'always' } }],
   ])('fails alone, in each run: %s', async (_, options) => {
+    useBatchesOf(4);
     const { run, path } = job({ id: throwing, ...options });
     for (const count of [10, 20]) {
       const { error, letters, ran, results } = await run({ scheduler: upTo(count) });
@@ -54,7 +56,7 @@ describe('a task without an id', () => {
       }
     }
     const deadLetters = () => new Promise((resolve) => setImmediate(() => resolve(ahead--)));
-    const { error } = await job({ id: throwing, scheduler: scheduler(), deadLetters, resultCapacity: 4 }).run();
+    const { error } = await job({ id: throwing, scheduler: scheduler(), deadLetters, queueCapacity: 4 }).run();
     expect([error, ahead]).toEqual([undefined, 0]);
     expect(most).toBeLessThan(1_500);
   });

@@ -10,6 +10,7 @@ import { expectNothingLeftBehind } from '../support/footprint.js';
 import { acknowledged, copyJournal, folder } from '../support/journaled.js';
 import { stuck } from '../support/pipes.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -135,7 +136,8 @@ it('calls of mapAsync that end out of turn count each by itself', async () => {
 });
 
 it('results in a buffer are taken with their batch, and those that are filtered out with the next', async () => {
-  const { pool, options, next } = job(undefined, { resultCapacity: 2 });
+  const worker = inlineWorker((task: number) => task);
+  const { pool, options, next } = job(undefined, {}, createPool(worker, { size: 1, queueCapacity: 1 }));
   const run = (bad?: number) =>
     end(
       solveOn(pool, TASKS, options).pipe(
@@ -165,11 +167,11 @@ it('a task with several results is taken with the last of them', async () => {
 });
 
 it('each result of a batch counts by itself', async () => {
+  useBatchesOf(8);
   const pool = createPool<number, number>(
     inlineWorker((task: number) => task),
     {
       size: 1,
-      batch: 8,
     },
   );
   const { options, next } = job(undefined, { ordered: true }, pool);

@@ -327,7 +327,10 @@ describe('what the consumer has taken is written down', () => {
 
   it('in few words, however many results wait for it', async () => {
     const path = join(folder(), 'job.journal');
-    const pool = open();
+    const pool = createPool(
+      inlineWorker((task: number) => task),
+      { size: 1, queueCapacity: 3_000 },
+    );
     let processed = 0;
     const notes: string[] = [];
     const many = [...Array(3_000).keys()];
@@ -339,7 +342,7 @@ describe('what the consumer has taken is written down', () => {
       }
       return task;
     };
-    const options = { journal: fileJournal(path, { id: String }), resultCapacity: 3_000, processResult };
+    const options = { journal: fileJournal(path, { id: String }), processResult };
     await lastValueFrom(solveOn(pool, many, options));
     await pool.close();
     expect(notes.some((line) => line.includes('[['))).toBe(true);
@@ -398,7 +401,7 @@ it('a job with one long task behind goes on without pulling what is done', async
       yield n;
     }
   };
-  const { run, path } = job({ scheduler: (from) => scheduler(from), batch: 'auto' });
+  const { run, path } = job({ scheduler: (from) => scheduler(from) });
   await run();
   sql(path, 'DELETE FROM outcomes WHERE number IN (5, 15000)');
   pulled.length = 0;
@@ -408,7 +411,7 @@ it('a job with one long task behind goes on without pulling what is done', async
 });
 
 it('a consumer that leaves while old results come again stops that, and nothing is lost', async () => {
-  const { run } = job({ scheduler: numbered(30_000), batch: 'auto' });
+  const { run } = job({ scheduler: numbered(30_000) });
   await run();
   const journal = { replay: 'results' } as const;
   const leave = new AbortController();
@@ -421,7 +424,7 @@ it('a consumer that leaves while old results come again stops that, and nothing 
   expect(await run({ journal })).toMatchObject({ results: { length: 30_000 }, ran: [] });
 });
 
-it('runs a task of an ordered job behind which more stored results wait than resultCapacity', async () => {
+it('runs a task of an ordered job behind which more stored results wait than queueCapacity', async () => {
   const path = join(folder(), 'job.journal');
   const run = (bad?: Task) =>
     lastValueFrom(
@@ -429,7 +432,8 @@ it('runs a task of an ordered job behind which more stored results wait than res
         scheduler: numbered(30),
         worker: inlineWorker((task: Task) => (task === bad ? Promise.reject(new Error('bad')) : task)),
         ordered: true,
-        resultCapacity: 4,
+        size: 2,
+        queueCapacity: 2,
         deadLetters: { next: () => undefined },
         journal: fileJournal(path, { replay: 'results', retryFailed: true }),
       }).pipe(toArray()),

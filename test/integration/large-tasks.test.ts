@@ -10,6 +10,7 @@ import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { all } from '../support/pools.js';
 import { runs } from '../support/property-runs.js';
+import { useByteLimits } from '../support/stream-tuning.js';
 
 const MIB = 2 ** 20;
 const MEMORY = new ArrayBuffer(MIB);
@@ -47,7 +48,7 @@ async function mostAhead(
     ahead -= bytes.length;
     return id;
   });
-  const pool$ = workerPool({ size: 2, batch: 1, worker, scheduler: wrap(jobs()), ...options });
+  const pool$ = workerPool({ size: 2, worker, scheduler: wrap(jobs()), ...options });
   if (heldUntil > 0) pool$.pause();
   const ids = await all(pool$);
   expect(ids.sort((a, b) => a - b)).toEqual([...sizes.keys()]);
@@ -84,14 +85,6 @@ it('tasks with a priority may take 64 MiB, beside those that run', async () => {
   expect(await mostAhead(large(100), { priority: ({ id }) => id }, undefined, 65)).toBe(65);
 });
 
-it.each([
-  [1, 3],
-  [10.5 * MIB, 12],
-  [Number.POSITIVE_INFINITY, 22],
-])('with queueBytes %d, %d tasks of 1 MiB are ahead', async (queueBytes, expected) => {
-  expect(await mostAhead(large(30), { queueBytes, queueCapacity: 20 }, undefined, expected)).toBe(expected);
-});
-
 it('large tasks that wait for a retry do not hold up the others', async () => {
   const worker = inlineWorker(({ id }: Job) => (id < 20 ? Promise.reject(new Error('later')) : id));
   const scheduler = large(21).map((_, id) => ({ id, bytes: new Uint8Array(MEMORY) }));
@@ -103,23 +96,23 @@ it('every task is solved, whatever the sizes and the limit', async () => {
   const sizes = fc.array(fc.constantFrom(0, 3_000, 100_000, MIB), { maxLength: 15, size: 'max' });
   const options = fc.record(
     {
-      queueBytes: fc.constantFrom(1, 10_000, MIB),
-      resultCapacity: fc.constant(1),
+      queueCapacity: fc.constant(1),
       ordered: fc.boolean(),
       key: fc.constant(({ id }: Job) => id % 2),
     },
     { requiredKeys: [] },
   );
   await fc.assert(
-    fc.asyncProperty(sizes, options, fc.constantFrom(undefined, slowly), async (...given) => {
-      await mostAhead(...given);
-    }),
+    fc.asyncProperty(
+      fc.constantFrom(1, 10_000, MIB, 64 * MIB),
+      sizes,
+      options,
+      fc.constantFrom(undefined, slowly),
+      async (bytes, ...given) => {
+        useByteLimits({ tasks: bytes });
+        await mostAhead(...given);
+      },
+    ),
     runs(25),
-  );
-});
-
-it('refuses a limit that is no number of bytes', async () => {
-  await expect(mostAhead([], { queueBytes: '1MB' as never })).rejects.toThrow(
-    'queueBytes must be a whole number of bytes from 1, or Infinity: got "1MB"',
   );
 });

@@ -29,11 +29,6 @@ it.each([undefined, null, 0, '', false, Number.NaN])('takes %s for a result like
   expect(results).toEqual([value]);
 });
 
-it.each([1, 3, 1_000])('keeps its promises with a fixed batch of %i', async (batch) => {
-  const { results } = await mission(echoes(700), { batch });
-  expect(sorted(results)).toEqual(numbers(700));
-});
-
 it('runs several tasks at a time in a worker with concurrencyPerWorker', async () => {
   const tasks = Array.from({ length: 300 }, (_, value) => ({ do: value % 3 ? 'later' : 'echo', value }));
   const { results } = await mission(tasks, { concurrencyPerWorker: 8 });
@@ -156,7 +151,7 @@ it('awaits processResult one at a time and emits what it returns', async () => {
     scheduler: echoes(40),
     worker: anyWorker,
     size: 2,
-    resultCapacity: 4,
+    queueCapacity: 2,
     async processResult(value, task) {
       expect(++running).toBe(1);
       await new Promise(setImmediate);
@@ -172,7 +167,7 @@ it('awaits processResult one at a time and emits what it returns', async () => {
   );
 });
 
-it('a slow processResult slows the scheduler: no more settled and untaken results than resultCapacity', async () => {
+it('a slow processResult slows the scheduler', async () => {
   let pulled = 0;
   let processed = 0;
   let furthest = 0;
@@ -183,7 +178,6 @@ it('a slow processResult slows the scheduler: no more settled and untaken result
     worker: anyWorker,
     size: 2,
     queueCapacity: 4,
-    resultCapacity: 8,
     async processResult(value) {
       await new Promise(setImmediate);
       furthest = Math.max(furthest, pulled - processed++);

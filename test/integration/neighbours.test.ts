@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Gate, gate, sharedCells, valuesOf } from '../support/gate.js';
 import { all, type Deed, echoes, typedFixture, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 const upTo = (count: number): number[] => [...Array(count).keys()];
 const sorted = (values: unknown[]): number[] => (values as number[]).toSorted((a, b) => a - b);
@@ -52,8 +53,8 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
       expect(await stream.end()).toEqual(upTo(11));
     });
 
-    it.each(['auto', 16] as const)('calls before and after it are answered (batch: %s)', async (batch) => {
-      const pool = await warmPool({ size: 2, batch });
+    it('calls before and after it are answered', async () => {
+      const pool = await warmPool({ size: 2 });
       const held = closedGate();
       const tasks = echoes(41).with(10, { do: 'block', gate: held.cells, value: 10 });
       const calls = tasks.map((task) => pool.run(task));
@@ -163,7 +164,8 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     it.each(isolation === 'process' ? ['exitOnce', 'killOnce'] : ['exitOnce'])(
       'tasks that finished before a crash do not run again: %s',
       async (crash) => {
-        const pool = await warmPool({ size: 1, batch: 16 });
+        useBatchesOf(16);
+        const pool = await warmPool({ size: 1 });
         const cells = sharedCells(30, isolation);
         const tasks = upTo(30).map((value) => ({ do: value === 10 ? crash : 'count', cells, value }));
         expect(sorted(await all(solveOn(pool, tasks)))).toEqual(upTo(30));

@@ -14,6 +14,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -75,7 +76,8 @@ describe('spans', () => {
   });
 
   it('of batches are one for what is handed out together', async () => {
-    const pool$ = workerPool({ scheduler: [...'abcdef'], worker, size: 1, batch: 3 });
+    useBatchesOf(3);
+    const pool$ = workerPool({ scheduler: [...'abcdef'], worker, size: 1 });
     instrument(pool$, { spans: 'batch' });
     const made = await all(pool$);
     const parents = spans().flatMap((span) =>

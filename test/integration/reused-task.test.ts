@@ -21,7 +21,7 @@ const WARNED = ['REARGUARD_REUSED_TASK'];
 function open(options?: PoolOptions): Pool<unknown, unknown> {
   const pool = createPool(
     inlineWorker((task: unknown) => nextTurn(task)),
-    { size: 1, batch: 1, ...options },
+    { size: 1, ...options },
   );
   onTestFinished(() => pool.close());
   return pool;

@@ -24,6 +24,7 @@ import { echoSolver } from '../fixtures/serializer/solver.mjs';
 import { all, fixture, latest } from '../support/pools.js';
 import { ROOT, start, temporaryFolder } from '../support/programs.js';
 import { solveAll, solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 import { warnings } from '../support/warnings.js';
 
 interface Echo {
@@ -183,9 +184,10 @@ describe('bytes that it writes over', () => {
     ['a DataView', new DataView(scratch.buffer), (data: DataView) => text(data.buffer)],
     ['an ArrayBuffer', scratch.buffer, text],
   ])('may be %s', async (_, data, decode) => {
+    useBatchesOf(4);
     const serializer = { encode: (value: unknown) => scratch.fill(' ').write(JSON.stringify(value)) && data, decode };
     const worker = inlineWorker((task: number) => task, { serializer });
-    await using pool = createPool(worker, { size: 1, batch: 4, serializer });
+    await using pool = createPool(worker, { size: 1, serializer });
     const tasks = [...Array(12).keys()];
     expect(await solveAll(pool, tasks)).toEqual(tasks);
   });

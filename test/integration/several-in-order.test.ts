@@ -1,10 +1,10 @@
 import { createPool, type DeadLetter, type SolveOptions, solveWith, type WorkerSource, workerPool } from 'rearguard';
 import { from, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Rerun } from '../../src/base/types/pool-options.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all } from '../support/pools.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -25,23 +25,24 @@ let pool: ReturnType<typeof open>;
 afterEach(() => pool?.close());
 
 describe('all results of a task, then those of the next', () => {
-  it.each([
-    ['one result has room', { resultCapacity: 1 }, {}],
-    ['two have room', { resultCapacity: 2 }, { concurrencyPerWorker: 2 }],
-    ['the first tasks could fill all the room there is', { resultCapacity: 20 }, { concurrencyPerWorker: 3 }],
+  it.each<[string, SolveOptions<Way, unknown>, object, number?]>([
+    ['the buffer is as small as possible', {}, { queueCapacity: 1 }],
+    ['workers run two tasks', {}, { queueCapacity: 2, concurrencyPerWorker: 2 }],
+    ['the first tasks could fill all the room there is', {}, { queueCapacity: 8, concurrencyPerWorker: 3 }],
     ['there is room for many', {}, {}],
-    ['tasks have keys', { resultCapacity: 5, key: ({ way }: Way) => way }, { concurrencyPerWorker: 2 }],
-    ['batches are long', { resultCapacity: 40 }, { batch: 10 }],
-  ])('where %s', async (_, options: SolveOptions<Way, unknown>, crew) => {
+    ['tasks have keys', { key: ({ way }: Way) => way }, { queueCapacity: 5, concurrencyPerWorker: 2 }],
+    ['batches are long', {}, { queueCapacity: 36 }, 10],
+  ])('where %s', async (_, options, crew, batchSize) => {
+    if (batchSize) useBatchesOf(batchSize);
     pool = open(crew);
     expect(await all(solveOn(pool, mixed, { ordered: true, ...options }))).toEqual(inOrder);
   });
 
   it('in every operator and consumer', async () => {
-    pool = open({ concurrencyPerWorker: 2 });
-    const options = { ordered: true, resultCapacity: 7 } as const;
+    pool = open({ concurrencyPerWorker: 2, queueCapacity: 1 });
+    const options = { ordered: true } as const;
     expect(await all(from(mixed).pipe(solveWith(pool, options)))).toEqual(inOrder);
-    expect(await all(workerPool({ scheduler: mixed, worker, size: 2, ...options }))).toEqual(inOrder);
+    expect(await all(workerPool({ scheduler: mixed, worker, size: 2, queueCapacity: 5, ...options }))).toEqual(inOrder);
     const iterated: unknown[] = [];
     for await (const result of iterateOn(pool, mixed, options)) iterated.push(result);
     expect(iterated).toEqual(inOrder);
@@ -54,34 +55,31 @@ describe('all results of a task, then those of the next', () => {
   });
 
   it('with tasks of one result among them, and children last', async () => {
-    pool = open();
+    pool = open({ queueCapacity: 1 });
     const tasks = [
       { way: 'family', children: [{ way: 'numbers', count: 2 }] },
       { way: 'one', value: 'single' },
       { way: 'later', count: 0 },
       { way: 'later', count: 3 },
     ];
-    const results = await all(solveOn(pool, tasks, { ordered: true, resultCapacity: 3 }));
+    const results = await all(solveOn(pool, tasks, { ordered: true }));
     expect(results).toEqual(['parent', 'single', 0, 1, 2, 0, 1]);
   });
 });
 
-it.each<[Rerun, unknown[]]>([
-  ['skip', [0, 1, 2, 3, 4, 5, 0, 1, 2, 3, 4]],
-  ['repeat', [0, 1, 2, 3, 4, 5, 0, 1, 0, 1, 2, 3, 4]],
-])('with rerun: %s a task whose worker was lost is run again in its turn', async (rerun, expected) => {
+it('a task whose worker was lost is run again in its turn', async () => {
   pool = open({ size: 2 });
   const log = new Int32Array(new SharedArrayBuffer(12));
   const tasks = [
     { way: 'slow', count: 6, ms: 50 },
     { way: 'crash', count: 5, after: 2, log },
   ];
-  const results = await all(solveOn(pool, tasks, { ordered: true, rerun }));
-  expect(results).toEqual(expected);
+  const results = await all(solveOn(pool, tasks, { ordered: true }));
+  expect(results).toEqual([0, 1, 2, 3, 4, 5, 0, 1, 2, 3, 4]);
   expect(Atomics.load(log, 2)).toBe(2);
 });
 
-it('with rerun: fail such a task is a dead letter, and what it gave before has its turn', async () => {
+it('with maxCrashes: 1 such a task is a dead letter, and what it gave before has its turn', async () => {
   pool = open({ size: 2 });
   const letters: DeadLetter<Way>[] = [];
   const log = new Int32Array(new SharedArrayBuffer(12));
@@ -91,7 +89,7 @@ it('with rerun: fail such a task is a dead letter, and what it gave before has i
     { way: 'numbers', count: 2 },
   ];
   const deadLetters = { next: (letter: DeadLetter<Way>) => letters.push(letter) };
-  const results = await all(solveOn(pool, tasks, { ordered: true, rerun: 'fail', deadLetters }));
+  const results = await all(solveOn(pool, tasks, { ordered: true, maxCrashes: 1, deadLetters }));
   expect(results).toEqual([0, 1, 2, 0, 1, 0, 1]);
   expect(letters.map(({ index }) => index)).toEqual([1]);
 });
@@ -99,39 +97,40 @@ it('with rerun: fail such a task is a dead letter, and what it gave before has i
 describe('the first task has to run again while a later one holds the only worker', () => {
   const retry = { count: 1, delay: 200 };
 
-  it.each([
+  it.each<[string, string, object, number?]>([
     ['a retry', 'throws', {}],
-    ['a retry, in a batch', 'throws', { batch: 4 }],
+    ['a retry, in a batch', 'throws', {}, 4],
     ['a retry, on a worker that is being recycled', 'throws', { recycle: { maxTasks: 2 } }],
     ['a crash', 'crash', { concurrencyPerWorker: 2 }],
-  ])('memory stays bounded after %s', async (_, way, options) => {
-    pool = open({ size: 1, ...options });
+  ])('memory stays bounded after %s', async (_, way, options, batchSize) => {
+    if (batchSize) useBatchesOf(batchSize);
+    pool = open({ size: 1, queueCapacity: 7, ...options });
     const log = new Int32Array(new SharedArrayBuffer(12));
     const tasks = [
       { way, count: 3, after: 0, log },
       { way: 'numbers', log },
     ];
-    const results$ = solveOn(pool, tasks, { ordered: true, resultCapacity: 8, retry });
+    const results$ = solveOn(pool, tasks, { ordered: true, retry });
     expect(await all(results$.pipe(take(5)))).toEqual([0, 1, 2, 0, 1]);
     expect(Atomics.load(log, 0)).toBeLessThan(50);
   });
 
-  it.each([0, 1])('the later task runs once with %d spare workers', async (spareWorkers) => {
-    pool = open({ size: 1, spareWorkers });
+  it('the later task runs once', async () => {
+    pool = open({ size: 1, queueCapacity: 7 });
     const log = new Int32Array(new SharedArrayBuffer(12));
     const tasks = [
       { way: 'throws', count: 3, after: 0 },
       { way: 'numbers', count: 1_000, log },
     ];
-    const results = await all(solveOn(pool, tasks, { ordered: true, resultCapacity: 8, retry }));
+    const results = await all(solveOn(pool, tasks, { ordered: true, retry }));
     expect(results).toEqual([...numbers(3), ...numbers(1_000)]);
     expect(Atomics.load(log, 1)).toBe(1);
   });
 });
 
 it('a consumer that leaves leaves nothing behind', async () => {
-  pool = open({ concurrencyPerWorker: 2 });
+  pool = open({ concurrencyPerWorker: 2, queueCapacity: 1 });
   const endless = numbers(8).map((): Way => ({ way: 'numbers' }));
-  const results = await all(solveOn(pool, endless, { ordered: true, resultCapacity: 4 }).pipe(take(50), toArray()));
+  const results = await all(solveOn(pool, endless, { ordered: true }).pipe(take(50), toArray()));
   expect(results).toEqual([numbers(50)]);
 });

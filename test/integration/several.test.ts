@@ -80,11 +80,10 @@ it('lets results of a generator that computes leave while it goes on', async () 
 
 describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
   it('waits for a consumer that stops, and is closed once when it leaves', async () => {
-    pool = open();
+    pool = open({ size: 1, queueCapacity: 39 });
     const log = newLog();
     const gate = new Subject<void>();
     const subscription = solveOn(pool, [{ way, log }], {
-      resultCapacity: 40,
       processResult: () => new Promise((resolve) => gate.subscribe({ complete: () => resolve(undefined) })),
     }).subscribe();
     await waitUntil(() => (log[0] as number) >= 40);
@@ -121,24 +120,21 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
 });
 
 it('does not hold time against a task in which it waits for its consumer', async () => {
-  pool = open();
+  pool = open({ size: 1, queueCapacity: 1 });
   const options = {
     timeout: 1_000,
-    resultCapacity: 1,
     processResult: (n: unknown) => new Promise((resolve) => setTimeout(resolve, 500, n)),
   };
   expect(await all(solveOn(pool, [{ way: 'numbers', count: 5 }], options))).toEqual(numbers(5));
 });
 
 it('goes on in the other places of a worker while one waits', async () => {
-  pool = open({ concurrencyPerWorker: 2 });
+  pool = open({ concurrencyPerWorker: 2, queueCapacity: 2 });
   let release: () => void = () => undefined;
   const held = new Promise<void>((resolve) => {
     release = resolve;
   });
-  const stuck = all(
-    solveOn(pool, [{ way: 'numbers', count: 100 }], { resultCapacity: 4, processResult: (n) => held.then(() => n) }),
-  );
+  const stuck = all(solveOn(pool, [{ way: 'numbers', count: 100 }], { processResult: (n) => held.then(() => n) }));
   expect(
     await all(
       solveOn(
@@ -153,24 +149,20 @@ it('goes on in the other places of a worker while one waits', async () => {
 
 describe('a worker that dies after 3 of 5 results', () => {
   const crash = (log: Int32Array): Way => ({ way: 'crash', count: 5, after: 3, log });
-  it.each<[SolveOptions<Way, unknown>, number[]]>([
-    [{}, [0, 1, 2, 3, 4]],
-    [{ rerun: 'skip' }, [0, 1, 2, 3, 4]],
-    [{ rerun: 'repeat' }, [0, 1, 2, 0, 1, 2, 3, 4]],
-  ])('with %o: the next attempt delivers so that they are %j in all', async (options, expected) => {
+  it('is followed by an attempt that delivers only the other 2', async () => {
     pool = open();
     const log = newLog();
-    expect(await all(solveOn(pool, [crash(log)], options))).toEqual(expected);
+    expect(await all(solveOn(pool, [crash(log)]))).toEqual([0, 1, 2, 3, 4]);
     expect(log[2]).toBe(2);
   });
 
-  it('with rerun: fail has the task failed', async () => {
+  it('with maxCrashes: 1 has the task failed', async () => {
     pool = open();
     const log = newLog();
     const results: unknown[] = [];
     const letters: Error[] = [];
     await solveOn(pool, [crash(log)], {
-      rerun: 'fail',
+      maxCrashes: 1,
       deadLetters: { next: ({ error }) => letters.push(error) },
     }).forEach((result) => void results.push(result));
     expect(results).toEqual([0, 1, 2]);

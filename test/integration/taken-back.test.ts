@@ -8,6 +8,7 @@ import { expectNothingLeftBehind } from '../support/footprint.js';
 import { type Gate, gate } from '../support/gate.js';
 import { all, closed, type Deed, fixture, open } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -60,16 +61,16 @@ function gates(): { held: Gate; passed: Gate } {
 }
 
 it.each<[string, PoolOptions, SolveOptions<Deed, unknown>]>([
-  ['', { batch: 8 }, {}],
-  [' in batches that grow by themselves', { batch: 'auto' }, {}],
-  [' with keys', { batch: 8 }, { key: ({ value }) => (value === 'held' ? value : (value as number) % 7) }],
-  [' with ordered results', { batch: 8 }, { ordered: true }],
-  [' with keys and ordered results', { batch: 8 }, { ordered: true, key: ({ value }) => value }],
-  [' with a limit', { batch: 8 }, { timeout: 60_000 }],
-  [' whose results have little room', { batch: 8 }, { resultCapacity: 9 }],
-  [' of a pool that grows', { batch: 8, size: { min: 1, max: 2 } }, {}],
-  [' of a pool that nobody is in at first', { batch: 8, size: { min: 0, max: 2 } }, {}],
+  ['', {}, {}],
+  [' with keys', {}, { key: ({ value }) => (value === 'held' ? value : (value as number) % 7) }],
+  [' with ordered results', {}, { ordered: true }],
+  [' with keys and ordered results', {}, { ordered: true, key: ({ value }) => value }],
+  [' with a limit', {}, { timeout: 60_000 }],
+  [' whose results have little room', { queueCapacity: 7 }, {}],
+  [' of a pool that grows', { size: { min: 1, max: 2 } }, {}],
+  [' of a pool that nobody is in at first', { size: { min: 0, max: 2 } }, {}],
 ])('tasks behind one that holds its worker are solved by others%s', async (_name, options, how) => {
+  useBatchesOf(8);
   const { held, passed } = gates();
   const pool = open(options);
   const results = all(
@@ -85,8 +86,9 @@ it.each<[string, PoolOptions, SolveOptions<Deed, unknown>]>([
 });
 
 it('tasks behind those that wait in both places of a worker are solved by another', async () => {
+  useBatchesOf(8);
   const { held, passed } = gates();
-  const pool = open({ batch: 8, concurrencyPerWorker: 2, size: { min: 1, max: 2 } });
+  const pool = open({ concurrencyPerWorker: 2, size: { min: 1, max: 2 } });
   const waiting: Deed[] = [1, 2].map(() => ({ do: 'waitThere', gate: held.cells }));
   const results = all(solveOn(pool, [...waiting, ...passing(passed, 30)]));
   await passed.arrived(30);
@@ -96,8 +98,9 @@ it('tasks behind those that wait in both places of a worker are solved by anothe
 });
 
 it('a worker is lost from which tasks were taken back: only the one that it ran is run again', async () => {
+  useBatchesOf(8);
   const { held, passed } = gates();
-  const pool = open({ batch: 8 });
+  const pool = open();
   const dies: Deed = {
     do: 'inTurn',
     turns: [
@@ -113,7 +116,7 @@ it('a worker is lost from which tasks were taken back: only the one that it ran 
 });
 
 it('workers die while tasks are taken back from them, and each task is solved once', async () => {
-  const pool = open({ batch: 'auto' });
+  const pool = open();
   const deeds: Deed[] = Array.from({ length: 3_000 }, (_, value) => {
     const done = { do: value % 50 === 0 ? 'busy' : 'echo', ms: 3, value };
     return value % 500 === 250 ? { do: 'inTurn', turns: [{ do: 'exit', code: 3 }, done] } : done;

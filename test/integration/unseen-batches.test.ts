@@ -26,7 +26,6 @@ interface Program {
   /** `results` does not know the task of a result, but takes the shortest path through the pool. */
   readonly consumer: 'results' | 'processResult' | 'calls';
   readonly ordered?: boolean;
-  readonly resultCapacity?: number | undefined;
   /** Positions among all tasks, modulo their number. */
   readonly slowAt?: readonly number[];
   readonly crashAt?: number | undefined;
@@ -54,7 +53,7 @@ function tasksOf({ stretches, slowAt = [], crashAt, isSteady }: Program): Carele
 }
 
 async function throughPool(pool: CarelessPool, tasks: CarelessTask[], program: Program, onResult?: () => void) {
-  const { consumer, ordered, resultCapacity } = program;
+  const { consumer, ordered } = program;
   const ledger = new Ledger();
   const onProgress = (value: unknown, task: CarelessTask) => ledger.of(task).reports.push(value);
   const keep = (value: unknown, task: CarelessTask) => {
@@ -76,7 +75,6 @@ async function throughPool(pool: CarelessPool, tasks: CarelessTask[], program: P
   }
   const results$ = solveOn(pool, tasks, {
     ordered,
-    resultCapacity,
     deadLetters: { next: ({ error, task }) => fail(error, task) },
     ...(tasks.some(({ way }) => way === 'report') && { onProgress }),
     ...(consumer === 'processResult' && { processResult: keep }),
@@ -135,7 +133,6 @@ function programs(ways: readonly string[], canCrash: boolean): fc.Arbitrary<Prog
         { minLength: 1, maxLength: 6 },
       ),
       ordered: fc.boolean().map((ordered) => ordered && consumer !== 'calls'),
-      resultCapacity: fc.constantFrom(undefined, undefined, 8),
       slowAt: fc.oneof(fc.constant([]), fc.array(position, { maxLength: 2 })),
       crashAt: fc.oneof({ arbitrary: fc.constant(undefined), weight: 6 }, { arbitrary: position, weight: +canCrash }),
     }),
@@ -147,7 +144,7 @@ const SETTINGS: [string, string, PoolOptions, readonly string[]][] = [
   [
     'concurrencyPerWorker',
     'careless',
-    { size: 1, concurrencyPerWorker: 4, batch: 16 },
+    { size: 1, concurrencyPerWorker: 4 },
     WAYS.filter((way) => !AWAITING.includes(way)),
   ],
 ];
@@ -164,8 +161,9 @@ const POOLS = [
     })),
   ),
   ...SETTINGS.filter(([setting]) => setting !== 'concurrencyPerWorker').map(([setting, file, options, ways]) => ({
-    name: `a pool with a serializer and ${setting}`,
-    open: (): CarelessPool => createPool(fixture(`${file}.worker.mjs`), { ...options, ...withSerializer }),
+    name: `a pool with a serializer, a short queue and otherwise ${setting}`,
+    open: (): CarelessPool =>
+      createPool(fixture(`${file}.worker.mjs`), { ...options, ...withSerializer, queueCapacity: 16 }),
     ways,
     canCrash: true,
   })),
@@ -218,7 +216,7 @@ it('a stream gives the same in long batches, and when a second one ends them', {
     fc.asyncProperty(streams, streams, fc.integer({ min: 100, max: 250 }), async (first, second, after) => {
       let results = 0;
       let neighbour: Promise<void> | undefined;
-      const long = { ...first, stretches: [lead, ...first.stretches], isSteady: true, resultCapacity: undefined };
+      const long = { ...first, stretches: [lead, ...first.stretches], isSteady: true };
       await expectSameAsPlainLoop(pool, long, () => {
         if (++results === after) neighbour = expectSameAsPlainLoop(pool, { ...second, crashAt: undefined });
       });

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settle, sleep } from '../support/fake-time.js';
 import { all, latest, workerCount } from '../support/pools.js';
 import { solveAll } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 const pools: { terminate(): Promise<void> }[] = [];
 
@@ -141,7 +142,8 @@ describe('resize', () => {
 
 describe('setRate', () => {
   it('sets a rate, lowers it, raises it and removes it, while tasks wait', async () => {
-    const { pool, log } = open({ size: 2, batch: 20 }, 10);
+    useBatchesOf(20);
+    const { pool, log } = open({ size: 2 }, 10);
     const results = solveAll(pool, numbers(200));
     const begunIn = async (ms: number, rate: Parameters<typeof pool.setRate>[0]): Promise<number> => {
       const before = log.begun.length;

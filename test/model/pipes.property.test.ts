@@ -16,6 +16,7 @@ import {
 import { after, inFakeTime } from '../support/model/fake-time.js';
 import { runs, scaled } from '../support/property-runs.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
+import { useByteLimits } from '../support/stream-tuning.js';
 
 /** At the latest, a stage pauses what feeds it when so many values wait that it has not asked for. */
 const HIGH_MARK = 16;
@@ -63,7 +64,7 @@ function partsOf({ head, stages, shared, end }: Pipe): Part[] {
     const { size, concurrencyPerWorker, queueCapacity } = stage.kind === 'shared pool' ? shared : stage.crew;
     const isPool = stage.kind !== 'mapAsync';
     const inputs = HIGH_MARK + size * concurrencyPerWorker + (isPool ? queueCapacity : 0);
-    const results = isPool ? stage.resultCapacity : size * concurrencyPerWorker;
+    const results = size * concurrencyPerWorker + (isPool ? queueCapacity : 0);
     // The pause comes only when `observeOn` has passed on a value. By then the stage has emitted all that it held.
     const bursts = stage.after.filter(({ name }) => name === 'observeOn').length;
     const plain = concatMap((n: number) => resultsOf(stage, n));
@@ -118,8 +119,8 @@ async function run({ count, isAsync, head, stages, shared, end }: Pipe) {
   const solvers = Object.fromEntries(stages.map((stage, at) => [`stage${at}`, solverOf(stage)]));
   const pool = createPool(inlineWorker(solvers), shared);
   const stepOf = (stage: Stage, at: number): Step => {
-    const { kind, crew, most, resultCapacity, resultBytes } = stage;
-    const options = { ordered: true, resultCapacity, resultBytes };
+    const { kind, crew, most } = stage;
+    const options = { ordered: true };
     const solve = solverOf(stage);
     const worker = inlineWorker<number, number>(solve);
     if (kind === 'shared pool') return solveWith(pool.solver(`stage${at}`), { ...options }) as Step;
@@ -144,11 +145,9 @@ const EMPTY_TASK_OVERTAKES: Pipe = {
   isAsync: false,
   head: [{ name: 'pairwise', k: 3 }],
   stages: [
-    { kind: 'shared pool', resultBytes: undefined, most: 3, ms: [0, 1], after: [{ name: 'skip', k: 3 }] },
-    { kind: 'workerPool', resultBytes: 1, most: undefined, ms: [3], after: [{ name: 'windowCount', k: 2 }] },
-  ].map(
-    (stage) => ({ ...stage, crew: { size: 1, concurrencyPerWorker: 2, queueCapacity: 5 }, resultCapacity: 2 }) as Stage,
-  ),
+    { kind: 'shared pool', most: 3, ms: [0, 1], after: [{ name: 'skip', k: 3 }] },
+    { kind: 'workerPool', most: undefined, ms: [3], after: [{ name: 'windowCount', k: 2 }] },
+  ].map((stage) => ({ ...stage, crew: { size: 1, concurrencyPerWorker: 2, queueCapacity: 5 } }) as Stage),
   shared: { size: 1, concurrencyPerWorker: 2, queueCapacity: 12 },
   end: 'mapAsync',
 };
@@ -186,8 +185,8 @@ const arbitraryStream = fc.record({
   ),
   size: fc.integer({ min: 1, max: 3 }),
   concurrencyPerWorker: fc.integer({ min: 1, max: 2 }),
-  resultBytes: fc.constantFrom(1, 100, 1000, 8000),
-  resultCapacity: fc.constantFrom(1, 3, 1024),
+  maxBytes: fc.constantFrom(1, 100, 1000, 8000),
+  queueCapacity: fc.constantFrom(1, 3, 1024),
   ordered: fc.boolean(),
   keyed: fc.boolean(),
   delay: fc.constantFrom(0, 15),
@@ -197,6 +196,7 @@ const arbitraryStream = fc.record({
 test('a stream ends with all its results, however few bytes of them may wait', async () => {
   await fc.assert(
     fc.asyncProperty(arbitraryStream, async ({ tasks, size, concurrencyPerWorker, keyed, delay, end, ...limits }) => {
+      useByteLimits({ results: limits.maxBytes });
       const taskAt = (at: number) => tasks[at] as (typeof tasks)[number];
       const textsOf = (at: number): string[] => {
         const { sizes, isGenerator } = taskAt(at);
@@ -223,7 +223,7 @@ test('a stream ends with all its results, however few bytes of them may wait', a
         taskAt(at).isGenerator ? generate(at, context) : only(generate(at, context)),
       );
       const options = {
-        ...limits,
+        ordered: limits.ordered,
         retry: { count: 2, delay },
         ...(keyed && { key: (at: number) => taskAt(at).key }),
       };
@@ -231,7 +231,7 @@ test('a stream ends with all its results, however few bytes of them may wait', a
       const took = (text: string): void => void names.push(text.trim());
       const take = (text: string): Promise<void> => after(10).then(() => took(text));
       await inFakeTime(async () => {
-        const pool = createPool(worker, { size, concurrencyPerWorker });
+        const pool = createPool(worker, { size, concurrencyPerWorker, queueCapacity: limits.queueCapacity });
         const all$ = range(tasks.length);
         if (end === 'iterate') for await (const text of iterateOn(pool, all$, options)) await take(text);
         else if (end === 'processResult')

@@ -24,7 +24,7 @@ test('thousands of recycled workers leave no worker behind in memory', async () 
       registry.register(own as object, undefined);
     },
   });
-  const pool = createPool(worker, { size: 2, batch: 1, queueCapacity: 4, recycle: { maxTasks: 1 }, workerData: {} });
+  const pool = createPool(worker, { size: 2, queueCapacity: 4, recycle: { maxTasks: 1 }, workerData: {} });
   await lastValueFrom(
     solveOn(
       pool,

@@ -36,7 +36,6 @@ const worker = inlineWorker((ms: number) => later(ms, ms));
 const SMALL = { size: 2, queueCapacity: 4 };
 
 const SOLVING = {
-  resultCapacity: 4,
   processResult: (_: number, item: Item) => item,
 };
 

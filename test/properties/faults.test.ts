@@ -8,8 +8,8 @@ const TOLERANCE_MS = 10;
 
 /** The first worker always exists, and usually holds several tasks when it crashes. */
 const crashScenarios = scenarios({
-  client: { maxCrashes: mostly(3, oneOf(1)), resultCapacity: oneOf(undefined) },
-  pool: { size: oneOf(1, 2), concurrencyPerWorker: oneOf(1, 2, 3) },
+  client: { maxCrashes: mostly(3, oneOf(1)) },
+  pool: { size: oneOf(1, 2), concurrencyPerWorker: oneOf(1, 2, 3), queueCapacity: oneOf(undefined) },
   faults: crashes,
 }).filter(({ faults }) => faults.some(({ worker }) => worker === 1));
 

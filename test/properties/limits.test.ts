@@ -13,28 +13,31 @@ import {
   type Rate,
   rates,
   resizes,
+  type Scenario,
   scenarios,
 } from './support/scenario.js';
+
+const capacityOf = ({ pool }: Scenario) => Number(pool.queueCapacity) + maxOf(pool.size) * pool.concurrencyPerWorker;
 
 const countUntil = (time: number, times: readonly (number | undefined)[]) =>
   times.filter((each) => Number(each) <= time).length;
 
 test('a stream has at most queueCapacity + size × concurrencyPerWorker unsettled tasks', () =>
   forAll(scenarios({ job: { failures }, pool: { queueCapacity: oneOf(1, 2, 5) }, actions: pauses }), 200, (trace) => {
-    const { queueCapacity, size, concurrencyPerWorker } = trace.scenario.pool;
     for (const { client, pulled } of trace.clients) {
       if (client.api === 'run') continue;
       const settledAt = client.jobs.map((job) => executionsOf(trace, [job]).at(-1)?.endedAt);
       const unsettled = pulled.map(({ at }, i) => i + 1 - countUntil(at, settledAt));
-      expect(Math.max(...unsettled)).toBeLessThanOrEqual(Number(queueCapacity) + maxOf(size) * concurrencyPerWorker);
+      expect(Math.max(...unsettled)).toBeLessThanOrEqual(capacityOf(trace.scenario));
     }
   }));
 
-test('workers are at most resultCapacity tasks ahead of the consumer', () =>
+test('workers are at most queueCapacity + slots tasks ahead of the consumer', () =>
   forAll(
     scenarios({
       job: { failures: mostly(0, oneOf(1)) },
-      client: { resultCapacity: oneOf(1, 2, 5), retries: oneOf(1), perKey: mostly(undefined, keyLimits) },
+      client: { retries: oneOf(1), perKey: mostly(undefined, keyLimits) },
+      pool: { queueCapacity: oneOf(1, 2, 5) },
     }),
     200,
     (trace) => {
@@ -43,7 +46,7 @@ test('workers are at most resultCapacity tasks ahead of the consumer', () =>
         const consumedAt = results.map(({ at }) => at);
         const starts = executionsOf(trace, client.jobs).filter(({ attempt }) => attempt === 1);
         const ahead = starts.map(({ startedAt }, i) => i + 1 - countUntil(startedAt, consumedAt));
-        expect(Math.max(...ahead)).toBeLessThanOrEqual(Number(client.resultCapacity));
+        expect(Math.max(...ahead)).toBeLessThanOrEqual(capacityOf(trace.scenario));
       }
     },
   ));
@@ -52,7 +55,8 @@ test('generators wait for a slow consumer', () =>
   forAll(
     scenarios({
       job: { parts: fc.nat(20), ms: oneOf(0, 0, 1) },
-      client: { api: oneOf('iterate', 'processResult'), resultCapacity: oneOf(1, 2, 5) },
+      client: { api: oneOf('iterate', 'processResult') },
+      pool: { queueCapacity: oneOf(1, 2, 5) },
       maxClients: 2,
     }),
     150,
@@ -65,7 +69,7 @@ test('generators wait for a slow consumer', () =>
           // Each running generator may hold one value that it cannot send yet.
           const running = executions.filter(({ startedAt, endedAt }) => startedAt <= at && at <= Number(endedAt));
           const ahead = countUntil(at, yieldedAt) - countUntil(at, consumedAt);
-          expect(ahead).toBeLessThanOrEqual(Number(client.resultCapacity) + running.length);
+          expect(ahead).toBeLessThanOrEqual(capacityOf(trace.scenario) + running.length);
         }
       }
     },

@@ -38,7 +38,6 @@ const everything = {
   pool: {
     rate: mostly(undefined, rates),
     recycle: mostly(undefined, oneOf({ maxTasks: 1 }, { maxTasks: 5 }, { maxAge: 80 })),
-    spareWorkers: oneOf(undefined, 0, 1),
   },
   actions: fc.oneof(pauses, resizes, rateChanges),
   faults: fc.oneof(crashes, delays, duplicates),

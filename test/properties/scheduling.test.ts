@@ -4,7 +4,7 @@ import { executionsOf, forAll } from './support/invariants.js';
 import { maxOf, mostly, oneOf, type Rate, rates, scenarios } from './support/scenario.js';
 
 /** A client whose tasks wait for nothing but a worker. */
-const unlimited = { api: oneOf('solve', 'run'), order: oneOf('none'), resultCapacity: oneOf(undefined) };
+const unlimited = { api: oneOf('solve', 'run'), order: oneOf('none') };
 
 test('no task waits for long while a worker is idle, even if it was sent behind a slow task', () =>
   forAll(scenarios({ job: { ms: mostly(0, oneOf(1, 5_000)) }, client: unlimited }), 200, (trace) => {
@@ -61,7 +61,6 @@ test('streams get equal shares of the workers, whenever they start and however l
       pool: {
         size: oneOf(1, 2),
         concurrencyPerWorker: oneOf(1),
-        batch: oneOf('auto', 1),
         queueCapacity: oneOf(undefined),
       },
     }).filter(({ clients }) => clients.length > 1),

@@ -88,7 +88,6 @@ export function job(defaults: JobOptions = {}) {
     const pool$ = workerPool<Task, unknown>({
       scheduler: [],
       size: 1,
-      batch: 1,
       deadLetters: { next: (letter) => isKilled || letters.push(letter) },
       ...rest,
       worker: inlineWorker<Task, unknown>((task, context) => {

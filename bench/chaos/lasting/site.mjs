@@ -16,13 +16,13 @@ const WORKER = new URL('./lasting.worker.mjs', import.meta.url);
  */
 export async function openSite(kind, dice) {
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-lasting-'));
-  const shape = { concurrencyPerWorker: dice.pick(1, 1, 2), batch: dice.pick('auto', 'auto', 1, 8) };
+  const shape = { concurrencyPerWorker: dice.pick(1, 1, 2) };
   const options = {
     concurrencyPerWorker: shape.concurrencyPerWorker,
     recycle: { onErrors: ['ESPOILED'] },
     execArgv: [],
   };
-  const crew = await startPool({ kind, folder, shape, options });
+  const crew = await startPool({ kind, folder, options });
   const site = {
     ...crew,
     kind,
@@ -50,9 +50,9 @@ export async function openSite(kind, dice) {
   return site;
 }
 
-async function startPool({ kind, folder, shape, options }) {
+async function startPool({ kind, folder, options }) {
   const isolation = kind === 'threads' ? 'thread' : 'process';
-  const pool = createPool(WORKER, { ...options, size: SIZE, isolation, batch: shape.batch, workerData: { folder } });
+  const pool = createPool(WORKER, { ...options, size: SIZE, isolation, workerData: { folder } });
   await pool.waitUntilReady();
   return { pool, resize: (size) => pool.resize(size), lostWorkers: async () => (await now(pool)).lostWorkers };
 }

@@ -14,11 +14,11 @@ function* texts() {
 }
 
 let words = 0;
-const counts$ = pullFrom(texts).pipe(solveWith(pool, { resultCapacity: 20 }));
+const counts$ = pullFrom(texts).pipe(solveWith(pool));
 for await (const count of pullFrom(counts$)) {
   words += count;
   if (words >= 300) break;
 }
-console.log(`${words} words in 100 texts; no more than 32 texts were pulled beyond them: ${pulled <= 132}`);
+console.log(`${words} words in 100 texts; no more than 24 texts were pulled beyond them: ${pulled <= 124}`);
 
 await pool.close();

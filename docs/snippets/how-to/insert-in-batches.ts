@@ -9,8 +9,8 @@ export function insertInBatches(
     // Emit a batch after 50 ms or 100 rows, whichever comes first.
     bufferTime(50, null, 100),
     filter((rows) => rows.length > 0),
-    // These capacities count batches, not rows.
-    solveWith(worker, { size: 2, queueCapacity: 4, resultCapacity: 4 }),
+    // The capacity counts batches, not rows.
+    solveWith(worker, { size: 2, queueCapacity: 4 }),
     concatAll(),
   );
 }

@@ -44,7 +44,6 @@ const counts$ = workerPool({
   worker: withPayload(worker, (row: Row) => JSON.parse(row.json)),
   signal: lost.signal,
   queueCapacity: 100,
-  resultCapacity: 100,
   processConcurrency: 50,
   // Unfinished tasks stay with the broker, so a shutdown needs no warning.
   onInterrupted: () => undefined,

@@ -56,7 +56,6 @@ const counts$ = workerPool({
   scheduler: entries,
   worker: withPayload(worker, ([, [, json]]: Entry) => JSON.parse(json)),
   queueCapacity: 100,
-  resultCapacity: 100,
   processConcurrency: 50,
   // Unfinished tasks stay with the broker, so a shutdown needs no warning.
   onInterrupted: () => undefined,

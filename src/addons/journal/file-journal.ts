@@ -115,7 +115,7 @@ const RULES: Rules<Omit<JournalSettings, 'path'>> = {
  * `mapAsync` finish when their call does, and `for await` when it asks for the next result. For any other consumer,
  * receiving a result counts as finishing. The journal stays locked until the consumer has finished or left.
  *
- * **Backpressure** Stored results are replayed at the consumer's pace, within `resultCapacity` and `resultBytes`.
+ * **Backpressure** Stored results are replayed at the consumer's pace, within the limits of `queueCapacity`.
  *
  * **Values** A task fails without a retry if it, its results or its child tasks need more than 500 MB, or contain
  * something that exists only in this process, such as a `SharedArrayBuffer`, a `Blob` or a port.

@@ -46,6 +46,7 @@ function closeAll(): void {
 export class JournalRun {
   readonly settings: JournalSettings;
   readonly options: StreamOptions;
+  readonly maxWaitingResults: number;
   readonly serializer: Serializer | undefined;
   /** The tasks are messages of a broker. Each must be acknowledged, so none is skipped. */
   readonly isFromBroker: boolean;
@@ -74,6 +75,7 @@ export class JournalRun {
     this.stream = stream;
     this.settings = settings;
     this.options = stream.options;
+    this.maxWaitingResults = stream.maxWaitingResults;
     this.serializer = stream.poolOptions.serializer;
     this.isFromBroker = (stream.options.onOutcome ?? stream.options.payload) !== undefined;
   }

@@ -89,7 +89,6 @@ export class ThreadPool<W> {
     this.supervisor = new Supervisor({
       size: { min: settings.size, max: settings.size },
       concurrencyPerWorker: settings.concurrency,
-      spareWorkers: 0,
       idleTimeout: Number.POSITIVE_INFINITY,
       // These workers have no teardown to wait for.
       stopTimeout: 0,

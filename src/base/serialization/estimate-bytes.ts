@@ -1,7 +1,7 @@
 import { binaryBytes, isObject, primitiveBytes, WORD } from './byte-size.js';
 import { ownValue } from './clone-fault.js';
 
-/** By default, tasks up to this size are pulled as far ahead as `queueCapacity` allows. */
+/** Tasks up to this size are pulled as far ahead as `queueCapacity` allows. */
 export const SMALL_TASK_BYTES = 2048;
 
 /** The maximum number of objects that one estimate looks into. */

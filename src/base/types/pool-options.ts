@@ -36,7 +36,7 @@ export interface ResourceLimits {
  * the other workers or wait in the queue.
  *
  * There is one exception, so that an endless task cannot block the pool. With `concurrencyPerWorker` above 1, the replacement
- * waits at most two minutes for the old worker, if `spareWorkers` allows another worker.
+ * waits at most two minutes for the old worker, and then starts as one of at most 16 spare workers.
  */
 export interface Recycle {
   /**
@@ -155,34 +155,32 @@ export interface PoolOptions {
    *
    * With `size: 1` and the default `concurrencyPerWorker`, tasks run one at a time. A spare worker starts beyond `size` only when
    * the pool would otherwise deadlock, which only tasks that stream their results can cause. A consumer that reads
-   * nothing for a second, while another task needs its worker, counts as a deadlock: see `spareWorkers`.
+   * nothing for a second, while another task needs its worker, counts as a deadlock. A spare worker runs `setup` like
+   * any other, and stops after `idleTimeout` without work. If 16 spare workers are not enough, the pool warns.
    *
    * Default: one for each processor. That is `os.availableParallelism()`, or the CPU limit of the
    * container, rounded up, if that is lower. In browsers: `navigator.hardwareConcurrency`.
    */
   readonly size?: number | { readonly min: number; readonly max: number } | undefined;
   /**
-   * Maximum number of workers that are started beyond `size`, a whole number from 0.
-   *
-   * A task that streams its results keeps its worker while it waits for its consumer. The pool deadlocks if all workers
-   * wait like that and the consumers need another task first, as with two stages on one pool. It presumes a deadlock
-   * when a task needs a worker and none of those consumers has taken a result for one second, or at once if that task
-   * is the first of an `ordered` stream. If only some consumers have stalled, it waits ten seconds. It then starts one
-   * spare worker, like Java's `ForkJoinPool`.
-   *
-   * A spare worker runs `setup` like any other. New tasks start only while fewer than `size` workers are computing, and
-   * the extra worker stops after `idleTimeout` without work (10 s if that is `Infinity`). At the limit, a process
-   * warning names the streams that hold the workers. Set 0 if a second worker must never exist. Default 16.
-   */
-  readonly spareWorkers?: number | undefined;
-  /**
    * Maximum number of tasks that one worker runs at the same time, a whole number from 1. Values above 1 help only
    * solvers that wait for I/O. Default 1.
    */
   readonly concurrencyPerWorker?: number | undefined;
   /**
-   * Number of tasks that are pulled ahead of the workers, a whole number from 1. At most
-   * `queueCapacity + size × concurrencyPerWorker` tasks of a scheduler are pulled and unsettled at any time.
+   * Number of tasks that a stream pulls ahead of the workers, and of results that may wait for its consumer: a positive
+   * integer. `run()` calls are limited by `maxQueue` instead.
+   *
+   * **Backpressure** Each slot (a task that the workers can run at a time) adds one to both limits, so even a capacity
+   * of 1 uses all workers:
+   * - At most `queueCapacity + slots` tasks are pulled and unsettled. Child tasks are not limited.
+   * - No task starts, and generators pause, while tasks in flight plus unconsumed results reach `queueCapacity + slots`.
+   *   Results wait for a downstream stage, for `processResult`, or for their turn with `ordered`. If
+   *   `processConcurrency` is higher than `queueCapacity`, it takes its place in this sum.
+   *
+   * Whatever the capacity, a stream holds about 64 MiB of waiting tasks and 64 MiB of waiting results at most, estimated
+   * from recent values. Tasks above 2 kB are pulled only shortly before a worker needs them. The demand of `fromDemand`
+   * depends only on the count, so lower the capacity if its tasks are large.
    *
    * Default 1,024. With `onOutcome` or `withPayload`, the default follows the rate of completion, so that a broker's leases
    * do not expire in the queue: the pool holds about half a second of work, and at least one task for each slot.
@@ -196,26 +194,6 @@ export interface PoolOptions {
    * ```
    */
   readonly queueCapacity?: number | undefined;
-  /**
-   * Number of bytes that the tasks of one scheduler may take while they wait: a whole number from 1, or `Infinity`.
-   * `queueCapacity` applies as well. However large tasks are, each worker gets its own, and one more may wait.
-   *
-   * A task counts until the pool releases it. With `processResult`, `onOutcome`, `ordered` or `outcomes()`, that is when
-   * its result is consumed. Sizes are moving estimates from the serialized size of recent tasks and from samples of the
-   * queued ones, so this is not an exact bound. With `withPayload`, only the payload counts. Shared memory and blobs do not
-   * count. Child tasks and `run()` calls are not limited; for results see `resultBytes`.
-   *
-   * Default: adaptive. Tasks above 2 kB are pulled when the workers need them within a few milliseconds, or while less
-   * than 2 MiB of them wait. Tasks that wait for their `key`, their `priority` or a retry may take 64 MiB, and so may
-   * those of an Observable that cannot be paused. `fromDemand` is limited only if you set this option.
-   */
-  readonly queueBytes?: number | undefined;
-  /**
-   * Number of tasks in one message to a worker, a whole number from 1. With `'auto'`, a message holds about 8 ms of
-   * work, or 16 ms while one stream has the pool to itself. Apart from speed, no program can tell that from tasks that
-   * travel alone. Default `'auto'`.
-   */
-  readonly batch?: 'auto' | number | undefined;
   /**
    * Limits how fast the pool hands attempts to workers, for example because the workers call a service with a rate
    * limit. In any period of `interval` milliseconds, at most `limit` attempts are handed out, retries included, across all
@@ -343,9 +321,6 @@ export interface CreatePoolOptions extends PoolOptions {
   readonly perKey?: PerKey | undefined;
 }
 
-/** What happens when a task has to run again after it has delivered some of its results. See `SolveOptions.rerun`. */
-export type Rerun = 'skip' | 'repeat' | 'fail';
-
 /**
  * Options of one stream of tasks. An option that is `undefined` has its default.
  *
@@ -376,8 +351,7 @@ export interface SolveOptions<T, R, P = R> {
    * With `ordered`, it is called for one task at a time, in their order, and all tasks behind a cancelled one are
    * cancelled as well. A task may give several results only if there is `processResult`. Its `value` is then `undefined`.
    *
-   * **Backpressure** A promise is awaited. Results that wait count against `resultCapacity`, and other outcomes against
-   * `queueCapacity`.
+   * **Backpressure** A promise is awaited. Outcomes that wait count against `queueCapacity`.
    *
    * **Cancellation** However the stream ends, even by unsubscribing, the tasks that are left are reported as `cancelled`,
    * also those whose result was not processed. Those that never entered the queue have the `index` -1, and wait for no
@@ -394,13 +368,13 @@ export interface SolveOptions<T, R, P = R> {
   /**
    * Whether results are emitted in the order of their tasks. Default false: results are emitted as tasks finish.
    *
-   * A result that is ready early waits for the results before it and counts against `resultCapacity`. This limits how
+   * A result that is ready early waits for the results before it and counts against `queueCapacity`. This limits how
    * far the workers run ahead of a slow task; beyond that, the scheduler has to wait. Cannot be combined with
    * `priority`.
    *
    * - If a task has several results, all of them are emitted before those of the next task. If later tasks hold all
-   *   workers while an earlier one has to run again, it gets one of the `spareWorkers`. If none can be started, a later
-   *   task runs to its end, and its results are buffered beyond `resultCapacity` and `resultBytes`. If they also
+   *   workers while an earlier one has to run again, it gets a spare worker. If none can be started, a later
+   *   task runs to its end, and its results are buffered beyond `queueCapacity`. If they
    *   exceed 256 MiB, the stream errors.
    * - Failed and cancelled tasks are reported in their turn, too. Only a failure that ends the stream does so at once.
    * - Child tasks come after the tasks that were pulled before their parent was done.
@@ -447,20 +421,6 @@ export interface SolveOptions<T, R, P = R> {
    * Default: all tasks have the same priority.
    */
   priority?(task: T): number;
-  /**
-   * Maximum number of tasks in flight plus results that the consumer has not taken yet, a whole number from 1. At the
-   * limit, no more tasks are handed to workers. Results wait for a later stage of the pipe, for `processResult`, for
-   * the reader of `iterate()` or `transform()`, or for their turn with `ordered`. Default 1,024.
-   */
-  readonly resultCapacity?: number | undefined;
-  /**
-   * Number of bytes that waiting results may take, those of generators included: a whole number from 1, or `Infinity`.
-   * At the limit no task starts, and generators wait. `resultCapacity` applies as well.
-   *
-   * The serialized size of recent results stands for all, so this is not an exact bound. Results that are under
-   * way come on top: about half the limit, and at least two for each task that can run. Default 64 MiB. No limit for `map()`.
-   */
-  readonly resultBytes?: number | undefined;
   /**
    * Returns the objects of a task that are moved to the worker instead of being copied. Do not use them
    * afterwards. Moving is a wish: buffers below 128 KiB are copied, and worker processes get copies. A task that
@@ -516,19 +476,11 @@ export interface SolveOptions<T, R, P = R> {
   /** Cancels this stream when it is aborted. The stream then errors with the reason of the signal. Default: none. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * What happens when a task has to run again, after a lost worker or for a retry, and has already delivered some of
-   * its results:
-   * - `skip`: the new attempt skips as many results as were already delivered. Right for a solver that gives the same
-   *   results each time.
-   * - `repeat`: all results are delivered again.
-   * - `fail`: the task fails instead of running again.
-   *
-   * Default `skip`.
-   */
-  readonly rerun?: Rerun | undefined;
-  /**
    * Number of workers that may be lost while they run the same task, a whole number from 1. After that the task fails
    * with a `WorkerLostError`; until then it is run again, alone in its worker. With 1, it is not run again. Default 3.
+   *
+   * If a task that streams its results runs again, the new attempt skips as many results as were already delivered. If
+   * the solver does not produce the same results each time, set `maxCrashes: 1` and no `retry`.
    */
   readonly maxCrashes?: number | undefined;
   /**

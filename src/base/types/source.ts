@@ -188,7 +188,7 @@ export interface Overflow {
   readonly strategy?: 'error' | 'drop-newest' | 'drop-oldest' | 'buffer' | undefined;
   /**
    * Maximum size of the waiting values in bytes: a positive integer, or `Infinity`. Sizes are estimated as for
-   * `queueBytes`, plus 32 bytes per value; data that values share is counted for each of them. The error is immediate,
+   * queued tasks, plus 32 bytes per value; data that values share is counted for each of them. The error is immediate,
    * and cancels the accepted tasks. Default: no limit, or 256 MiB for a `strategy` that is given without a `limit`.
    */
   readonly bytes?: number | undefined;

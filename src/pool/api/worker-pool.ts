@@ -24,7 +24,7 @@ import { PoolObservable } from './pool-observable.js';
  *
  * **Backpressure** At most `queueCapacity + size × concurrencyPerWorker` tasks of the scheduler are pulled and unsettled at any
  * time. An Observable is paused if it comes from this package; otherwise it is buffered: see `pullFrom`. Results that wait
- * for a later stage of the pipe or for `processResult` count against `resultCapacity` and `resultBytes`, so a slow
+ * for a later stage of the pipe or for `processResult` count against `queueCapacity`, so a slow
  * consumer slows down the workers.
  *
  * **Cancellation** When the last subscriber unsubscribes, or `signal` is aborted, the scheduler is closed, waiting

@@ -83,7 +83,7 @@ for (const name of ['argv', 'stdin', 'stdout', 'stderr', 'trackunmanagedfds', 't
 for (const name of ['setup', 'teardown', 'onbroadcast']) {
   ADVICE.set(name, 'setup, teardown and onBroadcast are hooks: the second argument of exposeSolver in the worker file');
 }
-for (const name of ['batchtimeout', 'maxbatchsize'])
+for (const name of ['batch', 'batchsize', 'batchtimeout', 'maxbatchsize'])
   ADVICE.set(name, 'to give a solver an array of tasks, use bufferTime or bufferCount before solveWith');
 for (const name of ['overflow', 'ondropped', 'strategy', 'buffersize'])
   ADVICE.set(name, 'use pullFrom(source$, { overflow, onDropped }) as the source');

@@ -5,7 +5,6 @@ import { CloneWarning } from '../../base/serialization/clone-warning.js';
 import type { CreatePoolOptions, PoolOptions, Recycle, Retry } from '../../base/types/pool-options.js';
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import {
-  byteCount,
   type Checked,
   isRecord,
   isWhole,
@@ -40,7 +39,7 @@ export const createCloneWarning = (): CloneWarning | undefined =>
 /** `PoolOptions` with their defaults. */
 export type CheckedPoolOptions = Checked<
   Omit<PoolOptions, 'size' | 'recycle' | keyof CheckedNodeOptions>,
-  'spareWorkers' | 'concurrencyPerWorker' | 'batch' | Times
+  'concurrencyPerWorker' | Times
 > &
   KeyOptions &
   CheckedNodeOptions & {
@@ -78,14 +77,8 @@ const NEVER: CheckedPoolOptions['recycle'] = {
 /** The rules for the options of a pool. `defaults.size` is the default number of workers. */
 export const poolRules = (defaults: { size: number }): Rules<Omit<CheckedPoolOptions, 'cloneWarning'>> => ({
   size: or(sizeRule, { min: defaults.size, max: defaults.size }),
-  spareWorkers: or(whole(0), 16),
   concurrencyPerWorker: or(whole(1), 1),
   queueCapacity: or(whole(1)),
-  queueBytes: or(byteCount),
-  batch: or(
-    need('"auto" or a whole number from 1', (given) => given === 'auto' || isWhole(given, 1)),
-    'auto',
-  ),
   rate: rateRule,
   startTimeout: or(milliseconds, DEFAULT_TIMEOUTS.startTimeout),
   stopTimeout: or(milliseconds, DEFAULT_TIMEOUTS.stopTimeout),

@@ -1,9 +1,8 @@
 import type { NextObserver } from 'rxjs';
 import { OptionError } from '../../base/errors/error-classes.js';
 import type { DeadLetter } from '../../base/types/outcome.js';
-import type { Rerun, Retry, SolveOptions, TaskOptions } from '../../base/types/pool-options.js';
+import type { Retry, SolveOptions, TaskOptions } from '../../base/types/pool-options.js';
 import {
-  byteCount,
   type Checked,
   callable,
   flag,
@@ -15,7 +14,6 @@ import {
   millisecondsOrInfinity,
   need,
   nested,
-  oneOf,
   or,
   type Rule,
   type Rules,
@@ -27,7 +25,7 @@ import { checkKeyOptions, keyOptionRules } from './key-option-rules.js';
 /** `SolveOptions` with their defaults. */
 export type CheckedSolveOptions<T, R> = Checked<
   Omit<SolveOptions<T, R>, 'retry' | 'deadLetters'>,
-  'resultCapacity' | 'resultBytes' | 'maxCrashes' | 'ordered' | 'processConcurrency' | 'rerun'
+  'maxCrashes' | 'ordered' | 'processConcurrency'
 > & {
   readonly retry: Retry<T> | undefined;
   readonly deadLetters: NextObserver<DeadLetter<T>> | undefined;
@@ -85,7 +83,7 @@ const timeoutRule =
  * Refuses options that are valid alone but not together.
  *
  * @throws OptionError: `ordered` with `priority`. Tasks with a high priority would finish first, then wait for all
- * earlier tasks and fill `resultCapacity`.
+ * earlier tasks and fill the result buffer.
  */
 export function checkCombination<O extends Pick<CheckedSolveOptions<unknown, unknown>, 'ordered' | 'priority'>>(
   options: O,
@@ -101,8 +99,6 @@ export function checkCombination<O extends Pick<CheckedSolveOptions<unknown, unk
 export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   deadLetters: or(observer<DeadLetter<T>>),
   processResult: or(callable()),
-  resultCapacity: or(whole(1), 1024),
-  resultBytes: or(byteCount, 64 * 2 ** 20),
   transferList: or(callable()),
   signal: or(abortSignal),
   maxCrashes: or(whole(1), 3),
@@ -113,7 +109,6 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   ...keyOptionRules(),
   priority: or(callable()),
   processConcurrency: or(whole(1), 1),
-  rerun: or(oneOf<Rerun>('skip', 'repeat', 'fail'), 'skip'),
   journal: or(
     need('a journal, such as fileJournal(path)', (given: { wrapStream?: unknown } | null) => given?.wrapStream),
   ),

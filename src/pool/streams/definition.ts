@@ -1,5 +1,6 @@
 import { isObservable } from 'rxjs';
 import { isThenable } from '../../base/interop/is-thenable.js';
+import { DEFAULT_QUEUE_CAPACITY, MAX_BYTES } from '../../base/stream-limits.js';
 import { markTasks } from '../../base/task-attributes.js';
 import type { Scheduler } from '../../base/types/scheduler.js';
 import type { OpenSource, Overflow, Source } from '../../base/types/source.js';
@@ -39,7 +40,9 @@ export function defineStream(
   const { open, overflow } = source;
   checkOverflow(overflow, options);
   const middleware = (options.journal ?? ('wrapStream' in open ? open : undefined)) as StreamMiddleware | undefined;
-  const stream = { ...source, options, poolOptions };
+  // A result counts as waiting while it is being processed, so a short queue must not limit `processConcurrency`.
+  const maxWaitingResults = Math.max(poolOptions.queueCapacity ?? DEFAULT_QUEUE_CAPACITY, options.processConcurrency);
+  const stream = { ...source, options, poolOptions, maxWaitingResults };
   return { ...stream, createSession: middleware?.wrapStream(stream) };
 }
 
@@ -98,7 +101,7 @@ function sizeOf(scheduler: unknown): number | undefined {
 }
 
 /** Derives the dispatcher's settings for a stream whose source is open. */
-export function dispatchConfig(id: StreamId, { options }: StreamDefinition, { upstream }: Source): StreamConfig {
+export function dispatchConfig(id: StreamId, { options, maxWaitingResults }: StreamDefinition, { upstream }: Source): StreamConfig {
   const { ordered, priority, timeout, processResult, onOutcome } = options;
   const isFromBroker = (onOutcome ?? options.payload) !== undefined;
   // An outcome holds only one value, and so does a journal's record of a broker's message.
@@ -112,11 +115,11 @@ export function dispatchConfig(id: StreamId, { options }: StreamDefinition, { up
     isLossy: upstream?.isLossy && !priority,
     retainsTasks: ordered || (processResult ?? onOutcome) !== undefined,
     ackConcurrency: isFromBroker ? options.processConcurrency : undefined,
-    resultCapacity: options.resultCapacity,
-    resultBytes: options.resultBytes,
+    maxWaitingResults,
+    maxResultBytes: MAX_BYTES.results,
     maxCrashes: options.maxCrashes,
     timeout: typeof timeout === 'number' ? timeout : undefined,
-    rerun: takesOneResult ? undefined : options.rerun,
+    allowsStreaming: !takesOneResult,
   };
 }
 

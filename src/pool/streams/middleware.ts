@@ -47,7 +47,13 @@ export interface StreamInfo {
   readonly open: OpenSource<unknown>;
   readonly overflow: Overflow | undefined;
   readonly options: StreamOptions;
-  readonly poolOptions: { readonly worker: CheckedWorker; readonly serializer?: Serializer | undefined };
+  readonly poolOptions: {
+    readonly worker: CheckedWorker;
+    readonly serializer?: Serializer | undefined;
+    readonly queueCapacity: number | undefined;
+  };
+  /** Number of results that may wait for the consumer before the stream slows down. */
+  readonly maxWaitingResults: number;
 }
 
 /** Lets a session decide when the tasks of its stream start. */

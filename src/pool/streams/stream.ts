@@ -132,7 +132,13 @@ export class Stream implements SinkEvents, Stage, Supplier {
     if (this.outlet) this.outlet.supplier = this;
     this.session = definition.createSession?.(streamControl(pool.dispatcher, id));
     const make: MakeSink = (target, options, events) =>
-      createSink(target, options, destination.inContext, events, pool.slicer);
+      createSink(
+        target,
+        { ...options, maxWaitingResults: definition.maxWaitingResults },
+        destination.inContext,
+        events,
+        pool.slicer,
+      );
     this.sink = this.session?.sink(make, destination, this) ?? make(destination, definition.options, this);
   }
 

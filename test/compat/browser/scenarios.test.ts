@@ -231,7 +231,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
   });
 
   test('a terminated worker begins no task of its batch', async () => {
-    const others = Array.from({ length: 19 }, (_, n) => n + 1);
+    const others = [...Array(200).keys()].filter((n) => n !== 150);
     expect(await run('terminatedInBatch')).toEqual({
       done: others,
       counts: [1, ...others.map(() => 1)],

@@ -34,14 +34,14 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
   'worker-pool': (film) => {
     const scheduler = film.show('scheduler', letters('abcd', 2));
     const worker = film.workers(2, { a: 5, b: 2, c: 4, d: 2 });
-    film.show('pool$', workerPool({ scheduler, worker, size: 2, batch: 1 })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 2 })).subscribe();
     return film.develop('Results come as they finish', 14);
   },
 
   backpressure: (film) => {
     const scheduler = pulled('abcdef', film.marbles('scheduler'));
     const worker = film.workers(1, { a: 4, b: 4, c: 4, d: 4, e: 4, f: 4 });
-    film.show('pool$', workerPool({ scheduler, worker, size: 1, queueCapacity: 1, batch: 1 })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 1, queueCapacity: 1 })).subscribe();
     return film.develop('A task is taken when there is room for it', 28);
   },
 
@@ -49,7 +49,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const one$ = film.show('tasks', letters('abc', 1));
     const other$ = film.show('other tasks', letters('xy', 1).pipe(delay(1 * FRAME_MS)));
     const worker = film.workers(2, { a: 4, b: 4, c: 4, x: 4, y: 4 });
-    const pool = createPool(worker, { size: 2, batch: 1 });
+    const pool = createPool(worker, { size: 2 });
     film.show('solve(tasks)', one$.pipe(solveWith(pool))).subscribe();
     film.show('solve(other)', other$.pipe(solveWith(pool))).subscribe();
     return film.develop('Two streams share one crew', 20);
@@ -58,7 +58,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
   ordered: (film) => {
     const scheduler = film.show('scheduler', letters('abcd', 2));
     const worker = film.workers(2, { a: 7, b: 2, c: 2, d: 4 });
-    film.show('pool$', workerPool({ scheduler, worker, size: 2, batch: 1, ordered: true })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 2, ordered: true })).subscribe();
     return film.develop('ordered: in the order of their tasks', 16);
   },
 
@@ -66,7 +66,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const scheduler = film.show('scheduler', letters('abc', 2));
     const worker = film.workers(1, { a: 2, b: 2, c: 3 }, (task, attempt) => task === 'b' && attempt < 3);
     const retry = { count: 2, delay: (_error: unknown, attempt: number) => 3 * attempt * FRAME_MS };
-    film.show('pool$', workerPool({ scheduler, worker, size: 1, batch: 1, retry })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 1, retry })).subscribe();
     return film.develop('retry: b fails twice, and waits without a worker', 24);
   },
 
@@ -75,7 +75,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const worker = film.workers(1, { a: 2, b: 3, c: 3 }, (task) => task === 'b');
     const toDeadLetters = film.marbles('deadLetters');
     const deadLetters = { next: ({ task }: { task: string }) => toDeadLetters(task) };
-    film.show('pool$', workerPool({ scheduler, worker, size: 1, batch: 1, deadLetters })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 1, deadLetters })).subscribe();
     return film.develop('deadLetters: the run goes on', 24);
   },
 
@@ -84,7 +84,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const worker = film.workers(1, { a: 2, b: 99, c: 3 });
     const letter = film.marbles('deadLetters');
     const options = { timeout: 5 * FRAME_MS, deadLetters: { next: ({ task }: { task: string }) => letter(task) } };
-    film.show('pool$', workerPool({ scheduler, worker, size: 1, batch: 1, ...options })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 1, ...options })).subscribe();
     return film.develop('timeout: b is given up', 24);
   },
 
@@ -97,7 +97,6 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
       worker,
       size: 2,
       queueCapacity: 1,
-      batch: 1,
     });
     film.show('pool$', pool$).subscribe();
     setTimeout(() => {
@@ -116,7 +115,6 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
       worker,
       size: 2,
       queueCapacity: 1,
-      batch: 1,
     });
     const subscription = film.show('pool$', pool$).subscribe();
     setTimeout(() => {
@@ -135,7 +133,6 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
       worker,
       size: 1,
       queueCapacity: 1,
-      batch: 1,
     });
     film.show('pool$', pool$).subscribe();
     return film.develop("overflow: 'drop-oldest', limit 1", 24);
@@ -145,7 +142,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const scheduler = film.show('scheduler', letters('abxc', 1));
     const worker = film.workers(2, { a: 4, b: 3, c: 2, x: 5 });
     const key = (task: string): string => (task === 'x' ? 'other' : 'same');
-    film.show('pool$', workerPool({ scheduler, worker, size: 2, batch: 1, key })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 2, key })).subscribe();
     return film.develop('key: a, b and c one at a time', 24);
   },
 
@@ -153,7 +150,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const scheduler = film.show('scheduler', letters('abxc', 1));
     const worker = film.workers(1, { a: 4, b: 3, c: 3, x: 3 });
     const priority = (task: string): number => (task === 'x' ? 1 : 0);
-    film.show('pool$', workerPool({ scheduler, worker, size: 1, batch: 1, priority })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 1, priority })).subscribe();
     return film.develop('priority: x goes first of what waits', 24);
   },
 
@@ -178,7 +175,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
         tap({ next: given, complete: () => given('|') }),
       ),
     );
-    film.show('pool$', workerPool({ scheduler, worker, size: 1, queueCapacity: 2, batch: 1 })).subscribe();
+    film.show('pool$', workerPool({ scheduler, worker, size: 1, queueCapacity: 2 })).subscribe();
     return film.develop('fromDemand: no more than was asked for', 21);
   },
 
@@ -186,7 +183,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const source$ = pullFrom(pulled('abcxdeyfg', film.marbles('pullFrom')));
     const kept$ = film.show('filter', source$.pipe(filter((letter) => letter < 'x')));
     const worker = film.workers(1, { a: 3, b: 3, c: 3, d: 3, e: 3, f: 3, g: 3 });
-    const options = { size: 1, queueCapacity: 1, batch: 1 };
+    const options = { size: 1, queueCapacity: 1 };
     film.show('solveWith', kept$.pipe(solveWith(worker, options))).subscribe();
     return film.develop('A full stage pauses the source, across a filter', 24);
   },

@@ -20,7 +20,7 @@ function countedPool() {
     }
   }
   const worker = inlineWorker((n: number) => n);
-  return { source, results$: workerPool({ scheduler, worker, size: 1, queueCapacity: 4, resultCapacity: 4 }) };
+  return { source, results$: workerPool({ scheduler, worker, size: 1, queueCapacity: 4 }) };
 }
 
 afterEach(() => {

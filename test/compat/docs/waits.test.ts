@@ -71,7 +71,7 @@ function start(place: Place, ending: Ending): { end(): Promise<unknown>; termina
   const solve = place.solve ?? ((task: number) => new Promise<number>((resolve) => setTimeout(resolve, 20, task)));
   const worker = inlineWorker(solve, place.hooks);
   const aborter = new AbortController();
-  const options = { ...place.options, resultCapacity: 4, signal: aborter.signal, onInterrupted: () => undefined };
+  const options = { ...place.options, signal: aborter.signal, onInterrupted: () => undefined };
   const crew = { size: 1, queueCapacity: 4, stopTimeout: STOP_MS };
   if (ending === '`drain()`') {
     if (pull) return undefined;

@@ -96,7 +96,6 @@ export async function runClient(pool: Pool<Job, string>, client: Client): Promis
       timeout,
       maxCrashes,
       signal: controller.signal,
-      resultCapacity: client.resultCapacity,
       ordered: order === 'ordered',
       ...(order === 'priority' && { priority: (job: Job) => job.priority ?? 0 }),
       ...(perKey && { perKey, key: (job: Job) => job.key }),

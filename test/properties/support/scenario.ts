@@ -38,7 +38,6 @@ export interface Client {
   readonly abortAtResult?: number | undefined;
   readonly order?: 'none' | 'ordered' | 'priority';
   readonly perKey?: PerKey | undefined;
-  readonly resultCapacity?: number | undefined;
   readonly retries?: number;
   readonly retryDelay?: number;
   readonly timeout?: number | undefined;
@@ -118,7 +117,6 @@ export function scenarios({ job, client, pool, actions, faults, maxClients = 3 }
     produceMs: mostly(0, oneOf(1, 10)),
     consumeMs: oneOf(0, 2, 20),
     order: oneOf('none', 'ordered', 'priority'),
-    resultCapacity: oneOf(undefined, 1, 2, 5),
     retries: fc.nat(2),
     retryDelay: oneOf(0, 5, 100),
     ...client,
@@ -127,7 +125,6 @@ export function scenarios({ job, client, pool, actions, faults, maxClients = 3 }
     pool: record<Scenario['pool']>({
       size: sizes,
       concurrencyPerWorker: oneOf(1, 1, 2, 3),
-      batch: oneOf('auto', 'auto', 1, 4),
       queueCapacity: oneOf(undefined, 1, 4),
       idleTimeout: oneOf(undefined, 20),
       ...pool,

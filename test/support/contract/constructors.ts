@@ -23,7 +23,7 @@ export interface Job {
 }
 
 type OfWorkers = 'size' | 'concurrencyPerWorker' | 'env' | 'resourceLimits' | 'recycle' | 'startTimeout' | 'workerData';
-type OfBoth = 'queueCapacity' | 'batch' | 'rate' | 'gracePeriod' | 'stopTimeout';
+type OfBoth = 'queueCapacity' | 'rate' | 'gracePeriod' | 'stopTimeout';
 type CrewOptions = Pick<PoolOptions, OfWorkers> & { readonly worker: URL };
 export type MissionOptions = Pick<PoolOptions, OfBoth> & SolveOptions<Job, unknown>;
 type CallsOptions = Pick<CreatePoolOptions, OfBoth | 'maxQueue' | 'perKey'>;

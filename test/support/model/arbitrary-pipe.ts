@@ -78,8 +78,6 @@ const crew = fc.record({
 const stage = fc.record({
   kind: fc.constantFrom('shared pool', 'shared pool', 'solveWith', 'workerPool', 'mapAsync'),
   crew,
-  resultCapacity: fc.constantFrom(1, 2, 5, 20),
-  resultBytes: fc.constantFrom(1, 50, undefined),
   /** A generator gives from none to so many results. */
   most: fc.constantFrom(undefined, undefined, 2, 3),
   /** How long its tasks take. 0 is synchronous. */

@@ -4,6 +4,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { createPool, OptionError, type Pool, PoolClosedError } from '../../../src/index.js';
 import type { Solve } from '../../../src/worker.js';
 import { iterateOn, outcomesOn, solveOn } from '../../support/solve-on.js';
+import { useBatchesOf } from '../../support/stream-tuning.js';
 import { settled } from '../scheduler/settled.js';
 
 const pools: Pool<never, unknown>[] = [];
@@ -78,26 +79,23 @@ describe('iterate', () => {
     const results = iterateOn(
       pool((n: number) => n, { queueCapacity: 3 }),
       scheduler,
-      { resultCapacity: 4 },
+      {},
     );
     await results.next();
     await turns(30);
     // Results in the buffer, the one that was taken, and the capacity of the queue and the workers.
-    expect(seen.pulled).toBeLessThanOrEqual(4 + 1 + 3 + 2);
+    expect(seen.pulled).toBeLessThanOrEqual(5 + 1 + 3 + 2);
     await results.return?.();
   });
 
   test('gives results in order if that is wanted', async () => {
-    const slowFirst = pool((n: number) => turns(n === 0 ? 20 : 0).then(() => n));
-    expect(await all(iterateOn(slowFirst, [0, 1, 2, 3, 4], { ordered: true, resultCapacity: 2 }))).toEqual([
-      0, 1, 2, 3, 4,
-    ]);
+    const slowFirst = pool((n: number) => turns(n === 0 ? 20 : 0).then(() => n), { queueCapacity: 1 });
+    expect(await all(iterateOn(slowFirst, [0, 1, 2, 3, 4], { ordered: true }))).toEqual([0, 1, 2, 3, 4]);
   });
 
   test('gives what processResult returns, and takes it as not taken until it is', async () => {
     const { seen, scheduler } = numbers();
     const options = {
-      resultCapacity: 2,
       processResult: async (n: number) => `n${n}`,
       processConcurrency: 2,
       ordered: true,
@@ -109,7 +107,7 @@ describe('iterate', () => {
     );
     expect((await results.next()).value).toBe('n0');
     await turns(20);
-    expect(seen.pulled).toBeLessThanOrEqual(2 + 1 + 1 + 2);
+    expect(seen.pulled).toBeLessThanOrEqual(4 + 1 + 1 + 2);
     await results.return?.();
   });
 
@@ -192,12 +190,12 @@ describe('solve', () => {
     for (const key of ['a', 'b']) expect(order[key]).toEqual(order[key]?.toSorted((x, y) => x - y));
   });
 
-  test('gives ordered results with keys and few places, children after what was pulled before', async () => {
+  test('gives ordered results with keys, children after what was pulled before', async () => {
     const solver = pool((n: number, { enqueue }) => {
       if (n === 2) enqueue(100);
       return n;
     });
-    const ordered = { ordered: true, resultCapacity: 2, key: (n: number) => n % 2 };
+    const ordered = { ordered: true, key: (n: number) => n % 2 };
     const results = await lastValueFrom(solveOn(solver, [1, 3, 5, 7, 2, 4, 9], ordered).pipe(toArray()));
     expect(results).toEqual([1, 3, 5, 7, 2, 4, 9, 100]);
   });
@@ -210,10 +208,10 @@ describe('solve', () => {
     });
     const solver = pool((n: number) => (n === 0 ? first.then(() => 0) : n), { queueCapacity: 3 });
     const results: number[] = [];
-    const done = solveOn(solver, scheduler, { ordered: true, resultCapacity: 4 }).forEach((n) => void results.push(n));
+    const done = solveOn(solver, scheduler, { ordered: true }).forEach((n) => void results.push(n));
     await turns(30);
-    // Places for task 0 and the three results behind it, and the capacity of the queue and the workers.
-    expect(seen.pulled).toBeLessThanOrEqual(4 + 3 + 2);
+    // Places for task 0 and the four results behind it, and the capacity of the queue and the workers.
+    expect(seen.pulled).toBeLessThanOrEqual(5 + 3 + 2);
     expect(results).toEqual([]);
     finish();
     await done;
@@ -222,25 +220,31 @@ describe('solve', () => {
 
   test('repeats tasks although every place is taken: they have kept theirs', async () => {
     const seen = new Set<number>();
-    const solver = pool((n: number) => {
-      if (seen.has(n)) return n;
-      seen.add(n);
-      throw new Error('not yet');
-    });
-    const options = { ordered: true, resultCapacity: 1, retry: 1 };
+    const solver = pool(
+      (n: number) => {
+        if (seen.has(n)) return n;
+        seen.add(n);
+        throw new Error('not yet');
+      },
+      { size: 1, queueCapacity: 1 },
+    );
+    const options = { ordered: true, retry: 1 };
     const results = await lastValueFrom(solveOn(solver, [3, 1, 2], options).pipe(toArray()));
     expect(results).toEqual([3, 1, 2]);
   });
 
   test('lets failed tasks step aside where results come in order', async () => {
     const letters: number[] = [];
-    const solver = pool((n: number) => {
-      if (n % 2 === 0) throw new Error('even');
-      return n;
-    });
+    const solver = pool(
+      (n: number) => {
+        if (n % 2 === 0) throw new Error('even');
+        return n;
+      },
+      { queueCapacity: 1 },
+    );
     const deadLetters = { next: ({ task }: { task: number }) => void letters.push(task) };
     const results = await lastValueFrom(
-      solveOn(solver, [0, 1, 2, 3, 4, 5], { ordered: true, resultCapacity: 2, deadLetters }).pipe(toArray()),
+      solveOn(solver, [0, 1, 2, 3, 4, 5], { ordered: true, deadLetters }).pipe(toArray()),
     );
     expect(results).toEqual([1, 3, 5]);
     expect(letters.toSorted()).toEqual([0, 2, 4]);
@@ -284,8 +288,9 @@ describe('solve', () => {
   });
 
   test('errors with what processResult throws although more results waited for it', async () => {
+    useBatchesOf(8);
     const broken = new Error('no');
-    const solver = pool((n: number) => n, { batch: 8 });
+    const solver = pool((n: number) => n);
     const processResult = () => {
       throw broken;
     };

@@ -5,6 +5,7 @@ import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settled } from '../../support/fake-time.js';
 import { solveOn } from '../../support/solve-on.js';
+import { useBatchesOf } from '../../support/stream-tuning.js';
 
 type Solver = (task: number, context: Pick<TaskContext, 'workerId' | 'recycleWorker'>) => unknown;
 
@@ -59,8 +60,8 @@ const firstIsBroken =
   (task, { workerId }) =>
     workerId === 1 ? fail() : sleep(ms).then(() => task);
 
-const SHAPES: [string, PoolOptions, SolveOptions<number, unknown>][] = [
-  ['batches', { batch: 8 }, {}],
+const SHAPES: [string, PoolOptions, SolveOptions<number, unknown>, batchSize?: number][] = [
+  ['batches', {}, {}, 8],
   ['order and keys', {}, { ordered: true, key: (task) => task % 7 }],
   ['concurrencyPerWorker', { concurrencyPerWorker: 3 }, {}],
 ];
@@ -70,7 +71,8 @@ describe('a broken worker', () => {
     ...SHAPES,
     ['a delay', {}, { retry: { ...retry, delay: 5_000 } }],
     ['a rate for each key', {}, { key: (task) => task % 9, perKey: { rate: { limit: 1, interval: 30 } } }],
-  ])('fails no task: %s', async (_, ofPool, ofStream) => {
+  ])('fails no task: %s', async (_, ofPool, ofStream, batchSize) => {
+    if (batchSize) useBatchesOf(batchSize);
     const pool = open(firstIsBroken(10), { size: 4, ...ofPool });
     expect((await solveAll(pool, 60, { retry, ...ofStream })).failed).toEqual([]);
     expect(started).toBe(4);
@@ -83,7 +85,7 @@ describe('a broken worker', () => {
 
   it('fails no head of an ordered stream while the others wait for it', async () => {
     const solve: Solver = (_, { workerId }) => (workerId === 1 ? sleep(10).then(fail) : range(20).values());
-    const results$ = solveOn(open(solve, { size: 3 }), range(4), { retry, ordered: true, resultCapacity: 8 });
+    const results$ = solveOn(open(solve, { size: 3, queueCapacity: 5 }), range(4), { retry, ordered: true });
     expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(4).flatMap(() => range(20))]);
     expect(Date.now()).toBeLessThan(1_000);
   });
@@ -124,7 +126,7 @@ describe('a broken worker', () => {
     [3, 30_000],
     [50, 300_000],
   ])('gets the last attempts of %d calls after %d ms if the other stays busy', async (calls, ms) => {
-    const pool = open((task) => (task === 0 ? sleep(400_000) : fail(Date.now())), { size: 2, batch: 1 });
+    const pool = open((task) => (task === 0 ? sleep(400_000) : fail(Date.now())), { size: 2 });
     const long = pool.run(0);
     const failedAt = range(calls).map(() => pool.run(1, { retry }).catch(({ cause }) => cause));
     await pass(401_000);
@@ -146,8 +148,8 @@ describe('a broken worker', () => {
 describe('a healthy worker', () => {
   it('finishes an ordered stream of generators if no spare worker can start', async () => {
     const solve: Solver = (task) => (task === 0 && Date.now() < 100 ? fail() : range(600).values());
-    const pool = open(solve, { size: 1 }, () => started > 1 && fail());
-    const results$ = solveOn(pool, range(3), { retry: { ...retry, delay: 100 }, ordered: true, resultCapacity: 8 });
+    const pool = open(solve, { size: 1, queueCapacity: 7 }, () => started > 1 && fail());
+    const results$ = solveOn(pool, range(3), { retry: { ...retry, delay: 100 }, ordered: true });
     expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(3).flatMap(() => range(600))]);
   });
 
@@ -210,7 +212,8 @@ describe('a spoiled worker', () => {
   }
   const trap = () => fail(new WebAssembly.RuntimeError('unreachable'));
 
-  it.each(SHAPES)('fails only the task that has trapped: %s', async (_, ofPool, ofStream) => {
+  it.each(SHAPES)('fails only the task that has trapped: %s', async (_, ofPool, ofStream, batchSize) => {
+    if (batchSize) useBatchesOf(batchSize);
     const { failed } = await solveAll(open(spoiledBy(trap), { size: 1, ...ofPool }), 30, ofStream);
     expect([failed, started, warnings]).toEqual([[10], 2, []]);
   });
@@ -264,7 +267,8 @@ describe('a spoiled worker', () => {
     ['a code', () => fail(Object.assign(new Error(), { code: 'E_BROKEN' })), [10]],
     ['not another class with the name of a trap', () => fail(new RuntimeError()), [10, 11, 12]],
   ])('is made by %s', async (_, spoil, failed) => {
-    const pool = open(spoiledBy(spoil), { size: 1, batch: 8, recycle: { onErrors: ['LibraryError', 'E_BROKEN'] } });
+    useBatchesOf(8);
+    const pool = open(spoiledBy(spoil), { size: 1, recycle: { onErrors: ['LibraryError', 'E_BROKEN'] } });
     expect((await solveAll(pool, 13)).failed).toEqual(failed);
   });
 

@@ -12,6 +12,7 @@ import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/
 import { latest } from '../../support/pools.js';
 import { runs, runsMs } from '../../support/property-runs.js';
 import { outcomesOn, solveOn } from '../../support/solve-on.js';
+import { useBatchesOf } from '../../support/stream-tuning.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
 
@@ -33,6 +34,7 @@ const messageOf = <D>(data: D) => ({ data, ack: vi.fn() });
 
 describe('payload', () => {
   it('is all that travels, and every option gets the message', async () => {
+    useBatchesOf(3);
     const messages = ['1', 'no JSON', '3'].map(messageOf);
     const seen = new Set<unknown>();
     const outcomes: Outcome<(typeof messages)[number], number>[] = [];
@@ -43,7 +45,6 @@ describe('payload', () => {
           inlineWorker((n: number) => 2 * n),
           ({ data }: (typeof messages)[number]) => JSON.parse(data) as number,
         ),
-        batch: 3,
         ordered: true,
         retry: 2,
         key: (message) => seen.add(message) && message,
@@ -120,7 +121,7 @@ describe('onOutcome', () => {
     way: fc.constantFrom('iterator', 'pushed', 'pullFrom'),
     saves: fc.boolean(),
     processConcurrency: fc.integer({ min: 1, max: 3 }),
-    resultCapacity: fc.integer({ min: 1, max: 8 }),
+    queueCapacity: fc.integer({ min: 1, max: 8 }),
     delays: fc.array(fc.nat(20), { minLength: 1 }),
     end: fc.constantFrom(
       'none',
@@ -180,7 +181,6 @@ describe('onOutcome', () => {
               ({ data }: { data: (typeof specs)[number] }) => data,
             ),
             size: 2,
-            queueCapacity: 4,
             signal: aborter.signal,
             key: ({ n }) => trips('key', n) ?? n,
             ...(saves && {
@@ -323,7 +323,7 @@ describe.each(['onOutcome', 'deadLetters'] as const)('failures that wait for %s'
   it('hold up the scheduler behind a slow task, and come in their turn', async () => {
     const [scheduler, held, log] = [counted(500), stuck<number>(), [] as string[]];
     const worker = inlineWorker((n: number) => (n === 0 ? held.pass(n) : Promise.reject(NO)));
-    const options = { size: 2, batch: 1, queueCapacity: 8, ordered: true, ...calling(() => log.push('call')) };
+    const options = { size: 2, queueCapacity: 8, ordered: true, ...calling(() => log.push('call')) };
     collect(workerPool({ scheduler, worker, ...options, processResult: () => log.push('saved') }));
     await settle();
     expect(log).toEqual([]);
@@ -353,7 +353,7 @@ it('a dead letter without an order does not wait for processResult', async () =>
 it('ordered outcomes have failed tasks in their turn', async () => {
   const pool = createPool(
     inlineWorker((n: number) => (n === 0 ? wait(50) : Promise.reject(NO))),
-    { size: 2, batch: 1 },
+    { size: 2 },
   );
   const run = collect(outcomesOn(pool, [0, 1, 2], { ordered: true }));
   await settle(pool.onIdle());

@@ -4,6 +4,7 @@ import type { Observable } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { all } from '../../support/pools.js';
 import { iterateOn, outcomesOn, solveOn } from '../../support/solve-on.js';
+import { useByteLimits } from '../../support/stream-tuning.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 const BYTES = 32 * 1024;
@@ -31,8 +32,9 @@ const worker = inlineWorker(async ({ id, fails, ms }: Upload) => {
 });
 
 /** Returns the largest number of tasks that were pulled and not yet saved. */
-const peakOfTasks = (consume: Consume, task: (id: number) => Upload, queueBytes: number | undefined, count = COUNT) =>
+const peakOfTasks = (consume: Consume, task: (id: number) => Upload, bytes: number | undefined, count = COUNT) =>
   inVirtualTime(async () => {
+    if (bytes) useByteLimits({ tasks: bytes });
     let saved = 0;
     let peak = 0;
     function* tasks() {
@@ -41,7 +43,7 @@ const peakOfTasks = (consume: Consume, task: (id: number) => Upload, queueBytes:
         yield task(id);
       }
     }
-    const pool = createPool(worker, { size: 2, queueBytes, queueCapacity: 1_000 });
+    const pool = createPool(worker, { size: 2, queueCapacity: 1_000 });
     await all(consume(pool, tasks(), () => wait(5).then(() => void saved++)));
     await pool.close();
     expect(saved).toBe(count);
@@ -50,7 +52,7 @@ const peakOfTasks = (consume: Consume, task: (id: number) => Upload, queueBytes:
 
 const processing: Consume = (pool, tasks, processResult) => solveOn(pool, tasks, { processResult });
 
-describe('queueBytes counts a task', () => {
+describe('the byte limit counts a task', () => {
   test.each<[string, Consume, Partial<Upload>?]>([
     ['processResult', processing],
     [
@@ -95,9 +97,10 @@ describe('queueBytes counts a task', () => {
   });
 });
 
-describe.each(['returned', 'yielded'] as const)('resultBytes counts a %s result', (solver) => {
+describe.each(['returned', 'yielded'] as const)('the byte limit counts a %s result', (solver) => {
   test.each(Object.entries(SHAPES))('that is %s', (_, make) =>
     inVirtualTime(async () => {
+      useByteLimits({ results: LIMIT });
       let held = 0;
       const returned = (): unknown => {
         held++;
@@ -107,7 +110,7 @@ describe.each(['returned', 'yielded'] as const)('resultBytes counts a %s result'
         for (let part = 0; part < COUNT / 2; part++) yield returned();
       }
       const pool = createPool(inlineWorker<number, unknown>({ returned, yielded }[solver]), { size: 2 });
-      for await (const _ of iterateOn(pool, Array(solver === 'returned' ? COUNT : 2).keys(), { resultBytes: LIMIT })) {
+      for await (const _ of iterateOn(pool, Array(solver === 'returned' ? COUNT : 2).keys())) {
         await wait(5);
         expect(held--).toBeLessThanOrEqual(MAX_HELD);
       }

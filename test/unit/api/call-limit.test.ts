@@ -130,7 +130,7 @@ describe('idle', () => {
 });
 
 test('size and queued tell what is there now', async () => {
-  const { pool, finish } = held({ size: 2, batch: 1 });
+  const { pool, finish } = held({ size: 2 });
   expect({ size: workerCount(pool), queued: latest(pool.status$).queued }).toEqual({ size: 2, queued: 0 });
   const calls = Promise.all([1, 2, 3, 4, 5].map((n) => pool.run(n)));
   await settled();

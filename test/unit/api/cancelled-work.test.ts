@@ -4,6 +4,7 @@ import { firstValueFrom, lastValueFrom, noop, switchMap, take, timer } from 'rxj
 import { describe, expect, test } from 'vitest';
 import { latest, until } from '../../support/pools.js';
 import { solveAll, solveOn } from '../../support/solve-on.js';
+import { useBatchesOf } from '../../support/stream-tuning.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 const FOREVER = 1_000_000;
@@ -53,7 +54,6 @@ describe.each([true, false])('a worker that ignores a cancellation (shared memor
     { size: 2 },
     { size: { min: 0, max: 2 } },
     { concurrencyPerWorker: 3 },
-    { batch: 4 },
     { recycle: { maxTasks: 1 } },
   ])('is replaced after switchMap, with %j', (options) =>
     withPool(options, async (pool) => {
@@ -66,7 +66,8 @@ describe.each([true, false])('a worker that ignores a cancellation (shared memor
   );
 
   test('is replaced if a task was prefetched behind the cancelled one', () =>
-    withPool({ batch: 4 }, async (pool) => {
+    withPool({}, async (pool) => {
+      useBatchesOf(4);
       const [, startedAt] = await Promise.all([runAndCancel(pool, FOREVER), lastValueFrom(solveOn(pool, [1]))]);
       expectSoonAfter(startedAt, CANCEL_AT + 250);
     }));
@@ -116,10 +117,10 @@ test.each(['unsubscribing', 'aborting'])('%s starts no queued task of a paused s
     let started = 0;
     const pool = createPool(
       inlineWorker((_task: number) => ++started),
-      { size: 1 },
+      { size: 1, queueCapacity: 3 },
     );
     const controller = new AbortController();
-    const subscription = solveOn(pool, Array(100).fill(0), { resultCapacity: 4, signal: controller.signal })
+    const subscription = solveOn(pool, Array(100).fill(0), { signal: controller.signal })
       .pipe(mapAsync(() => wait(10 * CANCEL_AT)))
       .subscribe({ error: noop });
     await wait(CANCEL_AT);

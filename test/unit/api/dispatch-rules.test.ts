@@ -4,6 +4,7 @@ import { EMPTY, expand, mergeMap, of, range, takeUntil, timer } from 'rxjs';
 import { expect, test } from 'vitest';
 import { all, latest, workerCount } from '../../support/pools.js';
 import { solveAll, solveOn } from '../../support/solve-on.js';
+import { useBatchesOf } from '../../support/stream-tuning.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 /** A task is its duration, and its result is the time at which it ended. */
@@ -55,11 +56,9 @@ test('endless generators share a small result buffer, with each other and with n
     const worker = inlineWorker(function* (name: string) {
       for (;;) yield name;
     });
-    const pool = createPool(worker, { size: 3 });
+    const pool = createPool(worker, { size: 3, queueCapacity: 1 });
     const processResult = (name: string) => wait(10).then(() => name);
-    const names = await all(
-      solveOn(pool, ['a', 'b', 'c'], { resultCapacity: 1, processResult }).pipe(takeUntil(timer(400))),
-    );
+    const names = await all(solveOn(pool, ['a', 'b', 'c'], { processResult }).pipe(takeUntil(timer(400))));
     expect(new Set(names.slice(-10)).size).toBe(3);
     await pool.close();
   }));
@@ -99,6 +98,7 @@ test.each(['key', 'priority'])('a stream errors with what `%s` throws for a chil
 
 test("close({ waiting: 'cancel' }) finishes running tasks, but not their retries, children or batches", () =>
   inVirtualTime(async () => {
+    useBatchesOf(4);
     const started: string[] = [];
     const worker = inlineWorker<string, string>(async (name, { enqueue }) => {
       started.push(name);
@@ -107,7 +107,7 @@ test("close({ waiting: 'cancel' }) finishes running tasks, but not their retries
       enqueue('child');
       return name;
     });
-    const pool = createPool(worker, { size: 1, concurrencyPerWorker: 2, batch: 4 });
+    const pool = createPool(worker, { size: 1, concurrencyPerWorker: 2 });
     const results = all(solveOn(pool, ['parent', 'fails', 'a', 'b'], { retry: 1 }));
     await wait(50);
     await pool.close({ waiting: 'cancel' });

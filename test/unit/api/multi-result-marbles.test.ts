@@ -92,7 +92,7 @@ describe('with faults of the link', () => {
   });
 });
 
-it('has room for no more results than resultCapacity, of many tasks at once', async () => {
+it('has room for no more results than queueCapacity plus its slots, of many tasks at once', async () => {
   let made = 0;
   let taken = 0;
   let most = 0;
@@ -104,12 +104,11 @@ it('has room for no more results than resultCapacity, of many tasks at once', as
         yield n;
       }
     }),
-    { size: 3, concurrencyPerWorker: 3 },
+    { size: 3, concurrencyPerWorker: 3, queueCapacity: 1 },
   );
   const tasks = [...Array(60).keys()].map((n) => (n * 7) % 12);
   const results = await all(
     solveOn(pool, tasks, {
-      resultCapacity: 8,
       async processResult() {
         await new Promise((resolve) => setImmediate(resolve));
         taken++;
@@ -117,14 +116,14 @@ it('has room for no more results than resultCapacity, of many tasks at once', as
     }),
   );
   expect(results).toHaveLength(tasks.reduce((sum, count) => sum + count, 0));
-  expect(most).toBeLessThanOrEqual(8);
+  expect(most).toBeLessThanOrEqual(1 + 9);
   await pool.close();
 });
 
 it('starts other tasks while endless ones wait for a slow consumer', async () => {
   const pool = createPool(
     inlineWorker((task: string) => (task === 'endless' ? interval(0).pipe(map(String)) : of(task))),
-    { size: 2 },
+    { size: 2, queueCapacity: 2 },
   );
   const singles = [...Array(20).keys()].map((n) => `single ${n}`);
   const slowly = async (result: string): Promise<string> => {
@@ -132,7 +131,7 @@ it('starts other tasks while endless ones wait for a slow consumer', async () =>
     return result;
   };
   const seen = new Set<string>();
-  await solveOn(pool, concat(of('endless', ...singles), NEVER), { resultCapacity: 4, processResult: slowly })
+  await solveOn(pool, concat(of('endless', ...singles), NEVER), { processResult: slowly })
     .pipe(take(300))
     .forEach((result) => void seen.add(result));
   expect([...seen].filter((result) => result.startsWith('single'))).toHaveLength(20);

@@ -92,7 +92,7 @@ test('the status counts and measures each solver apart', async () => {
 });
 
 test('a call does not wait behind the calls of another solver', async () => {
-  const pool = open({ batch: 1 });
+  const pool = open();
   const order: unknown[] = [];
   const calls = [...Array.from({ length: 20 }, () => pool.solver('double').run(1)), pool.solver('parse').run('0')];
   await Promise.all(calls.map(async (call) => order.push(await call)));

@@ -213,7 +213,7 @@ describe('a graceful shutdown', () => {
     onTestFinished(() => {
       process.exitCode = undefined;
     });
-    const pool$ = workerPool({ scheduler: counted(200), worker: quick, ...SMALL });
+    const pool$ = workerPool({ scheduler: counted(200), worker: quick, ...SMALL, queueCapacity: 200 });
     drainOnSignals(pool$, { signals: ['SIGUSR2'] });
     const run = collect(pool$.pipe(mapAsync(taking(1000))));
     await vi.advanceTimersByTimeAsync(900);
@@ -471,7 +471,7 @@ describe('a dropping overflow strategy', () => {
   );
 
   it('with a large limit counts the queue, in which tasks can still overtake each other', async () => {
-    const options = { size: 1, batch: 1, priority: Number };
+    const options = { size: 1, priority: Number };
     const events$ = pullFrom(rx.range(500), { overflow: { strategy: 'drop-newest', limit: 200 } });
     const run = collect(events$.pipe(solveWith(quick, options)));
     await settle();

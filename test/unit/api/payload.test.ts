@@ -3,6 +3,7 @@ import { createPool, pullFrom, solveWith, withPayload } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { expect, test } from 'vitest';
+import { useBatchesOf } from '../../support/stream-tuning.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
 const ids = [...Array(200).keys()];
@@ -28,9 +29,10 @@ test.each<[string, (id: number) => unknown, (payload: never) => unknown]>([
   ['an object', (id) => Object.assign(row, { id }), ({ id }: typeof row) => id],
   ['a Map', (id) => map.set('id', id), (entries: typeof map) => entries.get('id')],
 ])('payload may reuse %s', async (_, payload, decode) => {
+  useBatchesOf(16);
   const pool = createPool(
     inlineWorker((value: unknown) => decode(value as never)),
-    { size: 2, batch: 16 },
+    { size: 2 },
   );
   expect(
     await lastValueFrom(
@@ -44,6 +46,7 @@ test.each([true, false])(
   (hasSharedMemory) =>
     inVirtualTime(
       async () => {
+        useBatchesOf(16);
         const encoded: number[] = [];
         const started: number[] = [];
         const worker = inlineWorker<typeof row, number>(async ({ id }, { attempt }) => {
@@ -54,7 +57,7 @@ test.each([true, false])(
           if (id % 30 === 0 && attempt === 1) throw new Error('try again');
           return id;
         });
-        const pool = createPool(worker, { size: 2, batch: 16, queueCapacity: 200 });
+        const pool = createPool(worker, { size: 2, queueCapacity: 200 });
         const payload = (id: number) => {
           encoded.push(id);
           return Object.assign(row, { id });
@@ -72,6 +75,7 @@ test.each([true, false])(
 );
 
 test('a payload that throws or cannot be cloned fails alone, and none in its batch is computed twice', async () => {
+  useBatchesOf(16);
   const encoded: number[] = [];
   const failed: number[] = [];
   const payload = (id: number) => {
@@ -81,7 +85,7 @@ test('a payload that throws or cannot be cloned fails alone, and none in its bat
   };
   const pool = createPool(
     inlineWorker((id: unknown) => id),
-    { size: 1, batch: 16 },
+    { size: 1 },
   );
   const results = await lastValueFrom(
     pullFrom(ids).pipe(

@@ -25,7 +25,7 @@ fakeTimeForEach();
 
 const COUNT = 200;
 const ALL = Array.from({ length: COUNT }, (_, n) => n);
-const SMALL = { size: 2, queueCapacity: 8, resultCapacity: 8 };
+const SMALL = { size: 2, queueCapacity: 8 };
 /** More than any of these pipes holds, and far less than its source has. */
 const BOUND = 100;
 const same = () => inlineWorker((n: number) => n);
@@ -45,8 +45,8 @@ const EMITTERS: Record<string, (tasks: Iterable<number>) => Numbers> = {
   workerPool: (scheduler) => workerPool({ scheduler, worker: same(), ...SMALL }),
   'workerPool with processResult': (scheduler) =>
     workerPool({ scheduler, worker: same(), ...SMALL, processResult: async (n: number) => n }),
-  solve: (tasks) => solveOn(opened(), tasks, { resultCapacity: 8, ordered: true }),
-  outcomes: (tasks) => outcomesOn(opened(), tasks, { resultCapacity: 8 }).pipe(rx.map(({ task }) => task)),
+  solve: (tasks) => solveOn(opened(), tasks, { ordered: true }),
+  outcomes: (tasks) => outcomesOn(opened(), tasks).pipe(rx.map(({ task }) => task)),
   solveWith: (tasks) => pullFrom(tasks).pipe(solveWith(same(), SMALL)),
   mapAsync: (tasks) => pullFrom(tasks).pipe(mapAsync(async (n) => n, { concurrency: 3 })),
 };
@@ -242,12 +242,8 @@ describe('a pause is no deadlock', () => {
     for await (const value of values) yield value;
   }
   it.each<[string, (found$: Numbers) => Numbers]>([
-    [
-      'iterate',
-      (found$) =>
-        workerPool({ scheduler: iterateOn(opened(), found$, { resultCapacity: 8 }), worker: same(), ...SMALL }),
-    ],
-    ['a generator', (found$) => pullFrom(copy(solveOn(opened(), found$, { resultCapacity: 8 })))],
+    ['iterate', (found$) => workerPool({ scheduler: iterateOn(opened(), found$), worker: same(), ...SMALL })],
+    ['a generator', (found$) => pullFrom(copy(solveOn(opened(), found$)))],
   ])('if results are fed back through %s', async (_, stages) => {
     const found$ = new rx.ReplaySubject<number>();
     found$.next(0);

@@ -7,6 +7,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { pass, settled } from '../../support/fake-time.js';
 import { all, expectConservation, latest } from '../../support/pools.js';
 import { solveAll, solveOn } from '../../support/solve-on.js';
+import { useBatchesOf } from '../../support/stream-tuning.js';
 
 /** A service that refuses the tasks with a `!` until the time 1,000. `begun` has each task with the second of its start. */
 function service() {
@@ -37,33 +38,36 @@ function open(solve: Solve<string, string>, options: CreatePoolOptions = {}): Po
 const key = (task: string) => task[0];
 
 describe('RetryAfterError', () => {
-  test.each<[string, CreatePoolOptions, SolveOptions<string, string>]>([
-    ['that wait in the queue', { batch: 1 }, {}],
-    ['that wait in its worker', { batch: 10 }, {}],
-    ['for which its worker has room', { batch: 10, concurrencyPerWorker: 4 }, {}],
-    ['with priorities', { batch: 10 }, { priority: () => 1 }],
+  test.each<[string, CreatePoolOptions, SolveOptions<string, string>, number?]>([
+    ['that wait in the queue', {}, {}],
+    ['that wait in its worker', {}, {}, 10],
+    ['for which its worker has room', { concurrencyPerWorker: 4 }, {}, 10],
+    ['with priorities', {}, { priority: () => 1 }, 10],
     ['under a rate', { rate: { limit: 100, interval: 10 } }, {}],
     ['of an elastic crew', { size: { min: 0, max: 1 }, idleTimeout: 10 }, {}],
-  ])('costs no attempt, and rests the tasks of its stream %s, but no other stream', async (_which, ofPool, options) => {
-    const { begun, solve } = service();
-    const pool = open(solve, ofPool);
-    const shouldRetry = vi.fn(() => false);
-    const resting = all(solveOn(pool, ['a', 'b!', 'c', 'd'], { ...options, retry: { count: 1, shouldRetry } }));
-    await pass(100);
-    expect(latest(pool.status$)).toMatchObject({ done: 1, waitingRetry: 1, queued: 2, inFlight: 0, retried: 0 });
-    expect(await settled(resting, solveAll(pool, ['x']))).toEqual([['a', 'b!', 'c', 'd'], ['x']]);
-    expect(begun).toEqual(['a@0', 'b!@0', 'x@0', 'b!@1', 'c@1', 'd@1']);
-    expect(shouldRetry).not.toHaveBeenCalled();
-  });
+  ])(
+    'costs no attempt, and rests the tasks of its stream %s, but no other stream',
+    async (_which, ofPool, options, batchSize) => {
+      if (batchSize) useBatchesOf(batchSize);
+      const { begun, solve } = service();
+      const pool = open(solve, ofPool);
+      const shouldRetry = vi.fn(() => false);
+      const resting = all(solveOn(pool, ['a', 'b!', 'c', 'd'], { ...options, retry: { count: 1, shouldRetry } }));
+      await pass(100);
+      expect(latest(pool.status$)).toMatchObject({ done: 1, waitingRetry: 1, queued: 2, inFlight: 0, retried: 0 });
+      expect(await settled(resting, solveAll(pool, ['x']))).toEqual([['a', 'b!', 'c', 'd'], ['x']]);
+      expect(begun).toEqual(['a@0', 'b!@0', 'x@0', 'b!@1', 'c@1', 'd@1']);
+      expect(shouldRetry).not.toHaveBeenCalled();
+    },
+  );
 
   test.each([1, 2, Number.POSITIVE_INFINITY])(
     'rests only its key, in order, with %d of a key at a time',
     async (concurrency) => {
+      useBatchesOf(10);
       const { begun, solve } = service();
       const tasks = ['a1!', 'b1', 'a2', 'b2', 'a3'];
-      expect(await settled(solveAll(open(solve, { batch: 10 }), tasks, { key, perKey: { concurrency } }))).toEqual([
-        tasks,
-      ]);
+      expect(await settled(solveAll(open(solve), tasks, { key, perKey: { concurrency } }))).toEqual([tasks]);
       expect(begun).toEqual(['a1!@0', 'b1@0', 'b2@0', 'a1!@1', 'a2@1', 'a3@1']);
     },
   );
@@ -110,7 +114,7 @@ describe('RetryAfterError', () => {
         if (Date.now() === 10) throw new RetryAfterError(Number(task));
         return task;
       },
-      { concurrencyPerWorker: 3, batch: 1 },
+      { concurrencyPerWorker: 3 },
     );
     await settled(solveAll(pool, ['100', '300', '200']));
     expect(times).toEqual([0, 0, 0, 310, 310, 310]);
@@ -136,9 +140,6 @@ describe('RetryAfterError', () => {
       yield 'second';
     });
     expect(await settled(all(solveOn(pool, ['a'])))).toEqual([['first', 'second']]);
-    vi.setSystemTime(0);
-    const [error] = await settled(all(solveOn(pool, ['a'], { rerun: 'fail' })));
-    expect(error).toMatchObject({ name: 'TaskError', cause: { name: 'RetryAfterError' } });
   });
 
   test.each([Number.NaN, -1, Number.POSITIVE_INFINITY, 2 ** 31, '5', undefined, null])('refuses %s', (ms) => {

@@ -24,7 +24,7 @@ const workerStarts = (options: CreatePoolOptions, use: (pool: Pool<Task, number>
       },
       { setup: () => void starts.push(Date.now()) },
     );
-    const pool = createPool(worker, { size: 1, ...options });
+    const pool = createPool(worker, { size: 1, queueCapacity: 3, ...options });
     await use(pool);
     await pool.close();
     return starts;
@@ -32,7 +32,7 @@ const workerStarts = (options: CreatePoolOptions, use: (pool: Pool<Task, number>
 
 async function read(pool: Pool<Task, number>, tasks: Task[], onRow: () => unknown, options = {}): Promise<void> {
   let count = 0;
-  for await (const _ of iterateOn(pool, tasks, { resultCapacity: 4, ...options })) {
+  for await (const _ of iterateOn(pool, tasks, options)) {
     count++;
     await onRow();
   }
@@ -70,7 +70,7 @@ test('no spare starts while another worker makes progress', async () => {
   expect(starts).toEqual([0, 0]);
 });
 
-test.each<CreatePoolOptions>([{}, { batch: 4 }, { size: { min: 0, max: 1 } }])(
+test.each<CreatePoolOptions>([{}, { size: { min: 0, max: 1 } }])(
   'a consumer that waits for a call on the same pool gets one spare after a second, with %j',
   async (options) => {
     const starts = await workerStarts(options, async (pool) => {
@@ -83,7 +83,7 @@ test.each<CreatePoolOptions>([{}, { batch: 4 }, { size: { min: 0, max: 1 } }])(
 
 test('an Observable that keeps emitting does not hide a deadlock', async () => {
   const starts = await workerStarts({}, async (pool) => {
-    for await (const _ of iterateOn(pool, ['ticks'], { resultCapacity: 4 })) await pool.run('lookup');
+    for await (const _ of iterateOn(pool, ['ticks'])) await pool.run('lookup');
   });
   expect(starts[1]).toBeLessThan(2_000);
 });
@@ -91,7 +91,7 @@ test('an Observable that keeps emitting does not hide a deadlock', async () => {
 test('a long stream on another worker hides a deadlock for ten seconds at most', async () => {
   const starts = await workerStarts({ size: 2 }, async (pool) => {
     const readTicks = async () => {
-      for await (const _ of iterateOn(pool, ['ticks'], { resultCapacity: 4 })) await wait(500);
+      for await (const _ of iterateOn(pool, ['ticks'])) await wait(500);
     };
     await Promise.all([readTicks(), read(pool, ['rows'], () => pool.run('lookup'))]);
   });

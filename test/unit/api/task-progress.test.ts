@@ -3,6 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import type { Solve } from 'rearguard/worker';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { solveAll } from '../../support/solve-on.js';
+import { useBatchesOf } from '../../support/stream-tuning.js';
 import { finish, wait } from './virtual-pool.js';
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
@@ -53,9 +54,10 @@ it.each([false, true])('a report that cannot be cloned fails its task (has to wa
 });
 
 it('a stream gets the last report of each tiny task, with the task', async () => {
+  useBatchesOf(10);
   const pool = createPool(
     inlineWorker((_task: number, { reportProgress }) => flood(reportProgress)),
-    { size: 1, batch: 10 },
+    { size: 1 },
   );
   const last: unknown[] = [];
   await finish(

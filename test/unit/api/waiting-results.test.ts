@@ -4,11 +4,12 @@ import { type CreatePoolOptions, createPool, mapAsync, pullFrom, solveWith, work
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { filter, lastValueFrom, map, Subject, tap, toArray } from 'rxjs';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
 import { latest, workerCount } from '../../support/pools.js';
 import { iterateOn } from '../../support/solve-on.js';
+import { useByteLimits } from '../../support/stream-tuning.js';
 import { waitUntil } from '../../support/wait-for.js';
 import { wait } from './virtual-pool.js';
 
@@ -17,8 +18,7 @@ fakeTimeForEach();
 describe('results that wait are bounded by their bytes', () => {
   const COUNT = 300;
   const RESULT = 'x'.repeat(10_000);
-  /** Room for 20 results. */
-  const resultBytes = 200_000;
+  beforeEach(() => useByteLimits({ results: 20 * RESULT.length }));
 
   it.each([
     ['of single tasks', 1, false],
@@ -35,7 +35,7 @@ describe('results that wait are bounded by their bytes', () => {
       inlineWorker<number, string>(() => (parts > 1 ? several() : make())),
       { size: 2 },
     );
-    const results = iterateOn(pool, counted(COUNT / parts), { resultBytes, ordered });
+    const results = iterateOn(pool, counted(COUNT / parts), { ordered });
     await settle(results.next());
     expect(made).toBeGreaterThanOrEqual(20);
     expect(made).toBeLessThanOrEqual(32);
@@ -54,7 +54,7 @@ describe('results that wait are bounded by their bytes', () => {
       for (let part = 0; part < parts; part++) yield make();
     }
     const worker = inlineWorker((n: number) => (parts > 1 ? several(n) : n === 0 ? first.pass(RESULT) : make()));
-    const run = collect(workerPool({ scheduler: counted(COUNT / parts), worker, size: 2, ordered: true, resultBytes }));
+    const run = collect(workerPool({ scheduler: counted(COUNT / parts), worker, size: 2, ordered: true }));
     await settle();
     expect(made).toBeLessThanOrEqual(32);
     first.release();
@@ -68,10 +68,7 @@ describe('results that wait are bounded by their bytes', () => {
     const end = stuck<unknown>();
     const large = filter((result) => result !== 0);
     const run = collect(
-      workerPool({ scheduler: counted(2000 + COUNT), worker, size: 2, ordered, resultBytes }).pipe(
-        large,
-        mapAsync(end.pass),
-      ),
+      workerPool({ scheduler: counted(2000 + COUNT), worker, size: 2, ordered }).pipe(large, mapAsync(end.pass)),
     );
     await settle();
     expect(made).toBeLessThan(70);
@@ -116,20 +113,20 @@ describe('a task that waits for its consumer', () => {
     onTestFinished(() => warnings.mockRestore());
     /** Begins a stream of rows, and reads only its first. */
     const download = async () => {
-      const results = iterateOn(pool, [{ rows: 1000 }], { resultCapacity: 8 });
+      const results = iterateOn(pool, [{ rows: 1000 }]);
       await settle(results.next());
       return results;
     };
     return { pool, seen, warnings, download };
   }
 
-  it.each([{}, { concurrencyPerWorker: 2 }, { batch: 4 }, { size: { min: 0, max: 2 } }, { recycle: { maxTasks: 50 } }])(
+  it.each([{}, { concurrencyPerWorker: 2 }, { size: { min: 0, max: 2 } }, { recycle: { maxTasks: 50 } }])(
     'does not stop a later stage on the same pool, with %j',
     async (options: CreatePoolOptions) => {
       const { pool, seen, warnings } = rowsPool(options);
       let most = 0;
       const files = Array(12).fill({ rows: 60 });
-      const stages$ = pullFrom(files).pipe(solveWith(pool, { resultCapacity: 8 }), solveWith(pool));
+      const stages$ = pullFrom(files).pipe(solveWith(pool), solveWith(pool));
       const run = collect(stages$.pipe(tap(() => (most = Math.max(most, workerCount(pool))))));
       await settle();
       expect([run.values.length, run.ending]).toEqual([720, 'complete']);
@@ -153,14 +150,15 @@ describe('a task that waits for its consumer', () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  it.each([0, 1])('is named at once if it holds the pool with %i spare workers', async (spareWorkers) => {
-    const { pool, warnings, download } = rowsPool({ size: 1, spareWorkers });
-    const downloads = [await download(), ...(spareWorkers ? [await download()] : [])];
+  it('is named at once if it holds the pool with all 16 spare workers', async () => {
+    const { pool, warnings, download } = rowsPool({ size: 1 });
+    const downloads = [];
+    while (downloads.length < 1 + 16) downloads.push(await download());
     expect(warnings).not.toHaveBeenCalled();
     const answers = [pool.run(1), pool.run(2)];
     await vi.advanceTimersByTimeAsync(0);
     expect(warnings).toHaveBeenCalledOnce();
-    expect(String(warnings.mock.calls[0]?.[0])).toMatch(/stream \d with the task { rows: 1000 }.*spareWorkers/);
+    expect(String(warnings.mock.calls[0]?.[0])).toMatch(/stream \d with the task { rows: 1000 }.*increase size/);
     await settle(downloads[0]?.return?.());
     expect(await Promise.all(answers)).toEqual([2, 4]);
     await settle(pool.terminate());
@@ -206,6 +204,7 @@ it('a journal keeps the results that wait in a pause or in the next stage for th
 });
 
 it('a journal replays large results only as fast as they are taken', async () => {
+  useByteLimits({ results: 1_000_000 });
   vi.useRealTimers();
   const path = join(folder(), 'job.journal');
   const worker = inlineWorker((n: number) => `${n}`.padEnd(100_000));
@@ -213,7 +212,6 @@ it('a journal replays large results only as fast as they are taken', async () =>
   await lastValueFrom(workerPool({ ...options, journal: fileJournal(path, { id: String }) }));
   const pool$ = workerPool({
     ...options,
-    resultBytes: 1_000_000,
     journal: fileJournal(path, { id: String, replay: 'results' }),
   });
   let mostAhead = 0;

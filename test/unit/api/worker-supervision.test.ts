@@ -90,13 +90,12 @@ describe('endless tasks in a pool that recycles its workers', () => {
   });
 
   it.each([
-    [{ concurrencyPerWorker: 2, spareWorkers: 2 }, 3],
-    [{ concurrencyPerWorker: 2, spareWorkers: 0 }, 1],
+    [{ concurrencyPerWorker: 2 }, 1 + 16],
     [{ concurrencyPerWorker: 1 }, 1],
   ])('with %o occupy at most %i workers', async (options, size) => {
     const pool = open({ size: 1, recycle, ...options });
-    for (let count = 0; count < 5; count++) pool.run(FOREVER).catch(() => undefined);
-    await pass(1_000_000);
+    for (let count = 0; count < 20; count++) pool.run(FOREVER).catch(() => undefined);
+    await pass(2_500_000);
     expect(workerCount(pool)).toBe(size);
   });
 });

@@ -36,9 +36,9 @@ function printingJob(solve: Solve<number, unknown>, options: Partial<WorkerPoolO
 
 describe.each([
   { ordered: false },
-  { ordered: false, concurrencyPerWorker: 3, resultCapacity: 2 },
+  { ordered: false, concurrencyPerWorker: 3, queueCapacity: 1 },
   { ordered: true },
-  { ordered: true, concurrencyPerWorker: 3, resultCapacity: 2 },
+  { ordered: true, concurrencyPerWorker: 3, queueCapacity: 1 },
 ])('with %o', (options) => {
   it('a resumed run begins with what the last one has printed, which is nothing of a failed task', async () => {
     const partsOf = (task: number) => upTo((task * 5) % 7).map((part) => `${task}.${part}`);
@@ -62,10 +62,9 @@ describe.each([
     const { run } = printingJob((task, { attempt }) => (attempt === 1 && task === 1 ? failing() : task), {
       ...options,
       retry: 1,
-      rerun: 'repeat',
     });
     const { printed } = await run(3);
-    expect([printed.length, (await run(3)).printed]).toEqual([4, printed]);
+    expect([printed.length, (await run(3)).printed]).toEqual([3, printed]);
   });
 });
 

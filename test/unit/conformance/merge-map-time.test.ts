@@ -1,7 +1,6 @@
 import { inlineWorker } from 'rearguard/testing';
 import { type Observable, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import type { Rerun } from '../../../src/base/types/pool-options.js';
 import { error, marbles, noX, project, upper, WAYS } from './four-ways.js';
 
 /** Solves the first attempt of each task with `first` and the next one with `second`. */
@@ -11,21 +10,16 @@ const attempts = (
 ) => inlineWorker((task: string, { attempt }) => (attempt === 1 ? first : second)[task] as Observable<string>);
 
 describe.each(WAYS)('another attempt of %s', (_, solve) => {
-  it.each<[Rerun | undefined, string, string[]]>([
-    [undefined, ' --i---------j|', ['--------^----!']],
-    ['skip', '    --i---------j|', ['--------^----!']],
-    ['repeat', '  --i-------i-j|', ['--------^----!']],
-    ['fail', '    --i-#', []],
-  ])('comes after the delay; with rerun %s', (rerun, expected, secondSubscribed) => {
+  it('comes after the delay, and skips the results that were delivered', () => {
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a---|');
       const first = cold<string>(' -i-#');
       const second = cold<string>('       --i-j|');
       const worker = attempts({ a: first }, { a: second });
-      const result$ = solve(source, worker, { size: 1 }, { retry: { count: 1, delay: 4 }, rerun });
-      expectObservable(result$).toBe(expected.trim(), undefined, error('TaskError', { attempts: 1 }));
+      const result$ = solve(source, worker, { size: 1 }, { retry: { count: 1, delay: 4 } });
+      expectObservable(result$).toBe('--i---------j|');
       expectSubscriptions(first.subscriptions).toBe('-^--!');
-      expectSubscriptions(second.subscriptions).toBe(secondSubscribed);
+      expectSubscriptions(second.subscriptions).toBe('--------^----!');
     })();
   });
 

@@ -69,6 +69,15 @@ it.each([
 });
 
 describe('scheduling', () => {
+  it('uses a fleet that is larger than queueCapacity', async () => {
+    const solve = vi.fn((n: number) => delayed(5_000, n));
+    for (const _ of numbers(3)) machine(solve, { size: 4 });
+    const results = solveAll(12, { queueCapacity: 1 });
+    await pass(4_000);
+    expect(solve).toHaveBeenCalledTimes(12);
+    expect(await settled(results)).toEqual(numbers(12));
+  });
+
   it('runs each task once, and leaves no timer or chunk behind', async () => {
     const solve = vi.fn((n: number) => n);
     const machines = [machine(solve), machine(solve, { maxQueue: 0 })];

@@ -45,11 +45,8 @@ const throwing = (name: string) =>
 
 const POOL_DEFAULTS = {
   size: { min: 4, max: 4 },
-  spareWorkers: 16,
   concurrencyPerWorker: 1,
   queueCapacity: undefined,
-  queueBytes: undefined,
-  batch: 'auto',
   rate: undefined,
   startTimeout: 30_000,
   stopTimeout: 5_000,
@@ -73,8 +70,6 @@ const POOL_DEFAULTS = {
 const SOLVE_DEFAULTS = {
   deadLetters: undefined,
   processResult: undefined,
-  resultCapacity: 1024,
-  resultBytes: 64 * 2 ** 20,
   transferList: undefined,
   signal: undefined,
   maxCrashes: 3,
@@ -85,7 +80,6 @@ const SOLVE_DEFAULTS = {
   perKey: undefined,
   priority: undefined,
   processConcurrency: 1,
-  rerun: 'skip',
   journal: undefined,
   onProgress: undefined,
   onInterrupted: undefined,
@@ -123,11 +117,8 @@ describe('good options', () => {
   test('all options of a pool come back as given', () => {
     const given = {
       size: { min: 1, max: 2 },
-      spareWorkers: 0,
       concurrencyPerWorker: 2,
       queueCapacity: 1,
-      queueBytes: 1,
-      batch: 64,
       startTimeout: 0.5,
       stopTimeout: 2 ** 31 - 1,
       idleTimeout: Number.POSITIVE_INFINITY,
@@ -155,8 +146,6 @@ describe('good options', () => {
     const given = {
       deadLetters: { next() {} },
       processResult: async () => {},
-      resultCapacity: 1,
-      resultBytes: 1,
       transferList: () => [],
       signal: AbortSignal.abort(),
       maxCrashes: 1,
@@ -167,7 +156,6 @@ describe('good options', () => {
       perKey: undefined,
       priority: undefined,
       processConcurrency: 2,
-      rerun: 'fail',
       journal: { name: '', wrapStream() {} },
       onProgress: () => undefined,
       onInterrupted: () => undefined,
@@ -219,9 +207,9 @@ const TIMEOUT = 'must be a number of milliseconds above 0, up to 2147483647, or 
 const MS_0 = 'must be a number of milliseconds from 0, up to 2147483647: got';
 const DELAY = 'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function: got';
 const POOL_NAMES =
-  'size, spareWorkers, concurrencyPerWorker, queueCapacity, queueBytes, batch, rate, startTimeout, stopTimeout, idleTimeout, gracePeriod, recycle, isolation, resourceLimits, env, execArgv, workerData, serializer';
+  'size, concurrencyPerWorker, queueCapacity, rate, startTimeout, stopTimeout, idleTimeout, gracePeriod, recycle, isolation, resourceLimits, env, execArgv, workerData, serializer';
 const SOLVE_NAMES =
-  'deadLetters, processResult, resultCapacity, resultBytes, transferList, signal, maxCrashes, timeout, retry, ordered, key, perKey, priority, processConcurrency, rerun, journal, onProgress, onInterrupted, onOutcome';
+  'deadLetters, processResult, transferList, signal, maxCrashes, timeout, retry, ordered, key, perKey, priority, processConcurrency, journal, onProgress, onInterrupted, onOutcome';
 
 describe('a wrong option of a pool is refused with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([
@@ -248,7 +236,6 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
       'size.max must be a whole number from 1: got Infinity',
     ],
     [{ size: { min: 1, maxx: 2 } }, 'size.maxx', 'unknown option "size.maxx": did you mean "size.max"?'],
-    [{ spareWorkers: -1 }, 'spareWorkers', 'spareWorkers must be a whole number from 0: got -1'],
     [{ concurrencyPerWorker: 0 }, 'concurrencyPerWorker', 'concurrencyPerWorker must be a whole number from 1: got 0'],
     [
       { concurrencyPerWorker: Number.POSITIVE_INFINITY },
@@ -257,8 +244,6 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
     ],
     [{ queueCapacity: 0 }, 'queueCapacity', 'queueCapacity must be a whole number from 1: got 0'],
     [{ queueCapacity: 2 ** 53 }, 'queueCapacity', 'queueCapacity must be a whole number from 1: got 9007199254740992'],
-    [{ batch: 0 }, 'batch', 'batch must be "auto" or a whole number from 1: got 0'],
-    [{ batch: 'Auto' }, 'batch', 'batch must be "auto" or a whole number from 1: got "Auto"'],
     [{ startTimeout: 0 }, 'startTimeout', `startTimeout ${MS} 0`],
     [{ startTimeout: -5 }, 'startTimeout', `startTimeout ${MS} -5`],
     [{ startTimeout: '5s' }, 'startTimeout', `startTimeout ${MS} "5s"`],
@@ -369,14 +354,8 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
     ],
     [{ processResult: true }, 'processResult', 'processResult must be a function: got true'],
     [{ transferList: [] }, 'transferList', 'transferList must be a function: got []'],
-    [{ resultCapacity: 0 }, 'resultCapacity', 'resultCapacity must be a whole number from 1: got 0'],
     [{ maxCrashes: 0 }, 'maxCrashes', 'maxCrashes must be a whole number from 1: got 0'],
     [{ maxCrashes: 10n }, 'maxCrashes', 'maxCrashes must be a whole number from 1: got 10n'],
-    [
-      { resultBytes: '1MB' },
-      'resultBytes',
-      'resultBytes must be a whole number of bytes from 1, or Infinity: got "1MB"',
-    ],
     [
       { signal: new AbortController() },
       'signal',

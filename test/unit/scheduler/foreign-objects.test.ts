@@ -40,7 +40,7 @@ const endlessLarge = {
   },
 };
 
-const results = (scheduler: unknown, options: SolveOptions<unknown, unknown> = {}) =>
+const results = (scheduler: unknown, options: SolveOptions<unknown, unknown> & { queueCapacity?: number } = {}) =>
   lastValueFrom(
     workerPool({
       ...options,
@@ -51,7 +51,7 @@ const results = (scheduler: unknown, options: SolveOptions<unknown, unknown> = {
   );
 
 /** Collects the results of one task whose solver returns `made`. */
-const given = (made: unknown, options: SolveOptions<unknown, unknown> = {}) =>
+const given = (made: unknown, options: SolveOptions<unknown, unknown> & { queueCapacity?: number } = {}) =>
   lastValueFrom(
     workerPool({
       ...options,
@@ -106,7 +106,7 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
   });
 
   it('gives each result once, with more of them than there is room for', async () => {
-    expect(await given(make([1, 2, 3, 4, 5]), { resultCapacity: 1, processResult: async (n) => n })).toEqual([
+    expect(await given(make([1, 2, 3, 4, 5]), { queueCapacity: 1, processResult: async (n) => n })).toEqual([
       1, 2, 3, 4, 5,
     ]);
   });

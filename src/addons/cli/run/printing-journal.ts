@@ -47,12 +47,6 @@ const printingSink =
  */
 function wholeTasks(inner: ResultSink, events: SinkEvents): ResultSink {
   const held = new Map<Task, { readonly worker: WorkerId; readonly values: unknown[] }>();
-  const release = (task: Task): void => {
-    const parts = held.get(task);
-    if (!parts) return;
-    held.delete(task);
-    events.consumed(inner.parts(parts.worker, task, parts.values) - parts.values.length);
-  };
   return {
     timed: inner.timed,
     finish: (done) => inner.finish(done),
@@ -66,14 +60,12 @@ function wholeTasks(inner: ResultSink, events: SinkEvents): ResultSink {
       return values.length;
     },
     ended(task) {
-      release(task);
+      const parts = held.get(task);
+      held.delete(task);
+      if (parts) events.consumed(inner.parts(parts.worker, task, parts.values) - parts.values.length);
       inner.ended(task);
     },
-    deliver(worker, tasks, values, times) {
-      // An earlier attempt may have given several results.
-      if (held.size > 0) tasks.forEach(release);
-      return inner.deliver(worker, tasks, values, times);
-    },
+    deliver: (worker, tasks, values, times) => inner.deliver(worker, tasks, values, times),
     fail(task, last, taken) {
       held.delete(task);
       inner.fail(task, last, taken);

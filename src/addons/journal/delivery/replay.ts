@@ -1,4 +1,5 @@
 import { isHeld } from '../../../base/interop/held.js';
+import { MAX_BYTES } from '../../../base/stream-limits.js';
 import type { FailedAttempt } from '../../../base/types/outcome.js';
 import type { Restored } from '../../../base/types/source.js';
 import type { JournalRun } from '../journal-run.js';
@@ -29,8 +30,8 @@ export class Replay {
 
   /** Replayed outcomes use no credits of the pool, so this is their backpressure. */
   get isFull(): boolean {
-    const { options, tracker } = this.run;
-    return tracker.replaying.count >= options.resultCapacity || tracker.replaying.bytes >= options.resultBytes;
+    const { maxWaitingResults, tracker } = this.run;
+    return tracker.replaying.count >= maxWaitingResults || tracker.replaying.bytes >= MAX_BYTES.results;
   }
 
   /** Records that the scheduler has produced the task of an outcome. Returns false if it did so before in this run. */

@@ -18,8 +18,8 @@ import { RemoteLink } from './remote-link.js';
  * The solver's `context.attempt` counts only the attempts within one delivery to its machine. A task has one result:
  * it fails if its solver is a generator, returns an Observable or calls `context.enqueue()`.
  *
- * **Backpressure** The number of tasks in flight follows the size of the fleet, up to `resultCapacity`. Set `concurrencyPerWorker`
- * to limit it further. `priority` and `rate` govern when tasks are sent, not when they start.
+ * **Backpressure** The number of tasks in flight follows the size of the fleet. Set `concurrencyPerWorker`
+ * to limit it. `priority` and `rate` govern when tasks are sent, not when they start.
  *
  * **Cancellation** Unstarted tasks never start, and running ones are aborted. The pool does not wait for them to stop.
  *
@@ -49,8 +49,6 @@ const UNSUPPORTED: readonly (readonly [advice: string, options: readonly string[
     [
       'size',
       'timeout',
-      'spareWorkers',
-      'batch',
       'recycle',
       'isolation',
       'resourceLimits',
@@ -67,11 +65,11 @@ const UNSUPPORTED: readonly (readonly [advice: string, options: readonly string[
   ['cancel the call with its signal instead', ['queueTimeout']],
   ['call it on the pool of each machine', ['broadcast']],
   ['values are always cloned, so send plain data', ['serializer', 'transferList']],
-  ['a remote task sends one result and nothing else', ['onProgress', 'rerun']],
+  ['a remote task sends one result and nothing else', ['onProgress']],
 ];
 
 /** These values change nothing. The options of a stream arrive with their defaults filled in. */
-const NEUTRAL: Readonly<Record<string, unknown>> = { size: 1, maxCrashes: 3, rerun: 'skip' };
+const NEUTRAL: Readonly<Record<string, unknown>> = { size: 1, maxCrashes: 3 };
 
 function checkOptions(options: object): void {
   for (const [advice, names] of UNSUPPORTED) {

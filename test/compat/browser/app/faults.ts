@@ -130,19 +130,19 @@ export function closesAmongLargeResults() {
   return reported(tasks, {});
 }
 
-/** The first task holds its thread until after the worker was terminated. The others were sent along with it. */
+/** Once batches have grown, a task holds its thread until after the worker was terminated. */
 export function terminatedInBatch() {
-  const tasks = reports(20);
-  tasks[0] = { do: 'report', n: 0, spinMs: 2_500 };
+  const tasks = reports(200);
+  tasks[150] = { do: 'report', n: 150, spinMs: 2_500 };
   // On a busy machine, even a task that does nothing may take long, most of all the first one of a worker.
-  return reported(tasks, { batch: 20, timeout: (task) => (task === tasks[0] ? 1_000 : 50_000), gracePeriod: 50 });
+  return reported(tasks, { timeout: (task) => (task === tasks[150] ? 1_000 : 50_000), gracePeriod: 50 });
 }
 
 /** Outcomes that were sent before the end count, though a browser reports ends by another way. */
 export async function closesAfterWork() {
   let answered = 0;
   for (let round = 0; round < 5; round++) {
-    const pool = createPool<Task, number>(anyWorker, { size: 1, batch: 1, concurrencyPerWorker: 2 });
+    const pool = createPool<Task, number>(anyWorker, { size: 1, concurrencyPerWorker: 2 });
     const bad = pool.run({ do: 'close' }).catch(() => undefined);
     await pool.run({ do: 'echo', value: 1 }).then(() => answered++);
     await bad;

@@ -7,7 +7,7 @@ const openPage = usePage<typeof import('./cancellation/page.js')>('cancellation'
 test('the newest task does not wait for a cancelled one that blocks its worker', async () => {
   const page = await openPage();
   expect(await page.call('switchesQuery', {}, 1)).toBe('newest');
-  expect(await page.call('switchesQuery', { batch: 4, concurrencyPerWorker: 2 }, 20)).toBe('newest');
+  expect(await page.call('switchesQuery', { concurrencyPerWorker: 2 }, 20)).toBe('newest');
   expect(await page.call('abortsCall')).toBe('newest');
 });
 

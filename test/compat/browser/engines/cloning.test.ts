@@ -18,10 +18,10 @@ test('a transferred object is never cloned, not even by the checks in developmen
   expect(await page.call('streamRoundTrip')).toBe(BROWSER === 'webkit' ? 'DataCloneError' : 'text');
 });
 
-test('media count against resultBytes and overflow.bytes', async () => {
+test('media count against the byte limit of results and overflow.bytes', async () => {
   const page = await openPage();
   for (const kind of MEDIA) {
-    expect(await page.call('waitingResults', kind), kind).toBeLessThan(30);
+    expect(await page.call('waitingResults', kind), kind).toBeLessThan(110);
     expect(await page.call('overflow', kind), kind).toMatch(/^OverflowError/);
   }
 });

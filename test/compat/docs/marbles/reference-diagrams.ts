@@ -10,7 +10,7 @@ import { fileJournal } from '../../../../src/addons/journal/file-journal.js';
 import { folder } from '../../../support/journaled.js';
 import { type Film, FRAME_MS, letters, pulled } from './film.js';
 
-const ONE = { size: 1, batch: 1 };
+const ONE = { size: 1 };
 
 const at = (frame: number, act: () => unknown): void => void setTimeout(act, frame * FRAME_MS);
 
@@ -68,14 +68,14 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
   'solve-with': (film) => {
     const source$ = film.show('source$', letters('abcd', 2));
     const worker = film.workers(2, { a: 5, b: 2, c: 4, d: 4 });
-    watch(film.show('solveWith', source$.pipe(solveWith(worker, { size: 2, batch: 1 }))));
+    watch(film.show('solveWith', source$.pipe(solveWith(worker, { size: 2 }))));
     return film.develop('solveWith: each value is solved by a worker', 16);
   },
 
   'open-pool': (film) => {
     const run = film.marbles('run()');
     const close = film.marbles('close()');
-    const pool = createPool(film.workers(2, { a: 5, b: 2, c: 4 }), { size: 2, batch: 1 });
+    const pool = createPool(film.workers(2, { a: 5, b: 2, c: 4 }), { size: 2 });
     const result = film.marbles('results');
     for (const [task, frame] of Object.entries({ a: 0, b: 1, c: 10 })) {
       at(frame, () => {
@@ -200,7 +200,7 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
   'task-error': (film) => {
     const scheduler = film.show('scheduler', letters('abc', 3));
     const worker = film.workers(2, { a: 2, b: 6, c: 9 }, (task) => task === 'b');
-    watch(film.show('pool$', workerPool({ scheduler, worker, size: 2, batch: 1 })));
+    watch(film.show('pool$', workerPool({ scheduler, worker, size: 2 })));
     return film.develop('b throws: the stream ends, and c is aborted', 20);
   },
 

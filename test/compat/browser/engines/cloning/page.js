@@ -8,7 +8,7 @@ function startWorker() {
   return worker;
 }
 
-const pool = createPool(startWorker, { size: 1, batch: 8 });
+const pool = createPool(startWorker, { size: 1 });
 const run = (solver, task, options) => pool.solver(solver).run(task, { ...options });
 const firstThree = (results$) => lastValueFrom(results$.pipe(take(3), toArray()));
 const never = () => new Promise(() => undefined);
@@ -43,7 +43,7 @@ export function streamRoundTrip() {
 /** Returns how many results arrive for a consumer that takes only the first. */
 export async function waitingResults(kind) {
   const count = () => instancesIn(copies, kind).length;
-  const results$ = pullFrom(Array(60).fill(kind)).pipe(solveWith(pool.solver('make'), { resultBytes: 4 * MIB }));
+  const results$ = pullFrom(Array(150).fill(kind)).pipe(solveWith(pool.solver('make'), { * MIB }));
   const subscription = results$.pipe(mapAsync(never)).subscribe();
   let arrived;
   while (!arrived || arrived !== count()) {
@@ -92,11 +92,16 @@ export async function cancel() {
   return isOpen(bitmap);
 }
 
+/** Solves the tasks repeatedly, so that batches grow. Returns the results of the last round. */
+async function inBatches(tasks, options) {
+const tasks$ = pullFrom(Array(50).fill(tasks).flat());
+const results = await lastValueFrom(tasks$.pipe(solveWith(pool, { ordered: true, ...options }), toArray()));
+return results.slice(-tasks.length);
+}
+
 export function incrementShared() {
   const shared = { count: 0 };
-  return lastValueFrom(
-    pullFrom(Array(8).fill({ shared })).pipe(solveWith(pool.solver('increment'), { ordered: true }), toArray()),
-  );
+  return inBatches(Array(8).fill({ shared }), { solver: 'increment' });
 }
 
 export async function reusedHeap() {
@@ -106,15 +111,7 @@ export async function reusedHeap() {
 }
 
 export const reusedPayload = (reused = {}) =>
-  lastValueFrom(
-    pullFrom([1, 2, 3, 4]).pipe(
-      solveWith(
-        withPayload(pool.solver('echo'), (n) => Object.assign(reused, { n })),
-        { ordered: true },
-      ),
-      toArray(),
-    ),
-  );
+inBatches([1, 2, 3, 4], { solver: 'echo', payload: (n) => Object.assign(reused, { n }) });
 
 export const resultBeforeEndlessTask = () =>
   firstValueFrom(pullFrom([false, true, true, true]).pipe(solveWith(pool.solver('block'))));

@@ -2,7 +2,7 @@ import { createPool, mapAsync, pullFrom, solveWith, type WorkerOf } from 'reargu
 import { filter, firstValueFrom, lastValueFrom, noop, toArray } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./rows.worker.js')> = () => new Worker('/rows.worker.js', { type: 'module' });
-const pool = createPool(worker, { size: 1, batch: 300 });
+const pool = createPool(worker, { size: 1 });
 const rows = Array.from({ length: 300 }, (_, row) => row);
 const solver = 'echo';
 

@@ -82,7 +82,7 @@ export const promises = {
   },
 
   'drainOnSignals finishes the running task when the process is told to end': async () => {
-    const pool = createPool(deeds, { size: 1, batch: 1 });
+    const pool = createPool(deeds, { size: 1 });
     const running = gate();
     drainOnSignals(pool);
     const begun = pool.run({ do: 'hold', gate: running.cells, value: 'finished' });

@@ -33,7 +33,7 @@ export const promises = {
     }),
 
   'tasks with a higher priority run first': () =>
-    withPool({ batch: 1 }, async (pool) => {
+    withPool({}, async (pool) => {
       pool.pause();
       const values = all(
         pullFrom(['a', 'b', 'c'].map(echo)).pipe(solveWith(pool, { priority: ({ value }) => 'acb'.indexOf(value) })),

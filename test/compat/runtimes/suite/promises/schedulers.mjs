@@ -87,7 +87,6 @@ export const promises = {
       const results = await all(
         pullFrom(scheduler).pipe(
           solveWith(pool, {
-            resultCapacity: 4,
             async processResult() {
               await new Promise((resolve) => setImmediate(resolve));
               mostAhead = Math.max(mostAhead, counts.pulled - consumed++);

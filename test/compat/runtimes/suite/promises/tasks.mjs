@@ -125,7 +125,7 @@ export const promises = {
         }
       }
       const taken = [];
-      for await (const result of pullFrom(tasks).pipe(solveWith(pool, { resultCapacity: 4 }))) {
+      for await (const result of pullFrom(tasks).pipe(solveWith(pool))) {
         taken.push(result);
         if (taken.length === 10) break;
       }
