@@ -58,7 +58,7 @@ export const OPTION_TOPICS = {
   Scheduling: ['priority', 'rate', 'key', 'perKey'],
   Messages: ['transferList', 'serializer'],
   'Threads and processes': ['isolation', 'env', 'execArgv', 'resourceLimits'],
-  'Starting and stopping': ['recycle', 'spareWorkers', 'startTimeout', 'idleTimeout', 'stopTimeout'],
+  'Starting and stopping': ['recycle', 'startTimeout', 'idleTimeout', 'stopTimeout'],
 };
 
 /** The sections of the page of a pool. */

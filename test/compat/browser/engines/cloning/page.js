@@ -43,7 +43,7 @@ export function streamRoundTrip() {
 /** Returns how many results arrive for a consumer that takes only the first. */
 export async function waitingResults(kind) {
   const count = () => instancesIn(copies, kind).length;
-  const results$ = pullFrom(Array(150).fill(kind)).pipe(solveWith(pool.solver('make'), { * MIB }));
+  const results$ = pullFrom(Array(150).fill(kind)).pipe(solveWith(pool.solver('make')));
   const subscription = results$.pipe(mapAsync(never)).subscribe();
   let arrived;
   while (!arrived || arrived !== count()) {
@@ -93,10 +93,12 @@ export async function cancel() {
 }
 
 /** Solves the tasks repeatedly, so that batches grow. Returns the results of the last round. */
-async function inBatches(tasks, options) {
-const tasks$ = pullFrom(Array(50).fill(tasks).flat());
-const results = await lastValueFrom(tasks$.pipe(solveWith(pool, { ordered: true, ...options }), toArray()));
-return results.slice(-tasks.length);
+async function inBatches(tasks, { solver, ...options }) {
+  const tasks$ = pullFrom(Array(50).fill(tasks).flat());
+  const results = await lastValueFrom(
+    tasks$.pipe(solveWith(pool.solver(solver), { ordered: true, ...options }), toArray()),
+  );
+  return results.slice(-tasks.length);
 }
 
 export function incrementShared() {
@@ -111,7 +113,7 @@ export async function reusedHeap() {
 }
 
 export const reusedPayload = (reused = {}) =>
-inBatches([1, 2, 3, 4], { solver: 'echo', payload: (n) => Object.assign(reused, { n }) });
+  inBatches([1, 2, 3, 4], { solver: 'echo', payload: (n) => Object.assign(reused, { n }) });
 
 export const resultBeforeEndlessTask = () =>
   firstValueFrom(pullFrom([false, true, true, true]).pipe(solveWith(pool.solver('block'))));
