@@ -113,8 +113,12 @@ describe('rearguard run', () => {
     expect(lines[10]).toBe('rearguard run: 15 more failed; --dead FILE keeps them all');
   });
 
-  it('keeps what workers print out of the results', async () => {
-    const { stdout, stderr } = await solve([{ do: 'print', lines: ['one', 'two'], next: echo(7) }]);
+  it.each(['thread', 'process'])('keeps what a worker %s prints out of the results', async (isolation) => {
+    const { stdout, stderr } = await solve(
+      [{ do: 'print', lines: ['one', 'two'], next: echo(7) }],
+      '--isolation',
+      isolation,
+    );
     expect({ stdout, stderr }).toEqual({ stdout: ndjson(7), stderr: 'one\ntwo\n' });
   });
 

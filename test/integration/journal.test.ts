@@ -285,7 +285,7 @@ describe('a stream that could not go on is refused at once:', () => {
   it.each<[object, RegExp]>([
     [{ replay: 'all' }, /replay must be one of none, results: got "all"/],
     [{ syncInterval: 0 }, /syncInterval must be a number of milliseconds above 0/],
-    [{ sync: 1 }, /unknown option "sync": allowed are replay, retryFailed, duplicateIds, syncInterval, job, force/],
+    [{ sync: 1 }, /unknown option "sync": allowed are id, replay, retryFailed, duplicateIds, syncInterval, job, force/],
   ])('%o', (options, message) => {
     expect(() => fileJournal('x', options)).toThrow(message);
   });

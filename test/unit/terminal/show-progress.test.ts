@@ -108,7 +108,7 @@ describe('the display', () => {
     const to = terminal(100);
     const { progress } = shown(to, { total: 7_400 }, { ...RUNNING, total: undefined, remainingTime: undefined });
     vi.advanceTimersByTime(80);
-    expect(to.text()).toMatch(/ of 7,400 tasks.* left/);
+    expect(to.text()).toContain('10s left  1,234 of 7,400 tasks');
     progress.end();
   });
 

@@ -71,6 +71,8 @@ function redirectOutput(target: Writable): () => void {
   const { stderr } = process;
   // Each worker pipes two streams into it.
   let current = target.setMaxListeners(0);
+  // If the reader of stderr has gone, the output must be discarded instead of piling up.
+  target.on('unpipe', (source) => source.resume());
   for (const name of ['stdout', 'stderr']) Object.defineProperty(process, name, { get: () => current });
   return () => {
     current = stderr;
