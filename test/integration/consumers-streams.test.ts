@@ -62,8 +62,8 @@ describe('a pool between web streams', () => {
     for (let n = 0; n < 5; n++) await reader.read();
     await until(pool.status$, ({ done, inFlight, queued }) => done === 5 + 10 && inFlight === 0 && queued === 10);
     for (let n = 0; n < 20; n++) await turn();
-    // Each of the two streams of the pipe holds one chunk.
-    expect(source.pulled).toBe(5 + 10 + 10 + 2);
+    // The source stream holds one chunk.
+    expect(source.pulled).toBe(5 + 10 + 10 + 1);
     await reader.cancel('enough');
     expect(cancelled).toEqual(['enough']);
     expect(source.returned).toBe(1);

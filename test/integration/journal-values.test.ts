@@ -11,7 +11,7 @@ import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder, job, numbered, sql } from '../support/journaled.js';
 import { partsOf } from '../support/parts-of.js';
 import { runs } from '../support/property-runs.js';
-import { outcomesOn } from '../support/solve-on.js';
+import { solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
@@ -189,11 +189,15 @@ describe('what cannot be stored fails its own task, and no other', () => {
       inlineWorker((_: unknown) => 'done'),
       { size: 1 },
     );
-    const outcomes$ = outcomesOn(pool, (from) => [task, 'other'].slice(from), { journal: fileJournal(path) });
-    const outcomes = await lastValueFrom(outcomes$.pipe(toArray()));
-    expect(outcomes).toMatchObject([{ status: 'failed', task }, { status: 'done' }]);
+    const failed: unknown[] = [];
+    const results$ = solveOn(pool, (from) => [task, 'other'].slice(from), {
+      journal: fileJournal(path),
+      deadLetters: (letter) => failed.push(letter.task),
+    });
+    expect(await lastValueFrom(results$.pipe(toArray()))).toEqual(['done']);
     expect(await firstValueFrom(pool.status$)).toMatchObject({ done: 1, failed: 1 });
-    expect(await lastValueFrom(outcomes$.pipe(toArray()))).toEqual([]);
+    expect(await lastValueFrom(results$.pipe(toArray()))).toEqual([]);
+    expect(failed).toEqual([task]);
     const tasks = [];
     for await (const record of readJournal(path)) tasks.push(record.task);
     expect(tasks).toEqual([expect.stringMatching(/^{ (memory|call): /), 'other']);

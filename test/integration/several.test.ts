@@ -185,7 +185,7 @@ it('refuses several results where there is to be one', async () => {
     (thrown) => thrown,
   );
   expect(error).toBeInstanceOf(TaskError);
-  expect(error.message).toContain('use solve() or iterate()');
+  expect(error.message).toContain('use solveWith()');
   expect(await all(outcomesOn(pool, [{ way: 'observable', count: 3 }]).pipe(toArray()))).toMatchObject([
     [{ status: 'failed', attempts: 1 }],
   ]);

@@ -8,7 +8,7 @@ import {
   type SolveOptions,
   solveWith,
 } from 'rearguard';
-import { ignoreElements, lastValueFrom, Observable, toArray } from 'rxjs';
+import { from, ignoreElements, lastValueFrom, Observable, toArray } from 'rxjs';
 
 type Arguments<T, R, P> = [
   pool: Pool<T, R>,
@@ -22,14 +22,21 @@ export const solveOn = <T, R, P = R>(...[pool, tasks, options]: Arguments<T, R, 
 export const iterateOn = <T, R, P = R>(...given: Arguments<T, R, P>): AsyncIterableIterator<NoInfer<P>> =>
   pullFrom(solveOn(...given))[Symbol.asyncIterator]();
 
-/** Resolves with all results, in the order of their tasks. */
-export const solveAll = async <T, R, P = R>(...[pool, tasks, options]: Arguments<T, R, P>): Promise<NoInfer<P>[]> =>
-  lastValueFrom(solveOn(pool, tasks, { ordered: true, ...options }).pipe(toArray()));
+function rethrow(reason: Error): never {
+  throw reason;
+}
 
-/** Emits what `onOutcome` receives. */
+/** Resolves with all results, in the order of their tasks. Rejects if a shutdown cuts them short. */
+export const solveAll = async <T, R, P = R>(...[pool, tasks, options]: Arguments<T, R, P>): Promise<NoInfer<P>[]> =>
+  lastValueFrom(solveOn(pool, tasks, { ordered: true, onInterrupted: rethrow, ...options }).pipe(toArray()));
+
+/** Emits what `onOutcome` receives. An array is pushed, so that its tasks are batched from the start. */
 export const outcomesOn = <T, R>(...[pool, tasks, options]: Arguments<T, R, NoInfer<R>>): Observable<Outcome<T, R>> =>
   new Observable((subscriber) =>
-    solveOn(pool, tasks, { ...options, onOutcome: (outcome) => subscriber.next(outcome) })
+    solveOn(pool, Array.isArray(tasks) ? from(tasks as T[]) : tasks, {
+      ...options,
+      onOutcome: (outcome) => subscriber.next(outcome),
+    })
       .pipe(ignoreElements())
       .subscribe(subscriber),
   );

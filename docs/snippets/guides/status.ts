@@ -1,5 +1,5 @@
 import { type WorkerOf, workerPool } from 'rearguard';
-import { lastValueFrom, takeWhile } from 'rxjs';
+import { lastValueFrom } from 'rxjs';
 
 const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
 const counts$ = workerPool({
@@ -7,7 +7,7 @@ const counts$ = workerPool({
   worker,
 });
 
-const end = lastValueFrom(counts$.status$.pipe(takeWhile(({ phase }) => phase !== 'stopped', true)));
+const end = lastValueFrom(counts$.status$);
 await counts$.forEach(() => {});
 
 const { done, total, remainingTime, rate, waitTime, runTime } = await end;

@@ -132,6 +132,8 @@ export interface Stage {
   readonly hasOutcomesTaken?: boolean;
   /** Its option `signal` was aborted. */
   readonly isAborted?: boolean;
+  /** Set once it has cancelled its tasks. A web stream is cancelled with the same reason. */
+  readonly cancellation?: { readonly error: unknown } | undefined;
   /** Ends the stage at once with an error. */
   cancel(reason: unknown): void;
   /** Like `cancel`, because an upstream stage was terminated or aborted. Downstream stages are cancelled too. */

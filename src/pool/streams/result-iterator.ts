@@ -65,10 +65,16 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
     return this.read(this.ticketsByLoop[0]);
   }
 
-  /** Cancels all unsettled tasks. Resolves once the scheduler is released, or rejects with what its cleanup throws. */
-  async return(): Promise<IteratorResult<R, undefined>> {
+  /**
+   * Cancels all unsettled tasks. Resolves once the scheduler is released, or rejects with what its cleanup throws.
+   *
+   * @param reason - `ReadableStream.from` passes the reason for which its stream was cancelled.
+   */
+  async return(
+    reason: unknown = new DOMException('the consumer left the loop', 'AbortError'),
+  ): Promise<IteratorResult<R, undefined>> {
     let failure: Ending;
-    await this.leave(new DOMException('the consumer left the loop', 'AbortError'), (error) => {
+    await this.leave(reason, (error) => {
       failure ??= { error };
       return true;
     });

@@ -355,7 +355,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
     return this.phase === 'releasing' || this.phase === 'ended';
   }
 
-  private get cancellation(): StreamError | undefined {
+  get cancellation(): StreamError | undefined {
     return this.ending?.after === 'all tasks' ? undefined : this.ending;
   }
 

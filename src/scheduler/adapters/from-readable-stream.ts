@@ -20,7 +20,10 @@ const MICROTASKS = 8;
  * because a read would start another `pull`. A drain reads the queue and the answer of one more `pull` before it cancels.
  */
 export function fromReadableStream<T>(stream: ReadableStreamLike<T>): OpenSource<T> {
-  return fromReading((drop) => readOnce(stream, () => readingOf(readerOf(stream), drop)));
+  return (sink, options) => {
+    const reason = () => options?.stage?.cancellation?.error;
+    return fromReading<T>((drop) => readOnce(stream, () => readingOf(readerOf(stream), drop, reason)))(sink, options);
+  };
 }
 
 function readerOf<T>(stream: ReadableStreamLike<T>): Reader<T> {
@@ -34,7 +37,7 @@ function readerOf<T>(stream: ReadableStreamLike<T>): Reader<T> {
   }
 }
 
-function readingOf<T>(reader: Reader<T>, drop: (values: T[]) => void): Reading<T> {
+function readingOf<T>(reader: Reader<T>, drop: (values: T[]) => void, reason: () => unknown): Reading<T> {
   let last: Read<T> | undefined;
   /** The reads of a drain that `next()` has not taken yet. */
   let ahead: Read<T>[] | undefined;
@@ -49,7 +52,7 @@ function readingOf<T>(reader: Reader<T>, drop: (values: T[]) => void): Reading<T
   const cancelAtAnswer = (): void => {
     if (cancelled) return;
     ahead?.push(...readMany());
-    cancelled = cancel(reader);
+    cancelled = cancel(reader, reason());
     cancelled.catch(ignore);
   };
   const drain = async (): Promise<void> => {
@@ -75,7 +78,7 @@ function readingOf<T>(reader: Reader<T>, drop: (values: T[]) => void): Reading<T
       }
     },
     async return() {
-      cancelled ??= cancel(reader);
+      cancelled ??= cancel(reader, reason());
       cancelled.catch(ignore);
       const rest = await Promise.allSettled(ahead ?? []);
       drop(rest.flatMap((read) => (read.status === 'fulfilled' && !read.value.done ? [read.value.value as T] : [])));
@@ -88,9 +91,9 @@ function readingOf<T>(reader: Reader<T>, drop: (values: T[]) => void): Reading<T
 
 const ignore = (): void => undefined;
 
-async function cancel<T>(reader: Reader<T>): Promise<void> {
+async function cancel<T>(reader: Reader<T>, reason: unknown): Promise<void> {
   try {
-    await reader.cancel();
+    await reader.cancel(reason);
   } catch (error) {
     // A stream that has failed before has nothing to cancel, and repeats its error.
     const hadFailed = await reader.closed?.then(

@@ -9,7 +9,7 @@ export interface ClientTrace {
   readonly pulled: { job: Job; at: number }[];
   readonly results: { value: string; at: number }[];
   readonly failed: { id: string; error: TaskError; at: number }[];
-  /** Only `run`, `outcomes` and `onOutcome` report cancelled tasks. */
+  /** Only `run` and `onOutcome` report cancelled tasks. */
   readonly cancelled: string[];
   isSourceOpen: boolean;
   abortedAt?: number;

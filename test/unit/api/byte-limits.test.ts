@@ -1,9 +1,9 @@
-import { createPool, mapAsync, type Pool, pullFrom, solveWith, withPayload } from 'rearguard';
+import { createPool, type Pool, pullFrom, solveWith, withPayload } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { Observable } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { all } from '../../support/pools.js';
-import { iterateOn, outcomesOn, solveOn } from '../../support/solve-on.js';
+import { iterateOn, solveOn } from '../../support/solve-on.js';
 import { useByteLimits } from '../../support/stream-tuning.js';
 import { inVirtualTime, wait } from '../../support/virtual-time.js';
 
@@ -74,12 +74,6 @@ describe('the byte limit counts a task', () => {
     [
       'deadLetters, with ordered',
       (pool, tasks, deadLetters) => solveOn(pool, tasks, { deadLetters, ordered: true }),
-      { fails: true },
-    ],
-    ['the consumer of outcomes()', (pool, tasks, save) => outcomesOn(pool, tasks).pipe(mapAsync(save))],
-    [
-      'the consumer of failed outcomes()',
-      (pool, tasks, save) => outcomesOn(pool, tasks).pipe(mapAsync(save)),
       { fails: true },
     ],
   ])('that waits for %s', async (_, consume, rest = {}) => {

@@ -18,7 +18,7 @@ import * as rx from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../../support/pipes.js';
-import { iterateOn, outcomesOn, solveOn } from '../../support/solve-on.js';
+import { iterateOn, solveOn } from '../../support/solve-on.js';
 import { wait } from './virtual-pool.js';
 
 fakeTimeForEach();
@@ -46,7 +46,6 @@ const EMITTERS: Record<string, (tasks: Iterable<number>) => Numbers> = {
   'workerPool with processResult': (scheduler) =>
     workerPool({ scheduler, worker: same(), ...SMALL, processResult: async (n: number) => n }),
   solve: (tasks) => solveOn(opened(), tasks, { ordered: true }),
-  outcomes: (tasks) => outcomesOn(opened(), tasks).pipe(rx.map(({ task }) => task)),
   solveWith: (tasks) => pullFrom(tasks).pipe(solveWith(same(), SMALL)),
   mapAsync: (tasks) => pullFrom(tasks).pipe(mapAsync(async (n) => n, { concurrency: 3 })),
 };

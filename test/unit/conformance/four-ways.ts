@@ -23,7 +23,10 @@ export const WAYS: [string, Way][] = [
   ['solveWith(pool)', (source$, worker, crew, options) => source$.pipe(solveWith(createPool(worker, crew), options))],
   ['solveWith(worker)', (source$, worker, crew, options) => source$.pipe(solveWith(worker, { ...crew, ...options }))],
   ['workerPool()', (source$, worker, crew, options) => workerPool({ ...crew, ...options, scheduler: source$, worker })],
-  ['pool.solve()', (source$, worker, crew, options) => solveOn(createPool(worker, crew), source$, options)],
+  [
+    'pullFrom() and solveWith(pool)',
+    (source$, worker, crew, options) => solveOn(createPool(worker, crew), source$, options),
+  ],
 ];
 
 /** Creates a solver that works like the projection of `mergeMap`: each task names the Observable of its results. */

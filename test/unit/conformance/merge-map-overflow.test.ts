@@ -64,7 +64,7 @@ describe.each(WAYS)('more than %s can take', (_, solve) => {
 
 describe.each<[string, (tasks: Iterable<string>, options?: SolveOptions<string, string>) => Observable<string>]>([
   ['workerPool()', (scheduler, options) => workerPool({ ...crew, ...options, scheduler, worker: slow })],
-  ['pool.solve()', (tasks, options) => solveOn(createPool(slow, crew), tasks, options)],
+  ['pullFrom() and solveWith(pool)', (tasks, options) => solveOn(createPool(slow, crew), tasks, options)],
 ])('from what can be asked, %s pulls no more', (_, solve) => {
   /** Yields ten letters and logs those that were pulled. */
   function* letters(log: string[]): Generator<string> {
