@@ -141,7 +141,7 @@ function failUnsendable(state: DispatchState, stream: TaskStream, task: Task, fr
   if (worker.tasks.indexOf(task) >= state.concurrency || stream.handlers.payload) {
     // A placeholder takes the task's way through the worker. So the failure does not overtake earlier tasks, and the
     // event loop turns even if a broker redelivers the message at once.
-    state.control.send(worker.id, { ...frame, values: [undefined], refusal: encodeError(undefined) });
+    state.control.send(worker.id, { ...frame, values: [undefined], sendError: encodeError(undefined) });
     return;
   }
   worker.remove(task.lease);

@@ -166,10 +166,10 @@ export class Dispatcher {
     });
   }
 
-  /** Closes the source and finishes its tasks. With `makesRoom`, none of them waits for the consumer. */
-  drain(id: StreamId, makesRoom: boolean): void {
+  /** Closes the source and finishes its tasks. With `raisesCapacity`, none of them waits for the consumer. */
+  drain(id: StreamId, raisesCapacity: boolean): void {
     this.update(id, (stream) => {
-      if (makesRoom) stream.drainAllowance += stream.unsettled;
+      if (raisesCapacity) stream.drainAllowance += stream.unsettled;
       this.closeSource(stream);
     });
   }

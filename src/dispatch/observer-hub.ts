@@ -20,8 +20,8 @@ export class ObserverHub {
     return this.all.some((each) => each.wantsTimes);
   }
 
-  get doubter(): Observer | undefined {
-    return this.all.find((each) => each.doubt);
+  get failureDeferrer(): Observer | undefined {
+    return this.all.find((each) => each.deferFailure);
   }
 
   opened(id: StreamId, solver: string | undefined, isOfCalls: boolean): void {

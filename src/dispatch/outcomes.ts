@@ -2,7 +2,7 @@
 
 import { discard } from '#codec';
 import { OptionError } from '../base/errors/error-classes.js';
-import { decodeError, restMsOf } from '../base/protocol/decode-error.js';
+import { decodeError, retryAfterDelay } from '../base/protocol/decode-error.js';
 import { type RunningLease, tagOf } from '../base/protocol/shared-lease-state.js';
 import type { EncodedError, OutcomesFrame, PartsFrame, ProgressFrame } from '../base/protocol/worker-frames.js';
 import { decodeWith } from '../base/serialization/serializer.js';
@@ -157,7 +157,7 @@ function thrownBySolver(state: DispatchState, task: Task, encoded: EncodedError)
     if (state.unsendable.has(task)) return failWithoutRetry(state, task, state.unsendable.get(task), runTime);
     const stream = state.streamOf(task);
     const cause = decodeThrown(state, encoded);
-    const backoffMs = restMsOf(encoded);
+    const backoffMs = retryAfterDelay(encoded);
     if (backoffMs !== undefined) return backOff(state, task, cause, backoffMs, runTime);
     // Another task had corrupted the worker, so this failure does not count.
     if (encoded[0]?.isExcused && task.maxCrashes > 1 && canRerun(task)) return stream.queue.putBack([task]);

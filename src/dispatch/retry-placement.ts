@@ -84,13 +84,13 @@ const isParked = ({ streams }: DispatchState, task: Task): boolean =>
 /** Requeues the parked retries for which a worker is free, or that have waited long enough. */
 export function releaseRetries(state: DispatchState): void {
   for (const [key, { avoided, tasks }] of state.retryLines) {
-    let vacancies: number | undefined;
+    let freeSlots: number | undefined;
     for (const task of tasks) {
       // A task that is no longer parked was cancelled.
       if (isParked(state, task)) {
         if (avoided.isInService && avoids(state, task, avoided)) {
-          vacancies ??= workerForRetry(state, task) ? state.streamOf(task).batchSize * state.concurrency : 0;
-          if (vacancies-- === 0) break;
+          freeSlots ??= workerForRetry(state, task) ? state.streamOf(task).batchSize * state.concurrency : 0;
+          if (freeSlots-- === 0) break;
         }
         unpark(state, task);
       }

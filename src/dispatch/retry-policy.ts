@@ -5,7 +5,7 @@ import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
 import type { Retry } from '../base/types/pool-options.js';
 import type { Task } from '../base/types/task.js';
-import { isDuration, LONGEST_MS } from '../platform/option-rules.js';
+import { isDuration, MAX_DELAY_MS } from '../platform/option-rules.js';
 import type { RetryDelay } from './types.js';
 
 /**
@@ -47,5 +47,5 @@ const invalidDelay = (returned: unknown): OptionError =>
   new OptionError(
     'retry.delay',
     returned,
-    `retry.delay must return an Observable, a promise, or milliseconds from 0 to ${LONGEST_MS}: got ${describeValue(returned)}`,
+    `retry.delay must return an Observable, a promise, or milliseconds from 0 to ${MAX_DELAY_MS}: got ${describeValue(returned)}`,
   );

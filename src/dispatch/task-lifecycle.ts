@@ -1,6 +1,6 @@
 // The transitions of a task: queued ⇄ in flight ⇄ parked, and finally done, failed or cancelled.
 
-import { movedArguments, toMove, unwrapMove } from '../base/interop/transfer-descriptor.js';
+import { toTransfer, transferredArguments, unwrapForeignTransfer } from '../base/interop/transfer-descriptor.js';
 import { encodeError } from '../base/protocol/encode-error.js';
 import { NO_KEY } from '../base/task-attributes.js';
 import type { FailedAttempt } from '../base/types/outcome.js';
@@ -55,7 +55,7 @@ function createTask(state: DispatchState, stream: TaskStream, value: unknown, ma
 }
 
 function setTransferList(state: DispatchState, stream: TaskStream, task: Task, list: TransferList): void {
-  task.transferList = state.options.isolation === 'process' ? undefined : toMove(list);
+  task.transferList = state.options.isolation === 'process' ? undefined : toTransfer(list);
   if (task.transferList) stream.transferring++;
 }
 
@@ -69,7 +69,7 @@ export function enqueue(
   const { broker } = handlers.source;
   for (let at = 0; at < values.length; at++) {
     // A stream may have a journal and must be able to repeat its tasks, so it copies what `Transfer()` marks.
-    const wrapper = unwrapMove(values[at]);
+    const wrapper = unwrapForeignTransfer(values[at]);
     const task = createTask(state, stream, wrapper ? wrapper.value : values[at], marks?.[at]);
     if (broker) task.attempts = broker.earlierAttempts(task.value);
     handlers.onQueued?.(task);
@@ -79,8 +79,8 @@ export function enqueue(
 
 export function enqueueCall(state: DispatchState, stream: TaskStream, value: unknown, settings: CallSettings): void {
   const { transferList } = settings;
-  const wrapper = unwrapMove(value);
-  const marked = wrapper?.list ?? movedArguments(value);
+  const wrapper = unwrapForeignTransfer(value);
+  const marked = wrapper?.list ?? transferredArguments(value);
   const task = createTask(state, stream, wrapper ? wrapper.value : value, settings.marks);
   task.timeout = finite(settings.timeout);
   task.maxCrashes = settings.maxCrashes ?? task.maxCrashes;
@@ -308,15 +308,15 @@ export function failWithoutRetry(state: DispatchState, task: Task, cause: unknow
 /** Like `fail`, but cancels the task instead if a process signal turns out to be the cause. See `drainOnSignals`. */
 export function failUnlessSignalled(state: DispatchState, task: Task, observed?: FailedAttempt): void {
   const stream = state.streamOf(task);
-  const doubt = stream.handlers.keepsFailures && state.observers.doubter?.doubt;
-  if (!doubt) return fail(state, task, observed);
+  const deferFailure = stream.handlers.keepsFailures && state.observers.failureDeferrer?.deferFailure;
+  if (!deferFailure) return fail(state, task, observed);
   const decide = (reason: Error | undefined): void => {
     if (!removeParked(state, stream, task)) return;
     if (reason) settleCancelled(state, stream, [task], reason);
     else fail(state, task, observed);
   };
   park(state, task, 'signal');
-  state.effects.push(() => doubt(lastFailure(task).error, (reason) => state.post(() => decide(reason))));
+  state.effects.push(() => deferFailure(lastFailure(task).error, (reason) => state.post(() => decide(reason))));
 }
 
 /** Ends a stream because one of its options has thrown for a task. */

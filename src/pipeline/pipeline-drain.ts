@@ -57,7 +57,7 @@ export class PipelineDrain {
     if (earlier && (earlier.early.cancelsWaiting || !request.early.cancelsWaiting)) return;
     this.request = request;
     // Whatever arrives from now on is cancelled, so a slow upstream must not delay the results that are finished.
-    if (request.early.cancelsWaiting) this.after(request.timeout, () => this.giveUp(request));
+    if (request.early.cancelsWaiting) this.after(request.timeout, () => this.abandon(request));
     if (!earlier && this.heads.size === 0) this.completePlainSources(request);
     for (const stage of [...this.heads]) this.stop(stage);
     this.stopStreamingInners();
@@ -123,11 +123,11 @@ export class PipelineDrain {
       const hasProgress =
         calls.some(({ closed }) => closed) || stages.some((each) => this.inners.get(each) === 'stopped');
       if (hasProgress) this.awaitCompletion(request);
-      else this.giveUp(request);
+      else this.abandon(request);
     });
   }
 
-  private giveUp({ timeout }: StopRequest): void {
+  private abandon({ timeout }: StopRequest): void {
     warn(
       `a pipeline was told to stop, but the operators before a stage did not complete within ${timeout} ms ` +
         '(stopTimeout). Their unfinished work is discarded. Raise stopTimeout, or end them with takeUntil.',

@@ -54,9 +54,9 @@ export class FairClock implements SchedulerLike {
     let timer: Subscription | undefined;
     const next = (): void => {
       const ms = Math.min(slice, left);
-      const begunAt = this.now();
+      const startedAt = this.now();
       timer = this.clock.schedule(() => {
-        left -= this.countedMs(begunAt, ms);
+        left -= this.countedMs(startedAt, ms);
         // A smaller rest is a rounding error.
         if (left > 1e-6) return next();
         this.afterPending(() => {
@@ -72,11 +72,11 @@ export class FairClock implements SchedulerLike {
   }
 
   /** Milliseconds of an expired slice that count. */
-  private countedMs(begunAt: number, ms: number): number {
+  private countedMs(startedAt: number, ms: number): number {
     const now = this.now();
-    const late = now - begunAt - ms;
-    if (late <= SLACK_MS) return Math.max(ms, now - begunAt);
-    this.record({ from: begunAt + ms, to: now });
+    const late = now - startedAt - ms;
+    if (late <= SLACK_MS) return Math.max(ms, now - startedAt);
+    this.record({ from: startedAt + ms, to: now });
     return ms;
   }
 

@@ -21,7 +21,7 @@ export type Checked<O, Defaulted extends keyof O> = {
 export type Hint = (name: string, allowed: readonly string[], near?: string) => string | undefined;
 
 /** The error for an invalid value: `size must be a whole number from 1: got -1`. */
-export const refusal = (option: string, given: unknown, wanted: string): OptionError =>
+export const invalidOption = (option: string, given: unknown, wanted: string): OptionError =>
   new OptionError(option, given, `${option} must be ${wanted}: got ${describeValue(given)}`);
 
 /** Accepts values that pass `test`, which may throw. `wanted` completes the message "size must be …". */
@@ -29,7 +29,7 @@ export const need =
   <V>(wanted: string, test: (given: never) => unknown): Rule<V> =>
   (given, option) => {
     if (test(given as never)) return given as V;
-    throw refusal(option, given, wanted);
+    throw invalidOption(option, given, wanted);
   };
 
 /** Returns `fallback` if the option is `undefined`; otherwise applies `rule`. */
@@ -45,38 +45,38 @@ export const or: {
 export const oneOf = <V extends string>(...words: V[]): Rule<V> =>
   need(`one of ${words.join(', ')}`, (given) => words.includes(given));
 
-export const isWhole = (given: unknown, from: number): given is number =>
+export const isIntegerAtLeast = (given: unknown, from: number): given is number =>
   Number.isSafeInteger(given) && (given as number) >= from;
 
 /** A whole number, at least `from`. */
-export const whole = (from: number): Rule<number> =>
-  need(`a whole number from ${from}`, (given) => isWhole(given, from));
+export const integerAtLeast = (from: number): Rule<number> =>
+  need(`a whole number from ${from}`, (given) => isIntegerAtLeast(given, from));
 
 export const byteCount: Rule<number> = need(
   'a whole number of bytes from 1, or Infinity',
-  (given) => given === Number.POSITIVE_INFINITY || isWhole(given, 1),
+  (given) => given === Number.POSITIVE_INFINITY || isIntegerAtLeast(given, 1),
 );
 
 // A longer delay overflows the 32 bits of a timer, which then fires at once.
-export const LONGEST_MS: number = 2 ** 31 - 1;
+export const MAX_DELAY_MS: number = 2 ** 31 - 1;
 
 /** Whether this is a time that a timer can wait, including 0. */
 export const isDuration = (given: unknown): given is number =>
-  typeof given === 'number' && given >= 0 && given <= LONGEST_MS;
+  typeof given === 'number' && given >= 0 && given <= MAX_DELAY_MS;
 
 /** A time above 0 that a timer can wait. */
 export const milliseconds: Rule<number> = need(
-  `a number of milliseconds above 0, up to ${LONGEST_MS}`,
-  (given) => typeof given === 'number' && given > 0 && given <= LONGEST_MS,
+  `a number of milliseconds above 0, up to ${MAX_DELAY_MS}`,
+  (given) => typeof given === 'number' && given > 0 && given <= MAX_DELAY_MS,
 );
 
 export const millisecondsOrInfinity: Rule<number> = need(
-  `a number of milliseconds above 0, up to ${LONGEST_MS}, or Infinity`,
+  `a number of milliseconds above 0, up to ${MAX_DELAY_MS}, or Infinity`,
   (given) => given === Number.POSITIVE_INFINITY || (isDuration(given) && given > 0),
 );
 
 /** A time that a timer can wait, including 0. */
-export const nonNegativeMs: Rule<number> = need(`a number of milliseconds from 0, up to ${LONGEST_MS}`, isDuration);
+export const nonNegativeMs: Rule<number> = need(`a number of milliseconds from 0, up to ${MAX_DELAY_MS}`, isDuration);
 
 /** A function. Its parameters are not checked. */
 export const callable = <F>(): Rule<F> => need('a function', (given) => typeof given === 'function');
@@ -128,13 +128,13 @@ const isForeign = (given: object, allowed: string[]): boolean =>
 export function checkAll<O>(given: unknown, rules: Rules<O>, hint?: Hint, option = 'options', prefix = ''): O {
   return reading(option, given, () => {
     const options = given === undefined ? {} : given;
-    if (!isRecord(options)) throw refusal(option, given, 'an object');
+    if (!isRecord(options)) throw invalidOption(option, given, 'an object');
     const allowed = Object.keys(rules);
     for (const name of Object.keys(options)) {
       if (!allowed.includes(name)) throw unknownOption(name, Reflect.get(options, name), prefix, allowed, hint);
     }
     if (isForeign(options, allowed)) {
-      throw refusal(option, given, `an object with any of ${allowed.join(', ')}`);
+      throw invalidOption(option, given, `an object with any of ${allowed.join(', ')}`);
     }
     const check = (name: string) => {
       const value = optionOf(options, name);

@@ -21,11 +21,11 @@ export function postWithTransfer(
   warnOnce: WarnOnce,
 ): void {
   if (!transfer?.length) return port.postMessage(frame);
-  refuseUnmovable(transfer);
+  assertTransferable(transfer);
   try {
     port.postMessage(frame, transfer);
   } catch (error) {
-    const movable = transfer.filter(canMove);
+    const movable = transfer.filter(canTransfer);
     if (movable.length === transfer.length || movable.some(isGone)) throw error;
     port.postMessage(frame, movable);
   }
@@ -46,7 +46,7 @@ export function postWithTransfer(
  *
  * @throws DOMException: `DataCloneError`.
  */
-function refuseUnmovable(transfer: TransferList): void {
+function assertTransferable(transfer: TransferList): void {
   const at = transfer.findIndex((item) => isGone(item) || ArrayBuffer.isView(item));
   if (at < 0) return;
   const what = ArrayBuffer.isView(transfer[at]) ? 'is a view: give its .buffer' : 'was moved before and is detached';
@@ -64,7 +64,7 @@ const UNREADABLE = {
 };
 
 /** Whether a buffer can be moved, found out without moving it: the transfer list is checked before the value is read. */
-function canMove(item: object): boolean {
+function canTransfer(item: object): boolean {
   if (!(item instanceof ArrayBuffer)) return true;
   if (!keepsBuffers()) return false;
   try {

@@ -16,7 +16,7 @@ import type { CloneRules } from '../base/serialization/value-format.js';
 import { fairClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
 import { DEFAULT_GRACE_MS } from '../platform/default-timeouts.js';
 import { FairClock } from '../platform/lag-compensated-clock.js';
-import { refusal } from '../platform/option-rules.js';
+import { invalidOption } from '../platform/option-rules.js';
 import { timerScheduler } from '../platform/timer-scheduler.js';
 import type { OpenLink } from '../workers/link/link.js';
 import { threadLinks } from '../workers/link/thread/thread-link.js';
@@ -70,7 +70,11 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
 /** @throws OptionError: the worker is what `exposeSolver` or the like has returned */
 function spreading<T, R>({ solve, links, offer }: CheckedWorker<T, R> & { kind: 'inline' }) {
   if (offer || !links)
-    throw refusal('spreadArgs', true, 'left out, because the worker calls exposeSolver: write ([a, b]) => … there');
+    throw invalidOption(
+      'spreadArgs',
+      true,
+      'left out, because the worker calls exposeSolver: write ([a, b]) => … there',
+    );
   return (task: unknown): unknown => Reflect.apply(solve, undefined, argumentsOf(task));
 }
 

@@ -15,7 +15,7 @@ import { warn } from '#platform';
 import { PoolClosedError, TeardownError } from '../base/errors/error-classes.js';
 import { encodeError } from '../base/protocol/encode-error.js';
 import type { Phase } from '../base/types/pool-status.js';
-import { LONGEST_MS } from '../platform/option-rules.js';
+import { MAX_DELAY_MS } from '../platform/option-rules.js';
 import type { EarlyEnd } from '../quorum/interruption.js';
 import type { PoolParts } from './pool-types.js';
 import { countTasks } from './status.js';
@@ -158,7 +158,7 @@ function phaseOf({ step, failure, teardownError }: ShutdownState): Phase {
 
 /** Warns once if a pool that was told to close makes no progress. */
 function warnOfStall(state$: Observable<ShutdownState>, pool: PoolParts): void {
-  const limit = Math.min(pool.options.stopTimeout + STALL_MARGIN_MS, LONGEST_MS);
+  const limit = Math.min(pool.options.stopTimeout + STALL_MARGIN_MS, MAX_DELAY_MS);
   const stalled$ = pool.changed$.pipe(
     startWith(undefined),
     switchMap(() => timer(limit, pool.clock)),

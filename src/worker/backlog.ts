@@ -50,7 +50,7 @@ export class Backlog {
   giveBack(count: number): LeaseId[] {
     const leases: LeaseId[] = [];
     for (const batch of [...this.batches].reverse()) {
-      while (leases.length < count && batch.end > batch.at && !batch.frame.isMoved)
+      while (leases.length < count && batch.end > batch.at && !batch.frame.isTransferred)
         leases.push(batch.frame.first + --batch.end);
       discard(batch.frame.values.slice(batch.end));
     }

@@ -15,7 +15,7 @@ import type { LeaseId } from '../base/types/task.js';
  *
  * @param at - start time by the pool's clock
  */
-export function markBegun(block: LeaseBlock | undefined, place: number, lease: LeaseId, at: number): void {
+export function markStarted(block: LeaseBlock | undefined, place: number, lease: LeaseId, at: number): void {
   if (!block) return;
   // The time is written before the tag, so a reader that sees the tag also sees its time.
   // It is rounded up and the current time is rounded down, so no timeout fires early.

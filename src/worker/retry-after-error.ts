@@ -1,7 +1,7 @@
 import { describeValue } from '../base/errors/describe-value.js';
 
 /** The longest time that a timer can wait. */
-const LONGEST_MS = 2 ** 31 - 1;
+const MAX_DELAY_MS = 2 ** 31 - 1;
 
 /**
  * Throw this in a solver to run the task again after `delay`, for example when a service answers with 429 and
@@ -41,8 +41,8 @@ export class RetryAfterError extends Error {
    * @throws RangeError: `delay` is anything else, such as `NaN`. Unless the solver catches it, the attempt fails.
    */
   constructor(delay: number, options?: ErrorOptions) {
-    if (!(typeof delay === 'number' && delay >= 0 && delay <= LONGEST_MS)) {
-      const wanted = `a number of milliseconds from 0, up to ${LONGEST_MS}`;
+    if (!(typeof delay === 'number' && delay >= 0 && delay <= MAX_DELAY_MS)) {
+      const wanted = `a number of milliseconds from 0, up to ${MAX_DELAY_MS}`;
       throw new RangeError(`RetryAfterError(delay): delay must be ${wanted}: got ${describeValue(delay)}`, options);
     }
     super(`run again in ${delay} ms`, options);

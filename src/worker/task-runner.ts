@@ -1,7 +1,7 @@
 import { createOutbox, discard, ThreadMemory } from '#codec';
 import { isThenable } from '../base/interop/is-thenable.js';
 import type { Outbox } from '../base/protocol/codec-types.js';
-import { decodeError, restMsOf } from '../base/protocol/decode-error.js';
+import { decodeError, retryAfterDelay } from '../base/protocol/decode-error.js';
 import type { WorkerInit } from '../base/protocol/handshake.js';
 import { TaskClaims } from '../base/protocol/task-claims.js';
 import type { TasksFrame } from '../base/protocol/worker-frames.js';
@@ -10,7 +10,7 @@ import type { Solve, SolverModule } from '../base/types/solver.js';
 import type { LeaseId } from '../base/types/task.js';
 import { Backlog, type Batch } from './backlog.js';
 import { serializerOf } from './hooks.js';
-import { markBegun, markEnded } from './lease-state-writer.js';
+import { markEnded, markStarted } from './lease-state-writer.js';
 import { createEmitter, type SourceKind, sourceKindOf } from './streaming/create-emitter.js';
 import type { ResultEmitter } from './streaming/result-emitter.js';
 import { RunningTask, type TaskWorker } from './task-context.js';
@@ -69,7 +69,7 @@ export class TaskRunner {
       env,
       outbox: this.outbox,
       health: new WorkerHealth(init, (isBroken) => {
-        env.post({ type: 'spoiled', isBroken });
+        env.post({ type: 'unhealthy', isBroken });
         this.giveBackAll();
       }),
       emit: (task, results) => void this.stream(task, results, 'observable'),
@@ -95,7 +95,7 @@ export class TaskRunner {
 
   accept(frame: TasksFrame): void {
     this.backlog.add(frame);
-    if (frame.refusal) this.aborted.set(frame.first, decodeError(frame.refusal));
+    if (frame.sendError) this.aborted.set(frame.first, decodeError(frame.sendError));
     if (this.worker.health.needsRecycling) this.giveBackAll();
     const time = this.env.now();
     if (this.state === 'idle') {
@@ -238,9 +238,13 @@ export class TaskRunner {
     const { lease } = task;
     // In a process, the claim also saves these two.
     this.outbox.buffer?.publish();
-    markBegun(worker.block, task.place, lease, startedAt + this.toPoolClock);
+    markStarted(worker.block, task.place, lease, startedAt + this.toPoolClock);
     // A moved task cannot go back. Its claim would make the link forget the tasks that an unhealthy worker gives back.
-    if (!(frame.isMoved && worker.health.needsRecycling) && this.claims?.claim(lease) === false && !frame.isMoved) {
+    if (
+      !(frame.isTransferred && worker.health.needsRecycling) &&
+      this.claims?.claim(lease) === false &&
+      !frame.isTransferred
+    ) {
       markEnded(worker.block, task.place);
       this.returned(backlog.dropFirst());
       return startedAt;
@@ -324,7 +328,7 @@ export class TaskRunner {
     task.settle();
     const thrown = this.worker.health.failure(task.lease, error);
     const time = this.leave(task, this.outbox.failure(task, thrown.encoded));
-    if (restMsOf(thrown.encoded) !== undefined) {
+    if (retryAfterDelay(thrown.encoded) !== undefined) {
       this.pauses++;
       this.outbox.buffer?.flush();
       this.env.post({ type: 'paused' });

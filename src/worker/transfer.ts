@@ -1,5 +1,5 @@
 import { discard, snapshotWithTransfer } from '#codec';
-import { toMove, unwrapTransfer, type Wrapped, withTransfer } from '../base/interop/transfer-descriptor.js';
+import { toTransfer, unwrapTransfer, type Wrapped, withTransfer } from '../base/interop/transfer-descriptor.js';
 import type { CloneRoot } from '../base/serialization/clone-error.js';
 import { encodeWith, type Serializer } from '../base/serialization/serializer.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
@@ -31,9 +31,9 @@ export function snapshotResult(
 ): unknown {
   const { value: given, list } = unwrapTransfer(result) ?? { value: result };
   const value = encodeWith(rules.serializer, given);
-  const moved = rules.remote ? undefined : toMove(list);
+  const transferred = rules.remote ? undefined : toTransfer(list);
   try {
-    if (moved) return encoded(snapshotWithTransfer(root, value, rules, moved));
+    if (transferred) return encoded(snapshotWithTransfer(root, value, rules, transferred));
   } catch {
     // What cannot be moved is copied. What cannot be copied either is named by that.
   }

@@ -6,7 +6,7 @@ import { asGiven } from '../base/interop/prototype-pollution.js';
 import { isSerializer, type Serializer } from '../base/serialization/serializer.js';
 import type { LinkFault } from '../base/types/link-fault.js';
 import type { Solve, SolverHooks, SolverOffer } from '../base/types/solver.js';
-import { callable, need, nested, or, type Rule, reading, refusal } from '../platform/option-rules.js';
+import { callable, invalidOption, need, nested, or, type Rule, reading } from '../platform/option-rules.js';
 import type { ExternalWorker } from './external-worker.js';
 import type { InlineLinks } from './link/inline/inline-link.js';
 
@@ -59,7 +59,7 @@ export function checkWorkerUrl(option: string, given: unknown, allowedProtocols:
   if (allowedProtocols.includes(protocol)) return Object.assign(new URL(href), given);
   // Bundlers that do not know the file of a URL as a worker file put a path in its place.
   const why = protocol ? `not ${protocol}` : 'not a path: use rearguard/plugin';
-  throw refusal(option, href, `a URL with ${allowedProtocols.join(' or ')} (${why})`);
+  throw invalidOption(option, href, `a URL with ${allowedProtocols.join(' or ')} (${why})`);
 }
 
 const FUNCTION_WITH_PARAMETERS =
@@ -78,12 +78,13 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
     if (worker === undefined || worker === null)
       throw new OptionError('worker', worker, `worker is missing: give ${WORKER_FORMS}`);
     if (typeof worker === 'function') {
-      if (isClass(worker)) throw refusal('worker', worker, suggestFactory(worker));
+      if (isClass(worker)) throw invalidOption('worker', worker, suggestFactory(worker));
       if (worker.length > 0) throw new OptionError('worker', worker, FUNCTION_WITH_PARAMETERS);
       return { kind: 'factory', create: worker as () => unknown };
     }
-    if (typeof worker === 'string') throw refusal('worker', worker, suggestForString(worker));
-    if (DEVELOPMENT && isThenable(worker)) throw refusal('worker', worker, `${WORKER_FORMS}, not a promise of it`);
+    if (typeof worker === 'string') throw invalidOption('worker', worker, suggestForString(worker));
+    if (DEVELOPMENT && isThenable(worker))
+      throw invalidOption('worker', worker, `${WORKER_FORMS}, not a promise of it`);
     const url = checkWorkerUrl('worker', worker, allowedProtocols);
     if (url) return { kind: 'url', url };
     const {
@@ -109,14 +110,15 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
         ...(typeof links === 'function' && { links: links as InlineLinks }),
       };
     }
-    if (!DEVELOPMENT) throw refusal('worker', worker, WORKER_FORMS);
-    if (typeof tasks === 'function') throw refusal('worker', worker, 'what exposeSolver returned, not exposeScheduler');
+    if (!DEVELOPMENT) throw invalidOption('worker', worker, WORKER_FORMS);
+    if (typeof tasks === 'function')
+      throw invalidOption('worker', worker, 'what exposeSolver returned, not exposeScheduler');
     if ('quorum$' in Object(worker))
       throw new OptionError('worker', worker, 'worker must be a worker, not a pool: use solveWith(pool)');
     if (typeof postMessage === 'function')
-      throw refusal('worker', worker, 'a function that makes workers: () => new Worker(…)');
+      throw invalidOption('worker', worker, 'a function that makes workers: () => new Worker(…)');
     const name = exportedSolver(worker);
-    throw refusal(
+    throw invalidOption(
       'worker',
       worker,
       name === undefined ? WORKER_FORMS : `the solver of the module: its export "${name}"`,

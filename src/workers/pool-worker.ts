@@ -254,7 +254,7 @@ export class PoolWorker {
     if (frame.type === 'ready' && this.phase === 'starting') {
       this.enter('ready');
       this.events$.next(frame);
-    } else if (frame.type === 'spoiled') {
+    } else if (frame.type === 'unhealthy') {
       this.isBroken ||= frame.isBroken;
       this.retire();
     } else if (frame.type === 'paused') {

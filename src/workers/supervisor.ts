@@ -247,8 +247,8 @@ export class Supervisor {
     if (!this.isOpen || this.isAllDown) return 0;
     const { active } = this;
     const overdue = active.filter((worker) => worker.isOverdue).length;
-    const room = this.limits.max + Math.min(overdue, MAX_SPARE_WORKERS) - active.length;
-    return Math.max(0, Math.min(this.target - this.staying, room) - this.breaker.down.size);
+    const capacity = this.limits.max + Math.min(overdue, MAX_SPARE_WORKERS) - active.length;
+    return Math.max(0, Math.min(this.target - this.staying, capacity) - this.breaker.down.size);
   }
 
   /** Compares the workers with the target, and corrects the difference. */

@@ -8,26 +8,26 @@ export class UsageError extends Error {}
 /** Turns the text after the flag `name` into its value. @throws UsageError */
 export type Read<V> = (text: string, name: string) => V;
 
-const refusal = (name: string, wanted: string, text: string): UsageError =>
+const invalidFlag = (name: string, wanted: string, text: string): UsageError =>
   new UsageError(`--${name} must be ${wanted}: got ${JSON.stringify(text)}`);
 
 export const asText: Read<string> = (text) => text;
 
-export function wholeNumber(text: string, name: string): number {
+export function positiveInteger(text: string, name: string): number {
   if (/^\d+$/.test(text) && Number(text) >= 1 && Number.isSafeInteger(Number(text))) return Number(text);
-  throw refusal(name, 'a whole number from 1', text);
+  throw invalidFlag(name, 'a whole number from 1', text);
 }
 
 export function nonNegativeInteger(text: string, name: string): number {
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
-  throw refusal(name, 'a non-negative integer', text);
+  throw invalidFlag(name, 'a non-negative integer', text);
 }
 
 export const oneOf =
   <W extends string>(...words: W[]): Read<W> =>
   (text, name) => {
     if (words.includes(text as W)) return text as W;
-    throw refusal(name, words.length > 2 ? `one of ${words.join(', ')}` : words.join(' or '), text);
+    throw invalidFlag(name, words.length > 2 ? `one of ${words.join(', ')}` : words.join(' or '), text);
   };
 
 /** A path or a `file:` URL as a URL. */
@@ -49,14 +49,14 @@ export function duration(text: string, name: string): number {
   const [, amount, unit = 's'] = /^(\d+(?:\.\d+)?)(ms|s|m|h)?$/.exec(text) ?? [];
   const ms = Number(amount) * (UNITS[unit] as number);
   if (ms > 0) return ms;
-  throw refusal(name, 'a time above 0, such as 500ms, 10s or 5m', text);
+  throw invalidFlag(name, 'a time above 0, such as 500ms, 10s or 5m', text);
 }
 
 /** `100/s`, `20/m`. */
 export function rateOf(text: string, name: string): Rate {
   const [, limit, unit] = /^(\d+)\/(s|m|h)$/.exec(text) ?? [];
   if (unit !== undefined && Number(limit) > 0) return { limit: Number(limit), interval: UNITS[unit] as number };
-  throw refusal(name, 'a number per s, m or h, such as 100/s', text);
+  throw invalidFlag(name, 'a number per s, m or h, such as 100/s', text);
 }
 
 /** Where a server listens. */
@@ -69,5 +69,5 @@ export interface ListenAddress {
 export function listenAddress(text: string, name: string): ListenAddress {
   const [, v6, host, port] = /^(?:(?:\[([^\]]+)\]|([\w.-]+))?:)?(\d+)$/.exec(text) ?? [];
   if (Number(port) <= 65_535) return { address: v6 ?? host ?? '127.0.0.1', port: Number(port) };
-  throw refusal(name, ':PORT or ADDRESS:PORT, with a port from 0 to 65535', text);
+  throw invalidFlag(name, ':PORT or ADDRESS:PORT, with a port from 0 to 65535', text);
 }

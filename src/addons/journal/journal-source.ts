@@ -26,13 +26,13 @@ const SILENCE_WARNING =
  */
 type Steps = Generator<'wait' | number | undefined, void>;
 
-/** Stands between the scheduler and the pool, and gives the pool what remains of the job. `feed` has the sequence. */
+/** Stands between the scheduler and the pool, and gives the pool what remains of the job. `produce` has the sequence. */
 export class JournalSource implements Source, SourceSink<unknown>, RunListener {
   private readonly run: JournalRun;
   private readonly pool: SourceSink<unknown>;
   private readonly stage: SourceStartOptions['stage'];
   private readonly openScheduler: (from?: number) => Source;
-  private readonly steps = this.feed();
+  private readonly steps = this.produce();
   private scheduler: Source | undefined;
   private filter: TaskFilter | undefined;
   /** Tasks of the scheduler that the filter has not seen yet. */
@@ -170,7 +170,7 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
     return this.inbox.length + (this.filter ? this.filter.batch.length + this.filter.waiting.length : 0);
   }
 
-  private *feed(): Steps {
+  private *produce(): Steps {
     const { run } = this;
     yield* run.open();
     const replay = new Replay(run);
@@ -186,15 +186,15 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
       restored: (outcome) => (this.isClosed ? this.giveBack([...outcome.values]) : this.pool.restored?.(outcome)),
     });
     this.filter = filter;
-    if (!run.options.ordered) yield* this.feedLeftovers(filter, replay, children);
-    yield* this.feedScheduled(filter, replay);
-    if (run.options.ordered) yield* this.feedLeftovers(filter, replay, children);
+    if (!run.options.ordered) yield* this.emitLeftovers(filter, replay, children);
+    yield* this.emitScheduled(filter, replay);
+    if (run.options.ordered) yield* this.emitLeftovers(filter, replay, children);
     this.close();
     this.ending?.();
   }
 
   /** Passes on what earlier runs have left: outcomes to replay, and then child tasks to execute. */
-  private *feedLeftovers(filter: TaskFilter, replay: Replay, children: Iterable<ChildRow>): Steps {
+  private *emitLeftovers(filter: TaskFilter, replay: Replay, children: Iterable<ChildRow>): Steps {
     for (let next = replay.next(); !next.done; next = replay.next()) {
       filter.restore(next.value);
       yield* this.waitForConsumer(replay);
@@ -209,7 +209,7 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
     yield;
   }
 
-  private *feedScheduled(filter: TaskFilter, replay: Replay): Steps {
+  private *emitScheduled(filter: TaskFilter, replay: Replay): Steps {
     while (!this.ending || this.buffered > 0) {
       if (this.inbox.length > 0) {
         this.run.journal.withReadLock(() => this.filterInbox(filter, replay));
@@ -249,7 +249,7 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
     if (this.scheduler?.isPushed && !this.run.isFromBroker) this.watchSilence(hasSkipped);
   }
 
-  /** Runs `feed` until it has to wait. A call from inside a step does nothing, because the next step sees the change. */
+  /** Runs `produce` until it has to wait. A call from inside a step does nothing, because the next step sees the change. */
   private advance(): void {
     if (this.isInStep) return;
     const deadline = performance.now() + TURN_MS;

@@ -1,6 +1,6 @@
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
 import { OptionError } from '../../base/errors/error-classes.js';
-import { isRecord, LONGEST_MS, need, or, type Rule, type Rules, refusal } from '../../platform/option-rules.js';
+import { invalidOption, isRecord, MAX_DELAY_MS, need, or, type Rule, type Rules } from '../../platform/option-rules.js';
 
 /** The options that identify a queue on a NATS server. */
 export interface NatsOptions {
@@ -21,8 +21,8 @@ export interface NatsOptions {
 const MIN_ACK_WAIT_MS = 500;
 
 export const ackWaitRule: Rule<number> = need(
-  `a number of milliseconds from ${MIN_ACK_WAIT_MS}, up to ${LONGEST_MS}`,
-  (given) => typeof given === 'number' && given >= MIN_ACK_WAIT_MS && given <= LONGEST_MS,
+  `a number of milliseconds from ${MIN_ACK_WAIT_MS}, up to ${MAX_DELAY_MS}`,
+  (given) => typeof given === 'number' && given >= MIN_ACK_WAIT_MS && given <= MAX_DELAY_MS,
 );
 
 const connectionRule: Rule<NatsOptions['connection']> = (given, option) => {
@@ -31,13 +31,13 @@ const connectionRule: Rule<NatsOptions['connection']> = (given, option) => {
   const what = 'an address such as "nats://127.0.0.1:4222", connection options, or a NatsConnection';
   throw given === undefined
     ? new OptionError(option, given, `${option} is missing: give ${what}`)
-    : refusal(option, given, what);
+    : invalidOption(option, given, what);
 };
 
 const nameRule: Rule<string> = (given, option) => {
   if (typeof given === 'string' && /^[A-Za-z0-9-]{1,64}$/.test(given)) return given;
   if (given === undefined) throw new OptionError(option, given, `${option} is missing: give the queue a name`);
-  throw refusal(option, given, 'a name of letters, digits and "-", up to 64');
+  throw invalidOption(option, given, 'a name of letters, digits and "-", up to 64');
 };
 
 export const natsRules = (): Rules<NatsOptions & { readonly replicas: number }> => ({

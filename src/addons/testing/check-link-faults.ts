@@ -1,32 +1,32 @@
 import type { LinkFault } from '../../base/types/link-fault.js';
 import {
   type Checked,
+  integerAtLeast,
+  invalidOption,
   milliseconds,
   need,
   nested,
   or,
   type Rule,
-  refusal,
-  whole,
 } from '../../platform/option-rules.js';
 
 const oneOf = <V extends string>(...values: V[]): Rule<V> =>
   need(values.map((value) => `"${value}"`).join(' or '), (given) => values.includes(given));
 
 const fields = nested<Checked<LinkFault, never>>({
-  frame: whole(1),
+  frame: integerAtLeast(1),
   direction: oneOf('to-worker', 'from-worker'),
   do: oneOf('lose', 'delay', 'duplicate', 'crash'),
   duration: or(milliseconds),
-  worker: or(whole(1)),
+  worker: or(integerAtLeast(1)),
 });
 
 const fault: Rule<LinkFault> = (given, option) => {
   const read = fields(given, option);
   if (read.do === 'delay' && read.duration === undefined)
-    throw refusal(`${option}.duration`, read.duration, 'a number of milliseconds with do: "delay"');
+    throw invalidOption(`${option}.duration`, read.duration, 'a number of milliseconds with do: "delay"');
   if (read.do !== 'delay' && read.duration !== undefined)
-    throw refusal(`${option}.duration`, read.duration, `left out with do: "${read.do}"`);
+    throw invalidOption(`${option}.duration`, read.duration, `left out with do: "${read.do}"`);
   return read;
 };
 

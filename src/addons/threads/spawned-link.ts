@@ -1,7 +1,7 @@
 import { noticeWorkers } from '#platform';
 import { PoolClosedError, WorkerLostError } from '../../base/errors/error-classes.js';
 import type { DownFrame } from '../../base/protocol/worker-frames.js';
-import { refusal } from '../../platform/option-rules.js';
+import { invalidOption } from '../../platform/option-rules.js';
 import type { Link, LinkEvents, Loss } from '../../pool/extension.js';
 import { lossOf, startFailure } from '../../pool/internals.js';
 import { INIT, type RawWorker, TERMINATED, type WatchedWorker, watch } from './watched-worker.js';
@@ -106,7 +106,8 @@ export class SpawnedLink<W> implements Link {
     const raw = privateOf(thread, 'thread.worker') as RawWorker | undefined;
     // The function may return an object of its own that holds the thread.
     const worker = raw ? watch(raw) : this.made.at(-1);
-    if (!worker) return this.failToStart(refusal('the result of spawnWorker', thread, 'what spawn() resolves with'));
+    if (!worker)
+      return this.failToStart(invalidOption('the result of spawnWorker', thread, 'what spawn() resolves with'));
     this.thread = thread;
     this.worker = worker;
     this.made = [];

@@ -1,5 +1,5 @@
 import { clearInterval, queueMicrotask, setInterval } from '../../base/interop/real-timers.js';
-import { LONGEST_MS } from '../../platform/option-rules.js';
+import { MAX_DELAY_MS } from '../../platform/option-rules.js';
 import type { Loss } from '../../pool/extension.js';
 import { type Failure, failureOf, lossOf } from '../../pool/internals.js';
 
@@ -201,7 +201,7 @@ export class WatchedWorker {
 
   /** In Node, a listener keeps the process alive even after `worker.unref()`. These listeners must do so too. */
   private holdProcess(): void {
-    if (this.listeners.size > 0 && !this.ending) this.keepAlive ??= setInterval(() => undefined, LONGEST_MS);
+    if (this.listeners.size > 0 && !this.ending) this.keepAlive ??= setInterval(() => undefined, MAX_DELAY_MS);
     else {
       clearInterval(this.keepAlive);
       this.keepAlive = undefined;

@@ -16,13 +16,13 @@ export interface ThreadsJsWorker {
   /** Ends it, because an Observable does not stop. */
   end(): void;
   /** Releases the objects that came with a value of a cancelled call. */
-  discard?(moved: TransferList | undefined): void;
+  discard?(transferred: TransferList | undefined): void;
 }
 
 /** The functions of such a worker. */
 export interface ThreadsJsCalls extends Foreign {
   /** Takes a message of the worker, with its transfer list. Returns false if it is no answer to a call. */
-  hear(message: ThreadsJsMessage, moved: TransferList | undefined): boolean;
+  hear(message: ThreadsJsMessage, transferred: TransferList | undefined): boolean;
 }
 
 /** What the worker runtime passes as the context of a task. */
@@ -70,8 +70,8 @@ export function threadsJsCalls({ exposed }: ThreadsJsMessage, worker: ThreadsJsW
     if (!call.observer) cancel();
   };
 
-  const drop = (uid: number, moved: TransferList | undefined): void => {
-    worker.discard?.(moved);
+  const drop = (uid: number, transferred: TransferList | undefined): void => {
+    worker.discard?.(transferred);
     if (runaway.uid !== uid) runaway = { uid, since: Date.now() };
     else if (Date.now() - runaway.since > RUNAWAY_MS) worker.end();
   };
@@ -80,12 +80,12 @@ export function threadsJsCalls({ exposed }: ThreadsJsMessage, worker: ThreadsJsW
     isThreadsJs: true,
     main: exposed?.methods ? undefined : callOf(),
     named: new Map(exposed?.methods?.map((method) => [method, callOf(method)])),
-    hear({ type, uid, resultType, payload, complete, error }, moved) {
+    hear({ type, uid, resultType, payload, complete, error }, transferred) {
       if (typeof uid !== 'number' || uid > 0 || (type !== 'running' && type !== 'result' && type !== 'error'))
         return false;
       const call = calls.get(uid);
-      const value = moved?.length ? withTransfer(payload, moved) : payload;
-      if (!call) drop(uid, moved);
+      const value = transferred?.length ? withTransfer(payload, transferred) : payload;
+      if (!call) drop(uid, transferred);
       else if (type === 'running') resultType === 'observable' && observe(uid, call);
       else if (!call.observer) {
         calls.delete(uid);

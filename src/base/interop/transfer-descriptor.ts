@@ -20,24 +20,28 @@ export interface Wrapped {
 
 /** The wrapper made by `transfer`, or by its equivalent in threads.js, piscina or tinypool. Undefined for any other value. */
 export function unwrapTransfer(result: unknown): Wrapped | undefined {
-  return (result as { [TRANSFER]?: true } | null | undefined)?.[TRANSFER] ? (result as Wrapped) : unwrapMove(result);
+  return (result as { [TRANSFER]?: true } | null | undefined)?.[TRANSFER]
+    ? (result as Wrapped)
+    : unwrapForeignTransfer(result);
 }
 
 /** A smaller buffer is copied faster than a message travels. */
-const MIN_MOVED_BYTES = 128 * 1024;
+const MIN_TRANSFER_BYTES = 128 * 1024;
 
 /** Returns the objects of a transfer list that are worth moving, or that cannot be copied. Undefined if there are none. */
-export function toMove(list: TransferList | undefined): TransferList | undefined {
-  const moved = list?.filter((item) => {
+export function toTransfer(list: TransferList | undefined): TransferList | undefined {
+  const transferred = list?.filter((item) => {
     const tag = (item as ArrayBufferLike | undefined)?.[Symbol.toStringTag];
-    if (tag === 'ArrayBuffer') return (item as ArrayBuffer).byteLength >= MIN_MOVED_BYTES;
+    if (tag === 'ArrayBuffer') return (item as ArrayBuffer).byteLength >= MIN_TRANSFER_BYTES;
     return tag !== 'SharedArrayBuffer';
   });
-  return moved?.length ? [...new Set(moved)] : undefined;
+  return transferred?.length ? [...new Set(transferred)] : undefined;
 }
 
 /** Unwraps what `Piscina.move`, `Tinypool.move` or `Transfer` of threads.js has returned. Undefined for any other value. */
-export function unwrapMove(given: unknown): { readonly value: unknown; readonly list: TransferList } | undefined {
+export function unwrapForeignTransfer(
+  given: unknown,
+): { readonly value: unknown; readonly list: TransferList } | undefined {
   if (typeof given !== 'object' || given === null) return undefined;
   try {
     // Each task comes here. V8 answers at once if a line always asks for the same symbol.
@@ -52,7 +56,7 @@ export function unwrapMove(given: unknown): { readonly value: unknown; readonly 
 }
 
 /** Its symbol is private, so it is known by its description. */
-function unwrapThreadsJs(given: object): ReturnType<typeof unwrapMove> {
+function unwrapThreadsJs(given: object): ReturnType<typeof unwrapForeignTransfer> {
   const { send, transferables } = given as { send: unknown; transferables: TransferList };
   const isMarked = Object.getOwnPropertySymbols(given).some(({ description }) => description === 'thread.transferable');
   return isMarked ? { value: send, list: transferables } : undefined;
@@ -62,9 +66,9 @@ function unwrapThreadsJs(given: object): ReturnType<typeof unwrapMove> {
 export const MAX_ARGUMENTS = 32;
 
 /** Returns what the arguments in a task ask to move, each with a `Transfer` of its own. Undefined if there is none. */
-export function movedArguments(task: unknown): TransferList | undefined {
+export function transferredArguments(task: unknown): TransferList | undefined {
   try {
-    if (!Array.isArray(task) || task.length > MAX_ARGUMENTS || !task.some(unwrapMove)) return undefined;
+    if (!Array.isArray(task) || task.length > MAX_ARGUMENTS || !task.some(unwrapForeignTransfer)) return undefined;
     return task.flatMap((argument) => unwrapThreadsJs(Object(argument))?.list ?? []);
   } catch {
     // A proxy or a getter throws. Cloning it will report that.

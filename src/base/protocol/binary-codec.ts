@@ -23,7 +23,10 @@ export { createSharedBuffer, type SharedMemory, ThreadMemory } from './shared-me
 export function createPoolCodec(rules: CloneRules, compile?: CompileRecord): PoolCodec<SharedMemory> {
   const writer = new ValueWriter(rules, new Uint8Array(65_536));
   const cache = new ReaderCache(compile);
-  return { pack: (frame, moved) => packDown(frame, writer, moved), createReader: () => new AnswerReader(cache) };
+  return {
+    pack: (frame, transferred) => packDown(frame, writer, transferred),
+    createReader: () => new AnswerReader(cache),
+  };
 }
 
 /** Returns the function with which a worker reads the messages of `PoolCodec.pack`. */
@@ -41,14 +44,14 @@ export const createOutbox = (
 
 export function createTaskWriter(rules: CloneRules, post: OutboxEnv['post']): TaskWriter {
   const writer = new ValueWriter(rules, new Uint8Array(16_384));
-  const flush = (moved?: TransferList): void => {
-    if (writer.length > 0) post(writer.take(), moved);
+  const flush = (transferred?: TransferList): void => {
+    if (writer.length > 0) post(writer.take(), transferred);
   };
   return {
-    write(task, moved) {
-      if (moved) flush();
-      writer.write(task, moved);
-      if (moved || writer.hasNatives) flush(moved);
+    write(task, transferred) {
+      if (transferred) flush();
+      writer.write(task, transferred);
+      if (transferred || writer.hasNatives) flush(transferred);
     },
     flush,
   };

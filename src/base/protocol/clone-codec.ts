@@ -27,10 +27,14 @@ export {
 
 export function createPoolCodec(rules: CloneRules, _compile?: unknown): PoolCodec<unknown> {
   return {
-    pack(frame, moved) {
+    pack(frame, transferred) {
       if (frame.type !== 'tasks') return frame;
-      if (DEVELOPMENT) for (const task of frame.values) rules.cloneWarning?.check('task', task, moved);
-      return { ...frame, values: frame.values.map((task) => pack(task, moved)), isMoved: moved !== undefined };
+      if (DEVELOPMENT) for (const task of frame.values) rules.cloneWarning?.check('task', task, transferred);
+      return {
+        ...frame,
+        values: frame.values.map((task) => pack(task, transferred)),
+        isTransferred: transferred !== undefined,
+      };
     },
     createReader: () => ({ receive: (message: Prepared) => [readAnswer(message)] }),
   };
@@ -79,17 +83,17 @@ function unshare(tasks: unknown[]): unknown[] {
 
 export function createTaskWriter(rules: CloneRules, post: OutboxEnv['post']): TaskWriter {
   const primitives: unknown[] = [];
-  const send = (tasks: unknown[], moved?: TransferList): void => post(pack(tasks, moved), moved);
+  const send = (tasks: unknown[], transferred?: TransferList): void => post(pack(tasks, transferred), transferred);
   const flush = (): void => {
     if (primitives.length > 0) send(primitives.splice(0));
   };
   return {
-    write(task, moved) {
+    write(task, transferred) {
       // Only these can wait for a batch, because they neither change nor fail to be cloned.
       if (typeof task === 'number' || typeof task === 'string') return void primitives.push(task);
       flush();
-      if (DEVELOPMENT) rules.cloneWarning?.check('task', task, moved);
-      send([task], moved);
+      if (DEVELOPMENT) rules.cloneWarning?.check('task', task, transferred);
+      send([task], transferred);
     },
     flush,
   };

@@ -8,7 +8,7 @@ import type { DownFrame, EncodedError, MemoryUse, UpFrame } from './worker-frame
 /** The main-thread side of the codec. All links of a pool share one. */
 export interface PoolCodec<Memory> {
   /** Makes the message for a frame. This, or posting the message, throws if a value cannot be cloned. */
-  pack(frame: DownFrame, moved?: TransferList): unknown;
+  pack(frame: DownFrame, transferred?: TransferList): unknown;
   createReader(): OutboxReader<Memory>;
 }
 
@@ -69,6 +69,6 @@ export interface OutboxBuffer {
 /** Copies the tasks of a scheduler thread, and posts them in batches. */
 export interface TaskWriter {
   /** @throws DOMException: `DataCloneError`, if the task cannot be cloned. */
-  write(task: unknown, moved?: TransferList): void;
+  write(task: unknown, transferred?: TransferList): void;
   flush(): void;
 }

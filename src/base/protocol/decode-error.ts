@@ -38,7 +38,7 @@ function restore(part: EncodedPart): unknown {
 }
 
 /** Returns the milliseconds of a `RetryAfterError`; undefined for all else that is thrown. */
-export function restMsOf([thrown]: EncodedError): number | undefined {
+export function retryAfterDelay([thrown]: EncodedError): number | undefined {
   const ms = thrown?.kind === 'error' && thrown.fields.get('isRetryAfter') === true && thrown.fields.get('delay');
   return typeof ms === 'number' && ms >= 0 && ms < 2 ** 31 ? ms : undefined;
 }

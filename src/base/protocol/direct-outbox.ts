@@ -1,5 +1,5 @@
 import { DEVELOPMENT } from '#development';
-import { toMove, unwrapTransfer } from '../interop/transfer-descriptor.js';
+import { toTransfer, unwrapTransfer } from '../interop/transfer-descriptor.js';
 import { encodeWith, type Serializer } from '../serialization/serializer.js';
 import { cloneError, discard, pack } from '../serialization/structured-clone.js';
 import type { TransferList } from '../types/transfer-list.js';
@@ -13,8 +13,8 @@ import type { OutcomesFrame, UpFrame } from './worker-frames.js';
  */
 export function createOutbox(init: WorkerInit, env: OutboxEnv, _shared: unknown, serializer?: Serializer): Outbox {
   /** The page adds the fields that are left out. */
-  function post(frame: Partial<UpFrame>, moved?: TransferList): void {
-    env.post(pack(frame, moved), moved);
+  function post(frame: Partial<UpFrame>, transferred?: TransferList): void {
+    env.post(pack(frame, transferred), transferred);
   }
 
   function postResult(root: string, result: unknown, frameOf: (value: unknown) => Partial<UpFrame>): void {
@@ -23,7 +23,7 @@ export function createOutbox(init: WorkerInit, env: OutboxEnv, _shared: unknown,
     try {
       const value = isEncoded ? given : encodeWith(serializer, given);
       if (DEVELOPMENT) init.cloneWarning?.check('result', value, list);
-      post(frameOf(value), toMove(list));
+      post(frameOf(value), toTransfer(list));
     } catch (thrown) {
       discard(list);
       throw cloneError(root, given, thrown);

@@ -8,11 +8,11 @@ import type { TransferList } from '../types/transfer-list.js';
 import type { DownFrame, TasksFrame } from './worker-frames.js';
 
 /** The fields that most frames of tasks do not need. */
-type Rare = Pick<TasksFrame, 'attempts' | 'skips' | 'carried' | 'solver' | 'refusal'>;
+type Rare = Pick<TasksFrame, 'attempts' | 'skips' | 'carried' | 'solver' | 'sendError'>;
 const NOT_RARE: object = /* @__PURE__ */ Object.create(null);
 
 const TIMED = 1;
-const MOVED = 2;
+const TRANSFERRED = 2;
 const HAS_RARE = 4;
 
 /**
@@ -20,19 +20,19 @@ const HAS_RARE = 4;
  *
  * @throws what `ValueWriter.write` throws
  */
-export function packDown(frame: DownFrame, writer: ValueWriter, moved?: TransferList): unknown {
+export function packDown(frame: DownFrame, writer: ValueWriter, transferred?: TransferList): unknown {
   if (frame.type === 'broadcast') return { type: frame.type, message: pack(frame.message) };
   if (frame.type !== 'tasks') return frame;
-  const { first, values, ids, credit, attempts, timed, skips, carried, solver, refusal } = frame;
-  const hasRare = (attempts ?? skips ?? carried ?? solver ?? refusal) !== undefined;
+  const { first, values, ids, credit, attempts, timed, skips, carried, solver, sendError } = frame;
+  const hasRare = (attempts ?? skips ?? carried ?? solver ?? sendError) !== undefined;
   try {
-    writer.byte((timed ? TIMED : 0) | (moved ? MOVED : 0) | (hasRare ? HAS_RARE : 0));
+    writer.byte((timed ? TIMED : 0) | (transferred ? TRANSFERRED : 0) | (hasRare ? HAS_RARE : 0));
     writer.number(first);
     writer.number(credit);
     writer.write(ids);
-    if (hasRare) writer.write({ attempts, skips, carried, solver, refusal }, undefined, false);
+    if (hasRare) writer.write({ attempts, skips, carried, solver, sendError }, undefined, false);
     writer.size(values.length);
-    for (let at = 0; at < values.length; at++) writer.write(values[at], moved);
+    for (let at = 0; at < values.length; at++) writer.write(values[at], transferred);
   } catch (error) {
     writer.reset();
     throw error;
@@ -57,10 +57,23 @@ function unpackTasks(reader: ValueReader): TasksFrame {
   const first = reader.number();
   const credit = reader.number();
   const ids = reader.read() as TasksFrame['ids'];
-  const { attempts, skips, carried, solver, refusal } = (flags & HAS_RARE ? reader.read() : NOT_RARE) as Rare;
+  const { attempts, skips, carried, solver, sendError } = (flags & HAS_RARE ? reader.read() : NOT_RARE) as Rare;
   const values = new Array<unknown>(reader.size());
   for (let at = 0; at < values.length; at++) values[at] = reader.read();
   const timed = (flags & TIMED) > 0;
-  const isMoved = (flags & MOVED) > 0;
-  return { type: 'tasks', first, values, ids, credit, attempts, timed, skips, carried, solver, refusal, isMoved };
+  const isTransferred = (flags & TRANSFERRED) > 0;
+  return {
+    type: 'tasks',
+    first,
+    values,
+    ids,
+    credit,
+    attempts,
+    timed,
+    skips,
+    carried,
+    solver,
+    sendError,
+    isTransferred,
+  };
 }

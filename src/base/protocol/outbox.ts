@@ -1,4 +1,4 @@
-import { toMove, unwrapTransfer, type Wrapped } from '../interop/transfer-descriptor.js';
+import { toTransfer, unwrapTransfer, type Wrapped } from '../interop/transfer-descriptor.js';
 import { cloneError } from '../serialization/clone-error.js';
 import { encodeWith, type Serializer } from '../serialization/serializer.js';
 import { ValueWriter } from '../serialization/value-writer.js';
@@ -66,13 +66,13 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
     const wrapped = typeof result === 'object' ? unwrapTransfer(result) : undefined;
     const value = wrapped ? wrapped.value : result;
     try {
-      const moved = this.write(value, wrapped);
+      const transferred = this.write(value, wrapped);
       const isPlain = isInRow && !task.timed && !task.children && task.lease === this.nextLease;
-      if (!isPlain || this.untimed + 1 >= this.group) return this.outcome(RESULT, task, moved);
+      if (!isPlain || this.untimed + 1 >= this.group) return this.outcome(RESULT, task, transferred);
       this.writer.byte(NEXT_RESULT);
       this.nextLease++;
       if (this.untimed++ === 0) this.untimedSince = task.startedAt;
-      return this.flushIfDue(moved) ?? task.startedAt;
+      return this.flushIfDue(transferred) ?? task.startedAt;
     } catch (thrown) {
       throw cloneError('result', value, thrown);
     }
@@ -93,13 +93,13 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
     const wrapped = unwrapTransfer(result);
     const value = wrapped ? wrapped.value : result;
     try {
-      const moved = this.write(value, wrapped);
+      const transferred = this.write(value, wrapped);
       writer.byte(PART);
       writer.number(lease);
       writer.number(index);
       // Without shared memory, the link could not collect the result while the task goes on computing.
-      if (this.shared) this.flushIfDue(moved);
-      else this.send(moved);
+      if (this.shared) this.flushIfDue(transferred);
+      else this.send(transferred);
     } catch (thrown) {
       throw cloneError(`result ${index}`, value, thrown);
     }
@@ -127,12 +127,12 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
     this.published = length;
   }
 
-  flush(moved?: TransferList): number {
-    this.send(moved);
+  flush(transferred?: TransferList): number {
+    this.send(transferred);
     return this.env.now();
   }
 
-  send(moved?: TransferList): void {
+  send(transferred?: TransferList): void {
     const { writer, env } = this;
     if (writer.length > 0 && !this.isWriting) {
       if (this.untimed > 0) {
@@ -143,7 +143,7 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
       }
       if (this.init.reportsMemory) this.writeMemoryUse();
       this.nextLease = -1;
-      env.post(writer.takeMessage(), moved);
+      env.post(writer.takeMessage(), transferred);
       this.published = 0;
       this.followsOutput = false;
       this.shared?.store(OUTBOX_STATE, outboxState(++this.messages, 0));
@@ -161,19 +161,19 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
 
   /** Begins an entry with a result. Returns what must be moved with it. */
   private write(value: unknown, wrapped: Wrapped | undefined): TransferList | undefined {
-    const moved = wrapped && !this.init.remote ? toMove(wrapped.list) : undefined;
+    const transferred = wrapped && !this.init.remote ? toTransfer(wrapped.list) : undefined;
     // It travels alone, because only the attempt to send it shows whether it can be moved.
-    if (moved) this.flush();
+    if (transferred) this.flush();
     this.isWriting = true;
     try {
-      this.writer.write(wrapped?.isEncoded ? value : encodeWith(this.serializer, value), moved);
+      this.writer.write(wrapped?.isEncoded ? value : encodeWith(this.serializer, value), transferred);
     } finally {
       this.isWriting = false;
     }
-    return moved;
+    return transferred;
   }
 
-  private outcome(kind: number, task: Attempt, moved?: TransferList): number {
+  private outcome(kind: number, task: Attempt, transferred?: TransferList): number {
     const { writer } = this;
     const { lease } = task;
     const children = kind === FAILURE ? undefined : task.children;
@@ -186,7 +186,7 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
     writer.number(runTime);
     // They are snapshots, so they share nothing.
     if (children) writer.write(children, undefined, false);
-    return this.flushIfDue(moved) ?? time;
+    return this.flushIfDue(transferred) ?? time;
   }
 
   private timed(runTime: number, count: number): void {
@@ -195,8 +195,8 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
   }
 
   /** Natives are not copied yet, and the link sees neither them nor what has outgrown the shared memory. */
-  private flushIfDue(moved: TransferList | undefined): number | undefined {
-    const isDue = moved !== undefined || this.followsOutput || this.writer.hasNatives || !this.writer.isAtHome;
-    return isDue ? this.flush(moved) : undefined;
+  private flushIfDue(transferred: TransferList | undefined): number | undefined {
+    const isDue = transferred !== undefined || this.followsOutput || this.writer.hasNatives || !this.writer.isAtHome;
+    return isDue ? this.flush(transferred) : undefined;
   }
 }

@@ -41,9 +41,9 @@ export interface TasksFrame {
   /** Number of results of each task that earlier attempts have delivered, and that must not be sent again; undefined if there are none. */
   readonly skips?: number[] | undefined;
   /** Stands for the one task, which cannot be sent. It fails with this error in its turn, not before the tasks ahead of it. */
-  readonly refusal?: EncodedError | undefined;
+  readonly sendError?: EncodedError | undefined;
   /** Set by the link: objects were moved with the task, so it cannot be taken back. */
-  readonly isMoved?: boolean | undefined;
+  readonly isTransferred?: boolean | undefined;
   /** The values that an observer of the pool attaches to the tasks. */
   readonly carried?: readonly unknown[] | undefined;
   /** Name of the solver of these tasks, if the worker has named solvers. */
@@ -140,7 +140,7 @@ export type UpFrame =
   /** A task has thrown a `RetryAfterError`. No task begins until `resume`, so that those that wait can be taken back. */
   | { readonly type: 'paused' }
   /** The worker begins no further task, and gives back all that it gets. `isBroken`: an error is the reason. It may come again. */
-  | { readonly type: 'spoiled'; readonly isBroken: boolean }
+  | { readonly type: 'unhealthy'; readonly isBroken: boolean }
   | ProgressFrame
   | PartsFrame
   | OutcomesFrame

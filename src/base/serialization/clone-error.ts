@@ -13,7 +13,7 @@ type Describe = (root: CloneRoot, value: unknown) => string;
 const MAX_STEPS = 12;
 
 /** Makes the error for a part of a value that cannot travel. `why` completes "a function, which …". */
-export function refusalOf(part: unknown, why = 'cannot be cloned', cause?: unknown): DOMException {
+export function notCloneable(part: unknown, why = 'cannot be cloned', cause?: unknown): DOMException {
   const what = typeof part === 'object' ? describeObject(part as object) : `a ${typeof part}`;
   return dataCloneError(`${what} ${why}`, cause, (root, value) => {
     const path = pathTo(part, value);

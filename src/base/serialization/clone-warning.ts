@@ -19,8 +19,8 @@ export class CloneWarning {
     this.emit = emit;
   }
 
-  check(root: string, value: unknown, moved?: TransferList): void {
-    const fault = !this.hasWarned && findCloneLoss(value, moved);
+  check(root: string, value: unknown, transferred?: TransferList): void {
+    const fault = !this.hasWarned && findCloneLoss(value, transferred);
     if (fault) this.report(describeLoss(root, fault));
   }
 

@@ -1,9 +1,9 @@
 import type { TransferList } from '../types/transfer-list.js';
 
 /** Does to a message what a port would do, without one. */
-export function detach<M>(message: M, moved: TransferList = []): M {
-  if ((typeof message === 'string' || ArrayBuffer.isView(message)) && moved.length === 0) return message;
-  return structuredClone(message, { transfer: [...moved] as never });
+export function detach<M>(message: M, transferred: TransferList = []): M {
+  if ((typeof message === 'string' || ArrayBuffer.isView(message)) && transferred.length === 0) return message;
+  return structuredClone(message, { transfer: [...transferred] as never });
 }
 
 /** An empty buffer has the same length, so the test is to create a view, which throws only if it is detached. */

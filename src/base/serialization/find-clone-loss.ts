@@ -40,17 +40,17 @@ const isColumn = (list: readonly unknown[]): boolean =>
 /**
  * Finds the first part of a value that structured clone would silently change. It calls no getters. Some parts that make cloning throw are reported as well.
  *
- * @param moved - objects that are transferred instead of cloned.
+ * @param transferred - objects that are transferred instead of cloned.
  * @param limit - how many values to check
  */
 export function findCloneLoss(
   value: unknown,
-  moved?: TransferList,
+  transferred?: TransferList,
   limit: number = MAX_VALUES,
 ): CloneFault | undefined {
   if (!DEVELOPMENT || !isObject(value)) return undefined;
   try {
-    return new Walk(moved, limit).look(value, 0);
+    return new Walk(transferred, limit).look(value, 0);
   } catch {
     // This is a proxy or an object that imitates a known type. Cloning it will report the error.
     return undefined;
@@ -58,21 +58,21 @@ export function findCloneLoss(
 }
 
 /** Whether cloning would change one of these objects itself, whatever its members are. */
-export const changesAny = (objects: readonly object[], moved?: TransferList): boolean =>
-  objects.slice(0, MAX_VALUES).some((object) => findCloneLoss(object, moved, 1));
+export const changesAny = (objects: readonly object[], transferred?: TransferList): boolean =>
+  objects.slice(0, MAX_VALUES).some((object) => findCloneLoss(object, transferred, 1));
 
 class Walk {
   private remaining: number;
   private visited: Set<object> | undefined;
-  private readonly moved: TransferList | undefined;
+  private readonly transferred: TransferList | undefined;
 
-  constructor(moved: TransferList | undefined, limit: number) {
-    this.moved = moved;
+  constructor(transferred: TransferList | undefined, limit: number) {
+    this.transferred = transferred;
     this.remaining = limit;
   }
 
   look(value: object, depth: number): CloneFault | undefined {
-    if (this.remaining-- <= 0 || depth > MAX_DEPTH || this.moved?.includes(value)) return undefined;
+    if (this.remaining-- <= 0 || depth > MAX_DEPTH || this.transferred?.includes(value)) return undefined;
     if (depth >= RECORD_FROM) {
       this.visited ??= new Set();
       if (this.visited.has(value)) return undefined;

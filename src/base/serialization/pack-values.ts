@@ -8,9 +8,9 @@ import { ValueReader } from './value-reader.js';
 import { ValueWriter } from './value-writer.js';
 
 /** Packs one value. See `ValueWriter`, also for what it throws. */
-export function pack(value: unknown, rules: CloneRules = {}, moved?: TransferList, root?: CloneRoot): Packed {
+export function pack(value: unknown, rules: CloneRules = {}, transferred?: TransferList, root?: CloneRoot): Packed {
   const writer = new ValueWriter(rules, undefined, root);
-  writer.write(value, moved);
+  writer.write(value, transferred);
   return writer.take();
 }
 
@@ -38,17 +38,17 @@ export function snapshot(root: CloneRoot, given: unknown, rules: CloneRules, ser
   }
 }
 
-/** Like `snapshot`, but takes over the `moved` objects. Returns the copy with the objects to transfer when it is sent. */
+/** Like `snapshot`, but takes over the `transferred` objects. Returns the copy with the objects to transfer when it is sent. */
 export function snapshotWithTransfer(
   root: CloneRoot,
   value: unknown,
   rules: CloneRules,
-  moved?: TransferList,
+  transferred?: TransferList,
 ): Wrapped {
-  if (!moved) return { value: snapshot(root, value, rules), list: [] };
-  const packed = pack(value, rules, moved, root);
+  if (!transferred) return { value: snapshot(root, value, rules), list: [] };
+  const packed = pack(value, rules, transferred, root);
   // A buffer that cannot move would be copied, even if the value does not need it.
-  const needed = moved.filter((item) => (packed as unknown[]).includes(item));
-  const [message, list] = structuredClone([packed, needed] as const, { transfer: moved as never });
+  const needed = transferred.filter((item) => (packed as unknown[]).includes(item));
+  const [message, list] = structuredClone([packed, needed] as const, { transfer: transferred as never });
   return { value: unpack(message), list };
 }

@@ -16,17 +16,17 @@ export const isSerializer = (given: unknown): given is Serializer =>
   typeof Object(given).encode === 'function' && typeof Object(given).decode === 'function';
 
 /** A promise would be taken for the value, and its rejection would end the process. */
-export function refusePromise<T>(value: T, option = 'serializer'): T {
+export function assertNotPromise<T>(value: T, option = 'serializer'): T {
   if (!isThenable(value)) return value;
   value.then(undefined, () => undefined);
   throw new TypeError(`${option} must be synchronous, got a promise`);
 }
 
 export const encodeWith = (serializer: Serializer | undefined, value: unknown): unknown =>
-  serializer && value !== undefined ? refusePromise(serializer.encode(value)) : value;
+  serializer && value !== undefined ? assertNotPromise(serializer.encode(value)) : value;
 
 export const decodeWith = (serializer: Serializer | undefined, data: unknown): unknown =>
-  serializer && data !== undefined ? refusePromise(serializer.decode(data)) : data;
+  serializer && data !== undefined ? assertNotPromise(serializer.decode(data)) : data;
 
 /** Copies bytes that an encoder may write over. The `slice` of a `Buffer` would not. */
 export const keptBytes = (data: unknown): unknown =>

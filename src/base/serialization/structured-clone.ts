@@ -4,7 +4,7 @@ import { DEVELOPMENT } from '#development';
 import type { Wrapped } from '../interop/transfer-descriptor.js';
 import type { TransferList } from '../types/transfer-list.js';
 import { binaryBytes } from './byte-size.js';
-import { type CloneRoot, refusalOf, cloneError as withPath } from './clone-error.js';
+import { type CloneRoot, notCloneable, cloneError as withPath } from './clone-error.js';
 import { mediaIn, membersOf, scan, substitute } from './object-graph.js';
 import { encodeWith, type Serializer } from './serializer.js';
 import type { CloneRules } from './value-format.js';
@@ -26,13 +26,13 @@ export type Prepared = [value: unknown, bytes: number, ...images: ImageArguments
 export const isPacked = (message: unknown): message is Prepared => Array.isArray(message);
 
 /** Prepares a value. It is not copied yet, so it must be posted before code of the user runs. */
-export function pack(value: unknown, moved: TransferList = []): Prepared {
+export function pack(value: unknown, transferred: TransferList = []): Prepared {
   const { objects, bytes } = scan(value);
-  const replacements = trimViews(objects, moved);
+  const replacements = trimViews(objects, transferred);
   const images: ImageArguments[] = [];
-  for (const image of moved.length > 0 ? objects : []) {
+  for (const image of transferred.length > 0 ? objects : []) {
     // Chromium and WebKit copy the pixels of an `ImageData` even if its buffer is transferred.
-    if (!(image instanceof ImageData && moved.includes(image.data.buffer))) continue;
+    if (!(image instanceof ImageData && transferred.includes(image.data.buffer))) continue;
     const { data, width, height, colorSpace, pixelFormat } = image;
     images.push([data, width, height, { colorSpace, pixelFormat }]);
     replacements.set(image, images.at(-1));
@@ -46,7 +46,7 @@ export function unpack(message: unknown): unknown {
 }
 
 /** Copies the views that would otherwise take a larger buffer along, such as a whole file or a WebAssembly heap. */
-function trimViews(objects: Set<object>, moved: TransferList): Map<unknown, unknown> {
+function trimViews(objects: Set<object>, transferred: TransferList): Map<unknown, unknown> {
   const views = [...objects].filter(ArrayBuffer.isView);
   const viewed = new Map<object, number>();
   for (const { buffer, byteLength } of views) viewed.set(buffer, (viewed.get(buffer) ?? 0) + byteLength);
@@ -54,7 +54,7 @@ function trimViews(objects: Set<object>, moved: TransferList): Map<unknown, unkn
   for (const view of views) {
     const { buffer, byteOffset, byteLength } = view;
     // A buffer that cannot be transferred, as that of WebAssembly, would be copied whole. Shared memory has no size.
-    const enough = (binaryBytes(buffer) as number) / (moved.includes(buffer) ? 2 : 1);
+    const enough = (binaryBytes(buffer) as number) / (transferred.includes(buffer) ? 2 : 1);
     if (objects.has(buffer) || (viewed.get(buffer) as number) >= enough) continue;
     const View = Reflect.get(globalThis, Reflect.get(view, Symbol.toStringTag));
     copies.set(view, new View(buffer.slice(byteOffset, byteOffset + byteLength)));
@@ -67,16 +67,18 @@ export function snapshot(root: CloneRoot, given: unknown, rules: CloneRules, ser
   return snapshotWithTransfer(root, encodeWith(serializer, given), rules).value;
 }
 
-/** Like `snapshot`, but takes over the `moved` objects. Returns the copy with the objects to transfer when it is sent. */
+/** Like `snapshot`, but takes over the `transferred` objects. Returns the copy with the objects to transfer when it is sent. */
 export function snapshotWithTransfer(
   root: CloneRoot,
   given: unknown,
   rules: CloneRules,
-  moved: TransferList = [],
+  transferred: TransferList = [],
 ): Wrapped {
   try {
-    if (DEVELOPMENT) rules.cloneWarning?.check(root, given, moved);
-    const [message, taken] = structuredClone([pack(given, moved), moved] as const, { transfer: moved as never });
+    if (DEVELOPMENT) rules.cloneWarning?.check(root, given, transferred);
+    const [message, taken] = structuredClone([pack(given, transferred), transferred] as const, {
+      transfer: transferred as never,
+    });
     const value = unpack(message);
     return { value, list: [...taken, ...mediaIn(value)] };
   } catch (thrown) {
@@ -99,7 +101,7 @@ export const sizeOf = (value: unknown): number => scan(value).bytes;
 export function cloneError(root: CloneRoot, value: unknown, thrown: unknown): unknown {
   if (!DEVELOPMENT || !(thrown instanceof DOMException)) return thrown;
   const culprit = findUncloneable(value);
-  return withPath(root, value, culprit ? refusalOf(culprit, undefined, thrown) : thrown);
+  return withPath(root, value, culprit ? notCloneable(culprit, undefined, thrown) : thrown);
 }
 
 /** Finds a function or a symbol. For other values, the message of the browser names the class. */

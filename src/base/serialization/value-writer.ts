@@ -1,6 +1,6 @@
 import type { TransferList } from '../types/transfer-list.js';
 import { ByteWriter } from './byte-writer.js';
-import { refusalOf } from './clone-error.js';
+import { notCloneable } from './clone-error.js';
 import { isPlain, isUntagged, kindOf, tagOf } from './clone-fault.js';
 import type { CloneWarning } from './clone-warning.js';
 import { isDetached } from './detach.js';
@@ -43,7 +43,7 @@ export class ValueWriter extends ByteWriter {
   // The rest is about the value that is being written.
   private readonly seen = new SeenObjects();
   private deferred: [tag: number, container: object][] | undefined;
-  private moved: TransferList | undefined;
+  private transferred: TransferList | undefined;
   /** How many bytes of each moved buffer are in views. */
   private viewed: Map<object, number> | undefined;
   private spans: Span[] | undefined;
@@ -64,15 +64,15 @@ export class ValueWriter extends ByteWriter {
   /**
    * Adds a value. If it throws, nothing was added.
    *
-   * @param moved - objects that will be transferred with the message
+   * @param transferred - objects that will be transferred with the message
    * @throws DOMException: `DataCloneError`, to which `cloneError` adds the path. Or what a getter throws.
    */
-  write(value: unknown, moved?: TransferList, warnsOfLoss = true): void {
+  write(value: unknown, transferred?: TransferList, warnsOfLoss = true): void {
     if (typeof value !== 'object' || value === null) return this.value(value, 0);
     const { length, lastKeys } = this;
     const natives = this.natives.length;
     try {
-      if (lastKeys && !moved && this.flatRecord(value as Record<string, unknown>, lastKeys)) return;
+      if (lastKeys && !transferred && this.flatRecord(value as Record<string, unknown>, lastKeys)) return;
     } catch {
       // A getter threw, and will again.
     }
@@ -80,7 +80,7 @@ export class ValueWriter extends ByteWriter {
     // A very long key is a native.
     if (this.natives.length > natives) this.natives.length = natives;
     this.length = length;
-    this.anyObject(value, moved, warnsOfLoss ? this.rules.cloneWarning : undefined);
+    this.anyObject(value, transferred, warnsOfLoss ? this.rules.cloneWarning : undefined);
   }
 
   /** Writes a record of small primitives that has the keys of the one before, as most small tasks do. Gives up at anything else. */
@@ -106,17 +106,22 @@ export class ValueWriter extends ByteWriter {
     return true;
   }
 
-  private anyObject(value: object, moved: TransferList | undefined, cloneWarning: CloneWarning | undefined): void {
+  private anyObject(
+    value: object,
+    transferred: TransferList | undefined,
+    cloneWarning: CloneWarning | undefined,
+  ): void {
     const { length } = this;
     const natives = this.natives.length;
     const shapes = this.shapes.count;
-    this.moved = moved;
+    this.transferred = transferred;
     try {
       this.graph(value);
       // A buffer that is mostly unused stays out of the value. That of WebAssembly cannot move, and would be copied whole.
       const { viewed } = this;
-      if (viewed) this.moved = moved?.filter((item) => !isMostlyUnused(item as ArrayBuffer, viewed.get(item)));
-      if (this.moved?.length !== moved?.length) {
+      if (viewed)
+        this.transferred = transferred?.filter((item) => !isMostlyUnused(item as ArrayBuffer, viewed.get(item)));
+      if (this.transferred?.length !== transferred?.length) {
         this.undo(length, natives, shapes);
         this.graph(value);
       }
@@ -127,14 +132,14 @@ export class ValueWriter extends ByteWriter {
       }
       // Only after a record without objects is it worth trying `flatRecord`.
       if (this.seen.count > 1 || this.exotic || Array.isArray(value)) this.lastKeys = undefined;
-      if (cloneWarning?.hasWarned === false && this.exotic && changesAny(this.exotic, moved))
-        cloneWarning.check(this.root, value, moved);
+      if (cloneWarning?.hasWarned === false && this.exotic && changesAny(this.exotic, transferred))
+        cloneWarning.check(this.root, value, transferred);
     } catch (error) {
       this.undo(length, natives, shapes);
       throw error;
     } finally {
       this.forgetObjects();
-      this.moved = this.covers = undefined;
+      this.transferred = this.covers = undefined;
     }
   }
 
@@ -194,7 +199,7 @@ export class ValueWriter extends ByteWriter {
     else if (typeof value === 'bigint') {
       this.byte(format.BIGINT);
       this.string(String(value));
-    } else throw refusalOf(value);
+    } else throw notCloneable(value);
   }
 
   private string(text: string): void {
@@ -227,11 +232,11 @@ export class ValueWriter extends ByteWriter {
 
   private object(object: object, depth: number): void {
     if (this.repeats(object)) return;
-    if (format.isProxy?.(object)) throw refusalOf(object);
+    if (format.isProxy?.(object)) throw notCloneable(object);
     if (Array.isArray(object)) return this.container(format.ARRAY, object, depth);
     if (ArrayBuffer.isView(object)) return this.bufferView(object);
     // Most objects are told by their tag and their first key, whatever their class.
-    if (!this.moved && depth < format.MAX_DEPTH && isUntagged(object)) {
+    if (!this.transferred && depth < format.MAX_DEPTH && isUntagged(object)) {
       const keys = Object.keys(object);
       if (areFields(object, keys)) {
         this.byte(format.RECORD);
@@ -243,7 +248,7 @@ export class ValueWriter extends ByteWriter {
   }
 
   private instance(object: object, depth: number): void {
-    if (this.moved?.includes(object)) return this.attach(object);
+    if (this.transferred?.includes(object)) return this.attach(object);
     // Tags also find objects of other realms. What the platform defines has a global name, or no fields.
     const tag = kindOf(object);
     const isOfUser = (tag === 'Object' || !(tag in globalThis)) && areFields(object, Object.keys(object));
@@ -274,10 +279,10 @@ export class ValueWriter extends ByteWriter {
       // The walk then finds the field that is to blame.
       if (kindOf(object) === 'Object' && Object.keys(object).length > 0)
         return this.container(format.RECORD, object, depth);
-      throw refusalOf(object, undefined, cause);
+      throw notCloneable(object, undefined, cause);
     }
     if (isPlain(copy)) return this.container(format.RECORD, copy, depth);
-    if (remote && !PORTABLE.test(tagOf(copy))) throw refusalOf(object, `cannot be sent to ${remote}`);
+    if (remote && !PORTABLE.test(tagOf(copy))) throw notCloneable(object, `cannot be sent to ${remote}`);
     this.attach(copy);
   }
 
@@ -334,17 +339,19 @@ export class ValueWriter extends ByteWriter {
 
   private bufferView(view: ArrayBufferView): void {
     const buffer = view.buffer as ArrayBuffer;
-    if (isDetached(buffer)) throw refusalOf(view, DETACHED);
+    if (isDetached(buffer)) throw notCloneable(view, DETACHED);
     const { byteOffset: from, byteLength } = view;
     const isShared = tagOf(buffer) === 'SharedArrayBuffer';
     const { remote } = this.rules;
-    if (isShared && remote && remote !== 'a journal') throw refusalOf(view, `cannot share its memory with ${remote}`);
+    if (isShared && remote && remote !== 'a journal')
+      throw notCloneable(view, `cannot share its memory with ${remote}`);
     let span: Span | undefined = { buffer, from, to: from + byteLength };
     const cover = this.covers?.get(buffer)?.get(from);
     if (cover && span.to <= cover.to) span = cover;
-    const isMoved = this.moved?.includes(buffer);
-    if (isMoved) this.viewed = (this.viewed ?? new Map()).set(buffer, (this.viewed?.get(buffer) ?? 0) + byteLength);
-    if (isShared ? !remote : isMoved || span.to - span.from === buffer.byteLength) span = undefined;
+    const isTransferred = this.transferred?.includes(buffer);
+    if (isTransferred)
+      this.viewed = (this.viewed ?? new Map()).set(buffer, (this.viewed?.get(buffer) ?? 0) + byteLength);
+    if (isShared ? !remote : isTransferred || span.to - span.from === buffer.byteLength) span = undefined;
     const name = Reflect.get(Uint8Array.prototype, Symbol.toStringTag, view) ?? 'DataView';
     this.byte(format.VIEW);
     this.byte(format.NodeBuffer?.isBuffer(view) ? 0 : format.VIEWS.indexOf(name));
@@ -352,12 +359,12 @@ export class ValueWriter extends ByteWriter {
     this.number(byteLength);
     if (this.repeats(span ?? buffer)) return;
     if (span) this.memory(span);
-    else if (isShared || isMoved) this.attach(buffer);
+    else if (isShared || isTransferred) this.attach(buffer);
     else this.wholeBuffer(buffer);
   }
 
   private wholeBuffer(buffer: ArrayBuffer): void {
-    if (isDetached(buffer)) throw refusalOf(buffer, DETACHED);
+    if (isDetached(buffer)) throw notCloneable(buffer, DETACHED);
     if ((buffer as { resizable?: boolean }).resizable) this.native(buffer, 0);
     else this.memory({ buffer, from: 0, to: buffer.byteLength });
   }

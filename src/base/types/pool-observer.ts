@@ -31,7 +31,7 @@ export interface Observer {
    * Is asked before a task fails for good in a stream that keeps its failures. It must call `end`, at once or later: with
    * a reason to cancel the task instead, or without one.
    */
-  readonly doubt?: (error: Error, end: (reason?: Error) => void) => void;
+  readonly deferFailure?: (error: Error, end: (reason?: Error) => void) => void;
   failed?(task: Task, last: FailedAttempt, at: number): void;
   /** An attempt failed or threw a `RetryAfterError`, and the task is retried after `delay`; undefined: when a notifier emits. */
   retried?(task: Task, last: FailedAttempt, delay: number | undefined, at: number): void;

@@ -123,7 +123,7 @@ export interface Stage {
   /** Estimates the bytes of a value, if only a part of it counts. Never throws. */
   readonly sizeOf?: ((value: unknown) => number) | undefined;
   /** Slots of its workers, less its tasks that run or could start. Negative if tasks wait for a worker. */
-  readonly vacancies?: number;
+  readonly freeSlots?: number;
   /** Number of results that wait because the consumer is busy. */
   readonly backlog?: number;
   /** Returns the tasks that wait for a worker to the source's `broker`, if it has one. */

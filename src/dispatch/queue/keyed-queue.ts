@@ -77,11 +77,11 @@ export class KeyedQueue implements TaskQueue, Offers {
 
   take(count: number, fresh: number): Task[] {
     const taken: Task[] = [];
-    let room = fresh;
+    let capacity = fresh;
     while (taken.length < count) {
-      const entry = this.next(room);
+      const entry = this.next(capacity);
       if (!entry || (entry.task.suspect && taken.length > 0)) break;
-      room -= this.cost(entry);
+      capacity -= this.cost(entry);
       taken.push(this.start(entry));
       if (entry.task.suspect) break;
     }

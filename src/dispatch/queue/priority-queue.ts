@@ -57,15 +57,15 @@ export class PriorityQueue implements TaskQueue {
   take(count: number, fresh: number): Task[] {
     if (this.overtaking.size + this.putBackTasks.size === 0) return this.line.takeUpTo(Math.min(count, fresh));
     const taken: Task[] = [];
-    let room = fresh;
+    let capacity = fresh;
     while (taken.length < count) {
-      const from = this.selectQueue(room);
+      const from = this.selectQueue(capacity);
       const next = from.peek();
       if (!next || (next.suspect && taken.length > 0)) break;
       from.take();
       taken.push(next);
       if (next.suspect) break;
-      if (from !== this.putBackTasks) room--;
+      if (from !== this.putBackTasks) capacity--;
     }
     return taken;
   }
@@ -87,9 +87,9 @@ export class PriorityQueue implements TaskQueue {
    * Returns the part of the queue that holds the next task. Without room for a new task, only those that were put back
    * may go.
    */
-  private selectQueue(room: number): Pick<TaskHeap, 'peek' | 'take'> {
+  private selectQueue(capacity: number): Pick<TaskHeap, 'peek' | 'take'> {
     const returned = this.putBackTasks.peek();
-    if (room <= 0) return this.putBackTasks;
+    if (capacity <= 0) return this.putBackTasks;
     const overtaking = this.overtaking.peek();
     const inLine = this.line.peek();
     const isOvertaken = overtaking !== undefined && (!inLine || byPriority(overtaking, inLine));

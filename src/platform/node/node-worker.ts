@@ -23,7 +23,7 @@ import { afterMessages } from './after-messages.js';
 import { loadIsolated } from './load-isolated.js';
 import { currentLoader } from './loader/loader-mark.js';
 import { removeThreadsJsListeners } from './loader/threads-js-listeners.js';
-import { HAS_BEGUN, isStartedByPool, MARK } from './pool-thread-mark.js';
+import { HAS_STARTED, isStartedByPool, MARK } from './pool-thread-mark.js';
 import { workerProcess } from './process/pipe-descriptors.js';
 import { warnOnce } from './process-warnings.js';
 import requireThreadsWorker from './require-threads/worker.js';
@@ -105,7 +105,7 @@ export function expose(roles: Control): void {
 const markingStart =
   <A extends unknown[], R>(start: (...args: A) => R) =>
   (...args: A): R => {
-    Reflect.set(process, HAS_BEGUN, true);
+    Reflect.set(process, HAS_STARTED, true);
     return start(...args);
   };
 

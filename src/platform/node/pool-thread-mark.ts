@@ -2,7 +2,7 @@
 export const MARK = 'rearguard';
 
 /** `process` has this property in a worker whose file is loaded, and which its pool has connected. */
-export const HAS_BEGUN: symbol = /* @__PURE__ */ Symbol.for('rearguard.begun');
+export const HAS_STARTED: symbol = /* @__PURE__ */ Symbol.for('rearguard.begun');
 
 /** Maximum time that a new thread waits for its mark to be signed. It is longer than a thread takes to start. */
 const MAX_WAIT_MS = 5_000;

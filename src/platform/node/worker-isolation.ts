@@ -14,11 +14,11 @@ export function carriers(
   { isolation, env, recycle }: Pick<PoolOptions, 'isolation' | 'env' | 'recycle'>,
 ): OpenCarrier | undefined {
   if (isolation !== 'process') {
-    refuseInThreads('recycle.maxRssMb', recycle?.maxRssMb, 'the memory of one process');
+    requireProcessIsolation('recycle.maxRssMb', recycle?.maxRssMb, 'the memory of one process');
     const { UV_THREADPOOL_SIZE: size } = asGiven(env);
     // Deno asks for a permission when a variable is read, so read it only if there is something to compare.
     if (size !== undefined && size !== process.env.UV_THREADPOOL_SIZE) {
-      refuseInThreads('env.UV_THREADPOOL_SIZE', size, 'one thread pool');
+      requireProcessIsolation('env.UV_THREADPOOL_SIZE', size, 'one thread pool');
     }
     return undefined;
   }
@@ -26,7 +26,7 @@ export function carriers(
   throw new OptionError('isolation', isolation, `isolation: 'process' needs a worker file: ${WANTED}`);
 }
 
-function refuseInThreads(option: string, given: unknown, shared: string): void {
+function requireProcessIsolation(option: string, given: unknown, shared: string): void {
   if (given === undefined) return;
   const why = `${option} needs isolation: 'process', because all threads of a process share ${shared}`;
   throw new OptionError(option, given, why);

@@ -17,7 +17,7 @@ import { MARK, newMark, sign } from './pool-thread-mark.js';
 import { warnOnce } from './process-warnings.js';
 import requireThreads from './require-threads/main.js';
 import { newThread } from './start/create-thread.js';
-import { refuseEndlessNesting } from './start/recursion-guard.js';
+import { checkNestingDepth } from './start/recursion-guard.js';
 import { writeOutput } from './thread-output.js';
 import { resolveWorkerFile } from './worker-file.js';
 
@@ -29,7 +29,7 @@ export const loadThreads = (): Threads =>
 
 export function startThread(source: WorkerSource, given: ThreadOptions, events: ThreadEvents): RawThread {
   const options: ThreadOptions = Object.setPrototypeOf({ ...given }, null);
-  if (source.kind === 'url') refuseEndlessNesting(resolveWorkerFile(source.url));
+  if (source.kind === 'url') checkNestingDepth(resolveWorkerFile(source.url));
   const limit = source.kind === 'url' ? watchedLimit(options) : undefined;
   let worker: Worker;
   try {

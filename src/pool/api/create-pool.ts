@@ -79,7 +79,7 @@ export function createPool<T, R, S = unknown>(
 }
 
 /** What a pool is opened with. */
-export interface Recipe {
+export interface PoolArguments {
   readonly worker: CheckedWorker<never, unknown>;
   readonly options: CheckedPoolOptions;
   readonly solver: string | undefined;
@@ -89,4 +89,6 @@ export interface Recipe {
  * Set while `sharedPool` runs its function: returns the pool that `createPool` then returns. It is a variable, so that
  * pages without shared pools do not load their code.
  */
-export const reuse: { pool?: (<T, R, S>(recipe: Recipe, open: () => Pool<T, R, S>) => Pool<T, R, S>) | undefined } = {};
+export const reuse: {
+  pool?: (<T, R, S>(poolArguments: PoolArguments, open: () => Pool<T, R, S>) => Pool<T, R, S>) | undefined;
+} = {};

@@ -6,7 +6,7 @@ import type { ConsumerFailure } from '../../base/types/pipeline.js';
 import type { OpenSource, Source } from '../../base/types/source.js';
 import { emitAs } from '../../pipeline/call-stack.js';
 import { Outlet } from '../../pipeline/outlet.js';
-import { callable, checkAll, flag, or, whole } from '../../platform/option-rules.js';
+import { callable, checkAll, flag, integerAtLeast, or } from '../../platform/option-rules.js';
 import { fromAsyncIterable } from '../../scheduler/adapters/from-async-iterable.js';
 import { fromObservable, isAnyObservable, toObservable } from '../../scheduler/adapters/from-observable.js';
 import { PausableEmitter } from '../../scheduler/pausable-emitter.js';
@@ -71,7 +71,10 @@ export function mapAsync<T, R>(
   options?: MapAsyncOptions,
 ): OperatorFunction<T, R> {
   callable()(project, 'the first argument of mapAsync');
-  const { concurrency, ordered } = checkAll(options, { concurrency: or(whole(1), 1), ordered: or(flag, false) });
+  const { concurrency, ordered } = checkAll(options, {
+    concurrency: or(integerAtLeast(1), 1),
+    ordered: or(flag, false),
+  });
   return (source$) => new PausableObservable((subscriber) => run(source$, subscriber, project, concurrency, ordered));
 }
 

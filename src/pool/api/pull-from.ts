@@ -3,7 +3,16 @@ import { captureContext } from '#platform';
 import type { Scheduler } from '../../base/types/scheduler.js';
 import type { Overflow } from '../../base/types/source.js';
 import { Outlet } from '../../pipeline/outlet.js';
-import { byteCount, callable, checkAll, nested, oneOf, or, type Rule, whole } from '../../platform/option-rules.js';
+import {
+  byteCount,
+  callable,
+  checkAll,
+  integerAtLeast,
+  nested,
+  oneOf,
+  or,
+  type Rule,
+} from '../../platform/option-rules.js';
 import { PausableEmitter } from '../../scheduler/pausable-emitter.js';
 import { SOURCE, sourceFor } from '../streams/definition.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
@@ -39,7 +48,7 @@ const overflowRule: Rule<Overflow> = (given = {}, option) =>
   nested<Overflow>({
     strategy: or(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer')),
     bytes: or(byteCount),
-    limit: or(whole(0)),
+    limit: or(integerAtLeast(0)),
   })(given, option);
 
 /**

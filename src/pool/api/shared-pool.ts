@@ -2,7 +2,7 @@ import { dequal } from 'dequal';
 import { fileVersion, warn } from '#platform';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { OptionError } from '../../base/errors/error-classes.js';
-import { type Recipe, reuse } from './create-pool.js';
+import { type PoolArguments, reuse } from './create-pool.js';
 import type { Pool } from './pool.js';
 
 interface SharedPool {
@@ -42,8 +42,8 @@ export function sharedPool<T, R, S = unknown>(name: string, open: () => Pool<T, 
   const before = pools.get(name);
   let shared: SharedPool | undefined;
   const outer = reuse.pool;
-  reuse.pool = (recipe, openNew) => {
-    const origin = originOf(recipe);
+  reuse.pool = (poolArguments, openNew) => {
+    const origin = originOf(poolArguments);
     const isSame = before?.pool.isOpen && dequal(origin, before.origin);
     shared = isSame ? before : { pool: openNew(), origin };
     return shared.pool as ReturnType<typeof openNew>;
@@ -72,7 +72,7 @@ function registry(): Map<string, SharedPool> {
 }
 
 /** A function is compared by its text, because a reloaded module makes a new one. */
-function originOf({ worker, options: given, solver }: Recipe): unknown {
+function originOf({ worker, options: given, solver }: PoolArguments): unknown {
   const serializer = given.serializer && [given.serializer.encode, given.serializer.decode].map(String);
   const { timeout, retry } = given.taskDefaults ?? {};
   const taskDefaults = [timeout, retry?.count, retry?.delay, retry?.shouldRetry].map(String);

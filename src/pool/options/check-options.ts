@@ -12,7 +12,7 @@ import type {
   WorkerPoolOptions,
 } from '../../base/types/pool-options.js';
 import type { Scheduler } from '../../base/types/scheduler.js';
-import { checkAll, oneOf, or, type Rule, type Rules, refusal } from '../../platform/option-rules.js';
+import { checkAll, invalidOption, oneOf, or, type Rule, type Rules } from '../../platform/option-rules.js';
 import { type Adapters, unwrapWorker } from '../../workers/adapted-worker.js';
 import { type CheckedWorker, checkWorker } from '../../workers/check-worker.js';
 import { rateRule } from './key-option-rules.js';
@@ -175,7 +175,8 @@ export const schedulerRule =
  */
 export function solverNameError(solver: string | undefined, names: readonly string[]): OptionError | undefined {
   if (names.includes(solver ?? '') || (solver === undefined && names.length === 0)) return undefined;
-  if (names.length === 0) return refusal('solver', solver, 'left out, because the worker does not call exposeSolvers');
+  if (names.length === 0)
+    return invalidOption('solver', solver, 'left out, because the worker does not call exposeSolvers');
   const all = names.filter(Boolean).join(', ');
   if (solver === undefined)
     return new OptionError(

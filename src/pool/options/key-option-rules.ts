@@ -3,15 +3,15 @@ import type { PerKey, Rate } from '../../base/types/pool-options.js';
 import type { KeyRules } from '../../base/types/task-queue.js';
 import {
   flag,
-  isWhole,
+  integerAtLeast,
+  invalidOption,
+  isIntegerAtLeast,
   milliseconds,
   need,
   nested,
   or,
   type Rule,
   type Rules,
-  refusal,
-  whole,
 } from '../../platform/option-rules.js';
 
 /** The options that a stream has for its tasks, and an open pool for its calls. */
@@ -19,13 +19,13 @@ export interface KeyOptions {
   readonly perKey?: PerKey | undefined;
 }
 
-export const rateRule: Rule<Rate | undefined> = or(nested({ limit: whole(1), interval: milliseconds }));
+export const rateRule: Rule<Rate | undefined> = or(nested({ limit: integerAtLeast(1), interval: milliseconds }));
 
 export const limitRules = <D>(concurrency: D): Rules<{ concurrency: number | D; rate: Rate | undefined }> => ({
   concurrency: or(
     need<number>(
       'a whole number from 1, or Infinity',
-      (given) => given === Number.POSITIVE_INFINITY || isWhole(given, 1),
+      (given) => given === Number.POSITIVE_INFINITY || isIntegerAtLeast(given, 1),
     ),
     concurrency,
   ),
@@ -52,7 +52,8 @@ type StreamOptions = KeyOptions & { readonly [K in 'key' | 'ordered']?: unknown 
 
 /** @throws OptionError: an option of a stream lacks the one that it refines, or contradicts another */
 export function checkKeyOptions({ key, perKey, ordered }: StreamOptions): void {
-  if (perKey && !key) throw refusal('key', key, 'a function that returns the key of a task where there is perKey');
+  if (perKey && !key)
+    throw invalidOption('key', key, 'a function that returns the key of a task where there is perKey');
   if (asGiven(perKey).fair && ordered)
-    throw refusal('perKey.fair', true, 'left out where results come in the order of their tasks');
+    throw invalidOption('perKey.fair', true, 'left out where results come in the order of their tasks');
 }

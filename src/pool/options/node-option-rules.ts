@@ -4,6 +4,7 @@ import { isPolluted } from '../../base/interop/prototype-pollution.js';
 import type { PoolOptions } from '../../base/types/pool-options.js';
 import {
   type Checked,
+  invalidOption,
   isRecord,
   megabytes,
   need,
@@ -12,7 +13,6 @@ import {
   or,
   type Rule,
   type Rules,
-  refusal,
   text,
 } from '../../platform/option-rules.js';
 
@@ -27,10 +27,10 @@ const stack: Rule<number | undefined> = or(
 );
 
 const env: Rule<Record<string, string>> = (given, option) => {
-  if (!isRecord(given)) throw refusal(option, given, 'an object of strings');
+  if (!isRecord(given)) throw invalidOption(option, given, 'an object of strings');
   // A Map or a promise has no properties, so the workers would have no variables.
   if (Object.prototype.toString.call(given) !== '[object Object]' || Symbol.iterator in given) {
-    const { message } = refusal(option, given, 'an object of strings (for a Map, use Object.fromEntries)');
+    const { message } = invalidOption(option, given, 'an object of strings (for a Map, use Object.fromEntries)');
     // The error does not carry the value, which may contain secrets.
     throw new OptionError(option, undefined, message);
   }

@@ -6,8 +6,10 @@ import type { CreatePoolOptions, PoolOptions, Recycle, Retry } from '../../base/
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import {
   type Checked,
+  integerAtLeast,
+  invalidOption,
+  isIntegerAtLeast,
   isRecord,
-  isWhole,
   megabytes,
   milliseconds,
   millisecondsOrInfinity,
@@ -17,8 +19,6 @@ import {
   or,
   type Rule,
   type Rules,
-  refusal,
-  whole,
 } from '../../platform/option-rules.js';
 import { serializerRule } from '../../workers/check-worker.js';
 import { type KeyOptions, keyOptionRules, rateRule } from './key-option-rules.js';
@@ -56,13 +56,13 @@ export type CheckedPoolOptions = Checked<
     readonly recycle: Checked<Recycle, never>;
   };
 
-const range = nested({ min: whole(0), max: whole(1) });
+const range = nested({ min: integerAtLeast(0), max: integerAtLeast(1) });
 
 export const sizeRule: Rule<CheckedPoolOptions['size']> = (given, option) => {
-  if (isWhole(given, 1)) return { min: given, max: given };
-  if (!isRecord(given)) throw refusal(option, given, 'a whole number from 1, or { min, max }');
+  if (isIntegerAtLeast(given, 1)) return { min: given, max: given };
+  if (!isRecord(given)) throw invalidOption(option, given, 'a whole number from 1, or { min, max }');
   const { min, max } = range(given, option);
-  if (max < min) throw refusal(`${option}.max`, max, `at least ${option}.min, ${min}`);
+  if (max < min) throw invalidOption(`${option}.max`, max, `at least ${option}.min, ${min}`);
   return { min, max };
 };
 
@@ -77,8 +77,8 @@ const NEVER: CheckedPoolOptions['recycle'] = {
 /** The rules for the options of a pool. `defaults.size` is the default number of workers. */
 export const poolRules = (defaults: { size: number }): Rules<Omit<CheckedPoolOptions, 'cloneWarning'>> => ({
   size: or(sizeRule, { min: defaults.size, max: defaults.size }),
-  concurrencyPerWorker: or(whole(1), 1),
-  queueCapacity: or(whole(1)),
+  concurrencyPerWorker: or(integerAtLeast(1), 1),
+  queueCapacity: or(integerAtLeast(1)),
   rate: rateRule,
   startTimeout: or(milliseconds, DEFAULT_TIMEOUTS.startTimeout),
   stopTimeout: or(milliseconds, DEFAULT_TIMEOUTS.stopTimeout),
@@ -86,7 +86,7 @@ export const poolRules = (defaults: { size: number }): Rules<Omit<CheckedPoolOpt
   gracePeriod: or(nonNegativeMs),
   recycle: or(
     nested<CheckedPoolOptions['recycle']>({
-      maxTasks: or(whole(1)),
+      maxTasks: or(integerAtLeast(1)),
       maxAge: or(milliseconds),
       maxHeapMb: megabytes,
       maxRssMb: megabytes,
@@ -116,6 +116,6 @@ export interface TaskDefaults {
 export const callRules = (): Rules<Checked<Omit<CreatePoolOptions, keyof PoolOptions>, never> & TaskDefaults> => ({
   timeout: or(millisecondsOrInfinity),
   retry: or(retryRule()),
-  maxQueue: or(whole(0)),
+  maxQueue: or(integerAtLeast(0)),
   ...keyOptionRules(),
 });

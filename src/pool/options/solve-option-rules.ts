@@ -6,10 +6,12 @@ import {
   type Checked,
   callable,
   flag,
+  integerAtLeast,
+  invalidOption,
   isDuration,
+  isIntegerAtLeast,
   isRecord,
-  isWhole,
-  LONGEST_MS,
+  MAX_DELAY_MS,
   milliseconds,
   millisecondsOrInfinity,
   need,
@@ -17,8 +19,6 @@ import {
   or,
   type Rule,
   type Rules,
-  refusal,
-  whole,
 } from '../../platform/option-rules.js';
 import { checkKeyOptions, keyOptionRules } from './key-option-rules.js';
 
@@ -41,17 +41,17 @@ const abortSignal: Rule<AbortSignal> = (given, option) => {
   if (isSignal(given as Partial<AbortSignal> | null)) return given as AbortSignal;
   const { signal } = (given ?? {}) as { signal?: Partial<AbortSignal> | null };
   const wanted = isSignal(signal ?? null) ? 'an AbortSignal (give its "signal")' : 'an AbortSignal';
-  throw refusal(option, given, wanted);
+  throw invalidOption(option, given, wanted);
 };
 
-const isCount = (given: unknown): given is number => given === Infinity || isWhole(given, 0);
+const isCount = (given: unknown): given is number => given === Infinity || isIntegerAtLeast(given, 0);
 
 export const retryRule = <T>(): Rule<Retry<T>> => {
   const rule = nested<Retry<T>>({
     count: or(need<number>('a non-negative integer or Infinity', isCount), Infinity),
     delay: or(
       need<NonNullable<Retry<T>['delay']>>(
-        `a number of milliseconds from 0, up to ${LONGEST_MS}, or a function`,
+        `a number of milliseconds from 0, up to ${MAX_DELAY_MS}, or a function`,
         (given) => typeof given === 'function' || isDuration(given),
       ),
       0,
@@ -61,14 +61,14 @@ export const retryRule = <T>(): Rule<Retry<T>> => {
   return (given, option) => {
     if (isRecord(given)) return rule(given, option);
     if (isCount(given)) return { count: given, delay: 0, shouldRetry: undefined };
-    throw refusal(option, given, 'a non-negative integer, Infinity, or { count, delay, shouldRetry }');
+    throw invalidOption(option, given, 'a non-negative integer, Infinity, or { count, delay, shouldRetry }');
   };
 };
 
 const observer = <V>(given: unknown, option: string): NextObserver<V> => {
   if (typeof (given as { next?: unknown } | null)?.next === 'function') return given as NextObserver<V>;
   if (typeof given === 'function') return { next: (value) => given(value) };
-  throw refusal(option, given, 'a function, or an observer with a next function');
+  throw invalidOption(option, given, 'a function, or an observer with a next function');
 };
 
 /** A time, or a function that returns one. The function is wrapped, so that what it returns is checked too. */
@@ -101,14 +101,14 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   processResult: or(callable()),
   transferList: or(callable()),
   signal: or(abortSignal),
-  maxCrashes: or(whole(1), 3),
+  maxCrashes: or(integerAtLeast(1), 3),
   timeout: or(timeoutRule<T>()),
   retry: or(retryRule<T>()),
   ordered: or(flag, false),
   key: or(callable()),
   ...keyOptionRules(),
   priority: or(callable()),
-  processConcurrency: or(whole(1), 1),
+  processConcurrency: or(integerAtLeast(1), 1),
   journal: or(
     need('a journal, such as fileJournal(path)', (given: { wrapStream?: unknown } | null) => given?.wrapStream),
   ),
@@ -138,6 +138,6 @@ export const taskRules = (): Rules<CheckedTaskOptions> => ({
   key: value,
   priority: or(need('a finite number', Number.isFinite)),
   queueTimeout: or(milliseconds),
-  maxCrashes: or(whole(1)),
+  maxCrashes: or(integerAtLeast(1)),
   onProgress: or(callable()),
 });

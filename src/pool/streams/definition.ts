@@ -7,7 +7,7 @@ import type { OpenSource, Overflow, Source } from '../../base/types/source.js';
 import type { StreamId } from '../../base/types/task.js';
 import { retryAfter } from '../../dispatch/retry-policy.js';
 import type { StreamConfig, StreamHandlers } from '../../dispatch/types.js';
-import { refusal } from '../../platform/option-rules.js';
+import { invalidOption } from '../../platform/option-rules.js';
 import type { InContext } from '../../results/result-sink.js';
 import { sourceOf } from '../../scheduler/open-scheduler.js';
 import { isDropping, queueShareOf } from '../../scheduler/overflow-buffer.js';
@@ -50,10 +50,10 @@ function checkOverflow(overflow: Overflow | undefined, { ordered, onOutcome, pri
   const strategy = overflow?.strategy;
   // An offset would be committed behind a message that was dropped.
   if (ordered && onOutcome && isDropping(overflow))
-    throw refusal('overflow.strategy', strategy, 'error or buffer where onOutcome is called in order');
+    throw invalidOption('overflow.strategy', strategy, 'error or buffer where onOutcome is called in order');
   // The pool then has no queue in which tasks could overtake each other.
   if (priority && queueShareOf(overflow) === 0)
-    throw refusal(
+    throw invalidOption(
       'overflow.strategy',
       strategy,
       'error or buffer if tasks have a priority, unless overflow.limit is above 100 and overflow.bytes is not set',
@@ -101,7 +101,11 @@ function sizeOf(scheduler: unknown): number | undefined {
 }
 
 /** Derives the dispatcher's settings for a stream whose source is open. */
-export function dispatchConfig(id: StreamId, { options, maxWaitingResults }: StreamDefinition, { upstream }: Source): StreamConfig {
+export function dispatchConfig(
+  id: StreamId,
+  { options, maxWaitingResults }: StreamDefinition,
+  { upstream }: Source,
+): StreamConfig {
   const { ordered, priority, timeout, processResult, onOutcome } = options;
   const isFromBroker = (onOutcome ?? options.payload) !== undefined;
   // An outcome holds only one value, and so does a journal's record of a broker's message.
@@ -146,5 +150,9 @@ function readPayload(payload: (value: unknown) => unknown, value: unknown): unkn
   const part = payload(value);
   if (!isThenable(part)) return part;
   part.then(undefined, () => undefined);
-  throw refusal('payload', payload, 'a function that returns no promise: await in the scheduler or in the solver');
+  throw invalidOption(
+    'payload',
+    payload,
+    'a function that returns no promise: await in the scheduler or in the solver',
+  );
 }

@@ -295,7 +295,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
     return this.pool.dispatcher.queueCapacity;
   }
 
-  get vacancies(): number {
+  get freeSlots(): number {
     const { tasks } = this;
     return tasks ? this.slots - tasks.inFlight - tasks.queue.ready : 0;
   }

@@ -106,7 +106,7 @@ class AsyncIteratorSource<T> implements Source {
 
   private beginWait(more = 0): void {
     this.released ??= new Promise((resolve) => {
-      const timer: Subscription = this.clock.schedule(() => this.giveUpWaiting(), this.stopTimeout + more);
+      const timer: Subscription = this.clock.schedule(() => this.stopWaiting(), this.stopTimeout + more);
       this.endWait = () => {
         timer.unsubscribe();
         resolve();
@@ -114,7 +114,7 @@ class AsyncIteratorSource<T> implements Source {
     });
   }
 
-  private giveUpWaiting(): void {
+  private stopWaiting(): void {
     const what = this.pending ? 'answered its last read' : 'finished its return() or finally';
     warnOfStuckScheduler(what, this.stopTimeout, 'from');
     this.endWait?.();

@@ -19,7 +19,7 @@ import type {
 } from '../../base/types/thread-scheduler.js';
 import { fairClock, rxjsClock } from '../../platform/clocks.js';
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
-import { reading, refusal } from '../../platform/option-rules.js';
+import { invalidOption, reading } from '../../platform/option-rules.js';
 import { checkWorkerUrl, isClass, suggestFactory } from '../../workers/check-worker.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../../workers/link/scheduler-link.js';
 import { schedulerThread } from '../../workers/link/thread/scheduler-thread.js';
@@ -135,18 +135,19 @@ const WANTED =
  */
 function checkThread(worker: unknown, allowedProtocols: readonly string[]): CheckedThread {
   return reading(OPTION, worker, () => {
-    if (typeof worker === 'string') throw refusal(OPTION, worker, suggestForString(worker));
-    if (typeof worker === 'function' && isClass(worker)) throw refusal(OPTION, worker, suggestFactory(worker));
+    if (typeof worker === 'string') throw invalidOption(OPTION, worker, suggestForString(worker));
+    if (typeof worker === 'function' && isClass(worker)) throw invalidOption(OPTION, worker, suggestFactory(worker));
     if (typeof worker === 'function' && worker.length === 0) {
       return { kind: 'factory', create: worker as () => unknown };
     }
-    if (typeof worker !== 'object' || worker === null) throw refusal(OPTION, worker, WANTED);
+    if (typeof worker !== 'object' || worker === null) throw invalidOption(OPTION, worker, WANTED);
     const url = checkWorkerUrl(OPTION, worker, allowedProtocols);
     if (url) return { kind: 'url', url };
     const { tasks, serializer, solve, postMessage } = worker as Record<string, unknown>;
     if (typeof tasks === 'function') return { kind: 'inline', tasks, serializer } as CheckedThread;
-    if (typeof solve === 'function') throw refusal(OPTION, worker, 'what exposeScheduler returned, not exposeSolver');
-    throw refusal(
+    if (typeof solve === 'function')
+      throw invalidOption(OPTION, worker, 'what exposeScheduler returned, not exposeSolver');
+    throw invalidOption(
       OPTION,
       worker,
       typeof postMessage === 'function' ? 'a function that makes the worker: () => new Worker(…)' : WANTED,

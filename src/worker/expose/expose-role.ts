@@ -20,7 +20,7 @@ interface Role<K extends keyof Control> {
 /** The roles offered so far: worker, scheduler or both. Each thread is started in one of them. */
 const roles: { [K in keyof Control]?: Role<K> } = {};
 let isExposed = false;
-let hasBegun = false;
+let hasStarted = false;
 
 /** Throws a `TypeError` if `given` is not a function. It is checked early, while the stack still names the worker file. */
 export function requireFunction(call: string, given: unknown): void {
@@ -40,7 +40,7 @@ export function requireFunction(call: string, given: unknown): void {
 export function exposeRole<K extends keyof Control>(role: K, begin: Control[K], call: unknown): void {
   if (!mayBePoolThread()) return;
   const isFromEntry = isCalledByEntry(call);
-  if (hasBegun) {
+  if (hasStarted) {
     if (isFromEntry)
       throw new Error(`${CALLS[role]} was called too late: call it before anything is awaited, and await in setup`);
     return;
@@ -64,7 +64,7 @@ function exposeControl(): void {
 function requireRole<K extends keyof Control>(role: K): Control[K] {
   const found = roles[role];
   if (found) {
-    hasBegun = true;
+    hasStarted = true;
     return found.begin;
   }
   const other = role === 'connect' ? 'schedule' : 'connect';

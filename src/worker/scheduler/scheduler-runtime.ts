@@ -2,7 +2,7 @@ import { cloneError, createTaskWriter } from '#codec';
 import { describeValue } from '../../base/errors/describe-value.js';
 import { isThenable } from '../../base/interop/is-thenable.js';
 import { asyncIteratorOf, isAsyncIterable, iteratorFrom } from '../../base/interop/iterator-protocol.js';
-import { toMove, unwrapTransfer } from '../../base/interop/transfer-descriptor.js';
+import { toTransfer, unwrapTransfer } from '../../base/interop/transfer-descriptor.js';
 import type { TaskWriter } from '../../base/protocol/codec-types.js';
 import { encodeError } from '../../base/protocol/encode-error.js';
 import type { SchedulerDownFrame, SchedulerUpFrame } from '../../base/protocol/scheduler-frames.js';
@@ -93,7 +93,7 @@ export class SchedulerRuntime {
   private add(task: unknown): void {
     const { value, list } = unwrapTransfer(task) ?? { value: task };
     try {
-      this.writer.write(encodeWith(this.env.serializer, value), toMove(list));
+      this.writer.write(encodeWith(this.env.serializer, value), toTransfer(list));
     } catch (error) {
       this.writer.flush();
       const thrown = cloneError('task', value, error);

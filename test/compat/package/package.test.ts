@@ -207,7 +207,7 @@ describe.each(WAYS)('in a process that %ss it %j', (how, options) => {
   test('a stack has the names of functions, and leads to short lines', async () => {
     const stack = await node(...options, 'stack.mjs', how);
     const frames = [...stack.matchAll(/at (?:Object\.)?(\S+) \(.*\/node_modules\/rearguard\/(.+):(\d+):\d+\)/g)];
-    expect(frames.map(([, name]) => name)).toEqual(expect.arrayContaining(['refusal', 'createPool']));
+    expect(frames.map(([, name]) => name)).toEqual(expect.arrayContaining(['invalidOption', 'createPool']));
     const lines = frames.map(([, , path = '', line]) => readInstalled(path).split('\n')[Number(line) - 1] ?? '');
     expect(lines[0]).toContain('new OptionError(');
     expect(lines.filter((line) => line.length > 200)).toEqual([]);

@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { vi } from 'vitest';
 
 /** No run takes so long, unless it stands still and only timers of housekeeping fire. */
-const LONGEST_MS = 300_000;
+const MAX_DELAY_MS = 300_000;
 /** Without a timer, only a message that is already on its way can end the wait. */
 const IDLE_TURNS = 20;
 
@@ -21,7 +21,7 @@ export async function inFakeTime<R>(work: () => Promise<R>): Promise<R> {
     result.then(end, end);
     for (let idle = 0; !isOver; await turn()) {
       idle = vi.getTimerCount() > 0 ? 0 : idle + 1;
-      if (idle > IDLE_TURNS || Date.now() > LONGEST_MS) throw new Error('it stands still');
+      if (idle > IDLE_TURNS || Date.now() > MAX_DELAY_MS) throw new Error('it stands still');
       vi.advanceTimersToNextTimer();
     }
     return await result;

@@ -11,7 +11,7 @@ import type { Packed } from '../../../src/base/serialization/value-format.js';
 import { NodeLingeringThreads } from '../../../src/platform/node/lingering-threads.js';
 import type { ThreadEvents } from '../../../src/platform/platform-types.js';
 import type { Notice } from '../../../src/platform/thread-notices.js';
-import { isAborted, markBegun } from '../../../src/worker/lease-state-writer.js';
+import { isAborted, markStarted } from '../../../src/worker/lease-state-writer.js';
 import type { Link, Loss } from '../../../src/workers/link/link.js';
 import { threadLinks } from '../../../src/workers/link/thread/thread-link.js';
 import { tasks } from '../worker/manual-solver-runtime.js';
@@ -203,14 +203,14 @@ describe('a hook that fails', () => {
 describe('the lease block of a link', () => {
   it('tells what runs, and since when', async () => {
     const { fake, link } = await ready(2);
-    markBegun(fake.block, 1, 41, 900);
+    markStarted(fake.block, 1, 41, 900);
     expect(link.running()).toEqual([{ tag: tagOf(41), since: 900 }]);
   });
 
   it('calls off those of the leases of an abort that run', async () => {
     const { fake, link } = await ready(2);
-    markBegun(fake.block, 0, 4, 0);
-    markBegun(fake.block, 1, 5, 0);
+    markStarted(fake.block, 0, 4, 0);
+    markStarted(fake.block, 1, 5, 0);
     link.send({ type: 'abort', leases: [5, 6], reason: [] });
     expect(isAborted(fake.block, 0, 4)).toBe(false);
     expect(isAborted(fake.block, 1, 5)).toBe(true);
@@ -219,8 +219,8 @@ describe('the lease block of a link', () => {
 
   it('calls off all that runs with a stop that gives up, and nothing with one that does not', async () => {
     const { fake, link } = await ready(2);
-    markBegun(fake.block, 0, 4, 0);
-    markBegun(fake.block, 1, 5, 0);
+    markStarted(fake.block, 0, 4, 0);
+    markStarted(fake.block, 1, 5, 0);
     link.send({ type: 'stop', abort: undefined });
     expect(isAborted(fake.block, 0, 4)).toBe(false);
     link.send({ type: 'stop', abort: [] });

@@ -1,7 +1,7 @@
 import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads';
 import { gzipSync } from 'node:zlib';
 import { afterEach, expect, it, vi } from 'vitest';
-import { toMove } from '../../../src/base/interop/transfer-descriptor.js';
+import { toTransfer } from '../../../src/base/interop/transfer-descriptor.js';
 import { postWithTransfer, type TransferPort } from '../../../src/platform/post-with-transfer.js';
 
 /** The types of Node do not have it. */
@@ -96,7 +96,7 @@ it('says what to give instead of a view', () => {
 
 it('shares memory that is shared', () => {
   const shared = new Uint8Array(new SharedArrayBuffer(1));
-  const [received] = send([shared], toMove([shared.buffer])) as [Uint8Array];
+  const [received] = send([shared], toTransfer([shared.buffer])) as [Uint8Array];
   shared[0] = 7;
   expect(received[0]).toBe(7);
 });

@@ -28,7 +28,7 @@ test('a frame with tasks arrives as it was, also after one that could not be sen
   fc.assert(
     fc.property(tasksFrame, (frame) => {
       expect(() => arrive({ ...frame, values: [...frame.values, Symbol('a')] })).toThrow('a symbol');
-      expect(arrive(frame)).toEqual({ ...frame, isMoved: false });
+      expect(arrive(frame)).toEqual({ ...frame, isTransferred: false });
     }),
     runs(100),
   );

@@ -7,7 +7,7 @@ import {
   runningLeases,
   tagOf,
 } from '../../../src/base/protocol/shared-lease-state.js';
-import { isAborted, markBegun, markEnded, pauseTimer, resumeTimer } from '../../../src/worker/lease-state-writer.js';
+import { isAborted, markEnded, markStarted, pauseTimer, resumeTimer } from '../../../src/worker/lease-state-writer.js';
 
 const MOST = 2 ** 31 - 1;
 
@@ -21,9 +21,9 @@ describe('what runs', () => {
   test('is what was begun and has not ended, in the order of the places, with its time', () => {
     const block = shared(3);
     expect(runningLeases(block)).toEqual([]);
-    markBegun(block, 2, 7, 100);
-    markBegun(block, 0, 8, 250.9);
-    markBegun(block, 1, 9, 300);
+    markStarted(block, 2, 7, 100);
+    markStarted(block, 0, 8, 250.9);
+    markStarted(block, 1, 9, 300);
     markEnded(block, 1);
     expect(runningLeases(block)).toEqual([
       { tag: tagOf(8), since: 251 },
@@ -33,18 +33,18 @@ describe('what runs', () => {
 
   test('does not grow older while it waits for credit', () => {
     const block = shared(2);
-    markBegun(block, 1, 7, 100);
+    markStarted(block, 1, 7, 100);
     pauseTimer(block, 1, 20.9);
     expect(runningLeases(block)).toEqual([{ tag: tagOf(7), since: 100, waitsAfterMs: 20 }]);
     resumeTimer(block, 1, 50.7);
     expect(runningLeases(block)).toEqual([{ tag: tagOf(7), since: 150 }]);
     pauseTimer(block, 1, 30);
-    markBegun(block, 1, 8, 300);
+    markStarted(block, 1, 8, 300);
     expect(runningLeases(block)).toEqual([{ tag: tagOf(8), since: 300 }]);
   });
 
   test('is unknown where no memory is shared, and nobody minds', () => {
-    markBegun(undefined, 0, 1, 0);
+    markStarted(undefined, 0, 1, 0);
     markAborted(undefined, [1]);
     markEnded(undefined, 0);
     pauseTimer(undefined, 0, 1);
@@ -56,7 +56,7 @@ describe('what runs', () => {
   test('is what another holder of the memory sees', () => {
     const block = shared(1);
     const other = new Int32Array(block.buffer);
-    markBegun(block, 0, 3, 5);
+    markStarted(block, 0, 3, 5);
     expect(runningLeases(other)).toEqual([{ tag: tagOf(3), since: 5 }]);
     markAborted(other, [3]);
     expect(isAborted(block, 0, 3)).toBe(true);
@@ -70,7 +70,7 @@ describe('a tag', () => {
       expect(tagOf(lease)).toBeGreaterThan(0);
       expect(tagOf(lease)).toBeLessThanOrEqual(MOST);
       const block = shared(1);
-      markBegun(block, 0, lease, 0);
+      markStarted(block, 0, lease, 0);
       expect(runningLeases(block)).toEqual([{ tag: tagOf(lease), since: 0 }]);
     },
   );
@@ -84,8 +84,8 @@ describe('a tag', () => {
 
   test('is called off across that seam as anywhere else', () => {
     const block = shared(2);
-    markBegun(block, 0, MOST - 1, 0);
-    markBegun(block, 1, MOST, 0);
+    markStarted(block, 0, MOST - 1, 0);
+    markStarted(block, 1, MOST, 0);
     markAborted(block, [MOST]);
     expect([isAborted(block, 0, MOST - 1), isAborted(block, 1, MOST)]).toEqual([false, true]);
   });
@@ -102,7 +102,7 @@ describe('elapsed time', () => {
     ['before the clock began', -500, 1_000, 1_500],
   ])('%s', (_, since, now, elapsed) => {
     const block = shared(1);
-    markBegun(block, 0, 1, since);
+    markStarted(block, 0, 1, since);
     const [lease] = runningLeases(block) ?? [];
     expect(lease && elapsedMs(lease, now)).toBe(elapsed);
   });
@@ -111,24 +111,24 @@ describe('elapsed time', () => {
 describe('a lease is called off', () => {
   test('if it is named, or if none are, and runs', () => {
     const block = shared(3);
-    markBegun(block, 0, 5, 0);
-    markBegun(block, 1, 6, 0);
+    markStarted(block, 0, 5, 0);
+    markStarted(block, 1, 6, 0);
     markAborted(block, [6, 99]);
     expect([isAborted(block, 0, 5), isAborted(block, 1, 6)]).toEqual([false, true]);
     markAborted(block);
     expect([isAborted(block, 0, 5), isAborted(block, 1, 6)]).toEqual([true, true]);
     // An empty place has no task to abort.
-    markBegun(block, 2, 7, 0);
+    markStarted(block, 2, 7, 0);
     expect(isAborted(block, 2, 7)).toBe(false);
   });
 
   test('not if it has ended, nor is the next in its place', () => {
     const block = shared(1);
-    markBegun(block, 0, 5, 0);
+    markStarted(block, 0, 5, 0);
     markEnded(block, 0);
     markAborted(block, [5]);
     markAborted(block);
-    markBegun(block, 0, 6, 0);
+    markStarted(block, 0, 6, 0);
     expect(isAborted(block, 0, 6)).toBe(false);
     markAborted(block, [5]);
     expect(isAborted(block, 0, 6)).toBe(false);
@@ -136,10 +136,10 @@ describe('a lease is called off', () => {
 
   test('only in its own time: the next in its place is not, even if it begins in the middle of the call', () => {
     const block = shared(1);
-    markBegun(block, 0, 5, 0);
+    markStarted(block, 0, 5, 0);
     markAborted(block, [5]);
     markEnded(block, 0);
-    markBegun(block, 0, 6, 0);
+    markStarted(block, 0, 6, 0);
     expect([isAborted(block, 0, 5), isAborted(block, 0, 6)]).toEqual([true, false]);
   });
 });

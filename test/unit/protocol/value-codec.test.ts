@@ -7,7 +7,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { toMove } from '../../../src/base/interop/transfer-descriptor.js';
+import { toTransfer } from '../../../src/base/interop/transfer-descriptor.js';
 import { CloneWarning } from '../../../src/base/serialization/clone-warning.js';
 import { detach } from '../../../src/base/serialization/detach.js';
 import { pack, snapshot, unpack } from '../../../src/base/serialization/pack-values.js';
@@ -330,6 +330,6 @@ it('a message whose end is missing cannot be read', () => {
 it('buffers are moved from 128 KiB on, and so is what cannot be copied', () => {
   const [small, large] = [new ArrayBuffer(2 ** 17 - 1), new ArrayBuffer(2 ** 17)];
   const stream = new ReadableStream();
-  expect(toMove([small, new SharedArrayBuffer(2 ** 20)])).toBeUndefined();
-  expect(toMove([small, large, stream, large])).toEqual([large, stream]);
+  expect(toTransfer([small, new SharedArrayBuffer(2 ** 20)])).toBeUndefined();
+  expect(toTransfer([small, large, stream, large])).toEqual([large, stream]);
 });

@@ -17,7 +17,7 @@ function rest(backlog: Backlog): number[] {
   return all;
 }
 
-const moved = (lease: number): TasksFrame => ({ ...tasks(lease, 'moved'), isMoved: true });
+const moved = (lease: number): TasksFrame => ({ ...tasks(lease, 'moved'), isTransferred: true });
 
 describe('tasks', () => {
   test('are begun in the order they came', () => {

@@ -194,7 +194,7 @@ function sharing(solve: Solve<never, unknown>) {
   const revocable = new RevocableTasks(memory);
   const worker = new WorkerByHand(solve, { welcome: { shared } }).start();
   const send = (...frames: TasksFrame[]): void => {
-    for (const { first, values, isMoved } of frames) if (!isMoved) revocable.add(first, values.length);
+    for (const { first, values, isTransferred } of frames) if (!isTransferred) revocable.add(first, values.length);
     worker.receive(...frames);
   };
   return { worker, revocable, send, collect: () => worker.reader.collect(memory, true) };
@@ -222,7 +222,7 @@ describe('what can be taken back', () => {
   test('is not a task that has moved, though it stands between others', async () => {
     const first = gate();
     const { worker, revocable, send } = sharing((task: string) => (task === 'a' ? first.promise : task));
-    send(tasks(0, 'a', 'b'), { ...tasks(2, 'moved'), isMoved: true }, tasks(3, 'd'));
+    send(tasks(0, 'a', 'b'), { ...tasks(2, 'moved'), isTransferred: true }, tasks(3, 'd'));
     expect(revocable.revoke(100)).toEqual([3, 1]);
     first.open('A');
     await settled();
@@ -260,7 +260,7 @@ test.each([
 test('a task that could not be sent fails in its turn, and is not begun', async () => {
   const first = gate();
   const worker = new WorkerByHand(() => first.promise).start();
-  worker.receive(tasks(0, 'a'), { ...tasks(1, undefined), refusal: encodeError(new Error('no clone')) });
+  worker.receive(tasks(0, 'a'), { ...tasks(1, undefined), sendError: encodeError(new Error('no clone')) });
   first.open('A');
   await settled();
   expect(worker.words.slice(1)).toEqual(['0=A', '1!']);

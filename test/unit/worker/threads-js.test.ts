@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { Foreign } from '../../../src/base/interop/plain-function-solver.js';
 import { addSerializer, registeredSerializers } from '../../../src/base/interop/threads-js-serializers.js';
-import { movedArguments } from '../../../src/base/interop/transfer-descriptor.js';
+import { transferredArguments } from '../../../src/base/interop/transfer-descriptor.js';
 import { removeThreadsJsListeners } from '../../../src/platform/node/loader/threads-js-listeners.js';
 import { watchExpose } from '../../../src/platform/node/loader/watch-expose.js';
 
@@ -93,5 +93,8 @@ it('moves nothing for arguments that only look like Transfer, or cannot be read'
   const buffer = new ArrayBuffer(1);
   const { proxy, revoke } = Proxy.revocable([], {});
   revoke();
-  expect([[{ send: buffer, transferables: [buffer] }], proxy].map(movedArguments)).toEqual([undefined, undefined]);
+  expect([[{ send: buffer, transferables: [buffer] }], proxy].map(transferredArguments)).toEqual([
+    undefined,
+    undefined,
+  ]);
 });

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { NatsQueue } from '../../nats/queue/types.js';
-import { asText, UsageError, wholeNumber } from '../command-line.js';
+import { asText, positiveInteger, UsageError } from '../command-line.js';
 import { flag, helpOf, parseCommandLine, toggle } from '../flags.js';
 import { printFailure } from '../print-failure.js';
 import { checkInputs, STDIN } from '../run/input-files.js';
@@ -12,7 +12,7 @@ import { CONNECTION_FLAGS } from './connection-flags.js';
 const FLAGS = {
   nats: flag(asText, 'URL', 'the server (default nats://127.0.0.1:4222)'),
   lines: toggle('add: plain lines instead of JSON'),
-  replicas: flag(wholeNumber, 'N', 'copies in a cluster, if the queue is new (default 1)'),
+  replicas: flag(positiveInteger, 'N', 'copies in a cluster, if the queue is new (default 1)'),
   ...CONNECTION_FLAGS,
   help: toggle(),
 };
@@ -47,8 +47,8 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     checkInputs(files);
     const format = { lines, key: undefined, priority: undefined, id: undefined };
     const tasks = new TaskReader(files.length > 0 ? files : [STDIN], format, {
-      begun: () => undefined,
-      room: () => undefined,
+      started: () => undefined,
+      waitForDrain: () => undefined,
       broken({ at, error }) {
         process.stderr.write(`rearguard queue: ${at}: ${error.message}\n`);
         process.exitCode = 1;

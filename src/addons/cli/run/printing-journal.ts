@@ -27,7 +27,7 @@ const printingSink =
   (target, options, events) => {
     let sink = make(target, options, events);
     if (output !== undefined) {
-      sink = wholeTasks(sink, events);
+      sink = groupByTask(sink, events);
       // Results that wait for their turn must go on counting against the capacity.
       if (options.ordered) sink = new OrderedSink(sink, events, true);
     }
@@ -45,7 +45,7 @@ const printingSink =
  * Passes on the results of a task together when it is done, and none if it fails: as a journal gives them again. Until
  * then they count as taken, because the task could not end otherwise.
  */
-function wholeTasks(inner: ResultSink, events: SinkEvents): ResultSink {
+function groupByTask(inner: ResultSink, events: SinkEvents): ResultSink {
   const held = new Map<Task, { readonly worker: WorkerId; readonly values: unknown[] }>();
   return {
     timed: inner.timed,

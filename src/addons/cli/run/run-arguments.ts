@@ -6,23 +6,23 @@ import {
   fileUrl,
   nonNegativeInteger,
   oneOf,
+  positiveInteger,
   rateOf,
   UsageError,
-  wholeNumber,
 } from '../command-line.js';
 import { flag, type Given, helpOf, parseCommandLine, toggle } from '../flags.js';
 import { CONNECTION_FLAGS, type ConnectionFlags } from '../queue/connection-flags.js';
 
 const FLAGS = {
-  size: { ...flag(wholeNumber, 'N', 'number of workers (default: number of processors)'), short: 'j' },
+  size: { ...flag(positiveInteger, 'N', 'number of workers (default: number of processors)'), short: 'j' },
   lines: toggle('tasks and text results are plain lines instead of JSON'),
   outcomes: toggle('print each task with its outcome (--dead FILE: failed tasks)'),
   ordered: { ...toggle('print the results in the order of the tasks'), short: 'k' },
   dead: flag(asText),
   solver: flag(asText, 'NAME', 'a named solver (--spread arguments)'),
-  'concurrency-per-worker': flag(wholeNumber, 'N', 'tasks at a time (--recycle N, --isolation process)'),
+  'concurrency-per-worker': flag(positiveInteger, 'N', 'tasks at a time (--recycle N, --isolation process)'),
   isolation: flag(oneOf('thread', 'process')),
-  recycle: flag((text, name) => ({ maxTasks: wholeNumber(text, name) })),
+  recycle: flag((text, name) => ({ maxTasks: positiveInteger(text, name) })),
   spread: toggle(),
   retry: flag(nonNegativeInteger, 'N', 'retries of a task that fails (default 0)'),
   timeout: flag(duration, 'TIME', 'longest time of an attempt: 500ms, 10s, 5m'),
@@ -42,7 +42,7 @@ const FLAGS = {
   nats: flag(asText),
   queue: flag(asText),
   serve: flag(asText),
-  replicas: flag(wholeNumber),
+  replicas: flag(positiveInteger),
   'until-empty': toggle(),
   help: toggle(),
 };

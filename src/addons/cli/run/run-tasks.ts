@@ -2,7 +2,7 @@ import { firstValueFrom, lastValueFrom } from 'rxjs';
 import { OptionError, PoolClosedError } from '../../../base/errors/error-classes.js';
 import type { SolveOptions, WorkerPoolOptions } from '../../../base/types/pool-options.js';
 import type { PoolStatus } from '../../../base/types/pool-status.js';
-import { LONGEST_MS } from '../../../platform/option-rules.js';
+import { MAX_DELAY_MS } from '../../../platform/option-rules.js';
 import { drainOnSignals, type PoolObservable, workerPool } from '../../../pool/extension.js';
 import { fileJournal } from '../../journal/file-journal.js';
 import { UsageError } from '../command-line.js';
@@ -46,7 +46,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
     if (outcomes) return jsonLine({ task, result });
     return given.lines ? plainLine(result) : jsonLine(result);
   };
-  const room = (): Promise<void> | undefined => screen.results.room() ?? screen.messages.room();
+  const waitForDrain = (): Promise<void> | undefined => screen.results.waitForDrain() ?? screen.messages.waitForDrain();
   // A journal and a queue take a task as done when its result is, so they wait until it is printed.
   const awaitsPrint = (given.journal ?? given.queue) !== undefined;
   const queue = given.queue && (await import('./run-on-queue.js')).queueOfRun(given.queue, given, failures);
@@ -56,7 +56,11 @@ export async function runTasks(given: RunArguments): Promise<void> {
     ...fieldOptions(given),
     ...journaled,
     scheduler: () =>
-      new TaskReader(files, given, { begun: () => failures.begin(), broken: (line) => failures.line(line), room }),
+      new TaskReader(files, given, {
+        started: () => failures.begin(),
+        broken: (line) => failures.line(line),
+        waitForDrain,
+      }),
     signal: closed.signal,
     onInterrupted(reason) {
       throw reason;
@@ -72,13 +76,13 @@ export async function runTasks(given: RunArguments): Promise<void> {
       }
       const written = screen.results.line(text);
       // To wait for each result costs a fifth of the speed of tiny tasks.
-      return awaitsPrint ? written : room();
+      return awaitsPrint ? written : waitForDrain();
     },
     // Many results are written together.
     processConcurrency: awaitsPrint ? MOST_PROCESSING : 1,
   };
   const pool$ = workerPool(queue?.consume(all) ?? all);
-  drainOnSignals(pool$, { timeout: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
+  drainOnSignals(pool$, { timeout: MAX_DELAY_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
   await writeAbout(pool$, given, earlier);
   // With --output, what earlier runs have done is delivered again.
   const skipped = given.output === undefined ? earlier : undefined;

@@ -1,6 +1,6 @@
 import { firstValueFrom } from 'rxjs';
 import { PoolClosedError } from '../../../base/errors/error-classes.js';
-import { LONGEST_MS } from '../../../platform/option-rules.js';
+import { MAX_DELAY_MS } from '../../../platform/option-rules.js';
 import { createPool, drainOnSignals } from '../../../pool/extension.js';
 import { serve } from '../../nats/remote/serve.js';
 import { connectionOptions } from '../queue/connection-options.js';
@@ -26,7 +26,7 @@ export async function serveCallers(
     rate,
     timeout,
   });
-  drainOnSignals(pool, { timeout: LONGEST_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
+  drainOnSignals(pool, { timeout: MAX_DELAY_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
 
   const log = (text: string): void => void screen.messages.line(`rearguard run: ${text}`);
   // A closed log must not stop the machine from serving.

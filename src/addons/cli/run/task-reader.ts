@@ -23,10 +23,10 @@ export interface TaskFormat {
 /** What the reader tells and asks while it reads. */
 export interface ReaderEvents {
   /** Called once, when the first input or its end has come. */
-  begun(): void;
+  started(): void;
   broken(line: BrokenLine): void;
   /** Returns a promise if the reader has to wait, because what reads the results is slower. */
-  room(): Promise<void> | undefined;
+  waitForDrain(): Promise<void> | undefined;
 }
 
 /**
@@ -48,7 +48,7 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
   private next_ = 0;
   private lineNumber = 0;
   private hasTask = false;
-  private hasBegun = false;
+  private hasStarted = false;
 
   constructor(files: readonly string[], format: TaskFormat, events: ReaderEvents) {
     this.files = files;
@@ -62,8 +62,8 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
 
   async next(): Promise<IteratorResult<unknown>> {
     for (;;) {
-      const room = this.events.room();
-      if (room) await room;
+      const waitForDrain = this.events.waitForDrain();
+      if (waitForDrain) await waitForDrain;
       while (this.next_ < this.block.length) {
         const line = this.block[this.next_++] as Line;
         this.lineNumber++;
@@ -72,8 +72,8 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
         if (task) return { done: false, value: task.value };
       }
       const hasMore = await this.readBlock();
-      if (!this.hasBegun) this.events.begun();
-      this.hasBegun = true;
+      if (!this.hasStarted) this.events.started();
+      this.hasStarted = true;
       if (!hasMore) return { done: true, value: undefined };
     }
   }

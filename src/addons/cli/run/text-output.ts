@@ -53,7 +53,7 @@ export class TextOutput {
   }
 
   /** Returns a promise if the stream holds more than it should. It resolves when there is room, or nobody to read. */
-  room(): Promise<void> | undefined {
+  waitForDrain(): Promise<void> | undefined {
     if (!this.stream.writableNeedDrain || this.stream.destroyed) return undefined;
     this.drained ??= new Promise<void>((resolve) => {
       const done = (): void => {

@@ -23,13 +23,13 @@ export interface ServerProgram {
 export function findServer(env: NodeJS.ProcessEnv): ServerProgram {
   const { NATS_SERVER_BIN: named } = env;
   const cache = join(env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'rearguard');
-  const refused: string[] = [];
+  const unusable: string[] = [];
   for (const file of named ? [named] : installed(env.PATH ?? '', cache)) {
     const version = versionOf(file);
     if (version !== undefined && isRecent(version)) return { file, version };
-    refused.push(`${named ? 'NATS_SERVER_BIN=' : ''}${file} ${version ? `is ${version}` : 'does not run'}`);
+    unusable.push(`${named ? 'NATS_SERVER_BIN=' : ''}${file} ${version ? `is ${version}` : 'does not run'}`);
   }
-  const seen = refused.length > 0 ? ` (${refused.join(', ')})` : '';
+  const seen = unusable.length > 0 ? ` (${unusable.join(', ')})` : '';
   const advice = named ? 'name another one, or unset NATS_SERVER_BIN' : howToGetServer(cache);
   throw new RearguardError(`found no nats-server ${LEAST_VERSION} or later${seen}: ${advice}`);
 }

@@ -17,7 +17,7 @@ const SHORTEST_WAIT_MS = 1_000;
  * A suspect is guilty once its trials are this unlikely to have been ended from outside. Each false alarm asks for more
  * proof, so that the chances of any number of suspects add up to little.
  */
-const DOUBT = 1e-4;
+const FALSE_POSITIVE_RATE = 1e-4;
 /** After a false alarm, up to so many runs are left alone, so that a job that is killed often keeps its speed. */
 const MOST_CALM = 8;
 
@@ -77,7 +77,7 @@ export function afterCrash(last: Evidence, beatAt: number): Evidence {
   // The share of this life in which a kill would have been as close to the running time of the last trial.
   const fit = Math.min(1, (2 * Math.abs(runTime - suspect.runTime) + BEAT_MS) / lifeMs);
   const chance = suspect.chance * fit;
-  if (chance <= DOUBT / (1 + alarms) ** 2) return { ...next, guilty: { ...guilty, [alone]: ends } };
+  if (chance <= FALSE_POSITIVE_RATE / (1 + alarms) ** 2) return { ...next, guilty: { ...guilty, [alone]: ends } };
   return { ...next, suspect: { name: alone, ends, runTime, lifeMs, chance } };
 }
 

@@ -1,6 +1,6 @@
 import { warn } from '#platform';
 import type { Task } from '../../../base/types/task.js';
-import { LONGEST_MS } from '../../../platform/option-rules.js';
+import { MAX_DELAY_MS } from '../../../platform/option-rules.js';
 import type { DispatchGate, StreamControl } from '../../../pool/extension.js';
 import { BEAT_MS, type Evidence, falseAlarm, waitOf } from './crash-evidence.js';
 import { beatTime, type CrashFile } from './crash-file.js';
@@ -41,7 +41,7 @@ export class CrashWatch implements DispatchGate {
   private readonly maxWaitMs: number;
   private batches: Batch[] = [];
   private guilty: Task | undefined;
-  private hasBegun = false;
+  private hasStarted = false;
   /** Number of watched batches that are over. */
   private settled = 0;
   private isChanged = false;
@@ -56,7 +56,7 @@ export class CrashWatch implements DispatchGate {
     const isCareful = evidence.careful > 0 || Object.keys(evidence.guilty).length > 0;
     this.evidence = { ...evidence, careful: isCareful ? evidence.careful + run.retried : 0 };
     this.openAtCrash = evidence.open;
-    this.maxWaitMs = Math.min(LONGEST_MS, WATCH_MS + 2 * Math.max(0, Date.now() - (evidence.beganAt ?? 0)));
+    this.maxWaitMs = Math.min(MAX_DELAY_MS, WATCH_MS + 2 * Math.max(0, Date.now() - (evidence.beganAt ?? 0)));
   }
 
   review(now: number, slots: number, fail: (task: Task, cause: unknown) => boolean): void {
@@ -92,8 +92,8 @@ export class CrashWatch implements DispatchGate {
     const isCareful = this.evidence.careful > 0;
     if (!isCareful) this.watchUntil ??= this.now + WATCH_MS;
     if (this.isOver) return;
-    if (!this.hasBegun) this.note({ beganAt: Date.now() });
-    this.hasBegun = true;
+    if (!this.hasStarted) this.note({ beganAt: Date.now() });
+    this.hasStarted = true;
     this.batches.push({ isHeld, tasks, at: this.now });
     const isAlone = isCareful && this.batches.length === 1;
     this.note({ alone: isAlone ? this.run.nameOf(tasks[0] as Task) : undefined, leasedAt: beatTime() });
@@ -125,7 +125,7 @@ export class CrashWatch implements DispatchGate {
   private save(): void {
     if (!this.isChanged) return;
     const open = this.batches.reduce((sum, { tasks }) => sum + tasks.length, 0);
-    this.file.write(this.hasBegun ? { ...this.evidence, open } : this.evidence);
+    this.file.write(this.hasStarted ? { ...this.evidence, open } : this.evidence);
     this.isChanged = false;
   }
 

@@ -11,7 +11,7 @@ const WORKERS = { one: 'worker', many: 'workers' };
 
 /** Returns the lines of the display: progress, workers, problems and the user's details. */
 export function displayLines(status: PoolStatus, scene: Scene): string[] {
-  const lines = [progress(status, scene), crew(status, scene), trouble(status, scene)];
+  const lines = [progress(status, scene), workersLine(status, scene), trouble(status, scene)];
   if (scene.details !== '') lines.push(fitted([{ text: scene.details }], scene.columns));
   return lines.filter((line) => line !== '');
 }
@@ -48,7 +48,7 @@ function state({ phase, closing, paused }: PoolStatus, colors: Colors): Piece | 
   return paused ? { text: 'paused', paint: colors.yellow } : undefined;
 }
 
-function crew({ workers, inFlight, queued, runTime }: PoolStatus, { columns, colors }: Scene): string {
+function workersLine({ workers, inFlight, queued, runTime }: PoolStatus, { columns, colors }: Scene): string {
   const shown = workers.slice(0, MOST_WORKERS);
   const bars: Piece = {
     text: shown.map(level).join('') + (workers.length > MOST_WORKERS ? '…' : ''),

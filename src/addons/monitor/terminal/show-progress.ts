@@ -1,7 +1,7 @@
 import picocolors from 'picocolors';
 import type { Observable } from 'rxjs';
 import type { PoolStatus } from '../../../base/types/pool-status.js';
-import { callable, checkAll, need, or, type Rules, whole } from '../../../platform/option-rules.js';
+import { callable, checkAll, integerAtLeast, need, or, type Rules } from '../../../platform/option-rules.js';
 import type { Unit } from './format-numbers.js';
 import { displayLines } from './progress-display.js';
 import { lastLine, logLine, type Scene } from './progress-lines.js';
@@ -146,7 +146,7 @@ const RULES: Rules<Checked> = {
     ),
     'task',
   ),
-  total: or(whole(0)),
+  total: or(integerAtLeast(0)),
   details: or(callable<() => string>()),
   clear: or(
     need<boolean>('true or false', (given) => typeof given === 'boolean'),

@@ -1,7 +1,16 @@
 import { isObservable } from 'rxjs';
 import { classNameOf, describeValue } from '../../../base/errors/describe-value.js';
-import { keptBytes, refusePromise } from '../../../base/serialization/serializer.js';
-import { callable, checkAll, flag, isRecord, need, or, type Rules, whole } from '../../../platform/option-rules.js';
+import { assertNotPromise, keptBytes } from '../../../base/serialization/serializer.js';
+import {
+  callable,
+  checkAll,
+  flag,
+  integerAtLeast,
+  isRecord,
+  need,
+  or,
+  type Rules,
+} from '../../../platform/option-rules.js';
 import { ackWaitRule, natsRules } from '../options.js';
 import type { ConsumeOptions, NatsQueueOptions, QueueCodec } from './types.js';
 
@@ -37,8 +46,8 @@ const jsonCodec = (utf8 = new TextDecoder('utf-8', { fatal: true })): QueueCodec
 
 /** The client's bytes are a view into a shared buffer, and a dead letter needs them unchanged. */
 const onCopies = (codec: QueueCodec<unknown>): QueueCodec<unknown> => ({
-  encode: (task) => refusePromise(codec.encode(task), 'codec'),
-  decode: (body) => refusePromise(codec.decode(keptBytes(body) as Uint8Array), 'codec'),
+  encode: (task) => assertNotPromise(codec.encode(task), 'codec'),
+  decode: (body) => assertNotPromise(codec.decode(keptBytes(body) as Uint8Array), 'codec'),
 });
 
 const matching = (wanted: string, pattern: RegExp) =>
@@ -52,7 +61,7 @@ export function checkQueue(given: unknown): CheckedQueue {
   const checked = checkAll(given, {
     ...natsRules(),
     ackWait: or(ackWaitRule),
-    maxDeliveries: or(whole(2), 5),
+    maxDeliveries: or(integerAtLeast(2), 5),
     codec: or(need('an object with the functions encode and decode', isCodec)),
     stream: or(serverName),
     subject: or(matching('a subject without spaces or wildcards', /^[^\s.*>]+(\.[^\s.*>]+)*$/)),

@@ -192,13 +192,13 @@ export class QueueSource implements Source, Broker {
   /** Asks for a task per free slot, plus as many short tasks as were recently acknowledged. */
   private demand(): number {
     if (this.isolated || this.waiting.length > 0 || this.pending.size > MAX_PENDING_REQUESTS) return 0;
-    const { vacancies = 0, backlog = 0 } = this.stage ?? {};
+    const { freeSlots = 0, backlog = 0 } = this.stage ?? {};
     // An operator such as `bufferCount` acknowledges in bursts, so the results that it has collected count as well.
     const pace = Math.max(this.loop.recentAcks, this.consuming.size - backlog);
     const shouldPrefetch = this.lastRunTime < PACE_WINDOW_MS && this.loop.heldBytes < MAX_PREFETCH_BYTES;
-    const count = Math.min(this.credits, vacancies - backlog + (shouldPrefetch ? Math.min(pace, MAX_PREFETCH) : 0));
+    const count = Math.min(this.credits, freeSlots - backlog + (shouldPrefetch ? Math.min(pace, MAX_PREFETCH) : 0));
     // While the workers have enough to do, a few large fetches cost less than many small ones.
-    return 2 * count < -vacancies ? 0 : count;
+    return 2 * count < -freeSlots ? 0 : count;
   }
 
   private receive(leases: readonly Lease[]): void {
@@ -227,7 +227,7 @@ export class QueueSource implements Source, Broker {
   private async rebalance(): Promise<void> {
     const now = performance.now();
     if (this.isolated || now - Math.max(this.receivedAt, this.rebalancedAt) < PACE_WINDOW_MS) return;
-    const surplus = this.waiting.length - (this.stage?.vacancies ?? 0);
+    const surplus = this.waiting.length - (this.stage?.freeSlots ?? 0);
     if (surplus <= 2 * this.loop.recentAcks) return;
     this.rebalancedAt = now;
     if (!this.loop.backoff.hasPeers && (await this.loop.info()).num_waiting === 0) return;

@@ -103,9 +103,9 @@ export class RemoteLink implements Link {
     timers.add(audits$.subscribe({ error: this.fail }));
   }
 
-  private add({ first, values, solver, refusal }: TasksFrame): number {
-    if (refusal) {
-      this.addFailure(first, refusal);
+  private add({ first, values, solver, sendError }: TasksFrame): number {
+    if (sendError) {
+      this.addFailure(first, sendError);
       return 0;
     }
     // All are serialized first, because nothing may be sent if one of them throws.

@@ -1,4 +1,4 @@
-import { checkAll, or, refusal, whole } from '../../../platform/option-rules.js';
+import { checkAll, integerAtLeast, invalidOption, or } from '../../../platform/option-rules.js';
 import { CHILD_TASK_ERROR, type Pool } from '../../../pool/extension.js';
 import { ackWaitRule, type NatsOptions, natsRules } from '../options.js';
 import { Broker } from './broker.js';
@@ -51,11 +51,11 @@ export interface PoolServer {
  * @throws OptionError: `pool` is not an open pool, or an option is unknown or invalid.
  */
 export function serve<T, R>(pool: Pool<T, R>, options: ServeOptions): PoolServer {
-  if (typeof pool?.run !== 'function' || !pool.status$) throw refusal('pool', pool, 'what createPool returned');
+  if (typeof pool?.run !== 'function' || !pool.status$) throw invalidOption('pool', pool, 'what createPool returned');
   const { ackWait, maxCrashes, ...where } = checkAll(options, {
     ...natsRules(),
     ackWait: or(ackWaitRule),
-    maxCrashes: or(whole(1)),
+    maxCrashes: or(integerAtLeast(1)),
   });
   const runner = new Runner((task, { solver, signal, queueTimeout }) =>
     (solver === undefined ? pool : pool.solver(solver)).run(

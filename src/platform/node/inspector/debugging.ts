@@ -1,7 +1,7 @@
 import { attempt } from '../attempt.js';
 import { warnOnce } from '../process-warnings.js';
 import { type Flag, nameOf, parseFlags, toFlags } from '../start/flag-paths.js';
-import type { Surroundings } from '../start/worker-environment.js';
+import type { WorkerEnvironment } from '../start/worker-environment.js';
 import { hasClient } from './has-client.js';
 
 /** Whether `NODE_ENV` is not `production`. If the process may not read it, as in Deno without `--allow-env`, it counts as not set. */
@@ -40,7 +40,7 @@ const taken = new Set<DebugPort>();
  * Gives a worker process the flags for a debugger that it or this process has, with a port of its own. As in
  * `node:cluster`, the ports follow that of this process. A replacement gets the port of the worker that has ended.
  */
-export function takeDebugPort({ flags, env }: Pick<Surroundings, 'flags' | 'env'>): DebugPort | undefined {
+export function takeDebugPort({ flags, env }: Pick<WorkerEnvironment, 'flags' | 'env'>): DebugPort | undefined {
   if (!isNode()) return undefined;
   const own = [...parseFlags(process.env.NODE_OPTIONS), ...toFlags(process.execArgv)].filter(isForInspector);
   const all = [...own, ...[...parseFlags(env.NODE_OPTIONS), ...flags].filter(isForInspector)];

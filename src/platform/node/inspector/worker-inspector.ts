@@ -85,9 +85,9 @@ function openInspector(): InspectorConnection | undefined {
       send: (method, params) => {
         const id = ++lastId;
         const message = JSON.stringify({ id, method, params });
-        return new Promise((fulfil, refuse) => {
-          replies.set(id, ({ result, error }) => (error ? refuse(new Error(error.message)) : fulfil(result)));
-          post(session, 'NodeWorker.sendMessageToWorker', { sessionId, message }, refuse);
+        return new Promise((resolve, reject) => {
+          replies.set(id, ({ result, error }) => (error ? reject(new Error(error.message)) : resolve(result)));
+          post(session, 'NodeWorker.sendMessageToWorker', { sessionId, message }, reject);
         });
       },
     });
@@ -124,8 +124,8 @@ function on(session: Session, event: string, listener: (params: WorkerEvent['par
   session.on(event, ({ params }: WorkerEvent) => listener(params));
 }
 
-function post(session: Session, method: string, params: object, refuse: (error: Error) => void): void {
+function post(session: Session, method: string, params: object, reject: (error: Error) => void): void {
   session.post(method, params, (error) => {
-    if (error) refuse(error);
+    if (error) reject(error);
   });
 }

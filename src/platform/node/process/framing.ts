@@ -54,7 +54,7 @@ const KEPT_BYTES = 2 ** 20;
 /** Puts messages together from the pieces in which their bytes arrive. */
 export class MessageReader {
   /** Room for a message that arrives in pieces. */
-  private room = Buffer.alloc(0);
+  private buffer = Buffer.alloc(0);
   /** How much of it has arrived. */
   private filled = 0;
   /** Length of the message, or of its header as long as that is incomplete. */
@@ -80,26 +80,26 @@ export class MessageReader {
 
   /** Adds bytes to the message that arrives in pieces. Returns how many. */
   private fill(bytes: Buffer, size: number): number {
-    this.makeRoom(size);
-    const count = bytes.copy(this.room, this.filled, 0, size - this.filled);
+    this.ensureCapacity(size);
+    const count = bytes.copy(this.buffer, this.filled, 0, size - this.filled);
     this.filled += count;
     if (this.filled < size) return count;
-    this.size = sizeOf(this.room);
+    this.size = sizeOf(this.buffer);
     if (this.size > size) return count;
-    const message = this.room.subarray(0, size);
+    const message = this.buffer.subarray(0, size);
     this.filled = 0;
     this.size = HEADER;
     this.read(message);
-    if (this.room.length > KEPT_BYTES) this.room = Buffer.alloc(0);
+    if (this.buffer.length > KEPT_BYTES) this.buffer = Buffer.alloc(0);
     return count;
   }
 
-  private makeRoom(size: number): void {
+  private ensureCapacity(size: number): void {
     this.size = size;
-    if (size <= this.room.length) return;
-    const { room } = this;
-    this.room = Buffer.allocUnsafeSlow(size);
-    room.copy(this.room, 0, 0, this.filled);
+    if (size <= this.buffer.length) return;
+    const { buffer } = this;
+    this.buffer = Buffer.allocUnsafeSlow(size);
+    buffer.copy(this.buffer, 0, 0, this.filled);
   }
 
   private read(bytes: Buffer): void {

@@ -8,7 +8,7 @@ const IN_MEMORY = '/dev/shm';
 
 /** Opens a new file that no other process can find, and writes its content. It is gone as soon as nobody has it open, whoever dies. */
 export function openUnnamedFile(content: Uint8Array): number {
-  let refusal: unknown;
+  let lastError: unknown;
   for (const folder of [IN_MEMORY, tmpdir()]) {
     const path = join(folder, `rearguard-${crypto.randomUUID()}`);
     try {
@@ -25,8 +25,8 @@ export function openUnnamedFile(content: Uint8Array): number {
         throw error;
       }
     } catch (error) {
-      refusal = error;
+      lastError = error;
     }
   }
-  throw new Error(`a worker process needs a temporary file (${describeThrown(refusal)})`, { cause: refusal });
+  throw new Error(`a worker process needs a temporary file (${describeThrown(lastError)})`, { cause: lastError });
 }

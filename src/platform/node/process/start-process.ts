@@ -19,8 +19,8 @@ import type {
 import { noticeOf } from '../../thread-notices.js';
 import { type DebugPort, takeDebugPort } from '../inspector/debugging.js';
 import { findLoader, loadRequest, warnOfUnknownKind } from '../loader/find-loader.js';
-import { isOwnEntry, refuseEndlessNesting } from '../start/recursion-guard.js';
-import { type Surroundings, surroundingsOf } from '../start/worker-environment.js';
+import { checkNestingDepth, isOwnEntry } from '../start/recursion-guard.js';
+import { environmentOf, type WorkerEnvironment } from '../start/worker-environment.js';
 import { resolveWorkerFile } from '../worker-file.js';
 import { MessageReader, toBytes } from './framing.js';
 import { LinkLeaseFile } from './lease-file.js';
@@ -49,13 +49,13 @@ class WorkerProcess implements WorkerCarrier {
   startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread {
     if (source.kind !== 'url') throw new TypeError('a worker process needs the URL of a file, not a function');
     const file = resolveWorkerFile(source.url);
-    refuseEndlessNesting(file);
-    const surroundings = surroundingsOf(options, true);
+    checkNestingDepth(file);
+    const environment = environmentOf(options, true);
     const leases = this.leaseFile.open();
-    this.debugPort = takeDebugPort(surroundings);
+    this.debugPort = takeDebugPort(environment);
     let child: ChildProcess;
     try {
-      child = start(file, options, surroundings, leases, this.debugPort);
+      child = start(file, options, environment, leases, this.debugPort);
     } catch (error) {
       this.release();
       throw error;
@@ -148,7 +148,7 @@ class WorkerProcess implements WorkerCarrier {
 function start(
   file: URL,
   options: ThreadOptions,
-  { flags, env, cwd }: Surroundings,
+  { flags, env, cwd }: WorkerEnvironment,
   leaseFd: number,
   debugPort: DebugPort | undefined,
 ): ChildProcess {

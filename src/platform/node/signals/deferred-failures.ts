@@ -11,11 +11,11 @@ const ONE_BY_ONE_MS = 1_000;
 const SIGNS = /\b(SIG(INT|TERM|HUP)|129|130|143)\b/;
 
 /** Holds each failure until it is known whether a signal has come with it. If so, its task is cancelled instead. */
-export class FailuresInDoubt implements Observer {
+export class DeferredFailures implements Observer {
   private readonly waiting = new Set<() => void>();
   private signal: string | undefined;
 
-  readonly doubt = (error: Error, end: (reason?: Error) => void): void => {
+  readonly deferFailure = (error: Error, end: (reason?: Error) => void): void => {
     let turn: NodeJS.Immediate | undefined;
     const decide = (): void => {
       clearTimeout(timer);

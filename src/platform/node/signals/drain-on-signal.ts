@@ -1,7 +1,7 @@
 import { asyncScheduler, type Observable, type SchedulerLike, type Subscription } from 'rxjs';
 import type { Observer } from '../../../base/types/pool-observer.js';
 import type { Signals } from '../../platform-types.js';
-import { FailuresInDoubt } from './deferred-failures.js';
+import { DeferredFailures } from './deferred-failures.js';
 
 /** Time in which a repeated signal is ignored. One Ctrl-C may arrive twice: from the terminal, and from `npm`, which forwards it. */
 const ECHO_MS = 100;
@@ -36,7 +36,7 @@ export function drainOn(
 ): () => void {
   if (!process) return () => undefined;
   let removeListeners: (() => void)[] = [];
-  let failures: FailuresInDoubt | undefined;
+  let failures: DeferredFailures | undefined;
   let deadline: Subscription | undefined;
   let first: { readonly signal: string; readonly at: number } | undefined;
 
@@ -61,7 +61,7 @@ export function drainOn(
   };
   const listen = (): void => {
     removeListeners = [...new Set(signals)].map((signal) => process.listen(signal, () => onSignal(signal)));
-    failures = new FailuresInDoubt();
+    failures = new DeferredFailures();
     if (pool.observe) removeListeners.push(pool.observe(failures));
   };
   const reset = (): void => {

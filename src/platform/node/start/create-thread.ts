@@ -1,7 +1,7 @@
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import type { ThreadOptions } from '../../platform-types.js';
 import { type Flag, nameOf, parseFlags, printFlags } from './flag-paths.js';
-import { inheritedFlags, type Surroundings, surroundingsOf } from './worker-environment.js';
+import { environmentOf, inheritedFlags, type WorkerEnvironment } from './worker-environment.js';
 
 /** Starts a thread as the first one of its pool was started. What Node would pass on unchanged is left to it. */
 export function newThread(url: URL, options: ThreadOptions): Worker {
@@ -11,11 +11,11 @@ export function newThread(url: URL, options: ThreadOptions): Worker {
     new Worker(url, { __proto__: null, name, resourceLimits, workerData, env, execArgv } as WorkerOptions);
   if (process.versions.bun || process.versions.deno) return create(options.env, undefined);
 
-  const surroundings = surroundingsOf(options, false);
-  const { env } = surroundings;
+  const environment = environmentOf(options, false);
+  const { env } = environment;
   // Node adds it to the `env` of a process, but not to that of a thread.
   if (options.env && process.env.NODE_V8_COVERAGE) env.NODE_V8_COVERAGE ??= process.env.NODE_V8_COVERAGE;
-  let { flags } = surroundings;
+  let { flags } = environment;
   const passesEnv = options.env || !isPresentEnv(env);
   const passesFlags = options.execArgv || printFlags(flags) !== printFlags(inheritedFlags(process.execArgv));
   for (;;) {
@@ -35,7 +35,7 @@ export function newThread(url: URL, options: ThreadOptions): Worker {
   }
 }
 
-function isPresentEnv(env: Surroundings['env']): boolean {
+function isPresentEnv(env: WorkerEnvironment['env']): boolean {
   const present = Object.entries(process.env);
   return present.length === Object.keys(env).length && present.every(([name, value]) => env[name] === value);
 }

@@ -3,7 +3,7 @@ import { getEnvironmentData, isMainThread, threadId } from 'node:worker_threads'
 import { OptionError } from '../../../base/errors/error-classes.js';
 import { attempt } from '../attempt.js';
 import { currentLoader } from '../loader/loader-mark.js';
-import { HAS_BEGUN, isStartedByPool, MARK } from '../pool-thread-mark.js';
+import { HAS_STARTED, isStartedByPool, MARK } from '../pool-thread-mark.js';
 import { workerProcess } from '../process/pipe-descriptors.js';
 
 /** Whether this thread or process was started with this file. */
@@ -22,9 +22,9 @@ const ENDLESS =
  *
  * @throws OptionError: also as an uncaught error, so that the pool of this worker learns of it whatever the file catches
  */
-export function refuseEndlessNesting(url: URL): void {
+export function checkNestingDepth(url: URL): void {
   if (isMainThread ? !workerProcess() : !isStartedByPool(getEnvironmentData(MARK), threadId)) return;
-  if ((HAS_BEGUN in process && !workerProcess()?.isProgram) || !isOwnEntry(url)) return;
+  if ((HAS_STARTED in process && !workerProcess()?.isProgram) || !isOwnEntry(url)) return;
   const error = new OptionError('worker', url.href, ENDLESS);
   process.nextTick(() => {
     throw error;

@@ -17,7 +17,7 @@ import {
 type Env = Record<string, string | undefined>;
 
 /** What a worker starts with. No path in it depends on the working directory. */
-export interface Surroundings {
+export interface WorkerEnvironment {
   readonly flags: readonly Flag[];
   /** Without a prototype, because Node passes inherited properties on. */
   readonly env: Env;
@@ -56,7 +56,7 @@ export function inheritedFlags(words: readonly string[]): Flag[] {
 }
 
 /** Returns what the first worker of a pool has started with, or will. */
-export function surroundingsOf(options: ThreadOptions, isProcess: boolean): Surroundings {
+export function environmentOf(options: ThreadOptions, isProcess: boolean): WorkerEnvironment {
   const { origin = noteOrigin() } = options;
   origin.first ??= { env: Object.assign(Object.create(null), process.env), execArgv: [...process.execArgv] };
   const { first } = origin;

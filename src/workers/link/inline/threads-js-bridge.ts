@@ -4,7 +4,7 @@ import { foreignSolver } from '../../../base/interop/plain-function-solver.js';
 import { queueMicrotask } from '../../../base/interop/real-timers.js';
 import { threadsJsCalls } from '../../../base/interop/threads-js-calls.js';
 import type { ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
-import { toMove } from '../../../base/interop/transfer-descriptor.js';
+import { toTransfer } from '../../../base/interop/transfer-descriptor.js';
 import type { StartFrame, WorkerInit } from '../../../base/protocol/handshake.js';
 import type { LeaseId } from '../../../base/types/task.js';
 import type { TransferList } from '../../../base/types/transfer-list.js';
@@ -93,5 +93,5 @@ function movable(value: unknown): TransferList | undefined {
       for (const member of members) if (typeof member === 'object') seen.add(member);
     }
   }
-  return toMove(found);
+  return toTransfer(found);
 }
