@@ -13,13 +13,9 @@ it('emits the prices in groups of two, and the rest at the end', () => {
     ({ cold, expectObservable }) => {
       const orders$ = cold('-a-b-a|', orders);
       const lots = '        ---x--(y|)';
-      expectObservable(pricedLots(orders$, failOnDeadLetter, ({ items }) => items * 10)).toBe(
-        lots,
-        {
-          x: '30 + 50',
-          y: '30',
-        },
-      );
+      const worker = inlineWorker(({ items }: Order) => items * 10);
+      const lots$ = pricedLots(orders$, failOnDeadLetter, worker);
+      expectObservable(lots$).toBe(lots, { x: '30 + 50', y: '30' });
     },
   );
 });

@@ -6,7 +6,7 @@ import { solveRules, taskRules } from './solve-option-rules.js';
 const groups = (): Record<string, object> => ({
   'createPool, workerPool and solveWith(worker)': poolRules({ size: 1 }),
   createPool: callRules(),
-  'solve, outcomes, iterate, transform, solveWith and workerPool': solveRules(),
+  'solveWith and workerPool': solveRules(),
   run: taskRules(),
 });
 
@@ -89,7 +89,7 @@ for (const name of ['overflow', 'ondropped', 'strategy', 'buffersize'])
   ADVICE.set(name, 'use pullFrom(source$, { overflow, onDropped }) as the source');
 ADVICE.set('id', 'it is an option of fileJournal; to skip repeated tasks, use distinct from RxJS');
 for (const name of ['solver', 'method', 'methodname', 'taskname', 'handler']) ADVICE.set(name, SOLVER_ADVICE);
-ADVICE.set('scheduler', 'the scheduler is an argument of solve, outcomes and iterate, and an option of workerPool');
+ADVICE.set('scheduler', 'the scheduler is an argument of pullFrom, and an option of workerPool');
 
 /** One option of each group above. Hints are given only to functions that have one of them. */
 const GROUP_MARKERS = ['size', 'transferList'];

@@ -9,7 +9,7 @@ const pool = createPool(worker, { size: 1 });
 afterAll(() => pool.close());
 
 const POOLS = 'createPool, workerPool and solveWith(worker)';
-const STREAMS = 'solve, outcomes, iterate, transform, solveWith and workerPool';
+const STREAMS = 'solveWith and workerPool';
 const CONCURRENCY = 'concurrencyPerWorker (tasks at a time in each worker) or size (number of workers)';
 const as = (options: object): never => options as never;
 
