@@ -9,6 +9,7 @@ import {
   type WorkerOf,
 } from 'rearguard';
 import { ignoreElements, Observable } from 'rxjs';
+import type solver from './tile.worker.ts';
 import {
   distance,
   type Painted,
@@ -38,7 +39,7 @@ export class Crew {
   private readonly threads: Worker[] = [];
 
   constructor() {
-    const worker: WorkerOf<typeof import('./tile.worker.ts')> = (): Worker => {
+    const worker: WorkerOf<typeof solver> = (): Worker => {
       const thread = new Worker(new URL('./tile.worker.ts', import.meta.url), { type: 'module', name: 'tiles' });
       this.threads.push(thread);
       return thread;

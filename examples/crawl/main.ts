@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { type WorkerOf, workerPool } from 'rearguard';
 import { claim, claims } from './claims.js';
+import type solver from './page.worker.js';
 import type { Page, Site } from './page.worker.js';
 
 const MAX_PAGES = 65_536;
@@ -22,7 +23,7 @@ claim(site.claims, start, NO_TASK);
 const pages = new Map<string, Page>();
 const startedAt = performance.now();
 
-const worker: WorkerOf<typeof import('./page.worker.js')> = new URL('./page.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./page.worker.js', import.meta.url);
 
 workerPool({
   scheduler: [start],

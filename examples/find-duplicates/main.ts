@@ -4,6 +4,8 @@ import pc from 'picocolors';
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { showProgress } from 'rearguard/terminal';
 import { filter, lastValueFrom, mergeMap, tap } from 'rxjs';
+import type gzipSolver from './gzip.worker.js';
+import type hashSolver from './hash.worker.js';
 import { onInterrupt } from './interrupt.js';
 import { openJournals } from './journal.js';
 import { HELP, readOptions, type ScanOptions, UsageError } from './options.js';
@@ -15,8 +17,8 @@ import { newNotes, walk } from './walk.js';
 
 const STREAM_ABOVE_BYTES = 2 ** 20;
 
-const gzipWorker: WorkerOf<typeof import('./gzip.worker.js')> = new URL('./gzip.worker.js', import.meta.url);
-const hashWorker: WorkerOf<typeof import('./hash.worker.js')> = new URL('./hash.worker.js', import.meta.url);
+const gzipWorker: WorkerOf<typeof gzipSolver> = new URL('./gzip.worker.js', import.meta.url);
+const hashWorker: WorkerOf<typeof hashSolver> = new URL('./hash.worker.js', import.meta.url);
 
 async function scanFolder({ root, workers, resume }: ScanOptions): Promise<Scan> {
   const beganAt = performance.now();

@@ -1,5 +1,6 @@
 import { createPool, pullFrom, solveWith, type WorkerOf, withPayload } from 'rearguard';
 import type { Observable } from 'rxjs';
+import type solvers from './image.worker.js';
 import type { Filter } from './image.worker.js';
 
 export interface Thumbnail {
@@ -7,7 +8,7 @@ export interface Thumbnail {
   readonly blob: Blob;
 }
 
-const worker: WorkerOf<typeof import('./image.worker.js')> = () =>
+const worker: WorkerOf<typeof solvers> = () =>
   new Worker(new URL('./image.worker.ts', import.meta.url), { type: 'module' });
 
 // Each worker holds one full-size photo at a time. In a component, call `pool.terminate()` when it is destroyed.

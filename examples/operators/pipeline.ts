@@ -2,10 +2,11 @@
 //   node build/examples/operators/pipeline.js
 import { solveWith, type WorkerOf } from 'rearguard';
 import { filter, lastValueFrom, map, range, toArray } from 'rxjs';
+import type solver from './factor.worker.js';
 
 const TRILLION = 10n ** 12n;
 
-const worker: WorkerOf<typeof import('./factor.worker.js')> = new URL('./factor.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./factor.worker.js', import.meta.url);
 const primes = await lastValueFrom(
   range(1, 300).pipe(
     map((distance) => TRILLION + BigInt(distance)),

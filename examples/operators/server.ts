@@ -4,6 +4,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { parseArgs } from 'node:util';
 import { createPool, PoolClosedError, TaskError, type WorkerOf } from 'rearguard';
+import type solver from './factor.worker.js';
 
 const { values: given } = parseArgs({
   options: {
@@ -13,7 +14,7 @@ const { values: given } = parseArgs({
   },
 });
 
-const worker: WorkerOf<typeof import('./factor.worker.js')> = new URL('./factor.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./factor.worker.js', import.meta.url);
 const pool = createPool(worker, {
   size: given.workers === undefined ? undefined : Number(given.workers),
 });

@@ -1,6 +1,7 @@
 // Measures the overhead of the pool: the tasks of the demo without their delays.
 //   node build/examples/poor-mans-pool/cost.js
 import { type WorkerOf, workerPool } from 'rearguard';
+import type solver from './arithmetic.worker.js';
 import type { Task } from './tasks.js';
 
 const TASKS = 200_000;
@@ -10,7 +11,7 @@ function* trivial(): Generator<Task> {
   for (let number = 1; number <= TASKS; number++) yield { number, operation: 'add', a: number, b: 1, secs: 0 };
 }
 
-const worker: WorkerOf<typeof import('./arithmetic.worker.js')> = new URL('./arithmetic.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./arithmetic.worker.js', import.meta.url);
 const pool$ = workerPool({
   scheduler: trivial,
   worker,

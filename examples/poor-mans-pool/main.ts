@@ -3,6 +3,7 @@
 import { parseArgs } from 'node:util';
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
+import type solver from './arithmetic.worker.js';
 import { type Answer, arithmetic } from './tasks.js';
 
 const { values: given } = parseArgs({
@@ -25,7 +26,7 @@ function describe({ task: { operation, a, b }, value }: Answer): string {
   return `${operation}(${a}, ${b}) = ${shown.format(value)}`;
 }
 
-const worker: WorkerOf<typeof import('./arithmetic.worker.js')> = new URL('./arithmetic.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./arithmetic.worker.js', import.meta.url);
 const pool$ = workerPool({
   scheduler: () => arithmetic({ seed, fast: given.fast }),
   worker,

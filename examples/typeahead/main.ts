@@ -1,9 +1,10 @@
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { catchError, distinctUntilChanged, fromEvent, map, of, scan, startWith, switchMap } from 'rxjs';
 import { addShard, NEW_SEARCH, tasksFor } from './search.js';
+import type solver from './search.worker.js';
 import { input, render, renderPoolStatus } from './view.js';
 
-const worker: WorkerOf<typeof import('./search.worker.js')> = () =>
+const worker: WorkerOf<typeof solver> = () =>
   new Worker(new URL('./search.worker.ts', import.meta.url), { type: 'module' });
 
 // The pool outlives the searches, so the workers index the data only once. Each has its own copy, hence the cap.

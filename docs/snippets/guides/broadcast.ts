@@ -1,6 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
+import type solver from './greeting.worker.js';
 
-const worker: WorkerOf<typeof import('./greeting.worker.js')> = new URL('./greeting.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./greeting.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 2 });
 
 console.log(await pool.run('Ada'));

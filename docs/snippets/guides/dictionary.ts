@@ -1,6 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
+import type solver from './dictionary.worker.js';
 
-const worker: WorkerOf<typeof import('./dictionary.worker.js')> = new URL('./dictionary.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./dictionary.worker.js', import.meta.url);
 const pool = createPool(worker, {
   size: 2,
   workerData: ['lantern', 'rearguard'],

@@ -1,6 +1,7 @@
 import { type WorkerOf, workerPool } from 'rearguard';
+import type solver from './divide.worker.js';
 
-const worker: WorkerOf<typeof import('./divide.worker.js')> = new URL('./divide.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./divide.worker.js', import.meta.url);
 
 workerPool({
   scheduler: [7, 8, 0, 9],

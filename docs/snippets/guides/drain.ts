@@ -1,7 +1,8 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
+import type solver from './words.worker.js';
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const counts$ = workerPool({
   *scheduler() {
     for (;;) yield 'there is always one more';

@@ -1,6 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
+import type solver from './poison.worker.js';
 
-const worker: WorkerOf<typeof import('./poison.worker.js')> = new URL('./poison.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./poison.worker.js', import.meta.url);
 const pool = createPool(worker);
 
 const tasks = ['one task', 'poison', 'another task'];

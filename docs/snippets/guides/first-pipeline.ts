@@ -1,7 +1,8 @@
 import { pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { map, reduce } from 'rxjs';
+import type solver from './words.worker.js';
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 
 pullFrom(['one task', 'and another task'])
   .pipe(

@@ -1,5 +1,6 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, tap, toArray } from 'rxjs';
+import type solver from './words.worker.js';
 
 let pulled = 0;
 let settled = 0;
@@ -17,7 +18,7 @@ function* texts() {
   }
 }
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: texts,
   worker,

@@ -1,7 +1,8 @@
 import { pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { distinct, groupBy, mergeMap, toArray } from 'rxjs';
+import type solver from './model.worker.js';
 
-const worker: WorkerOf<typeof import('./model.worker.js')> = new URL('./model.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./model.worker.js', import.meta.url);
 
 pullFrom([
   { model: 'en', text: 'hello' },

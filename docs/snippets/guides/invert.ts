@@ -1,6 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
+import type solver from './invert.worker.js';
 
-const worker: WorkerOf<typeof import('./invert.worker.js')> = new URL('./invert.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./invert.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 
 const image = new Uint8Array(1_000_000).fill(1);

@@ -1,7 +1,8 @@
 import { pullFrom, type WorkerOf, workerPool } from 'rearguard';
 import { map } from 'rxjs';
+import type solver from './words.worker.js';
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: ['one', 'two words', 'and three more'],
   worker,

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { type WorkerOf, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { lastValueFrom, take, toArray } from 'rxjs';
+import type solver from './words.worker.js';
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const folder = mkdtempSync(join(tmpdir(), 'words-'));
 
 const counts$ = workerPool({

@@ -1,7 +1,8 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { filter } from 'rxjs';
+import type solver from './account.worker.js';
 
-const worker: WorkerOf<typeof import('./account.worker.js')> = new URL('./account.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./account.worker.js', import.meta.url);
 const bookings$ = workerPool({
   scheduler: [
     { account: 'ann', amount: 40 },

@@ -2,6 +2,7 @@ import { open } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
+import type solver from './words.worker.js';
 
 async function* lines() {
   const file = await open(fileURLToPath(import.meta.url));
@@ -12,7 +13,7 @@ async function* lines() {
   }
 }
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: lines,
   worker,

@@ -1,6 +1,7 @@
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import type solvers from './text.worker.js';
 
-const worker: WorkerOf<typeof import('./text.worker.js')> = new URL('./text.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solvers> = new URL('./text.worker.js', import.meta.url);
 const pool = createPool(worker);
 
 console.log(await pool.solver('hash').run('to be'));

@@ -6,12 +6,13 @@ import { createInterface } from 'node:readline';
 import { pipeline } from 'node:stream/promises';
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { map } from 'rxjs';
+import type solver from './words.worker.js';
 
 const folder = await mkdtemp(join(tmpdir(), 'counts-'));
 const [texts, counts] = [join(folder, 'texts.txt'), join(folder, 'counts.txt')];
 await writeFile(texts, 'one\ntwo words\nnow three words\n');
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 2 });
 
 const lines = createInterface({ input: createReadStream(texts) });

@@ -2,10 +2,11 @@ import { trace } from '@opentelemetry/api';
 import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 import { createPool, type WorkerOf } from 'rearguard';
 import { instrument } from 'rearguard/otel';
+import type solver from './traced.worker.js';
 
 new NodeTracerProvider().register();
 
-const worker: WorkerOf<typeof import('./traced.worker.js')> = new URL('./traced.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./traced.worker.js', import.meta.url);
 const pool = createPool(worker, {
   size: 1,
 });

@@ -1,9 +1,10 @@
 import { pullFrom, type WorkerOf, workerPool } from 'rearguard';
 import { firstValueFrom, Subject } from 'rxjs';
+import type solver from './words.worker.js';
 
 const readings$ = new Subject<string>();
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: pullFrom(readings$, { overflow: { strategy: 'drop-oldest', limit: 5 } }),
   worker,

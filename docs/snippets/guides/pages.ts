@@ -1,5 +1,6 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
+import type solver from './words.worker.js';
 
 /** Simulates a paged API or a database cursor. */
 async function fetchPage(number: number): Promise<{ texts: string[]; isLast: boolean }> {
@@ -14,7 +15,7 @@ async function* texts() {
   }
 }
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: texts,
   worker,

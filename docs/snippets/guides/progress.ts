@@ -1,9 +1,10 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { showProgress } from 'rearguard/terminal';
+import type solver from './words.worker.js';
 
 const texts = ['a task', 'a longer task', 'the longest task of them all'];
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: texts,
   worker,

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { lastValueFrom } from 'rxjs';
+import type solver from './picky.worker.js';
 
-const worker: WorkerOf<typeof import('./picky.worker.js')> = new URL('./picky.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./picky.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 const path = join(mkdtempSync(join(tmpdir(), 'picky-')), 'picky.journal');
 

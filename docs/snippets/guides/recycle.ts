@@ -1,7 +1,8 @@
 import { createPool, solveWith, type WorkerOf } from 'rearguard';
 import { firstValueFrom, of } from 'rxjs';
+import type solver from './words.worker.js';
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const pool = createPool(worker, {
   size: 1,
   recycle: { maxTasks: 1_000, maxHeapMb: 512 },

@@ -1,7 +1,8 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { report, trace } from 'rearguard/report';
+import type solver from './divisors.worker.js';
 
-const worker: WorkerOf<typeof import('./divisors.worker.js')> = new URL('./divisors.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./divisors.worker.js', import.meta.url);
 const results$ = workerPool({
   scheduler: Array.from({ length: 200 }, (_, i) => 1_000_000 + i),
   worker,

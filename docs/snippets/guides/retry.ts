@@ -1,9 +1,10 @@
 import { type DeadLetter, type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
+import type solver from './flaky.worker.js';
 
 const letters: DeadLetter<string>[] = [];
 
-const worker: WorkerOf<typeof import('./flaky.worker.js')> = new URL('./flaky.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./flaky.worker.js', import.meta.url);
 const pages$ = workerPool({
   scheduler: ['calm', 'busy', 'down', 'missing'],
   worker,

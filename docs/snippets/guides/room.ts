@@ -1,6 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
+import type solver from './words.worker.js';
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 2, maxQueue: 8 });
 
 let words = 0;

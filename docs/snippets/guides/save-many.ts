@@ -1,11 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
+import type solver from './words.worker.js';
 
 let saving = 0;
 let mostAtOnce = 0;
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const saved$ = workerPool({
   scheduler: ['one', 'two words', 'now three words', 'and these are four'],
   worker,

@@ -1,6 +1,7 @@
 import { createPool, sharedPool, type WorkerOf } from 'rearguard';
+import type solver from './words.worker.js';
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 
 /** A development server runs this module again after each change, and gets the same pool. */
 const words = () => sharedPool('words', () => createPool(worker, { size: 2 }));

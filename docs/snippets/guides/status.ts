@@ -1,7 +1,8 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
+import type solver from './words.worker.js';
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: Array.from({ length: 5_000 }, (_, i) => `text number ${i}`),
   worker,

@@ -1,6 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
+import type solver from './pages.worker.js';
 
-const worker: WorkerOf<typeof import('./pages.worker.js')> = new URL('./pages.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./pages.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 
 console.log(await pool.run(4, { onProgress: (share: number) => console.log(`${share * 100}%`) }));

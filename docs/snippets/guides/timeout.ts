@@ -1,7 +1,8 @@
 import { createPool, type WorkerOf } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
+import type solver from './loop.worker.js';
 
-const worker: WorkerOf<typeof import('./loop.worker.js')> = new URL('./loop.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./loop.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 1, gracePeriod: 500 });
 
 for (const kind of ['cooperative', 'endless'] as const) {

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { bufferCount, filter, take } from 'rxjs';
+import type solver from './words.worker.js';
 
-const worker: WorkerOf<typeof import('./words.worker.js')> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
 let pulled = 0;
 
 function* texts() {

@@ -1,6 +1,7 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 import { claim, claims } from '../../../examples/crawl/claims.js';
+import type solver from './page.worker.js';
 import { smallSite } from './small-site.js';
 
 const site = await smallSite();
@@ -9,10 +10,7 @@ const start = `${site.url}/`;
 const claimed = claims(10_000);
 claim(claimed, start, -1);
 
-const worker: WorkerOf<typeof import('./page.worker.js')> = new URL(
-  './page.worker.js',
-  import.meta.url,
-);
+const worker: WorkerOf<typeof solver> = new URL('./page.worker.js', import.meta.url);
 const pages$ = workerPool({
   scheduler: [start],
   worker,

@@ -1,11 +1,9 @@
 import type { AddressInfo } from 'node:net';
 import express from 'express';
 import { createPool, QueueFullError, TaskTimeoutError, type WorkerOf } from 'rearguard';
+import type solver from './primes.worker.js';
 
-const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
-  './primes.worker.js',
-  import.meta.url,
-);
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
 
 // Open one pool for the whole process, not one for each request.
 const pool = createPool(worker, { maxQueue: 100 });

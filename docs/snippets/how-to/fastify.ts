@@ -1,10 +1,8 @@
 import fastify, { type FastifyInstance } from 'fastify';
 import { createPool, QueueFullError, TaskTimeoutError, type WorkerOf } from 'rearguard';
+import type solver from './primes.worker.js';
 
-const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
-  './primes.worker.js',
-  import.meta.url,
-);
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
 
 /** Creates a server with its own pool. Closing the server closes the pool. */
 async function build(): Promise<FastifyInstance> {

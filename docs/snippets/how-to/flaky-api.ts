@@ -1,5 +1,6 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
+import type solver from './fetch.worker.js';
 import { flakyServer } from './flaky-server.js';
 
 const api = await flakyServer();
@@ -12,10 +13,7 @@ interface Refusal {
   readonly status?: number;
 }
 
-const worker: WorkerOf<typeof import('./fetch.worker.js')> = new URL(
-  './fetch.worker.js',
-  import.meta.url,
-);
+const worker: WorkerOf<typeof solver> = new URL('./fetch.worker.js', import.meta.url);
 const customers$ = workerPool({
   scheduler: urls,
   worker,

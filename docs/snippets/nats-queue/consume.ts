@@ -1,9 +1,10 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { createNatsQueue } from 'rearguard/nats';
 import { lastValueFrom } from 'rxjs';
+import type solver from './count.worker.js';
 
 const queue = createNatsQueue<string>({ connection: process.env.NATS_URL ?? 'nats://127.0.0.1:4222', name: 'texts' });
-const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./count.worker.js', import.meta.url);
 
 const counts$ = workerPool({
   ...queue.consume(worker, { untilEmpty: true }),

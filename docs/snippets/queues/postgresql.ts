@@ -3,6 +3,7 @@ import { Client, Pool } from 'pg';
 import Cursor from 'pg-cursor';
 import { drainOnSignals, type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
+import type solver from './count.worker.js';
 import { save } from './save.js';
 
 type Row = { id: number; json: string };
@@ -38,7 +39,7 @@ async function* rows(_from: number, signal: AbortSignal) {
   }
 }
 
-const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./count.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: rows,
   worker: withPayload(worker, (row: Row) => JSON.parse(row.json)),

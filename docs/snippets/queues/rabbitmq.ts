@@ -1,6 +1,7 @@
 import { type ConsumeMessage, connect } from 'amqplib';
 import { drainOnSignals, type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom, Observable } from 'rxjs';
+import type solver from './count.worker.js';
 import { save } from './save.js';
 
 const lost = new AbortController();
@@ -21,7 +22,7 @@ const messages$ = new Observable<ConsumeMessage>((subscriber) => {
   return () => void channel.cancel('counter').catch(fail);
 });
 
-const worker: WorkerOf<typeof import('./count.worker.js')> = new URL('./count.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./count.worker.js', import.meta.url);
 const counts$ = workerPool({
   scheduler: messages$,
   worker: withPayload(worker, (message: ConsumeMessage) => JSON.parse(message.content.toString())),

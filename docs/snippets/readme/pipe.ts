@@ -1,8 +1,9 @@
 import { appendFile, readdir } from 'node:fs/promises';
 import { createPool, drainOnSignals, mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { map } from 'rxjs';
+import type solver from './hash.worker.ts';
 
-const worker: WorkerOf<typeof import('./hash.worker.ts')> = new URL('./hash.worker.ts', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./hash.worker.ts', import.meta.url);
 const pool = createPool(worker);
 drainOnSignals(pool); // on SIGTERM, save the finished results
 

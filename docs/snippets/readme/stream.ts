@@ -1,7 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { type WorkerOf, workerPool } from 'rearguard';
+import type solver from './hash.worker.ts';
 
-const worker: WorkerOf<typeof import('./hash.worker.ts')> = new URL('./hash.worker.ts', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./hash.worker.ts', import.meta.url);
 
 workerPool({
   scheduler: await readdir('.'), // or another iterable, an Observable, a stream

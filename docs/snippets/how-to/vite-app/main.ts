@@ -1,7 +1,8 @@
 import { type WorkerOf, workerPool } from 'rearguard';
+import type solver from './primes.worker.js';
 
 // Vite only finds and bundles the worker if the expression is written exactly like this.
-const worker: WorkerOf<typeof import('./primes.worker.js')> = () =>
+const worker: WorkerOf<typeof solver> = () =>
   new Worker(new URL('./primes.worker.ts', import.meta.url), { type: 'module' });
 const primes$ = workerPool({
   scheduler: [10, 100, 1_000, 10_000],
