@@ -20,7 +20,7 @@ export interface SolversModule<S> {
    *
    * @hidden
    */
-  readonly '~types'?: (task: NeedsName) => [never, Signatures<S>];
+  readonly '~types'?: { readonly solve: (task: NeedsName) => never; readonly solvers: Signatures<S> };
 }
 
 /** The task type of a worker that has only named solvers. The compiler quotes it when a task is submitted. */

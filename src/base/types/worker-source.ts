@@ -11,7 +11,7 @@ import type { SchedulerModule, SchedulerSource, WorkerFactory } from './thread-s
  */
 export interface WorkerTypes<T, R, S = unknown> {
   /** @hidden */
-  readonly '~types'?: (task: T) => [R, S];
+  readonly '~types'?: { readonly solve: (task: T) => R; readonly solvers: S };
 }
 
 /**
