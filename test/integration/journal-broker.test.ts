@@ -128,7 +128,8 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
     const subscription = pullFrom(redeliver())
       .pipe(solveWith(forMessages(pool), options()))
       .subscribe();
-    await waitUntil(() => messages.length > 1_000);
+    // Until a payload was measured, the pool takes one message more than it can run.
+    await waitUntil(() => messages.length > 1);
     subscription.unsubscribe();
     await pool.close();
     expect(messages.length).toBeLessThanOrEqual(1_025);

@@ -55,7 +55,7 @@ const PLACES: Record<string, (hang: Hang) => Place> = {
   'a later stage of the pipe': (hang) => ({ stage: mapAsync(hang) }),
   'a loop over the results': (hang) => ({
     pull(pool, options) {
-      const results = pullFrom(pullFrom(counted(Infinity)).pipe(solveWith(pool, options)));
+      const results = pullFrom(pullFrom(counted(Infinity)).pipe(solveWith(pool, options)))[Symbol.asyncIterator]();
       results.next().then(hang, () => undefined);
       return () => results.return?.();
     },

@@ -14,7 +14,6 @@ const CONSUMERS = [
   'before an error',
   'ordered release',
   'after a pause',
-  'iterate',
   'for await',
   'run',
   'aborted calls',

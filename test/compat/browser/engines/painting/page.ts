@@ -71,11 +71,8 @@ const consumers: Record<string, (show: () => void) => Promise<unknown>> = {
       ),
     );
   },
-  async iterate(show) {
-    for await (const _ of pullFrom(pullFrom(rows).pipe(solveWith(pool.solver(solver))))) show();
-  },
   async 'for await'(show) {
-    for await (const _ of pullFrom(rows).pipe(solveWith(pool.solver(solver)))) show();
+    for await (const _ of pullFrom(pullFrom(rows).pipe(solveWith(pool.solver(solver))))) show();
   },
   run(show) {
     for (const row of rows) void pool.solver('echo').run(row).then(show);
