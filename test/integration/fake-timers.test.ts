@@ -3,7 +3,6 @@ import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fixture } from '../support/pools.js';
 import { start } from '../support/programs.js';
-import { solveAll } from '../support/solve-on.js';
 
 it('answers of threads arrive although the timers were replaced before the import', async () => {
   const { ended } = start('node', ['--no-warnings', fileURLToPath(fixture('fake-timers.mjs'))]);
@@ -25,7 +24,7 @@ describe.each(['thread', 'process'] as const)('a pool with isolation %s', (isola
     expect(await started).toBe('start in attempt 1');
     await expect(pool.run('exit')).rejects.toMatchObject({ name: 'WorkerLostError' });
     await expect(pool.run('block', { timeout: 10 })).rejects.toMatchObject({ name: 'TaskTimeoutError' });
-    expect(await solveAll(pool, ['throw'], { retry: { count: 1, delay: 10 } })).toEqual(['throw in attempt 2']);
+    expect(await pool.run('throw', { retry: { count: 1, delay: 10 } })).toBe('throw in attempt 2');
     await pool.close();
   });
 
