@@ -3,6 +3,7 @@ import { Worker } from 'node:worker_threads';
 import { createPool, type PoolOptions } from 'rearguard';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { fixture } from '../support/pools.js';
+import { start } from '../support/programs.js';
 
 function open(worker: URL | (() => Worker), options: PoolOptions = {}) {
   const pool = createPool<unknown, unknown>(worker, { size: 1, ...options });
@@ -26,6 +27,12 @@ describe.each(['thread', 'process'] as const)('a worker in a %s', (isolation) =>
 
 it('finds the TypeScript source for a .js URL, and compiles it under Vitest', async () => {
   expect(await open(fixture('typescript/double.worker.js')).run(21)).toBe(42);
+});
+
+it('starts threads from a program that is given with --input-type', async () => {
+  const program = `import { createPool } from 'rearguard';
+    console.log(await createPool(new URL('${fixture('plain.worker.mjs')}'), { size: 1 }).run(4));`;
+  expect(await start('node', ['--input-type=module', '--eval', program]).ended).toMatchObject({ stdout: '5\n' });
 });
 
 it('accepts Transfer of threads.js as the result of a solver', async () => {

@@ -17,7 +17,10 @@ export function newThread(url: URL, options: ThreadOptions): Worker {
   if (options.env && process.env.NODE_V8_COVERAGE) env.NODE_V8_COVERAGE ??= process.env.NODE_V8_COVERAGE;
   let { flags } = environment;
   const passesEnv = options.env || !isPresentEnv(env);
-  const passesFlags = options.execArgv || printFlags(flags) !== printFlags(inheritedFlags(process.execArgv));
+  // A thread that inherits --input-type cannot load a file.
+  const hasInputType = process.execArgv.some((word) => word.startsWith('--input-type'));
+  const passesFlags =
+    options.execArgv || hasInputType || printFlags(flags) !== printFlags(inheritedFlags(process.execArgv));
   for (;;) {
     try {
       return create(passesEnv ? env : undefined, passesFlags ? flags.flat() : undefined);
