@@ -42,11 +42,11 @@ function requireWithHook(url: URL): object | undefined {
 }
 
 async function register(tool: TypeScriptTool): Promise<void> {
-  const require = createRequire(tool.from);
-  if (tool.name === 'tsx') return registerTsx(require);
+  const requireTool = createRequire(tool.from);
+  if (tool.name === 'tsx') return registerTsx(requireTool);
   if (tool.name === 'ts-node') {
     // With `node --require ts-node/register`, the worker has inherited it.
-    if (!(Symbol.for('ts-node.register.instance') in process)) require('ts-node').register(tool.options);
+    if (!(Symbol.for('ts-node.register.instance') in process)) requireTool('ts-node').register(tool.options);
     return;
   }
   const hooks: typeof import('../typescript/hooks.js') = await import(
@@ -56,12 +56,12 @@ async function register(tool: TypeScriptTool): Promise<void> {
 }
 
 /** A thread inherits `--import tsx`, but on Node 20 tsx registers its hooks only in the main thread. */
-async function registerTsx(require: NodeJS.Require): Promise<void> {
+async function registerTsx(requireTool: NodeJS.Require): Promise<void> {
   // Unlike Node, tsx resolves a URL that lacks its extension.
   const isActive = attempt(() => import.meta.resolve(import.meta.url.replace(/\.js$/, ''))) === import.meta.url;
-  const api = attempt(() => require.resolve('tsx/esm/api'));
+  const api = attempt(() => requireTool.resolve('tsx/esm/api'));
   if (isActive || !api) return;
-  if (!require.extensions['.ts']) require('tsx/cjs');
+  if (!requireTool.extensions['.ts']) requireTool('tsx/cjs');
   const tsx = await import(pathToFileURL(api.replace(/\.cjs$/, '.mjs')).href);
   tsx.register();
 }
