@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, echoes, mission, open } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -38,6 +39,7 @@ it('are forgotten with a parent that takes too long', async () => {
 });
 
 it('stay when the worker dies as soon as their parent is done', async () => {
+  useBatchesOf(1);
   const next = { do: 'exit', code: 1 };
   const { results, status } = await mission(
     Array.from({ length: 4 }, () => ({ do: 'resultThenAtOnce', first: parent, next })),

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { anyWorker, echoes, mission, report, until, workersIn } from '../support/pools.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -27,6 +28,7 @@ it('delivers every result, then errors, when a worker exits between its last res
 it.each(Array.from({ length: 8 }, (_, round) => round))(
   'loses and doubles no result when workers exit as soon as they have one (round %i)',
   async () => {
+    useBatchesOf(1);
     const next = { do: 'exit', code: 0 };
     const tasks = echoes(4).map((first) => ({ do: 'resultThenAtOnce', first, next }));
     const { results, failure, status } = await mission(tasks);

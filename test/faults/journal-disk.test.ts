@@ -20,7 +20,6 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { copyJournal, failWrites, folder, job, numbered, sql } from '../support/journaled.js';
 import { solveOn } from '../support/solve-on.js';
-import { useBatchesOf } from '../support/stream-tuning.js';
 import { waitUntil } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -29,8 +28,7 @@ const scheduler = numbered(40);
 const all = scheduler(0) as number[];
 
 it('a failed write ends the run, delivers nothing that is not stored, and leaves a journal that resumes', async () => {
-  useBatchesOf(4);
-  const { run, path } = job({ scheduler });
+  const { run, path } = job({ scheduler, batchSize: 4 });
   await run({ scheduler: numbered(0) });
   const repair = failWrites(path, 10);
   const first = await run();

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { all, closed, echoes, mission, open } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -61,6 +62,7 @@ it.each(['uncaught', 'unhandled'])('does a task again that left an error %s, and
 });
 
 it('holds a rejection that comes after the result against no task', async () => {
+  useBatchesOf(1);
   const next = { do: 'unhandled', message: 'too late' };
   const pool = open();
   const tasks = bystanders.slice(0, 6).map((first) => ({ do: 'resultThenAtOnce', first, next }));

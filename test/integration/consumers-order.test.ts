@@ -6,6 +6,7 @@ import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { all, closed, type Deed, echoes, open, until } from '../support/pools.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -25,6 +26,7 @@ describe('ordered', () => {
   it.each(['solve', 'iterate'])(
     'pulls nothing beyond the bound while the first task takes its time (%s)',
     async (way) => {
+      useBatchesOf(1);
       pool = open({ queueCapacity: 4 });
       const held = gate();
       const source = endless((value) =>
@@ -83,6 +85,7 @@ describe('ordered', () => {
 describe('keys', () => {
   it('let the next task of a key wait while the one before it is run again after a crash, and nobody else', async () => {
     pool = open();
+    useBatchesOf(1);
     const [crash, again] = [gate(), gate()];
     const first: Deed = {
       do: 'inTurn',
@@ -147,6 +150,7 @@ describe('priorities', () => {
   /** Creates options for a pool of one worker that is blocked until the queue is full. */
   const held = (levels: Iterable<number>, queueCapacity: number) => {
     const first = gate();
+    useBatchesOf(1);
     pool = open({ size: 1, queueCapacity });
     function* scheduler(): Generator<Deed> {
       yield { do: 'gate', gate: first.cells, value: 'first', level: 100 };

@@ -7,7 +7,6 @@ import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder, type JobOptions, job, type Task } from '../support/journaled.js';
 import { outcomesOn } from '../support/solve-on.js';
-import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -19,12 +18,11 @@ describe('a task without an id', () => {
   it.each<[string, JobOptions]>([
     ['if id throws', {}],
     ['if id returns nothing', { id: (task) => (isBad(task) ? (undefined as never) : String(task)) }],
-    ['in order', { ordered: true, size: 2, queueCapacity: 2 }],
+    ['in order', { ordered: true, size: 2, batchSize: 4, queueCapacity: 2 }],
     ['in order, among stored results', { ordered: true, queueCapacity: 2, journal: { replay: 'results' } }],
     ['with keys', { key: (task) => Number(task) % 2, concurrencyPerWorker: 3 }],
-    ['if results wait for the disk', { journal: { syncInterval: 'always' } }],
+    ['if results wait for the disk', { journal: { syncInterval: 'always' }, batchSize: 8 }],
   ])('fails alone, in each run: %s', async (_, options) => {
-    useBatchesOf(4);
     const { run, path } = job({ id: throwing, ...options });
     for (const count of [10, 20]) {
       const { error, letters, ran, results } = await run({ scheduler: upTo(count) });

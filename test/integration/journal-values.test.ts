@@ -12,7 +12,6 @@ import { folder, job, numbered, sql } from '../support/journaled.js';
 import { partsOf } from '../support/parts-of.js';
 import { runs } from '../support/property-runs.js';
 import { solveOn } from '../support/solve-on.js';
-import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
@@ -167,9 +166,8 @@ describe('what cannot be stored fails its own task, and no other', () => {
     ],
   ];
 
-  describe.each([{}, { ordered: true }, { batchSize: 3 }])('%o', ({ batchSize = 1, ...options }) => {
+  describe.each([{}, { ordered: true }, { batchSize: 3 }])('%o', (options) => {
     it.each(cases)('%s', async (_, bad, message, before) => {
-      useBatchesOf(batchSize);
       const solve: Solve<unknown, unknown> = (task, context) => (task === 1 ? bad(task, context) : task);
       const { run, path } = job({ scheduler: numbered(3), solve: solve as never, retry: 2, ...options });
       const { results, letters, ran, error } = await run();

@@ -401,7 +401,7 @@ it('a job with one long task behind goes on without pulling what is done', async
       yield n;
     }
   };
-  const { run, path } = job({ scheduler: (from) => scheduler(from) });
+  const { run, path } = job({ scheduler: (from) => scheduler(from), batchSize: 512 });
   await run();
   sql(path, 'DELETE FROM outcomes WHERE number IN (5, 15000)');
   pulled.length = 0;
@@ -411,7 +411,7 @@ it('a job with one long task behind goes on without pulling what is done', async
 });
 
 it('a consumer that leaves while old results come again stops that, and nothing is lost', async () => {
-  const { run } = job({ scheduler: numbered(30_000) });
+  const { run } = job({ scheduler: numbered(30_000), batchSize: 512 });
   await run();
   const journal = { replay: 'results' } as const;
   const leave = new AbortController();

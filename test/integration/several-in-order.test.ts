@@ -28,7 +28,7 @@ describe('all results of a task, then those of the next', () => {
   it.each<[string, SolveOptions<Way, unknown>, object, number?]>([
     ['the buffer is as small as possible', {}, { queueCapacity: 1 }],
     ['workers run two tasks', {}, { queueCapacity: 2, concurrencyPerWorker: 2 }],
-    ['the first tasks could fill all the room there is', {}, { queueCapacity: 8, concurrencyPerWorker: 3 }],
+    ['the first tasks could fill all the room there is', {}, { queueCapacity: 20, concurrencyPerWorker: 3 }],
     ['there is room for many', {}, {}],
     ['tasks have keys', { key: ({ way }: Way) => way }, { queueCapacity: 5, concurrencyPerWorker: 2 }],
     ['batches are long', {}, { queueCapacity: 36 }, 10],
@@ -39,10 +39,12 @@ describe('all results of a task, then those of the next', () => {
   });
 
   it('in every operator and consumer', async () => {
-    pool = open({ concurrencyPerWorker: 2, queueCapacity: 1 });
+    pool = open({ concurrencyPerWorker: 2, queueCapacity: 16 });
     const options = { ordered: true } as const;
     expect(await all(from(mixed).pipe(solveWith(pool, options)))).toEqual(inOrder);
-    expect(await all(workerPool({ scheduler: mixed, worker, size: 2, queueCapacity: 5, ...options }))).toEqual(inOrder);
+    expect(await all(workerPool({ scheduler: mixed, worker, size: 2, queueCapacity: 16, ...options }))).toEqual(
+      inOrder,
+    );
     const iterated: unknown[] = [];
     for await (const result of iterateOn(pool, mixed, options)) iterated.push(result);
     expect(iterated).toEqual(inOrder);

@@ -6,6 +6,7 @@ import { type FileJournalOptions, fileJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { onTestFinished } from 'vitest';
 import { Database } from '../../src/addons/journal/storage/database.js';
+import { useBatchesOf } from './stream-tuning.js';
 
 /** An empty folder that is gone after the test. */
 export function folder(): string {
@@ -54,6 +55,8 @@ export interface JobOptions extends Omit<Partial<WorkerPoolOptions<Task, unknown
   readonly journal?: FileJournalOptions;
   /** The process is killed when the consumer has got so many results: what is in the file then is all that the next run has. */
   readonly killAfter?: number;
+  /** Default 1, because the outcomes of a batch are stored together. */
+  readonly batchSize?: number;
   /** The process is killed when this resolves. */
   readonly killWhen?: () => Promise<unknown>;
 }
@@ -78,8 +81,10 @@ export function job(defaults: JobOptions = {}) {
       journal,
       killAfter,
       killWhen,
+      batchSize = 1,
       ...rest
     } = { ...defaults, ...options };
+    useBatchesOf(batchSize);
     const ran: Task[] = [];
     const results: unknown[] = [];
     const letters: DeadLetter<Task>[] = [];

@@ -14,7 +14,7 @@ const constant = (value: number): PropertyDescriptor => ({ get: () => value, set
  * on measured times, so it cannot guarantee which tasks share a batch.
  */
 export function useBatchesOf(size: number): void {
-  const estimates = { batchSize: constant(size), taskMs: constant(MIN_BATCH_MS / size) };
+  const estimates = { batchSize: constant(size), ...(size > 1 && { taskMs: constant(MIN_BATCH_MS / size) }) };
   DispatchState.prototype.touch = function (stream) {
     return touch.call(this, Object.defineProperties(stream, estimates));
   };

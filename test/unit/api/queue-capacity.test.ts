@@ -9,11 +9,11 @@ const range = (count: number) => [...Array(count).keys()];
 const elapsedSteps = () => Math.round(Date.now() / STEP_MS);
 
 test.each([
-  { size: 8, concurrency: 1, queueCapacity: 1 },
-  { size: 2, concurrency: 600 },
+  { size: 8, concurrencyPerWorker: 1, queueCapacity: 1 },
+  { size: 2, concurrencyPerWorker: 600 },
 ])('all slots are used with %j', (options) =>
   inVirtualTime(async () => {
-    const scheduler = range(options.size * options.concurrency);
+    const scheduler = range(options.size * options.concurrencyPerWorker);
     await all(workerPool({ ...options, scheduler, worker: inlineWorker((_: number) => wait(STEP_MS)) }));
     expect(elapsedSteps()).toBe(1);
   }),

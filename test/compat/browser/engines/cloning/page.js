@@ -93,17 +93,15 @@ export async function cancel() {
 }
 
 /** Solves the tasks repeatedly, so that batches grow. Returns the results of the last round. */
-async function inBatches(tasks, { solver, ...options }) {
+async function inBatches(tasks, solver) {
   const tasks$ = pullFrom(Array(50).fill(tasks).flat());
-  const results = await lastValueFrom(
-    tasks$.pipe(solveWith(pool.solver(solver), { ordered: true, ...options }), toArray()),
-  );
+  const results = await lastValueFrom(tasks$.pipe(solveWith(solver, { ordered: true }), toArray()));
   return results.slice(-tasks.length);
 }
 
 export function incrementShared() {
   const shared = { count: 0 };
-  return inBatches(Array(8).fill({ shared }), { solver: 'increment' });
+  return inBatches(Array(8).fill({ shared }), pool.solver('increment'));
 }
 
 export async function reusedHeap() {
@@ -113,7 +111,10 @@ export async function reusedHeap() {
 }
 
 export const reusedPayload = (reused = {}) =>
-  inBatches([1, 2, 3, 4], { solver: 'echo', payload: (n) => Object.assign(reused, { n }) });
+  inBatches(
+    [1, 2, 3, 4],
+    withPayload(pool.solver('echo'), (n) => Object.assign(reused, { n })),
+  );
 
 export const resultBeforeEndlessTask = () =>
   firstValueFrom(pullFrom([false, true, true, true]).pipe(solveWith(pool.solver('block'))));
