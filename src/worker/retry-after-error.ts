@@ -26,7 +26,7 @@ const MAX_DELAY_MS = 2 ** 31 - 1;
  * `AbortSignal.timeout(60_000)`, or close with `waiting: 'cancel'`.
  *
  * @example
- * {@includeCode ../../docs/snippets/how-to/fetch.worker.ts}
+ * {@includeCode ../../docs/snippets/recipes/fetch.worker.ts}
  */
 export class RetryAfterError extends Error {
   override readonly name: string = 'RetryAfterError';

@@ -128,6 +128,6 @@ function createPool<W>(spawnWorker: () => PromiseLike<W>, given?: number | PoolO
  * ```
  *
  * @example
- * {@includeCode ../../../docs/snippets/moving-over/threads/one-import/main.js}
+ * {@includeCode ../../../docs/snippets/migration/threads/one-import/main.js}
  */
 export const Pool: PoolConstructor = /* @__PURE__ */ Object.assign(createPool, { EventType: PoolEventType }) as never;

@@ -8,7 +8,7 @@ const ENDLESS = 1e9;
 
 describe.each(['express', 'fastify'])('the server with %s', (framework) => {
   const start = async () => {
-    const server = startExample(`docs/snippets/how-to/${framework}.js`);
+    const server = startExample(`docs/snippets/recipes/${framework}.js`);
     const [, url = ''] = await server.until('stdout', /^listening on (http:\S+)\n/);
     return { ...server, url };
   };
@@ -55,7 +55,7 @@ describe.each(['express', 'fastify'])('the server with %s', (framework) => {
 
 describe('the service in a pod', () => {
   test('is ready, drains at SIGTERM, and ends by itself', async () => {
-    const { until, signal, ended } = startExample('docs/snippets/how-to/kubernetes/service.js', '0');
+    const { until, signal, ended } = startExample('docs/snippets/recipes/kubernetes/service.js', '0');
     const [, port] = await until('stdout', /^health on port (\d+)\n/);
     for (const path of ['ready', 'alive']) {
       const response = await fetch(`http://127.0.0.1:${port}/${path}`);
@@ -69,7 +69,7 @@ describe('the service in a pod', () => {
   });
 
   test('has time enough before SIGKILL', () => {
-    const read = (file: string): string => readFileSync(`${ROOT}/docs/snippets/how-to/kubernetes/${file}`, 'utf8');
+    const read = (file: string): string => readFileSync(`${ROOT}/docs/snippets/recipes/kubernetes/${file}`, 'utf8');
     const number = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1]?.replace('_', ''));
     const within = number(read('service.ts'), /timeout: ([\d_]+)/);
     const stopTimeout = number(read('service.ts'), /stopTimeout: ([\d_]+)/);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { runExample, start } from '../../../support/programs.js';
 
 test('the program for threads.js prints the same with one import changed', async () => {
-  const ended = await runExample('docs/snippets/moving-over/threads/one-import/main.js');
+  const ended = await runExample('docs/snippets/migration/threads/one-import/main.js');
   expect(ended).toEqual({ code: 0, stdout: '838860\n', stderr: '' });
 });
 
