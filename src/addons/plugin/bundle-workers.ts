@@ -62,7 +62,7 @@ export interface BundlerPlugins {
  *
  * @throws OptionError: an option is unknown or invalid.
  * @example
- * {@includeCode ../../../test/compat/bundlers/with-plugin/vite/vite.config.js}
+ * {@includeCode ../../../examples/integrations/bundlers/with-plugin/vite/vite.config.js}
  */
 export const bundleWorkers: BundlerPlugins = createUnplugin((options, { framework }) => {
   const name = 'rearguard';

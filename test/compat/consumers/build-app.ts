@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { ROOT } from '../../support/programs.js';
 import { npmEnvironment, userEnvironment } from '../package/user-environment.js';
 
-export const EXAMPLES: string = join(ROOT, 'test/compat/bundlers');
+export const EXAMPLES: string = join(ROOT, 'examples/integrations/bundlers');
 const TOOLS = fileURLToPath(new URL('./node_modules/', import.meta.url));
 
 /** Where the commands of the examples are: Vite and esbuild are among the packages of the repository. */

@@ -1,4 +1,4 @@
-// The examples of docs/guides/bundlers.md, built with the packed package. What comes out runs in a folder without packages.
+// The examples of docs/guides/bundling.md, built with the packed package. What comes out runs in a folder without packages.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { installPackage, uninstallPackage } from '../package/install-package.js'
 import { buildAlone, codeIn, copyExample, platformOf, run } from './build-app.js';
 import { withBundlers } from './bundler-table.js';
 
-const PAGE = fileURLToPath(new URL('../../../docs/guides/bundlers.md', import.meta.url));
+const PAGE = fileURLToPath(new URL('../../../docs/guides/bundling.md', import.meta.url));
 
 /** The bundlers, with the folder of the example and the folder from which their version is read. */
 const BUNDLERS = [
@@ -151,7 +151,7 @@ describe('the dev server of Vite', () => {
   });
 });
 
-it('docs/guides/bundlers.md has the table: `npm run test:release -- --project consumers --update`', async () => {
+it('docs/guides/bundling.md has the table: `npm run test:release -- --project consumers --update`', async () => {
   const tested = BUNDLERS.map(({ name, folder, installed }) => {
     const manifest = new URL(`./${installed}/package.json`, import.meta.url);
     const { version } = JSON.parse(readFileSync(manifest, 'utf8')) as { version: string };

@@ -118,7 +118,7 @@ describe.concurrent('a pool runs', () => {
   });
 
   it('where only the files are copied that the program needs, and the worker file', async () => {
-    cpSync(join(ROOT, 'test/compat/bundlers/node'), join(home, 'needed-files'), { recursive: true });
+    cpSync(join(ROOT, 'examples/integrations/bundlers/node'), join(home, 'needed-files'), { recursive: true });
     await run('nft', ['build', 'needed-files/main.js'], home);
     cpSync(join(home, 'needed-files/square.worker.js'), join(home, 'dist/needed-files/square.worker.js'));
     const folder = join(alone, 'needed-files');

@@ -75,7 +75,7 @@ describe('the arguments of rearguard run', () => {
   });
 
   it('are in the documentation as in the help', () => {
-    const page = readFileSync(new URL('../../../docs/addons/command-line.md', import.meta.url), 'utf8');
+    const page = readFileSync(new URL('../../../docs/guides/cli.md', import.meta.url), 'utf8');
     const [, shown] = /^<!-- help: rearguard run -->\n```text\n([\s\S]*?)^```$/m.exec(page) ?? [];
     expect(shown).toBe(`${RUN_HELP}\n`);
   });
