@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { plainExports } from './test/support/plain-exports.js';
-import { NEED_OWN_PROCESS, QUICK_FOLDERS, tier } from './test/support/tiers.js';
+import { NEED_OWN_PROCESS, QUICK_FILES, tier } from './test/support/tiers.js';
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -41,7 +41,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'main',
-          include: QUICK_FOLDERS.map((folder) => `test/${folder}/**/*.test.ts`),
+          include: QUICK_FILES,
           exclude: NEED_OWN_PROCESS,
         },
       },

@@ -14,7 +14,7 @@ export default defineConfig({
         include: ['test/compat/browser/*.test.ts', 'test/compat/browser/engines/*.test.ts'],
       }),
       compatProject('package'),
-      sourceProject('nats', { include: ['test/nats/*.test.ts'] }),
+      sourceProject('nats', { include: ['test/addons/nats/e2e/*.test.ts'] }),
       compatProject('docs', { include: ['{test/compat/docs,docs/snippets}/**/*.test.ts'] }),
       compatProject('examples'),
       sourceProject('journal', { include: ['test/chaos/journal-crashes.test.ts'] }),

@@ -30,7 +30,7 @@ export default defineConfig({
       compatProject('brokers'),
       compatProject('clients'),
       sourceProject('nats-newest', {
-        include: ['test/nats/{chaos,permissions,queue}.test.ts'],
+        include: ['test/addons/nats/e2e/{chaos,permissions,queue}.test.ts'],
         env: { NATS_SERVER_BIN: CACHED_NEWEST },
       }),
       sourceProject('chaos', { include: ['test/chaos/*.test.ts'] }),

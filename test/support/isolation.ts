@@ -1,11 +1,11 @@
 import { describe, expect } from 'vitest';
 
-/** How the workers of the running test are isolated: as processes in `test/processes`, and elsewhere as threads. */
+/** How the workers of the running test are isolated: as processes in `test/workers/process`, and elsewhere as threads. */
 export const isolation = (): 'process' | 'thread' =>
-  expect.getState().testPath?.includes('/test/processes/') ? 'process' : 'thread';
+  expect.getState().testPath?.includes('/test/workers/process/') ? 'process' : 'thread';
 
-/** Runs files of `test/faults` again, from a file of `test/processes`. */
-export function describeFaults(...names: string[]): void {
+/** Runs other test files again on worker processes. Call it from a file in `test/workers/process`. */
+export function describeOnProcesses(...names: string[]): void {
   // With a query it is another module than the one that this process may have run with threads.
-  describe.each(names)('%s', (name) => import(/* @vite-ignore */ `../faults/${name}.test.ts?processes`));
+  describe.each(names)('%s', (name) => import(/* @vite-ignore */ `../${name}.test.ts?processes`));
 }

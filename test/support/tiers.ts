@@ -25,25 +25,19 @@ export const tier = (
   env: { NODE_EXTRA_CA_CERTS: '', CA_CERTS_FOR_NPM: process.env.NODE_EXTRA_CA_CERTS ?? '' },
 });
 
-/** The folders of `test` that `npm test` runs. */
-export const QUICK_FOLDERS: string[] = [
-  'processes',
-  'integration',
-  'faults',
-  'contract',
-  'properties',
-  'model',
-  'types',
-  'unit',
-];
+/** The test files of `npm test`: all except those in `compat`, in `chaos` and in folders named `e2e`. */
+export const QUICK_FILES: string[] = readdirSync(join(ROOT, 'test'), { withFileTypes: true })
+  .filter((entry) => entry.isDirectory() && !['compat', 'chaos'].includes(entry.name))
+  .flatMap(({ name }) =>
+    readdirSync(join(ROOT, 'test', name), { recursive: true, encoding: 'utf8' }).map(
+      (file) => `test/${name}/${file.replaceAll('\\', '/')}`,
+    ),
+  )
+  .filter((file) => file.endsWith('.test.ts') && !file.includes('/e2e/'));
 
-/** Finds test files by their text, so that nobody has to keep a list. */
+/** Finds test files by their content, so that there is no list to maintain. */
 const filesWith = (text: RegExp): string[] =>
-  QUICK_FOLDERS.flatMap((folder) =>
-    readdirSync(join(ROOT, 'test', folder), { recursive: true, encoding: 'utf8' })
-      .map((file) => `test/${folder}/${file.replaceAll('\\', '/')}`)
-      .filter((file) => file.endsWith('.test.ts') && text.test(readFileSync(join(ROOT, file), 'utf8'))),
-  );
+  QUICK_FILES.filter((file) => text.test(readFileSync(join(ROOT, file), 'utf8')));
 
 /** These files replace modules or globals, set flags of V8 or wait for a warning that comes only once. So they cannot share a process. */
 export const NEED_OWN_PROCESS: string[] = filesWith(

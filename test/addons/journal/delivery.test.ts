@@ -1,0 +1,220 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
+import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith } from 'rearguard';
+import { fileJournal, readJournal } from 'rearguard/journal';
+import { inlineWorker, type Solve } from 'rearguard/testing';
+import { bufferCount, filter, from, lastValueFrom, map, type Observable, retry, share, take, toArray } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { acknowledged, copyJournal, folder } from '../../support/journaled.js';
+import { stuck } from '../../support/pipes.js';
+import { iterateOn, solveOn } from '../../support/solve-on.js';
+import { useBatchesOf } from '../../support/stream-tuning.js';
+import { waitUntil } from '../../support/wait-for.js';
+
+expectNothingLeftBehind();
+
+const TASKS = [...Array(40).keys()];
+const sorted = (values: number[]) => values.toSorted((a, b) => a - b);
+const end = (values$: Observable<unknown>) => lastValueFrom(values$, { defaultValue: undefined });
+
+type Options = SolveOptions<number, number>;
+type Save = (result: number) => Promise<unknown>;
+
+/** A job whose journal can be read as the next run would find it. */
+function job(solve: Solve<number, number> = (task) => task, given: Options = {}, pool = open(solve)) {
+  const path = join(folder(), 'job.journal');
+  const options = { ...given, journal: fileJournal(path, { id: String }) };
+  const next = (journal = options.journal) =>
+    lastValueFrom(solveOn(pool, TASKS, { ...options, journal }).pipe(toArray()));
+  const allStored = () => waitUntil(async () => (await readJournal(path).summary()).done === TASKS.length);
+  /** Waits for a note that the first `count` results are taken. Returns the results of the next run after a kill then. */
+  const afterKill = async (count: number) => {
+    await waitUntil(() => acknowledged(path) === count);
+    copyJournal(path, `${path}.copy`);
+    return sorted(await next(fileJournal(`${path}.copy`, { id: String })));
+  };
+  return { pool, path, options, next, allStored, afterKill };
+}
+
+function open(solve: Solve<number, number>): Pool<number, number> {
+  return createPool(inlineWorker(solve), { size: 1 });
+}
+
+async function each<V>(values: AsyncIterable<V>, save: (value: V) => Promise<unknown>): Promise<void> {
+  for await (const value of values) await save(value);
+}
+
+const webStream = (pool: Pool<number, number>, options: Options) => ReadableStream.from(solveOn(pool, TASKS, options));
+
+/** Each saves one result at a time, in the order in which they come. */
+const WAYS: Record<string, (pool: Pool<number, number>, options: Options, save: Save) => Promise<unknown>> = {
+  iterate: (pool, options, save) => each(iterateOn(pool, TASKS, options), save),
+  'a loop over solve': (pool, options, save) => each(solveOn(pool, TASKS, options), save),
+  'a loop over a pipe': (pool, options, save) => each(pullFrom(solveOn(pool, TASKS, options).pipe(map(Number))), save),
+  'a loop over a web stream': (pool, options, save) => each(webStream(pool, options), save),
+  mapAsync: (pool, options, save) => end(solveOn(pool, TASKS, options).pipe(mapAsync(save))),
+  'mapAsync twice': (pool, options, save) =>
+    end(solveOn(pool, TASKS, options).pipe(mapAsync(Number, { concurrency: 4, ordered: true }), mapAsync(save))),
+  'a second pool and mapAsync': (pool, options, save) =>
+    end(solveOn(pool, TASKS, options).pipe(solveWith(pool, { ordered: true }), mapAsync(save))),
+  'a second pool with processResult': (pool, options, save) =>
+    end(solveOn(pool, TASKS, options).pipe(solveWith(pool, { processResult: save, processConcurrency: 1 }))),
+  'a loop over a second pool': (pool, options, save) => each(iterateOn(pool, iterateOn(pool, TASKS, options)), save),
+  'a loop over a second journal': (pool, options, save) =>
+    each(iterateOn(pool, solveOn(pool, TASKS, options), job(undefined, {}, pool).options), save),
+  'share and mapAsync': (pool, options, save) => end(solveOn(pool, TASKS, options).pipe(share(), mapAsync(save))),
+  'iterate and mapAsync': (pool, options, save) => end(pullFrom(iterateOn(pool, TASKS, options)).pipe(mapAsync(save))),
+  'a pool inside mapAsync': (pool, options, save) =>
+    end(
+      from([0]).pipe(
+        mapAsync(() => solveOn(pool, TASKS, options)),
+        mapAsync(save),
+      ),
+    ),
+};
+
+describe.each(Object.entries(WAYS))('with %s', (_, consume) => {
+  it('a finished job delivers nothing more', async () => {
+    const { pool, path, options, next } = job();
+    const saved: number[] = [];
+    await consume(pool, options, async (result) => saved.push(await turn(result)));
+    expect([saved, existsSync(`${path}.lock`), await next()]).toEqual([TASKS, false, []]);
+    await pool.close();
+  });
+
+  it('a kill loses no result that is being saved', async () => {
+    const { pool, options, allStored, afterKill } = job(undefined, { ordered: true });
+    let left: number[] = [];
+    await consume(pool, options, async (result) => {
+      if (result === 0) await allStored();
+      if (result === 30) left = await afterKill(30);
+    });
+    expect(left).toEqual(TASKS.slice(30));
+    await pool.close();
+  });
+
+  it.each([3, 39])('the next run goes on with result %i if saving it throws', async (bad) => {
+    const { pool, path, options, next } = job();
+    const save: Save = async (result) => {
+      if ((await turn(result)) === bad) throw new Error('no room');
+    };
+    await expect(consume(pool, options, save)).rejects.toThrow('no room');
+    await waitUntil(() => !existsSync(`${path}.lock`));
+    expect(sorted(await next())).toEqual(TASKS.slice(bad));
+    await pool.close();
+  });
+});
+
+it('a second pool acknowledges an input after its streamed results, child tasks and dead letters', async () => {
+  const { pool, options, next } = job();
+  const second = inlineWorker<number, number>(function* (task, { enqueue }) {
+    if (task === 1) throw new Error('broken');
+    if (task === 2) enqueue(102);
+    if (task === 3) yield* [3, 103];
+    else if (task > 4) yield task;
+  });
+  const never = stuck<number>();
+  const save = mapAsync((result: number) => (result > 100 ? never.pass(result) : turn(result)), { concurrency: 3 });
+  await end(
+    solveOn(pool, TASKS, options).pipe(solveWith(second, { size: 1, deadLetters: { next() {} } }), save, take(36)),
+  );
+  expect(sorted(await next())).toEqual([2, 3]);
+  await pool.close();
+});
+
+it('calls of mapAsync that end out of turn count each by itself', async () => {
+  const { pool, options, next } = job();
+  const never = stuck<number>();
+  const save = mapAsync((result: number) => (result % 10 === 5 ? never.pass(result) : turn(result)), {
+    concurrency: 5,
+  });
+  await end(solveOn(pool, TASKS, options).pipe(save, take(36)));
+  expect(sorted(await next())).toEqual([5, 15, 25, 35]);
+  await pool.close();
+});
+
+it('results in a buffer are taken with their batch, and those that are filtered out with the next', async () => {
+  const worker = inlineWorker((task: number) => task);
+  const { pool, options, next } = job(undefined, {}, createPool(worker, { size: 1, queueCapacity: 1 }));
+  const run = (bad?: number) =>
+    end(
+      solveOn(pool, TASKS, options).pipe(
+        filter((result) => result % 2 === 0),
+        bufferCount(6),
+        mapAsync(async (batch) => {
+          if ((await turn(batch)).includes(bad as number)) throw new Error('no room');
+          saved.push(...batch);
+        }),
+      ),
+    );
+  const saved: number[] = [];
+  await expect(run(14)).rejects.toThrow('no room');
+  await expect(run(38)).rejects.toThrow('no room');
+  await run();
+  expect([saved, await next()]).toEqual([TASKS.filter((task) => task % 2 === 0), []]);
+  await pool.close();
+});
+
+it('a task with several results is taken with the last of them', async () => {
+  const { pool, options, next } = job(function* (task: number) {
+    yield* [task, task + 0.5];
+  } as never);
+  for await (const result of iterateOn(pool, TASKS, { ...options, ordered: true })) if (result === 38.5) break;
+  expect(sorted(await next())).toEqual([38, 38.5, 39, 39.5]);
+  await pool.close();
+});
+
+it('each result of a batch counts by itself', async () => {
+  useBatchesOf(8);
+  const pool = createPool<number, number>(
+    inlineWorker((task: number) => task),
+    {
+      size: 1,
+    },
+  );
+  const { options, next } = job(undefined, { ordered: true }, pool);
+  for await (const result of iterateOn(pool, TASKS, options)) if (result === 11) break;
+  expect(await next()).toEqual(TASKS.slice(11));
+  await pool.close();
+});
+
+it('loops that share an iterator each keep their own result', async () => {
+  const { pool, options, next } = job();
+  const results = iterateOn(pool, TASKS, options);
+  const fast = each(results, async () => turn());
+  let kept: number | undefined;
+  for await (const result of results) {
+    kept = result;
+    await fast;
+    break;
+  }
+  expect(await next()).toEqual([kept]);
+  await pool.close();
+});
+
+it('the next run does not wait for an iterator that was left without a word', async () => {
+  const { pool, options, allStored } = job();
+  const results = iterateOn(pool, TASKS, options);
+  await results.next();
+  await results.next();
+  await allStored();
+  await pool.close();
+  const other = open((task) => task);
+  expect(await lastValueFrom(solveOn(other, TASKS, options).pipe(toArray()))).toEqual(TASKS.slice(1));
+  await other.close();
+});
+
+it('resumes when retry() resubscribes during the emission of a result', async () => {
+  const { pool, options } = job();
+  const saved = new Set<number>();
+  let calls = 0;
+  const save = (result: number) => {
+    if (++calls === 10) throw new Error('the database is busy');
+    saved.add(result);
+  };
+  await end(solveOn(pool, TASKS, options).pipe(mapAsync(save), retry(1)));
+  expect(sorted([...saved])).toEqual(TASKS);
+  await pool.close();
+});

@@ -1,0 +1,221 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import fs, {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { dirname, join } from 'node:path';
+import { createPool, workerPool } from 'rearguard';
+import { fileJournal, JournalError, readJournal } from 'rearguard/journal';
+import { inlineWorker } from 'rearguard/testing';
+import { lastValueFrom, take, toArray } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { copyJournal, failWrites, folder, job, numbered, sql } from '../../support/journaled.js';
+import { solveOn } from '../../support/solve-on.js';
+import { waitUntil } from '../../support/wait-for.js';
+
+expectNothingLeftBehind();
+
+const scheduler = numbered(40);
+const all = scheduler(0) as number[];
+
+it('a failed write ends the run, delivers nothing that is not stored, and leaves a journal that resumes', async () => {
+  const { run, path } = job({ scheduler, batchSize: 4 });
+  await run({ scheduler: numbered(0) });
+  const repair = failWrites(path, 10);
+  const first = await run();
+  expect(first.error).toBeInstanceOf(JournalError);
+  expect(String(first.error)).toMatch(/cannot be written: no space/);
+  const { done } = await readJournal(path).summary();
+  expect(first.results).toHaveLength(done);
+  repair();
+  expect((await run()).ran).toEqual(all.slice(done));
+});
+
+it('flushes each write after syncInterval, even during a slow flush, and ends the run if a flush fails', async () => {
+  const pending: ((error: Error) => void)[] = [];
+  const flush = vi.spyOn(fs, 'fdatasync').mockImplementation((_, done) => void pending.push(done));
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    flush.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const { error } = await job({ scheduler, journal: { syncInterval: 1 } }).run({
+    async solve(task, { signal }) {
+      await waitUntil(() => signal.aborted || pending.length >= Number(task));
+      if (Number(task) >= 2) for (const reject of pending) reject(new Error('EIO'));
+    },
+  });
+  for (const reject of pending) reject(new Error('EIO'));
+  expect(String(error)).toMatch(/^JournalError: .* cannot be written: EIO/);
+});
+
+it('a finished job is a single file, also after it was read', async () => {
+  const { run, path } = job({ scheduler });
+  await run();
+  await readJournal(path).summary();
+  expect(readdirSync(dirname(path))).toEqual(['job.journal']);
+});
+
+it('after a row was deleted, its task and its child tasks are executed again, and nothing else is lost', async () => {
+  const path = join(folder(), 'job.journal');
+  const tasks = ['a', 'b', 'c', 'd'];
+  let ran: string[] = [];
+  const run = (count: number): Promise<string[]> => {
+    ran = [];
+    const worker = inlineWorker((task: string, { enqueue }) => {
+      ran.push(task);
+      for (const child of task.length === 1 ? ['1', '2'] : []) enqueue(task + child);
+      return task;
+    });
+    const options = { scheduler: tasks, size: 1, journal: fileJournal(path, { id: String }) };
+    return lastValueFrom(workerPool({ ...options, worker }).pipe(take(count), toArray()));
+  };
+  // Each run ends with a record of what its consumer has taken, and leaves results behind.
+  const taken = [...(await run(2)), ...(await run(2)), ...(await run(3)), ...(await run(2))];
+  copyJournal(path, `${path}.copy`);
+  const done = sql(path, "SELECT task ->> '$' FROM outcomes").map(String);
+  expect(done.length).toBeGreaterThanOrEqual(taken.length);
+  for (const task of done) {
+    copyJournal(`${path}.copy`, path);
+    sql(path, `DELETE FROM outcomes WHERE task ->> '$' = '${task}'`);
+    const rest = await run(100);
+    expect(ran.filter((each) => done.includes(each) && !each.startsWith(task))).toEqual([]);
+    expect(ran).toContain(task);
+    expect([...new Set([...taken, ...rest])].sort()).toEqual(tasks.flatMap((each) => [each, `${each}1`, `${each}2`]));
+    expect([await run(100), ran]).toEqual([[], []]);
+  }
+});
+
+describe('a file that is no journal for this job is left as it is:', () => {
+  it.each<[string, (path: string) => unknown, string]>([
+    ['another format', (path) => writeFileSync(path, 'a,b,c\n1,2,3\n'), 'is not a rearguard journal'],
+    ['a single byte', (path) => writeFileSync(path, '1'), 'is not a rearguard journal'],
+    ['another database', (path) => sql(path, 'PRAGMA db.application_id = 0'), 'is not a rearguard journal'],
+    [
+      'another version',
+      (path) => sql(path, 'PRAGMA db.user_version = 2'),
+      'has format 2, and this version of rearguard reads 1',
+    ],
+  ])('%s', async (_, change, message) => {
+    const { run, path } = job({ scheduler });
+    await run({ scheduler: numbered(0) });
+    change(path);
+    const text = readFileSync(path, 'utf8');
+    const { error, ran } = await run();
+    expect(error).toBeInstanceOf(JournalError);
+    expect(String(error)).toContain(message);
+    expect(ran).toEqual([]);
+    expect(readFileSync(path, 'utf8')).toBe(text);
+    expect(existsSync(`${path}.lock`)).toBe(false);
+  });
+
+  it.each([
+    ['another job', { journal: { job: 'other' } }, 'of [a function], not of [a function, other]'],
+    ['another identity', { id: String }, 'was begun with no option id and cannot go on with it'],
+  ])('%s', async (_, options, message) => {
+    const { run, path } = job({ scheduler: numbered(2) });
+    await run();
+    const before = readFileSync(path, 'utf8');
+    expect(String((await run(options)).error)).toContain(message);
+    expect(readFileSync(path, 'utf8').startsWith(before)).toBe(true);
+  });
+});
+
+it('a file that is read and is no journal is an error that asks for one', async () => {
+  const path = join(folder(), 'orders.ndjson');
+  writeFileSync(path, '{"order":1}\n');
+  const advice = 'is not a rearguard journal, or its header is corrupt: check the path';
+  await expect(readJournal(path).summary()).rejects.toThrow(advice);
+});
+
+describe('a path that cannot be a journal is an error that says what to do:', () => {
+  it.each<[string, string, (path: string) => void, string]>([
+    ['a folder that does not exist', 'no/such.journal', () => undefined, 'make the folder '],
+    ['a folder', 'here', (path) => mkdirSync(path), 'because it is a folder or a device: give the path of a file'],
+    ['a device', 'full', (path) => symlinkSync('/dev/full', path), 'because it is a folder or a device'],
+    ['a link to itself', 'loop', (path) => symlinkSync(path, path), 'cannot be found: ELOOP'],
+  ])('%s', async (_, name, prepare, message) => {
+    const path = join(folder(), name);
+    prepare(path);
+    const journal = fileJournal(path);
+    const pool$ = workerPool({ scheduler, worker: inlineWorker((task: number) => task), journal });
+    const error = await lastValueFrom(pool$).then(String, (error: Error) => error);
+    expect(error).toBeInstanceOf(JournalError);
+    expect(String(error)).toContain(path);
+    expect(String(error)).toContain(message);
+  });
+});
+
+it('a symbolic link is followed, also to a file that does not exist yet, and both names have one lock', async () => {
+  const home = folder();
+  const [file, link] = [join(home, 'file'), join(home, 'link')];
+  symlinkSync('file', link);
+  const pool = createPool(
+    inlineWorker((task: number) => task),
+    { size: 1 },
+  );
+  const first = lastValueFrom(solveOn(pool, scheduler, { journal: fileJournal(link) }).pipe(toArray()));
+  const second = lastValueFrom(solveOn(pool, scheduler, { journal: fileJournal(file) }));
+  await expect(second).rejects.toThrow('is in use by another run');
+  expect(await first).toHaveLength(40);
+  expect(lstatSync(link).isSymbolicLink()).toBe(true);
+  expect((await readJournal(file).summary()).done).toBe(40);
+  await pool.close();
+});
+
+describe('one run at a time', () => {
+  it('a second run in the same process is refused, and the first one goes on', async () => {
+    const path = join(folder(), 'job.journal');
+    const journal = fileJournal(path);
+    const pool = createPool(
+      inlineWorker((task: number) => task),
+      { size: 1 },
+    );
+    const first = lastValueFrom(solveOn(pool, scheduler, { journal }).pipe(toArray()));
+    await expect(lastValueFrom(solveOn(pool, scheduler, { journal }))).rejects.toThrow(
+      `${path} is in use by another run`,
+    );
+    expect(await first).toHaveLength(40);
+    await pool.close();
+  });
+
+  it('a run whose lock was deleted stores and delivers nothing once another run has started', async () => {
+    const { run, path } = job({ scheduler: numbered(5) });
+    const { error, results } = await run({
+      async solve(task) {
+        if (task !== 2) return task;
+        await waitUntil(() => sql(path, 'SELECT seq FROM outcomes').length === 2);
+        rmSync(`${path}.lock`);
+        await run();
+        return task;
+      },
+    });
+    expect(String(error)).toMatch(/^JournalError: this run has lost the lock of the journal /);
+    expect(results).toEqual([0, 1]);
+    expect(sql(path, "SELECT result ->> '$' FROM outcomes").flat()).toEqual([0, 1, '2!', '3!', '4!']);
+  });
+
+  it('another process keeps the journal while it is frozen, and frees it when it is killed', async () => {
+    const { run, path } = job({ scheduler: numbered(2) });
+    const options = { path, count: 1, size: 1, isInline: true, special: { 0: { blocksMs: 60_000 } } };
+    const child = spawn(process.execPath, [
+      join(import.meta.dirname, '../../fixtures/poison-job.mjs'),
+      JSON.stringify(options),
+    ]);
+    onTestFinished(() => void child.kill('SIGKILL'));
+    await waitUntil(() => existsSync(`${path}.running`));
+    expect(String((await run()).error)).toContain('is in use by another run');
+    child.kill('SIGKILL');
+    await once(child, 'close');
+    expect(await run()).toMatchObject({ ran: [0, 1], error: undefined });
+  });
+});

@@ -1,0 +1,123 @@
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { createPool, workerPool } from 'rearguard';
+import { fileJournal, JournalError, readJournal } from 'rearguard/journal';
+import { lastValueFrom, toArray } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { isSameJob, jobOf } from '../../../src/addons/journal/job-identity.js';
+import { runCommand } from '../../support/command.js';
+import { folder, job, numbered } from '../../support/journaled.js';
+import { solveOn } from '../../support/solve-on.js';
+
+const WORKER = new URL('../../../dist/node/worker.js', import.meta.url);
+
+function write(path: string, text = ''): string {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text);
+  return path;
+}
+
+const solver = (path: string, word: string): URL =>
+  pathToFileURL(write(path, `import { exposeSolver } from '${WORKER}';\nexposeSolver(() => '${word}');`));
+
+describe('a worker file', () => {
+  const jobAt = (worker: string, journal: string) =>
+    jobOf(
+      { poolOptions: { worker: { kind: 'url', url: pathToFileURL(worker) } }, options: {} } as never,
+      '',
+      journal,
+      journal,
+    );
+
+  it.each([
+    ['the journal has moved', 'a/w.js', 'a/j', 'a/w.js', 'b/j', true],
+    ['both have moved', 'a/src/w.js', 'a/j', 'b/src/w.js', 'b/j', true],
+    ['it has the same name in another folder', 'a/w.js', 'j', 'b/w.js', 'j', false],
+    ['Rollup has built it again', 'w-BxK3a9_Z.js', 'j', 'w-D-qPm0cs.js', 'j', true],
+    ['webpack has built it again', '7.0a1b2c3d4e5f6a7b.js', 'j', '7.99ffee0011223344.js', 'j', true],
+    ['another file has a hash', 'a-BxK3a9_Z.js', 'j', 'b-BxK3a9_Z.js', 'j', false],
+    ['words are as long as a hash', 'step-download.js', 'j', 'step-compress.js', 'j', false],
+    ['dates are as long as a hash', 'w-20260101.js', 'j', 'w-20260102.js', 'j', false],
+  ])('if %s', (_, worker, journal, laterWorker, laterJournal, isSame) => {
+    const home = folder();
+    const at = (file: string, kept: string) => jobAt(write(join(home, file)), join(home, kept));
+    expect(isSameJob(at(worker, journal), at(laterWorker, laterJournal))).toBe(isSame);
+  });
+
+  it('is the same in another copy of its package, and not in another package', () => {
+    const home = folder();
+    const [one, copy, other] = ['shop', 'shop', 'blog'].map((name, at) => {
+      write(join(home, `${at}/package.json`), JSON.stringify({ name }));
+      return jobAt(write(join(home, `${at}/src/w.js`)), join(home, 'j'));
+    });
+    expect([copy, other].map((each) => one && each && isSameJob(one, each))).toEqual([true, false]);
+  });
+
+  it('is the same through a link, also if that leads to a new release, but not if it leads to another file', () => {
+    const home = folder();
+    const through = (target: string, file = '') => {
+      rmSync(join(home, 'link'), { force: true });
+      symlinkSync(join(home, target), join(home, 'link'));
+      return jobAt(join(home, 'link', file), join(home, 'j'));
+    };
+    const direct = jobAt(write(join(home, '1/w.js')), join(home, 'j'));
+    for (const file of ['2/w.js', '1/other.js']) write(join(home, file));
+    expect(isSameJob(direct, through('1/w.js'))).toBe(true);
+    expect(isSameJob(through('1', 'w.js'), through('2', 'w.js'))).toBe(true);
+    expect(isSameJob(through('1/w.js'), through('1/other.js'))).toBe(false);
+  });
+
+  it('may be mended and moved, and another one is refused, in any kind of pool', async () => {
+    const home = folder();
+    const kept = (project: string) => ({ journal: fileJournal(join(home, project, 'job.journal'), { id: String }) });
+    const run = (project: string, word: string, scheduler: number[]) => {
+      const worker = solver(join(home, project, 'resize.mjs'), word);
+      return lastValueFrom(workerPool({ worker, scheduler, size: 1, ...kept(project) }).pipe(toArray()));
+    };
+    expect(await run('a', 'first', [1])).toEqual(['first']);
+    renameSync(join(home, 'a'), join(home, 'b'));
+    expect(await run('b', 'mended', [1, 2])).toEqual(['mended']);
+
+    const before = readFileSync(join(home, 'b/job.journal'));
+    await using pool = createPool(solver(join(home, 'b/upload.mjs'), 'uploaded'), { size: 1 });
+    const refused = lastValueFrom(solveOn(pool, [1, 2], kept('b')));
+    await expect(refused).rejects.toThrow(JournalError);
+    await expect(refused).rejects.toThrow(/of \[resize.mjs\], not of \[upload.mjs\].* force \(--force\)/);
+    expect(readFileSync(join(home, 'b/job.journal'))).toEqual(before);
+  });
+});
+
+it('force keeps the outcomes, and gives the journal to the new job for good', async () => {
+  const { run, path } = job();
+  await run({ scheduler: numbered(1), journal: { job: 'May' } });
+  expect((await run({ scheduler: numbered(2), journal: { job: 'June', force: true } })).ran).toEqual([1]);
+  expect((await run({ scheduler: numbered(3), journal: { job: 'June' } })).ran).toEqual([2]);
+  const { error } = await run({ scheduler: numbered(4), journal: { job: 'May' } });
+  expect(String(error)).toContain('of [a function, June], not of [a function, May]');
+  expect((await readJournal(path).summary()).job).toBe('a function, June');
+});
+
+it('the command refuses another --id, goes on with --force, and tells the job', async () => {
+  const home = folder();
+  solver(join(home, 'w.mjs'), 'done');
+  const run = (...flags: string[]) =>
+    runCommand(['run', 'w.mjs', '--size', '1', '--journal', 'j', '--resume', ...flags], '{"a":1,"b":2}\n', home);
+  await run('--id', 'a');
+  cpSync(join(home, 'j'), join(home, 'copy'));
+  const [refused, told] = await Promise.all([run('--id', 'b'), runCommand(['journal', 'copy'], '', home)]);
+  expect(refused).toMatchObject({ code: 1, stdout: '' });
+  expect(refused.stderr).toContain('of [w.mjs, --id a], not of [w.mjs, --id b]');
+  expect(told.stdout).toContain('\njob: w.mjs, --id a\n');
+  expect(await run('--id', 'b', '--force')).toMatchObject({ code: 0, stdout: '"done"\n' });
+});
+
+it('remove() deletes all files of a killed job, but not those of a running one', async () => {
+  const { path, run } = job({ scheduler: numbered(3) });
+  const remove = () => fileJournal(path).remove();
+  const first = await run({ killAfter: 2, processResult: () => expect(remove).toThrow('in use by another run') });
+  expect(first).toMatchObject({ error: undefined, letters: [] });
+  remove();
+  expect(readdirSync(dirname(path)).filter((name) => name.startsWith('job.journal'))).toEqual([]);
+  expect((await run()).ran).toEqual([0, 1, 2]);
+});

@@ -1,0 +1,243 @@
+import { join } from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
+import {
+  type CreatePoolOptions,
+  createPool,
+  type Outcome,
+  type Pool,
+  pullFrom,
+  type SolveOptions,
+  solveWith,
+  withPayload,
+} from 'rearguard';
+import { type FileJournalOptions, fileJournal, readJournal } from 'rearguard/journal';
+import { inlineWorker } from 'rearguard/testing';
+import { from, lastValueFrom, Subject, toArray } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { failWrites, folder } from '../../support/journaled.js';
+import { collect } from '../../support/pipes.js';
+import { latest } from '../../support/pools.js';
+import { waitUntil } from '../../support/wait-for.js';
+
+expectNothingLeftBehind();
+
+const BAD = 7;
+const upTo = (count: number) => [...Array(count).keys()];
+
+/** A delivery. Its function could not be stored, and `answers` has what it was told. */
+const messageOf = (n: number) => {
+  const answers: string[] = [];
+  return { n, answers, answer: (text: string) => void answers.push(text) };
+};
+type Message = ReturnType<typeof messageOf>;
+type Options = SolveOptions<Message, string>;
+const forMessages = (pool: Pool<number, string>) => withPayload(pool, ({ n }: Message) => n);
+
+function consumer(
+  { id = ({ n }) => String(n), ...given }: Options & Pick<FileJournalOptions<Message>, 'id'> = {},
+  poolOptions: CreatePoolOptions = {},
+) {
+  const path = join(folder(), 'job.journal');
+  const [solved, saved, letters] = [[], [], []] as [number[], number[], number[]];
+  const solve = (n: number) => {
+    solved.push(n);
+    if (n === BAD) throw new Error('bad');
+    return `${n}!`;
+  };
+  // These tests need messages in the queue, so prefetch must not follow the rate of completion.
+  const pool = createPool(inlineWorker(solve), { size: 1, queueCapacity: 1024, ...poolOptions });
+  const acknowledge = (outcome: Outcome<Message, string>) =>
+    outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
+  const options = (journal?: FileJournalOptions): Options => ({
+    journal: fileJournal(path, { ...journal, id }),
+    async processResult(result, { n }) {
+      saved.push(await turn(n));
+      return `saved ${result}`;
+    },
+    deadLetters: { next: ({ task }) => letters.push(task.n) },
+    onOutcome: acknowledge,
+    ...given,
+  });
+  const run = (messages: Message[], ...journal: Parameters<typeof options>) =>
+    lastValueFrom(pullFrom(messages).pipe(solveWith(forMessages(pool), options(...journal)), toArray()));
+  return { path, pool, options, run, solved, saved, letters };
+}
+
+const answersOf = (messages: Message[]) => messages.map(({ answers }) => answers.join());
+const rightAnswers = (messages: Message[]) => messages.map(({ n }) => (n === BAD ? 'failed' : `${n}!`));
+
+describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered) => {
+  it('acknowledges messages that come again, and neither solves, saves nor emits them', async () => {
+    const { pool, path, options, run, solved, saved, letters } = consumer({ ordered }, { queueCapacity: 3 });
+    const [first, second, third] = [10, 30, 30].map((count) => upTo(count).map(messageOf)) as [[], [], []];
+    expect(await run(first)).toHaveLength(9);
+    expect(await run(second)).toEqual(upTo(20).map((n) => `saved ${n + 10}!`));
+    for await (const result of pullFrom(pullFrom(third).pipe(solveWith(forMessages(pool), options()))))
+      expect.unreachable(result);
+    const all = [...first, ...second, ...third];
+    expect(answersOf(all)).toEqual(rightAnswers(all));
+    expect([solved, saved, letters]).toEqual([upTo(30), upTo(30).filter((n) => n !== BAD), [BAD]]);
+    for await (const { task, id } of readJournal(path)) expect(task).toBe(Number(id));
+    await pool.close();
+  });
+
+  it('saves a stored result when its message comes again, and leaves the old message alone', async () => {
+    const { pool, path, options, run, solved, saved } = consumer({ ordered });
+    const first = upTo(5).map(messageOf);
+    const leave = new AbortController();
+    const processResult = async () => {
+      await waitUntil(async () => (await readJournal(path).summary()).done === 5);
+      leave.abort(new Error('enough'));
+      throw new Error('not saved');
+    };
+    const ended = lastValueFrom(
+      pullFrom(first).pipe(solveWith(forMessages(pool), { ...options(), processResult, signal: leave.signal })),
+    );
+    await expect(ended).rejects.toThrow('enough');
+    const second = [3, 5, 1].map(messageOf);
+    expect((await run(second)).sort()).toEqual(['saved 1!', 'saved 3!', 'saved 5!']);
+    expect(answersOf(first)).toEqual(first.map(() => 'cancelled'));
+    expect([answersOf(second), solved]).toEqual([rightAnswers(second), upTo(6)]);
+    expect(saved).toEqual(ordered ? [3, 5, 1] : [3, 1, 5]);
+    await pool.close();
+  });
+
+  it('answers a message that comes twice in one run, while it is solved or after that', async () => {
+    const { pool, path, options, solved } = consumer({ ordered });
+    const messages$ = new Subject<Message>();
+    const messages = [1, 1, BAD, BAD, 1, BAD].map(messageOf);
+    const run = collect(messages$.pipe(solveWith(forMessages(pool), options())));
+    for (const message of messages.slice(0, 4)) messages$.next(message);
+    await waitUntil(() => answersOf(messages.slice(0, 4)).every(Boolean));
+    for (const message of messages.slice(4)) messages$.next(message);
+    messages$.complete();
+    await waitUntil(() => run.ending);
+    expect([run.ending, answersOf(messages), solved]).toEqual(['complete', rightAnswers(messages), [1, BAD]]);
+    expect(await readJournal(path).summary()).toMatchObject({ done: 1, failed: 1 });
+    await pool.close();
+  });
+
+  it('holds a bounded number of redeliveries, and gives them back when it is cancelled', async () => {
+    const { pool, options } = consumer({ ordered });
+    const messages: Message[] = [];
+    function* redeliver() {
+      while (messages.length < 5_000) yield messages[messages.push(messageOf(1)) - 1] as Message;
+    }
+    pool.pause();
+    const subscription = pullFrom(redeliver())
+      .pipe(solveWith(forMessages(pool), options()))
+      .subscribe();
+    // Until a payload was measured, the pool takes one message more than it can run.
+    await waitUntil(() => messages.length > 1);
+    subscription.unsubscribe();
+    await pool.close();
+    expect(messages.length).toBeLessThanOrEqual(1_025);
+    expect(answersOf(messages)).toEqual(messages.map(() => 'cancelled'));
+  });
+
+  it('does not wait for stopTimeout if a close cancels tasks that have redeliveries', async () => {
+    const { pool, options } = consumer({ ordered, onInterrupted() {} }, { queueCapacity: 4, stopTimeout: 3_600_000 });
+    const messages = upTo(100).map((n) => messageOf(n >> 1));
+    pool.pause();
+    const run = collect(from(messages).pipe(solveWith(forMessages(pool), options())));
+    await waitUntil(() => latest(pool.status$).queued > 0);
+    await pool.close({ waiting: 'cancel' });
+    expect([run.ending, answersOf(messages)]).toEqual(['complete', messages.map(() => 'cancelled')]);
+  });
+
+  it.each([1_000, 'always'] as const)(
+    'gives back what a failing disk has not stored (syncInterval: %s)',
+    async (syncInterval) => {
+      const { pool, path, run } = consumer({ ordered });
+      await run([]);
+      failWrites(path, 0);
+      const messages = upTo(10).map(messageOf);
+      await expect(run(messages, { syncInterval })).rejects.toThrow('no space');
+      expect(answersOf(messages)).toEqual(messages.map(() => 'cancelled'));
+      await pool.close();
+    },
+  );
+});
+
+it.each([1_000, 'always'] as const)(
+  'a redelivery keeps its position in an ordered stream (syncInterval: %s)',
+  async (syncInterval) => {
+    const acknowledged: number[] = [];
+    const { pool, run, solved } = consumer({ ordered: true, onOutcome: ({ task }) => acknowledged.push(task.n) });
+    const numbers = [1, 2, 1, 3, 2, 3, BAD, 4, BAD, 5];
+    await run(numbers.map(messageOf), { syncInterval });
+    expect([acknowledged, solved]).toEqual([numbers, [...new Set(numbers)]]);
+    await pool.close();
+  },
+);
+
+it('ends the stream if onOutcome closes the pool after a write to the disk', async () => {
+  const statuses: string[] = [];
+  const { pool, options } = consumer({
+    processResult: (result) => result,
+    onOutcome({ status }) {
+      statuses.push(status);
+      void pool.close({ waiting: 'cancel' });
+    },
+  });
+  const settings = { ...options({ syncInterval: 'always' }), onInterrupted: () => undefined };
+  const run = collect(pullFrom([0, 1].map(messageOf)).pipe(solveWith(forMessages(pool), settings)));
+  await waitUntil(() => run.ending);
+  expect(statuses).toEqual(['done', 'cancelled']);
+  await pool.close();
+});
+
+it('replay emits what comes again, and retryFailed solves a failed message again', async () => {
+  const { pool, run, solved } = consumer();
+  await run([1, BAD].map(messageOf));
+  expect(await run([1, BAD].map(messageOf), { replay: 'results', retryFailed: true })).toEqual(['saved 1!']);
+  expect(solved).toEqual([1, BAD, BAD]);
+  await pool.close();
+});
+
+it('with payload alone, processResult gets each message that comes, and can acknowledge it', async () => {
+  const processResult = (result: string, message: Message) => message.answer(result) ?? result;
+  const { pool, run, solved } = consumer({ processResult, onOutcome: undefined } as never);
+  const runs = [upTo(3), upTo(3)].map((numbers) => numbers.map(messageOf));
+  for (const messages of runs) await run(messages);
+  expect([answersOf(runs.flat()), solved]).toEqual([rightAnswers(runs.flat()), upTo(3)]);
+  await pool.close();
+});
+
+it('finds each of many outcomes', async () => {
+  const { pool, run, solved } = consumer({ processResult: undefined } as never);
+  await run(upTo(800).map(messageOf));
+  const again = upTo(800).reverse().map(messageOf);
+  await run(again);
+  expect([answersOf(again), solved.length]).toEqual([rightAnswers(again), 800]);
+  await pool.close();
+});
+
+it('fails a message whose id throws, and goes on', async () => {
+  const { pool, run, letters } = consumer({ id: ({ n }) => (n === 2 ? JSON.parse('no id') : String(n)) });
+  const messages = upTo(4).map(messageOf);
+  await run(messages);
+  expect([answersOf(messages), letters]).toEqual([['0!', '1!', 'failed', '3!'], [2]]);
+  await pool.close();
+});
+
+it('gives back the messages behind one whose id ends the stream', async () => {
+  const { pool, run } = consumer({ id: ({ n }) => n as never });
+  const messages = upTo(2).map(messageOf);
+  await expect(run(messages)).rejects.toThrow('the option id must return a string');
+  expect(answersOf(messages)).toEqual(['cancelled', 'cancelled']);
+  await pool.close();
+});
+
+it('messages that come again while the first is solved share its record', async () => {
+  const { pool, path, options, solved } = consumer();
+  const messages = [1, 1, 2, BAD, BAD, 1, 2, BAD].map(messageOf);
+  await lastValueFrom(pullFrom(messages).pipe(solveWith(forMessages(pool), options()), toArray()));
+  expect([answersOf(messages), solved.toSorted()]).toEqual([rightAnswers(messages), [1, 2, BAD]]);
+  expect(await readJournal(path).summary()).toMatchObject({ done: 2, failed: 1 });
+  const again = [1, 2, BAD].map(messageOf);
+  expect(await lastValueFrom(pullFrom(again).pipe(solveWith(forMessages(pool), options()), toArray()))).toEqual([]);
+  expect(answersOf(again)).toEqual(rightAnswers(again));
+  await pool.close();
+});

@@ -1,0 +1,443 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
+import { createPool, pullFrom, workerPool } from 'rearguard';
+import { fileJournal, readJournal } from 'rearguard/journal';
+import { inlineWorker, type Solve } from 'rearguard/testing';
+import { lastValueFrom, of, takeWhile, toArray } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { acknowledged, copyJournal, folder, job, numbered, sql, type Task } from '../../support/journaled.js';
+import { iterateOn, solveOn } from '../../support/solve-on.js';
+import { waitUntil } from '../../support/wait-for.js';
+
+expectNothingLeftBehind();
+
+/** The results that come after those of an earlier run. Some of the last 50 ms come again, because nobody knows whether the consumer had them. */
+const newIn = (first: { results: unknown[] }, next: { results: unknown[] }): unknown[] =>
+  next.results.filter((result) => !first.results.includes(result));
+
+const records = async (path: string) => {
+  const all = [];
+  for await (const record of readJournal(path)) all.push(record);
+  return all;
+};
+
+/** What identifies tasks, and a scheduler for it. */
+const KINDS = {
+  'from, an iterable': { scheduler: numbered(6) },
+  'from, an async iterable': {
+    scheduler: async function* (from: number) {
+      yield* numbered(6)(from);
+    },
+  },
+  'from, an Observable': { scheduler: (from: number) => of(...numbered(6)(from)) },
+  'id, an iterable': { scheduler: numbered(6)(0), id: String },
+  'id, an Observable': { scheduler: of(...numbered(6)(0)), id: String },
+  'id, a function': { scheduler: () => numbered(6)(0), id: String },
+};
+
+describe.each(Object.entries(KINDS))('a job that was killed, by %s', (_name, kind) => {
+  it('goes on with the tasks that have no outcome', async () => {
+    const { run, path } = job(kind);
+    const first = await run({ killAfter: 3 });
+    expect(first.results).toEqual(['0!', '1!', '2!']);
+    const second = await run();
+    // The last result may come again, because nobody knows whether the consumer got it.
+    expect(new Set([...first.results, ...second.results]).size).toBe(6);
+    expect(second.ran).toEqual([3, 4, 5]);
+    expect(await run()).toMatchObject({ results: [], ran: [], error: undefined });
+    expect((await records(path)).map(({ task }) => task).sort()).toEqual([0, 1, 2, 3, 4, 5]);
+  });
+
+  it('emits all results with replay, and executes none of them again', async () => {
+    const { run } = job(kind);
+    await run({ killAfter: 4 });
+    const { results, ran } = await run({ journal: { replay: 'results' } });
+    expect(results).toEqual(['0!', '1!', '2!', '3!', '4!', '5!']);
+    expect(ran).toEqual([4, 5]);
+  });
+});
+
+/** Waits until the event loop has had a turn, so that other tasks can overtake this one. */
+const slowly = async (task: Task, turns = 20): Promise<string> => {
+  for (let n = 0; n < turns; n++) await turn();
+  return `${task}!`;
+};
+
+describe.each([
+  ['from', { scheduler: numbered(8) }],
+  ['id', { scheduler: numbered(8)(0), id: String }],
+])('a job that was killed and knows its tasks by %s', (_name, kind) => {
+  it('goes on with child tasks, and never finds them twice', async () => {
+    const solve: Solve<Task, unknown> = (task, { enqueue }) => {
+      if (task === 1 || task === 'child of 1') enqueue(`child of ${task}`);
+      return task;
+    };
+    // One worker takes them in order: 0 to 7, then the children.
+    const { run, path } = job({ ...kind, solve });
+    expect((await run({ killAfter: 4 })).results).toEqual([0, 1, 2, 3]);
+    const { ran } = await run({ killAfter: 6 });
+    expect(ran.slice(0, 1)).toEqual(['child of 1']);
+    const { results } = await run();
+    expect(results).toContain('child of child of 1');
+    expect(await run()).toMatchObject({ results: [], ran: [] });
+    const all = await records(path);
+    expect(all.map(({ task }) => task).sort()).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 'child of 1', 'child of child of 1']);
+    expect(await readJournal(path).summary()).toMatchObject({ done: 10, pendingChildren: 0, runs: 4 });
+  });
+
+  it('keeps the order where results are ordered, also of those that waited for their turn', async () => {
+    const { run } = job({ ...kind, ordered: true, size: 2, solve: (task) => (task === 2 ? slowly(task) : `${task}!`) });
+    // Later tasks have their outcome already, but 2 does not.
+    const first = await run({ killAfter: 2 });
+    expect(first.results).toEqual(['0!', '1!']);
+    const second = await run({ killAfter: 3 });
+    const third = await run();
+    for (const { results } of [second, third]) expect(results).toEqual([...results].sort());
+    expect([...first.results, ...newIn(first, second)]).toEqual(
+      ['0!', '1!', '2!'].slice(0, 2 + newIn(first, second).length),
+    );
+    expect(third.results.at(-1)).toBe('7!');
+    expect(new Set([...first.results, ...second.results, ...third.results]).size).toBe(8);
+    const again = await run({ journal: { replay: 'results' } });
+    expect(again.results).toEqual(['0!', '1!', '2!', '3!', '4!', '5!', '6!', '7!']);
+    expect(again.ran).toEqual([]);
+  });
+
+  it('gives the results of a task with several all or not at all', async () => {
+    const solve: Solve<Task, unknown> = function* (task) {
+      for (const part of ['a', 'b', 'c'].slice(0, Number(task) % 4)) yield `${task}${part}`;
+    };
+    const { run, path } = job({ ...kind, solve });
+    const all = ['1a', '2a', '2b', '3a', '3b', '3c', '5a', '6a', '6b', '7a', '7b', '7c'];
+    // Task 3 has given one of its three results.
+    const first = await run({ killAfter: 4 });
+    expect(first.results).toEqual(all.slice(0, 4));
+    const second = await run();
+    expect(second.ran).toContain(3);
+    expect(second.results.slice(-9)).toEqual(all.slice(-9));
+    const again = await run({ journal: { replay: 'results' } });
+    expect(again).toMatchObject({ ran: [], results: all });
+    expect((await records(path)).map(({ results }) => results.length)).toEqual([0, 1, 2, 3, 0, 1, 2, 3]);
+  });
+
+  it('passes over dead letters, or gives them another chance', async () => {
+    let isBroken = true;
+    const solve = (task: Task) => {
+      if (isBroken && Number(task) % 3 === 1) throw new TypeError(`no ${task}`);
+      return task;
+    };
+    const { run, path } = job({ ...kind, solve });
+    const first = await run({ killAfter: 3 });
+    expect(first.letters.map(({ task }) => task)).toEqual([1]);
+    const second = await run({ retry: 1 });
+    expect(second.letters.map(({ task }) => task).slice(-2)).toEqual([4, 7]);
+    expect(second.ran.toSorted()).toEqual([4, 4, 5, 6, 7, 7]);
+    expect(await run()).toMatchObject({ ran: [], letters: [], results: [] });
+    const failed = (await records(path)).filter(({ status }) => status === 'failed');
+    expect(failed.map(({ task, attempts, history }) => [task, attempts, String(history.at(-1)?.error.cause)])).toEqual([
+      [1, 1, 'TypeError: no 1'],
+      [4, 2, 'TypeError: no 4'],
+      [7, 2, 'TypeError: no 7'],
+    ]);
+    isBroken = false;
+    const third = await run({ journal: { retryFailed: true } });
+    expect(third).toMatchObject({ results: [1, 4, 7], ran: [1, 4, 7], letters: [] });
+    expect(await readJournal(path).summary()).toMatchObject({ done: 8, failed: 0 });
+  });
+
+  it('executes the task again that ended a run without dead letters', async () => {
+    let isBroken = true;
+    const { run } = job({
+      ...kind,
+      deadLetters: undefined,
+      solve(task) {
+        if (isBroken && task === 3) throw new Error('broken');
+        return task;
+      },
+    });
+    expect(String((await run()).error)).toMatch(/^TaskError: .*broken/);
+    isBroken = false;
+    const { ran, results } = await run();
+    expect(ran).toEqual([3, 4, 5, 6, 7]);
+    expect(results).toEqual([3, 4, 5, 6, 7]);
+  });
+
+  it('keeps tasks with the same key in their order', async () => {
+    const begun: Task[] = [];
+    const { run } = job({
+      ...kind,
+      size: 3,
+      key: (task) => Number(task) % 2,
+      solve(task) {
+        begun.push(task);
+        return slowly(task, Number(task) % 3);
+      },
+    });
+    await run({ killAfter: 3 });
+    begun.length = 0;
+    await run();
+    for (const rest of [0, 1]) {
+      const group = begun.filter((task) => Number(task) % 2 === rest);
+      expect(group).toEqual([...group].sort());
+    }
+  });
+
+  it('executes cancelled tasks, and those that drain() left', async () => {
+    const { run, path } = job({ ...kind, size: 2 });
+    const leave = new AbortController();
+    const solve = (task: Task) => {
+      if (task === 4) leave.abort(new Error('enough'));
+      return `${task}!`;
+    };
+    const first = await run({ solve, signal: leave.signal });
+    expect(String(first.error)).toBe('Error: enough');
+    const { done } = await readJournal(path).summary();
+    expect(done).toBeLessThan(8);
+    const second = await run();
+    expect(second.ran.length).toBe(8 - done);
+    expect(new Set([...first.results, ...second.results]).size).toBe(8);
+  });
+
+  it('gives a result again whose processing was interrupted, without solving its task again', async () => {
+    const processed: unknown[] = [];
+    let isHanging = true;
+    const { run, path } = job({
+      ...kind,
+      async processResult(result, task) {
+        if (isHanging && task === 2) return new Promise(() => undefined);
+        processed.push([result, task]);
+        return result;
+      },
+    });
+    const isStored = async () => (await readJournal(path).summary()).done === 8;
+    await run({ killWhen: () => waitUntil(isStored) });
+    isHanging = false;
+    const { ran, results } = await run();
+    expect(ran).toEqual([]);
+    expect(results.slice(-6)).toEqual(['2!', '3!', '4!', '5!', '6!', '7!']);
+    expect(processed.slice(-6)).toEqual([2, 3, 4, 5, 6, 7].map((task) => [`${task}!`, task]));
+  });
+});
+
+describe('every way to consume goes on', () => {
+  const open = () =>
+    createPool(
+      inlineWorker((task: number) => ({ task, half: task / 2 })),
+      { size: 1 },
+    );
+  const options = () => {
+    const path = join(folder(), 'job.journal');
+    return { journal: fileJournal(path, { id: String }) };
+  };
+  const tasks = [...Array(9).keys()];
+  const halves = (values: { half: number }[]) => values.map(({ half }) => half);
+
+  it('iterate', async () => {
+    const pool = open();
+    const kept = options();
+    const first: { half: number }[] = [];
+    for await (const value of iterateOn(pool, tasks, kept)) if (first.push(value) === 4) break;
+    const rest: { half: number }[] = [];
+    for await (const value of iterateOn(pool, tasks, kept)) rest.push(value);
+    // The result at the `break` comes again.
+    expect([...halves(first.slice(0, -1)), ...halves(rest)]).toEqual(tasks.map((task) => task / 2));
+    await pool.close();
+  });
+
+  it('web streams', async () => {
+    const pool = open();
+    const kept = options();
+    const readAll = async (count: number) => {
+      const from = ReadableStream.from(tasks.slice(0, count)) as ReadableStream<number>;
+      const found: { half: number }[] = [];
+      for await (const value of ReadableStream.from(solveOn(pool, from, kept))) found.push(value);
+      return halves(found);
+    };
+    expect(await readAll(4)).toEqual([0, 0.5, 1, 1.5]);
+    expect(await readAll(9)).toEqual([2, 2.5, 3, 3.5, 4]);
+    await pool.close();
+  });
+});
+
+describe('a stream that could not go on is refused at once:', () => {
+  const journal = fileJournal('never made');
+  const worker = inlineWorker((task: number) => task);
+  it.each<[string, object, RegExp]>([
+    ['an array without id', { scheduler: [1] }, /must know which task is which: give the option id/],
+    ['a function that ignores where to begin', { scheduler: () => [1] }, /make scheduler a function \(from\)/],
+    ['moved tasks', { scheduler: [1], transferList: () => [] }, /transferList cannot be combined/],
+    [
+      'tasks that are dropped and counted',
+      { scheduler: pullFrom((from) => [from], { overflow: { strategy: 'drop-newest' } }) },
+      /cannot count tasks if overflow drops/,
+    ],
+    [
+      'something else as a journal',
+      { scheduler: [1], journal: 'run.journal' },
+      /journal must be a journal, such as fileJournal\(path\): got "run.journal"/,
+    ],
+  ])('%s', (_, options, message) => {
+    expect(() => workerPool<number, number>({ journal, worker, ...options } as never)).toThrow(message);
+  });
+
+  it.each<[object, RegExp]>([
+    [{ replay: 'all' }, /replay must be one of none, results: got "all"/],
+    [{ syncInterval: 0 }, /syncInterval must be a number of milliseconds above 0/],
+    [{ sync: 1 }, /unknown option "sync": allowed are id, replay, retryFailed, duplicateIds, syncInterval, job, force/],
+  ])('%o', (options, message) => {
+    expect(() => fileJournal('x', options)).toThrow(message);
+  });
+});
+
+describe('what the consumer has taken is written down', () => {
+  const tasks = [...Array(100).keys()];
+  const open = () =>
+    createPool(
+      inlineWorker((task: number) => task),
+      { size: 1 },
+    );
+  /** The results that the next run would deliver, if the process was killed now. */
+  const leftIn = async (path: string): Promise<number[]> => {
+    const copy = `${path}.copy`;
+    copyJournal(path, copy);
+    const pool = open();
+    const left = await lastValueFrom(
+      solveOn(pool, tasks, { journal: fileJournal(copy, { id: String }) }).pipe(toArray()),
+    );
+    await pool.close();
+    return left.sort((a, b) => a - b);
+  };
+
+  it('also while it blocks the event loop', async () => {
+    const path = join(folder(), 'job.journal');
+    // Each look at the clock finds that 100 ms have passed.
+    let now = performance.now();
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => (now += 100));
+    onTestFinished(() => clock.mockRestore());
+    const pool = open();
+    let left: Promise<number[]> | undefined;
+    await solveOn(pool, tasks, { journal: fileJournal(path, { id: String }) }).forEach((task) => {
+      if (task === 50) left = leftIn(path);
+    });
+    expect((await left)?.[0]).toBeGreaterThan(45);
+    await pool.close();
+  });
+
+  it('in few words, however many results wait for it', async () => {
+    const path = join(folder(), 'job.journal');
+    const pool = createPool(
+      inlineWorker((task: number) => task),
+      { size: 1, queueCapacity: 3_000 },
+    );
+    let processed = 0;
+    const notes: string[] = [];
+    const many = [...Array(3_000).keys()];
+    const processResult = async (task: number) => {
+      processed++;
+      if (task % 500 === 100) {
+        await waitUntil(() => acknowledged(path) === task);
+        notes.push(String(sql(path, "SELECT value FROM meta WHERE key = 'delivery'")));
+      }
+      return task;
+    };
+    const options = { journal: fileJournal(path, { id: String }), processResult };
+    await lastValueFrom(solveOn(pool, many, options));
+    await pool.close();
+    expect(notes.some((line) => line.includes('[['))).toBe(true);
+    expect(Math.max(...notes.map(({ length }) => length))).toBeLessThan(200);
+    expect(processed).toBe(3_000);
+  });
+
+  it('when the process exits, and the journal is free then', async () => {
+    const path = join(folder(), 'job.journal');
+    const before = process.listeners('exit');
+    const pool = open();
+    let left: Promise<number[]> | undefined;
+    let isLocked: boolean | undefined;
+    const results$ = solveOn(pool, tasks, { journal: fileJournal(path, { id: String }) });
+    await results$.pipe(takeWhile((task) => task !== 50, true)).forEach((task) => {
+      if (task !== 50) return;
+      for (const listener of process.listeners('exit')) if (!before.includes(listener)) listener(0);
+      isLocked = existsSync(`${path}.lock`);
+      left = leftIn(path);
+    });
+    expect([isLocked, (await left)?.[0]]).toEqual([false, 50]);
+    await pool.close();
+    expect(process.listeners('exit')).toEqual(before);
+  });
+
+  it('but not the result that a loop is at work on', async () => {
+    const path = join(folder(), 'job.journal');
+    const pool = open();
+    let left: number[] = [];
+    const endless = (function* () {
+      for (let n = 0; ; n++) yield n;
+    })();
+    for await (const task of iterateOn(pool, endless, { journal: fileJournal(path, { id: String }) })) {
+      if (task !== 50) continue;
+      await waitUntil(() => acknowledged(path) === 50);
+      left = await leftIn(path);
+      break;
+    }
+    expect(left[0]).toBe(50);
+    await pool.close();
+  });
+});
+
+it('two tasks with one id end the run with an error that names it', async () => {
+  const { run } = job({ scheduler: ['a', 'b', 'a', 'c'], id: String });
+  const { error, results } = await run();
+  expect(String(error)).toMatch(/^JournalError: two tasks have the id "a": give each task its own/);
+  expect(results).toEqual(['a!', 'b!']);
+});
+
+it('a job with one long task behind goes on without pulling what is done', async () => {
+  const pulled: number[] = [];
+  const scheduler = function* (from: number) {
+    for (let n = from; n < 20_000; n++) {
+      pulled.push(n);
+      yield n;
+    }
+  };
+  const { run, path } = job({ scheduler: (from) => scheduler(from), batchSize: 512 });
+  await run();
+  sql(path, 'DELETE FROM outcomes WHERE number IN (5, 15000)');
+  pulled.length = 0;
+  const { ran } = await run();
+  expect(ran).toEqual([5, 15_000]);
+  expect(pulled.length).toBeLessThan(5_000);
+});
+
+it('a consumer that leaves while old results come again stops that, and nothing is lost', async () => {
+  const { run } = job({ scheduler: numbered(30_000), batchSize: 512 });
+  await run();
+  const journal = { replay: 'results' } as const;
+  const leave = new AbortController();
+  const processResult = (result: unknown, task: Task) => {
+    if (task === 5) leave.abort(new Error('enough'));
+    return result;
+  };
+  const { results } = await run({ journal, processResult, signal: leave.signal });
+  expect(results.length).toBeLessThan(30_000);
+  expect(await run({ journal })).toMatchObject({ results: { length: 30_000 }, ran: [] });
+});
+
+it('runs a task of an ordered job behind which more stored results wait than queueCapacity', async () => {
+  const path = join(folder(), 'job.journal');
+  const run = (bad?: Task) =>
+    lastValueFrom(
+      workerPool({
+        scheduler: numbered(30),
+        worker: inlineWorker((task: Task) => (task === bad ? Promise.reject(new Error('bad')) : task)),
+        ordered: true,
+        size: 2,
+        queueCapacity: 2,
+        deadLetters: { next: () => undefined },
+        journal: fileJournal(path, { replay: 'results', retryFailed: true }),
+      }).pipe(toArray()),
+    );
+  expect(await run(3)).toHaveLength(29);
+  expect(await run()).toEqual([...numbered(30)(0)]);
+});

@@ -1,0 +1,199 @@
+import { context, propagation, SpanStatusCode, trace } from '@opentelemetry/api';
+import {
+  AggregationTemporality,
+  InMemoryMetricExporter,
+  MeterProvider,
+  PeriodicExportingMetricReader,
+} from '@opentelemetry/sdk-metrics';
+import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
+import { createPool, pullFrom, solveWith, type WorkerSource, workerPool } from 'rearguard';
+import { type InstrumentOptions, instrument, traced } from 'rearguard/otel';
+import { inlineWorker } from 'rearguard/testing';
+import { lastValueFrom, take, toArray } from 'rxjs';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { all } from '../../support/pools.js';
+import { solveOn } from '../../support/solve-on.js';
+import { useBatchesOf } from '../../support/stream-tuning.js';
+
+expectNothingLeftBehind();
+
+interface Made {
+  readonly traceId: string;
+  readonly parentId: string;
+}
+
+const worker: WorkerSource<string, Made> = new URL('../../fixtures/traced.worker.mjs', import.meta.url);
+const exporter = new InMemorySpanExporter();
+
+beforeEach(() => {
+  exporter.reset();
+  new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+});
+
+afterEach(() => {
+  trace.disable();
+  context.disable();
+  propagation.disable();
+});
+
+const spans = () => exporter.getFinishedSpans().filter(({ name }) => name.startsWith('solve'));
+
+/** Runs `work` in its own span. Returns its value and the ids of the span. */
+async function within<V>(name: string, work: () => Promise<V>): Promise<{ traceId: string; spanId: string; value: V }> {
+  return trace.getTracer('test').startActiveSpan(name, async (span) => {
+    const value = await work();
+    span.end();
+    return { ...span.spanContext(), value };
+  });
+}
+
+describe('spans', () => {
+  it('of a call join the trace of the caller, on both sides of the thread', async () => {
+    const pool = createPool(worker, { size: 2 });
+    instrument(pool, { name: 'sums' });
+    const callers = await Promise.all([1, 2, 3, 4].map((n) => within(`caller ${n}`, () => pool.run('make'))));
+    await pool.close();
+    for (const { traceId, spanId, value } of callers) {
+      const own = spans().filter((span) => span.spanContext().traceId === traceId);
+      expect(own).toHaveLength(1);
+      expect(own[0]).toMatchObject({ name: 'solve sums', parentSpanContext: { spanId } });
+      expect(value).toEqual({ traceId, parentId: own[0]?.spanContext().spanId });
+    }
+    expect(spans()).toHaveLength(4);
+  });
+
+  it('of a stream join the trace of who subscribed, one for each task', async () => {
+    const pool$ = workerPool({ scheduler: ['a', 'b', 'c'], worker, size: 1 });
+    instrument(pool$);
+    const { traceId, spanId, value } = await within('subscriber', () => all(pool$));
+    expect(spans().map(({ parentSpanContext }) => parentSpanContext?.spanId)).toEqual([spanId, spanId, spanId]);
+    expect(value.map((made) => made.traceId)).toEqual([traceId, traceId, traceId]);
+    expect(new Set(value.map((made) => made.parentId))).toEqual(
+      new Set(spans().map((span) => span.spanContext().spanId)),
+    );
+    expect(spans().map(({ attributes }) => attributes['rearguard.task.attempt'])).toEqual([1, 1, 1]);
+  });
+
+  it('of batches are one for what is handed out together', async () => {
+    useBatchesOf(3);
+    const pool$ = workerPool({ scheduler: [...'abcdef'], worker, size: 1 });
+    instrument(pool$, { spans: 'batch' });
+    const made = await all(pool$);
+    const parents = spans().flatMap((span) =>
+      Array.from({ length: Number(span.attributes['rearguard.batch.size']) }, () => span.spanContext().spanId),
+    );
+    // A task that is revoked from a slow worker also counts in the span of its first batch.
+    const actual = made.map(({ parentId }) => parentId);
+    expect(parents).toEqual(expect.arrayContaining(actual));
+    expect(parents.length).toBeGreaterThanOrEqual(6);
+    expect(new Set(actual).size).toBeLessThan(6);
+  });
+
+  it('of attempts that fail say so, each one', async () => {
+    const pool = createPool(worker, { size: 1 });
+    instrument(pool);
+    await expect(pool.run('throw', { retry: 1 })).rejects.toThrow('as told');
+    await pool.close();
+    expect(
+      spans().map(({ status, attributes }) => [
+        status.code,
+        attributes['error.type'],
+        attributes['rearguard.task.attempt'],
+      ]),
+    ).toEqual([
+      [SpanStatusCode.ERROR, 'TaskError', 1],
+      [SpanStatusCode.ERROR, 'TaskError', 2],
+    ]);
+    expect(spans()[1]?.events[0]?.attributes).toMatchObject({
+      'exception.type': 'TypeError',
+      'exception.message': 'as told',
+    });
+  });
+
+  it('are none where none are wanted, and none once it was ended', async () => {
+    const pool = createPool(worker, { size: 1 });
+    instrument(pool, { spans: 'none' });
+    const end = instrument(pool);
+    await pool.run('make');
+    end();
+    await pool.run('make');
+    await pool.close();
+    expect(spans()).toHaveLength(1);
+  });
+});
+
+describe('metrics', () => {
+  it('count outcomes, retries and workers, and measure times in seconds', async () => {
+    const metricExporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
+    const reader = new PeriodicExportingMetricReader({ exporter: metricExporter, exportIntervalMillis: 2 ** 30 });
+    const provider = new MeterProvider({ readers: [reader] });
+    const pool = createPool(worker, { size: 1 });
+    instrument(pool, { spans: 'none', meter: provider.getMeter('test'), name: 'sums' });
+    await Promise.all(['make', 'make', 'make'].map((task) => pool.run(task)));
+    await expect(pool.run('throw', { retry: 2 })).rejects.toThrow();
+    await provider.forceFlush();
+    const told = Object.fromEntries(
+      (metricExporter.getMetrics().at(-1)?.scopeMetrics[0]?.metrics ?? []).map(({ descriptor, dataPoints }) => [
+        `${descriptor.name} ${descriptor.unit}`,
+        dataPoints.map(({ value, attributes }) => {
+          const { 'rearguard.pool.name': name, ...rest } = attributes;
+          expect(name).toBe('sums');
+          return [typeof value === 'number' ? value : value.count, ...Object.values(rest)];
+        }),
+      ]),
+    );
+    await provider.shutdown();
+    await pool.close();
+    expect(told).toEqual({
+      'rearguard.task.outcomes {task}': [
+        [3, 'done'],
+        [1, 'failed', 'TaskError'],
+      ],
+      'rearguard.task.retries {attempt}': [[2, 'TaskError']],
+      'rearguard.task.duration s': [[3], [3, 'TaskError']],
+      'rearguard.task.queue.duration s': [[6]],
+      'rearguard.task.queued {task}': [[0]],
+      'rearguard.task.active {task}': [[0]],
+      'rearguard.worker.count {worker}': [[1, 'idle']],
+    });
+  });
+});
+
+it.each([
+  [{ spans: 'all' }, 'spans must be one of task, batch, none: got "all"'],
+  [{ tracer: {} }, 'tracer must be a Tracer of @opentelemetry/api: got {}'],
+  [{ nam: 'x' }, 'unknown option "nam": did you mean "name"?'],
+])('refuses %o', (options, message) => {
+  const pool$ = workerPool({ scheduler: [], worker });
+  expect(() => instrument({ status$: pool$.status$ })).toThrow('pool must be what createPool or workerPool returned');
+  expect(() => instrument(pool$, options as InstrumentOptions)).toThrow(message);
+});
+
+it('spans and metrics name the solver, also of calls that began before the pool was instrumented', async () => {
+  const metricExporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
+  const provider = new MeterProvider({ readers: [new PeriodicExportingMetricReader({ exporter: metricExporter })] });
+  const pool = createPool(inlineWorker({ a: (n: number) => n, b: (n: number) => n }), { size: 1 });
+  await pool.solver('a').run(1);
+  instrument(pool, { name: 'sums', meter: provider.getMeter('test') });
+  await pool.solver('a').run(1);
+  await lastValueFrom(pullFrom([1]).pipe(solveWith(pool.solver('b'), { ordered: true }), toArray()));
+  await provider.forceFlush();
+  const metrics = metricExporter.getMetrics().at(-1)?.scopeMetrics[0]?.metrics ?? [];
+  await Promise.all([provider.shutdown(), pool.close()]);
+  expect(spans().map(({ name }) => name)).toEqual(['solve sums/a', 'solve sums/b']);
+  const ofTasks = metrics.filter(({ descriptor }) => descriptor.name.startsWith('rearguard.task.'));
+  const solvers = ofTasks.map(({ dataPoints }) =>
+    dataPoints.map(({ attributes }) => attributes['rearguard.solver.name']),
+  );
+  expect(solvers).toEqual(Array(5).fill(['a', 'b']));
+});
+
+it('an iterable whose next means something else is read through its iterator', async () => {
+  const selection = { next: () => selection, [Symbol.iterator]: () => [1, 2].values() };
+  const pool = createPool(inlineWorker(traced<number, unknown>(() => selection)), { size: 1 });
+  instrument(pool);
+  const { value } = await within('caller', () => all(solveOn(pool, [0]).pipe(take(3))));
+  await pool.close();
+  expect(value).toEqual([1, 2]);
+});

@@ -1,0 +1,114 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { ConnectionError, type NatsQueueOptions, ServerVersionError } from 'rearguard/nats';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { expectNothingLeftBehind } from '../../../support/footprint.js';
+import { findNatsServer, freePorts, tie } from '../../../support/nats/nats-server.mjs';
+import { echoThroughQueue } from '../../../support/nats/queue-job.js';
+import { natsServer } from '../../../support/nats/server.js';
+
+expectNothingLeftBehind();
+
+/** Starts a fake server that reports this version and answers pings. */
+async function pretender(version: string): Promise<string> {
+  const info = {
+    server_id: 'X',
+    server_name: 'X',
+    version,
+    proto: 1,
+    go: '',
+    host: '127.0.0.1',
+    port: 0,
+    headers: true,
+    max_payload: 2 ** 20,
+    jetstream: true,
+    client_id: 1,
+  };
+  const server = createServer((socket) => {
+    socket.write(`INFO ${JSON.stringify(info)}\r\n`);
+    socket.on('data', (data) => {
+      if (data.includes('PING')) socket.write('PONG\r\n');
+    });
+    socket.on('error', () => undefined);
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => new Promise<void>((resolve) => server.close(() => resolve())));
+  return `nats://127.0.0.1:${(server.address() as { port: number }).port}`;
+}
+
+/** Expects that a publisher and a consumer both fail with this message. */
+async function expectBothToFail(connection: NatsQueueOptions['connection'], message: RegExp): Promise<void> {
+  const error = { name: 'ConnectionError', message: expect.stringMatching(message) };
+  for (const tasks of [[1], []])
+    await expect(echoThroughQueue({ connection, name: 'none' }, tasks)).rejects.toMatchObject(error);
+}
+
+describe('a server without JetStream', () => {
+  let port: number | undefined;
+  beforeAll(async () => {
+    [port] = await freePorts(1);
+    const { bin = 'nats-server' } = findNatsServer();
+    const child = spawn(bin, ['--addr', '127.0.0.1', '--port', `${port}`], { stdio: 'ignore' });
+    tie(child);
+    return () => child.kill('SIGKILL') && once(child, 'exit');
+  });
+
+  it('is refused', () => expectBothToFail(`127.0.0.1:${port}`, /has no JetStream: start it with --jetstream$/));
+});
+
+describe('a user who may not do everything', () => {
+  const server = natsServer({
+    config: `accounts {
+      with { jetstream: enabled, users: [
+        { user: limited, password: p }
+        { user: deaf, password: p, permissions: { subscribe: { deny: "_INBOX.>" } } }
+      ] }
+      without { users: [{ user: plain, password: p }] }
+    }`,
+  });
+  const as = (user: string) => ({ servers: server().url, user, pass: 'p' });
+
+  it('is told of inboxPrefix', () => expectBothToFail(as('deaf'), /set inboxPrefix/));
+
+  it('is told that the account has no JetStream', async () => {
+    const job = echoThroughQueue({ connection: as('plain'), name: 'none' }, [1]);
+    await expect(job).rejects.toThrow(/JetStream not enabled for account/i);
+  });
+
+  it('is told that the server has no TLS if its address asks for it', () =>
+    expectBothToFail(server().url.replace('nats:', 'tls:'), /the server offers no TLS/));
+
+  it('is told that the server has no TLS', () =>
+    expectBothToFail({ ...as('limited'), tls: {} }, /the server offers no TLS/));
+});
+
+describe('a server that loses tasks', () => {
+  it('is refused by a publisher, with its version and what is needed', async () => {
+    const connection = await pretender('2.9.10');
+    const job = echoThroughQueue({ connection, name: 'old' }, [1]);
+    const error = await job.catch((error: unknown) => error);
+    expect(error).toBeInstanceOf(ServerVersionError);
+    expect(error).toMatchObject({
+      version: '2.9.10',
+      message: expect.stringContaining('use 2.10.27 or later (tested: 2.10.27 to 2.15)'),
+    });
+  });
+
+  it('is refused by a consumer', async () => {
+    const job = echoThroughQueue({ connection: await pretender('2.10.26'), name: 'old' });
+    await expect(job).rejects.toThrow('nats-server 2.10.26');
+  });
+});
+
+describe('a server that refuses', () => {
+  const server = natsServer({ config: 'authorization { user: somebody, password: secret }' });
+
+  it('is told of at once, without the password', async () => {
+    const connection = server().url.replace('//', '//somebody:wrong@');
+    const job = echoThroughQueue({ connection, name: 'refused' }, [1]);
+    const error = await job.catch((error: unknown) => error);
+    expect(error).toBeInstanceOf(ConnectionError);
+    expect((error as Error).message).toMatch(/^no connection to NATS at nats:\/\/127\.0\.0\.1:\d+: .*Authorization/);
+  });
+});

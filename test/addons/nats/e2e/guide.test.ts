@@ -1,0 +1,65 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { createConnection } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { connect } from '@nats-io/transport-node';
+import { generate } from 'selfsigned';
+import { expect, it, onTestFinished } from 'vitest';
+import { startComplete } from '../../../support/nats/cluster.js';
+import { GUIDE_FILES, type GuideServers, startAsInGuide } from '../../../support/nats/guide-servers.js';
+import { echoThroughQueue } from '../../../support/nats/queue-job.js';
+import { ROOT } from '../../../support/programs.js';
+
+async function started(...args: Parameters<typeof startAsInGuide>): Promise<GuideServers> {
+  const site = await startComplete(() => startAsInGuide(...args));
+  onTestFinished(site.close);
+  return site;
+}
+
+async function expectClosedToStrangers({ servers, nodes }: GuideServers, more = {}): Promise<void> {
+  for (const server of servers) await expect(connect({ servers: server, ...more })).rejects.toThrow(/Authorization/);
+  for (const { log } of nodes) expect(log.join('\n')).toContain('http monitor on 127.0.0.1:');
+}
+
+async function expectToRunAJob(site: GuideServers, more = {}, replicas = 1): Promise<void> {
+  const connection = { ...site.as('admin'), ...more };
+  expect(await echoThroughQueue({ connection, name: 'numbers', replicas }, [42])).toEqual([42]);
+}
+
+it('the pages show no configuration of a server but those that are started here', () => {
+  const pages = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' }).filter((f) => f.endsWith('.md'));
+  const blocks = pages.flatMap((page) => [
+    ...readFileSync(join(ROOT, 'docs', page), 'utf8').matchAll(/^```conf\n([\s\S]*?)^```$/gm),
+  ]);
+  const files = ['nats-server.conf', 'nats-1.conf', 'users.conf', 'tls.conf'];
+  expect(blocks.map(([, block]) => block)).toEqual(files.map((file) => readFileSync(join(GUIDE_FILES, file), 'utf8')));
+});
+
+it('one server runs a job with a login in its address, and refuses strangers', async () => {
+  const site = await started('nats-server.conf');
+  await expectClosedToStrangers(site);
+  const connection = `nats://admin:${site.as('admin').pass}@${site.servers[0]}`;
+  expect(await echoThroughQueue({ connection, name: 'numbers' }, [42])).toEqual([42]);
+});
+
+it('a server with TLS runs a job, and refuses strangers', async () => {
+  const { cert, private: key } = await generate([{ name: 'commonName', value: 'localhost' }], {
+    keyType: 'ec',
+    algorithm: 'sha256',
+    extensions: [{ name: 'subjectAltName', altNames: [{ type: 2, value: 'localhost' }] }],
+  });
+  const site = await started('tls.conf', 1, { 'cert.pem': cert, 'key.pem': key });
+  await expectClosedToStrangers(site, { tls: { ca: cert } });
+  await expectToRunAJob(site, { tls: { ca: cert } });
+});
+
+it('a cluster runs a job with three copies, and refuses strangers, also as routes', async () => {
+  const site = await started('nats-1.conf', 3);
+  await expectToRunAJob(site, {}, 3);
+  await expectClosedToStrangers(site);
+  for (const { routePort } of site.nodes) {
+    const socket = createConnection(routePort, '127.0.0.1');
+    socket.write('CONNECT {}\r\n');
+    expect(await text(socket)).toContain('Authorization Violation');
+  }
+});

@@ -1,0 +1,49 @@
+import { createPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { describe, expect, it } from 'vitest';
+import { whatTravels } from '../../compat/browser/app/travellers.js';
+import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { open } from '../../support/pools.js';
+import { travelColumn } from '../../support/travel-table.js';
+
+expectNothingLeftBehind();
+
+const WAYS = {
+  threads: () => open({ size: 1 }),
+  processes: () => open({ size: 1, isolation: 'process' }),
+};
+
+it.each(Object.entries(WAYS))('the table of the guide is true for %s', async (column, openWay) => {
+  await using pool = await openWay();
+  expect(await whatTravels((value) => pool.run({ do: 'echo', value }))).toEqual(travelColumn(column));
+});
+
+it('inline workers get what threads get', async () => {
+  await using pool = createPool(inlineWorker(({ value }: { value: unknown }) => value));
+  expect(await whatTravels((value) => pool.run({ value }))).toEqual(travelColumn('threads'));
+});
+
+it('a result that cannot travel from a process fails its task once, with its path', async () => {
+  await using pool = await WAYS.processes();
+  await expect(pool.run({ do: 'blob' })).rejects.toMatchObject({
+    attempts: 1,
+    message: expect.stringContaining('result.content is a Blob, which cannot be sent to another process'),
+  });
+});
+
+describe.each(['thread', 'process'] as const)('workerData of a %s', (isolation) => {
+  it('travels as a task does, and is what it was when the pool was opened', async () => {
+    const workerData = { bytes: Buffer.from('hi') };
+    await using pool = open({ size: 1, isolation, workerData });
+    workerData.bytes.fill(0);
+    expect(await pool.run({ do: 'data' })).toStrictEqual({ bytes: Buffer.from('hi') });
+  });
+});
+
+it('workerData and messages that cannot reach a process are refused at the call', async () => {
+  const value = { content: new Blob(['a']) };
+  const why = 'content is a Blob, which cannot be sent to another process';
+  expect(() => open({ isolation: 'process', workerData: value })).toThrow(`workerData.${why}`);
+  await using pool = open({ size: 1, isolation: 'process' });
+  expect(() => pool.broadcast(value)).toThrow(`message.${why}`);
+});

@@ -1,0 +1,299 @@
+import { inlineWorker } from 'rearguard/testing';
+import { lastValueFrom, toArray } from 'rxjs';
+import { afterEach, describe, expect, test } from 'vitest';
+import { createPool, OptionError, type Pool, PoolClosedError } from '../../src/index.js';
+import type { Solve } from '../../src/worker.js';
+import { settled } from '../scheduler/settled.js';
+import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
+
+const pools: Pool<never, unknown>[] = [];
+
+/** Creates a pool whose worker runs on this thread. */
+function pool<T, R>(solve: (task: T, context: { enqueue(task: T): void }) => R, options = {}): Pool<T, Awaited<R>> {
+  const opened = createPool<T, Awaited<R>>(
+    inlineWorker<T, Awaited<R>>((async (task, context) => solve(task, context)) as Solve<T, Awaited<R>>),
+    {
+      size: 2,
+      ...options,
+    },
+  );
+  pools.push(opened as never);
+  return opened;
+}
+
+afterEach(async () => {
+  for (const each of pools.splice(0)) await each.terminate();
+});
+
+/** Waits for `count` turns of the event loop. */
+async function turns(count: number): Promise<void> {
+  for (let i = 0; i < count; i++) await new Promise<void>((resolve) => setImmediate(resolve));
+}
+
+async function all<R>(results: AsyncIterable<R>): Promise<R[]> {
+  const list: R[] = [];
+  for await (const result of results) list.push(result);
+  return list;
+}
+
+/** Creates a scheduler that records how many tasks were pulled and whether it was released. */
+function numbers(count = Number.POSITIVE_INFINITY) {
+  const seen = { pulled: 0, released: 0 };
+  function* scheduler() {
+    try {
+      for (; seen.pulled < count; ) yield seen.pulled++;
+    } finally {
+      seen.released++;
+    }
+  }
+  return { seen, scheduler };
+}
+
+describe('iterate', () => {
+  test('gives the results one by one, to the last', async () => {
+    const results = await all(
+      iterateOn(
+        pool((n: number) => n * 2),
+        [1, 2, 3],
+      ),
+    );
+    expect(results.sort()).toEqual([2, 4, 6]);
+  });
+
+  test('asks the scheduler for nothing before the first next()', async () => {
+    const { seen, scheduler } = numbers();
+    const results = iterateOn(
+      pool((n: number) => n),
+      scheduler,
+    );
+    await settled();
+    expect(seen.pulled).toBe(0);
+    await results.next();
+    await results.return?.();
+    expect(seen.released).toBe(1);
+  });
+
+  test('stops pulling while nothing is taken', async () => {
+    const { seen, scheduler } = numbers();
+    const results = iterateOn(
+      pool((n: number) => n, { queueCapacity: 3 }),
+      scheduler,
+      {},
+    );
+    await results.next();
+    await turns(30);
+    // Results in the buffer, the one that was taken, and the capacity of the queue and the workers.
+    expect(seen.pulled).toBeLessThanOrEqual(5 + 1 + 3 + 2);
+    await results.return?.();
+  });
+
+  test('gives results in order if that is wanted', async () => {
+    const slowFirst = pool((n: number) => turns(n === 0 ? 20 : 0).then(() => n), { queueCapacity: 1 });
+    expect(await all(iterateOn(slowFirst, [0, 1, 2, 3, 4], { ordered: true }))).toEqual([0, 1, 2, 3, 4]);
+  });
+
+  test('gives what processResult returns, and takes it as not taken until it is', async () => {
+    const { seen, scheduler } = numbers();
+    const options = {
+      processResult: async (n: number) => `n${n}`,
+      processConcurrency: 2,
+      ordered: true,
+    };
+    const results = iterateOn(
+      pool((n: number) => n, { queueCapacity: 1 }),
+      scheduler,
+      options,
+    );
+    expect((await results.next()).value).toBe('n0');
+    await turns(20);
+    expect(seen.pulled).toBeLessThanOrEqual(4 + 1 + 1 + 2);
+    await results.return?.();
+  });
+
+  test('rejects with the error of the first failed task, after the results before it', async () => {
+    const fails = pool(
+      (n: number) => {
+        if (n === 1) throw new Error('one');
+        return n;
+      },
+      { size: 1 },
+    );
+    const results = iterateOn(fails, [0, 1, 2]);
+    expect(await results.next()).toEqual({ done: false, value: 0 });
+    await expect(results.next()).rejects.toThrow('task 1 failed: Error: one');
+    expect(await results.next()).toEqual({ done: true, value: undefined });
+  });
+
+  test('waits for the return() of an asynchronous scheduler when the loop is left', async () => {
+    let released = false;
+    async function* scheduler() {
+      try {
+        for (let n = 0; ; n++) yield n;
+      } finally {
+        await turns(10);
+        released = true;
+      }
+    }
+    for await (const _ of iterateOn(
+      pool((n: number) => n),
+      scheduler,
+    ))
+      break;
+    expect(released).toBe(true);
+  });
+
+  test('is refused on a closed pool', async () => {
+    const closed = pool((n: number) => n);
+    await closed.close();
+    await expect(iterateOn(closed, [1]).next()).rejects.toThrow(PoolClosedError);
+  });
+
+  test('refuses wrong options at the call', () => {
+    const given = pool((n: number) => n);
+    expect(() => iterateOn(given, [1], { ordered: 'yes' as never })).toThrow(OptionError);
+    expect(() => iterateOn(given, [1], { ordered: true, priority: () => 1 })).toThrow(
+      'ordered must be left out where there is a priority',
+    );
+    expect(() => iterateOn(given, [1], { processConcurrency: 0 })).toThrow(OptionError);
+  });
+});
+
+describe('run', () => {
+  test.each([null, 0, '', false, 5])('refuses options that are none: %j', async (options) => {
+    await expect(pool((n: number) => n).run(1, options as never)).rejects.toThrow(OptionError);
+  });
+
+  test('needs no options', async () => {
+    expect(await pool((n: number) => n + 1).run(1)).toBe(2);
+    expect(await pool((n: number) => n + 1).run(1, undefined)).toBe(2);
+  });
+});
+
+describe('solve', () => {
+  test('lets no task of a key overlap with another, and keeps their order', async () => {
+    const running = new Set<string>();
+    const order: Record<string, number[]> = { a: [], b: [] };
+    const solver = pool(
+      async ({ key, n }: { key: string; n: number }) => {
+        expect(running.has(key)).toBe(false);
+        running.add(key);
+        await turns(n % 3);
+        running.delete(key);
+        order[key]?.push(n);
+        return n;
+      },
+      { size: 3 },
+    );
+    const tasks = Array.from({ length: 20 }, (_, n) => ({ key: n % 3 === 0 ? 'b' : 'a', n }));
+    await lastValueFrom(solveOn(solver, tasks, { key: ({ key }) => key }).pipe(toArray()));
+    for (const key of ['a', 'b']) expect(order[key]).toEqual(order[key]?.toSorted((x, y) => x - y));
+  });
+
+  test('gives ordered results with keys, children after what was pulled before', async () => {
+    const solver = pool((n: number, { enqueue }) => {
+      if (n === 2) enqueue(100);
+      return n;
+    });
+    const ordered = { ordered: true, key: (n: number) => n % 2 };
+    const results = await lastValueFrom(solveOn(solver, [1, 3, 5, 7, 2, 4, 9], ordered).pipe(toArray()));
+    expect(results).toEqual([1, 3, 5, 7, 2, 4, 9, 100]);
+  });
+
+  test('stops pulling behind a slow task whose results are to come in order', async () => {
+    const { seen, scheduler } = numbers(40);
+    let finish: () => void = () => undefined;
+    const first = new Promise<void>((resolve) => {
+      finish = resolve;
+    });
+    const solver = pool((n: number) => (n === 0 ? first.then(() => 0) : n), { queueCapacity: 3 });
+    const results: number[] = [];
+    const done = solveOn(solver, scheduler, { ordered: true }).forEach((n) => void results.push(n));
+    await turns(30);
+    // Places for task 0 and the four results behind it, and the capacity of the queue and the workers.
+    expect(seen.pulled).toBeLessThanOrEqual(5 + 3 + 2);
+    expect(results).toEqual([]);
+    finish();
+    await done;
+    expect(results).toEqual(Array.from({ length: 40 }, (_, n) => n));
+  });
+
+  test('repeats tasks although every place is taken: they have kept theirs', async () => {
+    const seen = new Set<number>();
+    const solver = pool(
+      (n: number) => {
+        if (seen.has(n)) return n;
+        seen.add(n);
+        throw new Error('not yet');
+      },
+      { size: 1, queueCapacity: 1 },
+    );
+    const options = { ordered: true, retry: 1 };
+    const results = await lastValueFrom(solveOn(solver, [3, 1, 2], options).pipe(toArray()));
+    expect(results).toEqual([3, 1, 2]);
+  });
+
+  test('lets failed tasks step aside where results come in order', async () => {
+    const letters: number[] = [];
+    const solver = pool(
+      (n: number) => {
+        if (n % 2 === 0) throw new Error('even');
+        return n;
+      },
+      { queueCapacity: 1 },
+    );
+    const deadLetters = { next: ({ task }: { task: number }) => void letters.push(task) };
+    const results = await lastValueFrom(
+      solveOn(solver, [0, 1, 2, 3, 4, 5], { ordered: true, deadLetters }).pipe(toArray()),
+    );
+    expect(results).toEqual([1, 3, 5]);
+    expect(letters.toSorted()).toEqual([0, 2, 4]);
+  });
+
+  test('gives the outcomes of what is done in order too', async () => {
+    const solver = pool((n: number) => turns(5 - n).then(() => n));
+    const outcomes = await lastValueFrom(outcomesOn(solver, [0, 1, 2, 3], { ordered: true }).pipe(toArray()));
+    expect(outcomes.map(({ index }) => index)).toEqual([0, 1, 2, 3]);
+  });
+
+  test('tells the results that waited for their turn before the reason of a cancellation', async () => {
+    const cancel = new AbortController();
+    const solver = pool((n: number) => (n === 0 ? new Promise<number>(() => undefined) : n), { stopTimeout: 10 });
+    const results: number[] = [];
+    const done = solveOn(solver, [0, 1, 2], { ordered: true, signal: cancel.signal }).forEach(
+      (n) => void results.push(n),
+    );
+    await turns(10);
+    cancel.abort('enough');
+    await expect(done).rejects.toBe('enough');
+    expect(results).toEqual([1, 2]);
+  });
+
+  test('begins higher priorities first', async () => {
+    const begun: number[] = [];
+    const solver = pool((n: number) => void begun.push(n), { size: 1 });
+    await lastValueFrom(solveOn(solver, [1, 2, 3, 4, 5], { priority: (n) => n }).pipe(toArray()));
+    expect(begun).toEqual([5, 4, 3, 2, 1]);
+  });
+
+  test('errors with what a key throws, and begins nothing that came with it', async () => {
+    const broken = new Error('no key');
+    const begun: number[] = [];
+    const solver = pool((n: number) => void begun.push(n));
+    const key = () => {
+      throw broken;
+    };
+    await expect(lastValueFrom(solveOn(solver, [1, 2], { key }))).rejects.toBe(broken);
+    expect(begun).toEqual([]);
+  });
+
+  test('errors with what processResult throws although more results waited for it', async () => {
+    useBatchesOf(8);
+    const broken = new Error('no');
+    const solver = pool((n: number) => n);
+    const processResult = () => {
+      throw broken;
+    };
+    await expect(lastValueFrom(solveOn(solver, [1, 2, 3, 4, 5, 6], { processResult }))).rejects.toBe(broken);
+  });
+});

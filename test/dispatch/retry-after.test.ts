@@ -1,0 +1,185 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { type CreatePoolOptions, createPool, type Pool, type SolveOptions } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import type { Solve } from 'rearguard/worker';
+import { RetryAfterError } from 'rearguard/worker';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { pass, settled } from '../support/fake-time.js';
+import { all, expectConservation, latest } from '../support/pools.js';
+import { solveAll, solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
+
+/** A service that refuses the tasks with a `!` until the time 1,000. `begun` has each task with the second of its start. */
+function service() {
+  const begun: string[] = [];
+  const solve: Solve<string, string> = (task, { attempt }) => {
+    begun.push(`${task}@${Math.floor(Date.now() / 1_000)}`);
+    if (task.includes('!') && Date.now() < 1_000) throw new RetryAfterError(1_000);
+    return attempt === 1 ? task : `attempt ${attempt}`;
+  };
+  return { begun, solve };
+}
+
+function open(solve: Solve<string, string>, options: CreatePoolOptions = {}): Pool<string, string> {
+  vi.useFakeTimers({ now: 0 });
+  const pool = createPool(inlineWorker(solve), { size: 1, ...options });
+  onTestFinished(async () => {
+    try {
+      expectConservation(latest(pool.status$));
+      await settled(pool.terminate());
+      expect(vi.getTimerCount()).toBe(0);
+    } finally {
+      vi.useRealTimers();
+    }
+  });
+  return pool;
+}
+
+const key = (task: string) => task[0];
+
+describe('RetryAfterError', () => {
+  test.each<[string, CreatePoolOptions, SolveOptions<string, string>, number?]>([
+    ['that wait in the queue', {}, {}],
+    ['that wait in its worker', {}, {}, 10],
+    ['for which its worker has room', { concurrencyPerWorker: 4 }, {}, 10],
+    ['with priorities', {}, { priority: () => 1 }, 10],
+    ['under a rate', { rate: { limit: 100, interval: 10 } }, {}],
+    ['of an elastic crew', { size: { min: 0, max: 1 }, idleTimeout: 10 }, {}],
+  ])(
+    'costs no attempt, and rests the tasks of its stream %s, but no other stream',
+    async (_which, ofPool, options, batchSize) => {
+      if (batchSize) useBatchesOf(batchSize);
+      const { begun, solve } = service();
+      const pool = open(solve, ofPool);
+      const shouldRetry = vi.fn(() => false);
+      const resting = all(solveOn(pool, ['a', 'b!', 'c', 'd'], { ...options, retry: { count: 1, shouldRetry } }));
+      await pass(100);
+      expect(latest(pool.status$)).toMatchObject({ done: 1, waitingRetry: 1, queued: 2, inFlight: 0, retried: 0 });
+      expect(await settled(resting, solveAll(pool, ['x']))).toEqual([['a', 'b!', 'c', 'd'], ['x']]);
+      expect(begun).toEqual(['a@0', 'b!@0', 'x@0', 'b!@1', 'c@1', 'd@1']);
+      expect(shouldRetry).not.toHaveBeenCalled();
+    },
+  );
+
+  test.each([1, 2, Number.POSITIVE_INFINITY])(
+    'rests only its key, in order, with %d of a key at a time',
+    async (concurrency) => {
+      useBatchesOf(10);
+      const { begun, solve } = service();
+      const tasks = ['a1!', 'b1', 'a2', 'b2', 'a3'];
+      expect(await settled(solveAll(open(solve), tasks, { key, perKey: { concurrency } }))).toEqual([tasks]);
+      expect(begun).toEqual(['a1!@0', 'b1@0', 'b2@0', 'a1!@1', 'a2@1', 'a3@1']);
+    },
+  );
+
+  test('of a call without a key rests all such calls, even if it is cancelled', async () => {
+    const { begun, solve } = service();
+    const pool = open(solve);
+    await settled(pool.run('w'));
+    const controller = new AbortController();
+    const first = pool.run('a!', { signal: controller.signal }).catch((reason) => reason);
+    await pass(100);
+    controller.abort('gone');
+    expect(await first).toBe('gone');
+    expect(vi.getTimerCount()).toBe(0);
+    await settled(pool.run('b'), pool.run('c', { priority: 1 }), pool.run('d'), pool.run('k', { key: 1 }));
+    expect(begun.sort()).toEqual(['a!@0', 'b@1', 'c@1', 'd@1', 'k@0', 'w@0']);
+  });
+
+  test('of a call with a key rests no other calls', async () => {
+    const { begun, solve } = service();
+    const pool = open(solve);
+    const first = pool.run('a1!', { key: 'a' });
+    await pass(100);
+    await settled(first, pool.run('a2', { key: 'a' }), pool.run('b', { key: 'b' }), pool.run('c'), pool.run('d'));
+    expect(begun.sort()).toEqual(['a1!@0', 'a1!@1', 'a2@1', 'b@0', 'c@0', 'd@0']);
+  });
+
+  test.each([0, 1])('of a key leaves a queue of calls without a key alone, with priority %d', async (priority) => {
+    const { begun, solve } = service();
+    const pool = open(solve);
+    await settled(pool.run('w', { priority }));
+    const first = pool.run('a!', { key: 'a' });
+    await pass(100);
+    await settled(first, pool.run('b'));
+    expect(begun).toEqual(['w@0', 'a!@0', 'b@0', 'a!@1']);
+  });
+
+  test('ends with the longest of the rests that were asked for', async () => {
+    const times: number[] = [];
+    const pool = open(
+      async (task) => {
+        times.push(Date.now());
+        await new Promise((resolve) => setTimeout(resolve, 10));
+        if (Date.now() === 10) throw new RetryAfterError(Number(task));
+        return task;
+      },
+      { concurrencyPerWorker: 3 },
+    );
+    await settled(solveAll(pool, ['100', '300', '200']));
+    expect(times).toEqual([0, 0, 0, 310, 310, 310]);
+  });
+
+  test('may be a subclass, is reported, and is not confused with an error of its name', async () => {
+    class Busy extends RetryAfterError {
+      override readonly name = 'Busy';
+    }
+    const errors = [new Busy(5), Object.assign(new Error(), { name: 'RetryAfterError', delay: 5 })];
+    const reported = vi.fn();
+    subscribe('rearguard:task:retry', reported);
+    onTestFinished(() => void unsubscribe('rearguard:task:retry', reported));
+    const [error] = await settled(open(() => Promise.reject(errors.shift())).run('a'));
+    expect(error).toMatchObject({ name: 'TaskError', attempts: 1, cause: { name: 'RetryAfterError' } });
+    expect(reported.mock.calls).toMatchObject([[{ delay: 5, attempt: 1 }, 'rearguard:task:retry']]);
+  });
+
+  test('does not repeat the results that a generator has given', async () => {
+    const pool = open(function* () {
+      yield 'first';
+      if (Date.now() < 100) throw new RetryAfterError(100);
+      yield 'second';
+    });
+    expect(await settled(all(solveOn(pool, ['a'])))).toEqual([['first', 'second']]);
+  });
+
+  test.each([Number.NaN, -1, Number.POSITIVE_INFINITY, 2 ** 31, '5', undefined, null])('refuses %s', (ms) => {
+    expect(() => new RetryAfterError(ms as number)).toThrow(
+      /^RetryAfterError\(delay\): delay must be a number of milliseconds from 0, up to 2147483647: got ./,
+    );
+  });
+
+  describe.each([0, 2 ** 31 - 1])('with %d ms, for ever, ends by', (ms) => {
+    test.each<[string, (pool: Pool<string, string>, controller: AbortController) => unknown]>([
+      ['a signal', (_, controller) => controller.abort()],
+      ['terminate', (pool) => pool.terminate()],
+      ['a close that cancels what waits', (pool) => pool.close({ waiting: 'cancel' })],
+    ])('%s', async (_how, end) => {
+      const pool = open(() => Promise.reject(new RetryAfterError(ms)));
+      const controller = new AbortController();
+      const work = [
+        solveAll(pool, ['a', 'b'], { signal: controller.signal }),
+        pool.run('c', { signal: controller.signal }),
+      ];
+      const ends = Promise.allSettled(work);
+      await pass(20);
+      await settled(ends, Promise.resolve(end(pool, controller)));
+      expect(latest(pool.status$)).toMatchObject({ cancelled: 3, failed: 0, lostWorkers: 0 });
+      expect(vi.getTimerCount()).toBe(0);
+    });
+  });
+});
+
+describe('short forms', () => {
+  test.each([0, 3])('retry: %d counts retries', async (retry) => {
+    const pool = open(() => Promise.reject(new Error()));
+    expect(await settled(pool.run('a', { retry }), solveAll(pool, ['a'], { retry }))).toMatchObject(
+      Array(2).fill({ attempts: retry + 1 }),
+    );
+  });
+
+  test('deadLetters may be a function, which is awaited', async () => {
+    const pool = open(() => Promise.reject(new Error()));
+    const deadLetters = () => new Promise((_, reject) => setTimeout(reject, 100, 'not stored'));
+    expect(await settled(solveAll(pool, ['a'], { deadLetters }))).toEqual(['not stored']);
+  });
+});

@@ -1,0 +1,62 @@
+import { expect, test, vi } from 'vitest';
+import { NO_KEY } from '../../src/base/task-attributes.js';
+import type { Task } from '../../src/base/types/task.js';
+import { retryAfter } from '../../src/dispatch/retry-policy.js';
+
+const task = (attempts: number, losses = 0): Task => ({
+  id: 1,
+  streamId: 1,
+  index: 0,
+  seq: 0,
+  value: 'the task',
+  key: NO_KEY,
+  priority: 0,
+  timeout: undefined,
+  transferList: undefined,
+  payload: undefined,
+  maxCrashes: 3,
+  queuedAt: 0,
+  leasedAt: 0,
+  worker: -1,
+  lease: -1,
+  place: -1,
+  attempts,
+  losses,
+  suspect: false,
+  history: undefined,
+  streamed: undefined,
+});
+
+test('there is no second attempt without a rule', () => {
+  expect(retryAfter(undefined, task(0), 'no')).toBeUndefined();
+});
+
+test('the next attempt comes at once, until there have been as many as allowed', () => {
+  expect([0, 1, 2].map((over) => retryAfter({ count: 2 }, task(over), 'no'))).toEqual([0, 0, undefined]);
+});
+
+test('attempts that ended with the loss of their worker do not count', () => {
+  expect(retryAfter({ count: 1 }, task(3, 3), 'no')).toBe(0);
+  expect(retryAfter({ count: 1 }, task(4, 3), 'no')).toBeUndefined();
+});
+
+test('a delay is a number, or told from the attempt that failed and what was thrown', () => {
+  expect(retryAfter({ count: 8, delay: 70 }, task(1), 'no')).toBe(70);
+  const delay = vi.fn((_error: unknown, attempt: number) => attempt * 100);
+  expect(retryAfter({ count: 8, delay }, task(1), 'no')).toBe(200);
+  expect(delay.mock.calls).toEqual([['no', 2]]);
+});
+
+test('`shouldRetry` decides on what was thrown and the task, while there are attempts left', () => {
+  const shouldRetry = vi.fn(() => false);
+  expect(retryAfter({ count: 1, shouldRetry }, task(0), undefined)).toBeUndefined();
+  expect(shouldRetry.mock.calls).toEqual([[undefined, 'the task']]);
+  expect(retryAfter({ count: 0, shouldRetry }, task(0), undefined)).toBeUndefined();
+  expect(shouldRetry).toHaveBeenCalledTimes(1);
+});
+
+test.each([Number.NaN, -1, Number.POSITIVE_INFINITY])('a delay of %s is refused', (ms) => {
+  expect(() => retryAfter({ count: 1, delay: () => ms }, task(0), 'no')).toThrow(
+    `retry.delay must return an Observable, a promise, or milliseconds from 0 to 2147483647: got ${ms}`,
+  );
+});

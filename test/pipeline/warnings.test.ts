@@ -1,0 +1,179 @@
+import * as rx from 'rxjs';
+import { beforeEach, expect, it, vi } from 'vitest';
+import { collect, counted, fakeTimeForEach, settle, stuck } from '../support/pipes.js';
+import { solveOn } from '../support/solve-on.js';
+
+const { warnings } = vi.hoisted(() => ({ warnings: [] as string[] }));
+// Each warning is given once in a process. Here it is given once in a test.
+vi.mock('../../src/platform/node/process-warnings.js', () => ({
+  warn: (message: string) => warnings.push(message),
+  warnOnce(code: string, message: () => string) {
+    if (!warnings.some((each) => each.startsWith(code))) warnings.push(`${code}: ${message()}`);
+  },
+}));
+const { mapAsync, createPool, pullFrom, solveWith } = await import('rearguard');
+const { inlineWorker } = await import('rearguard/testing');
+
+fakeTimeForEach();
+beforeEach(() => void warnings.splice(0));
+
+type Step = rx.MonoTypeOperatorFunction<number>;
+type Save = (n: number) => Promise<number>;
+const worker = inlineWorker((n: number) => n);
+
+it.each<[string, (save: Save) => Step, number, RegExp]>([
+  ['concatMap', (save) => rx.concatMap(save), 70, /^REARGUARD_CONCAT_MAP_BUFFERING.*mapAsync/],
+  ['mergeMap', (save) => rx.mergeMap(save, 4), 70, /^REARGUARD_CONCAT_MAP_BUFFERING/],
+  ['concatMap behind share', (save) => rx.pipe(rx.share(), rx.concatMap(save)), 70, /^REARGUARD_CONCAT_MAP_BUFFERING/],
+  [
+    'concatMap in groups',
+    (save) =>
+      rx.pipe(
+        rx.groupBy((n) => n % 2),
+        rx.mergeMap(rx.concatMap(save)),
+      ),
+    140,
+    /^REARGUARD_CONCAT_MAP_BUFFERING/,
+  ],
+  ['a stage behind share', (save) => rx.pipe(rx.share(), mapAsync(save)), 1025, /^REARGUARD_SUBJECT_BUFFERING/],
+])('%s pauses upstream, and buffers with a warning if it stalls', async (_, consume, bound, warning) => {
+  const source = counted(3000);
+  const end = stuck<number>();
+  const run = collect(pullFrom(source).pipe(consume(end.pass), rx.count()));
+  await vi.advanceTimersByTimeAsync(900);
+  expect(source.pulled).toBeLessThanOrEqual(bound);
+  expect(warnings).toEqual([]);
+  await settle();
+  expect([source.pulled, warnings]).toEqual([3000, [expect.stringMatching(warning)]]);
+  end.release();
+  await settle();
+  expect([run, vi.getTimerCount()]).toEqual([{ values: [3000], ending: 'complete' }, 0]);
+});
+
+it('a concatMap with slow calls settles at a bound', async () => {
+  const source = counted(100_000);
+  collect(
+    pullFrom(source).pipe(
+      rx.concatMap(() => rx.timer(3000)),
+      rx.take(19),
+    ),
+  );
+  await settle();
+  expect(source.pulled).toBeLessThan(1100);
+});
+
+it('a feedback loop is never paused, and a large backlog causes a warning', async () => {
+  const found$ = new rx.Subject<number>();
+  const feedBack = (n: number) => n < 6000 && [1, 2, 3].map((child) => found$.next(3 * n + child));
+  const run = collect(
+    found$.pipe(
+      mapAsync(async (n) => n),
+      rx.tap(feedBack),
+      rx.take(18_001),
+    ),
+  );
+  found$.next(0);
+  await vi.advanceTimersByTimeAsync(10);
+  expect([run.ending, warnings]).toEqual(['complete', [expect.stringMatching(/^REARGUARD_BACKLOG: 10,000 values/)]]);
+});
+
+it('an overestimated backlog fails only under a limit that the user has set', async () => {
+  const order = { scan: new Uint8Array(2 ** 20) };
+  const lines$ = rx.range(300).pipe(rx.map((id) => ({ id, order })));
+  const save = mapAsync(async (line: object) => line);
+  const [unlimited, limited] = [lines$, pullFrom(lines$, { overflow: { bytes: 2 ** 28 } })].map((each$) =>
+    collect(each$.pipe(save, rx.count())),
+  );
+  await settle();
+  expect([unlimited?.values, warnings]).toEqual([[300], [expect.stringMatching(/^REARGUARD_BACKLOG.*pullFrom/)]]);
+  expect(limited?.ending).toMatchObject({ name: 'OverflowError' });
+});
+
+it.each([1, Infinity])(
+  'solveWith(worker) inside mergeMap with concurrency %d points to a shared pool',
+  async (limit) => {
+    const solve = (n: number) => rx.of(n).pipe(solveWith(worker, { size: 1 }));
+    for (const n of counted(6)) await settle(rx.lastValueFrom(solve(n)));
+    expect(warnings).toEqual([]);
+    await settle(rx.lastValueFrom(rx.range(6).pipe(rx.mergeMap(solve, limit))));
+    expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_POOL_PER_VALUE.*createPool/)]);
+  },
+);
+
+const fail = (): never => {
+  throw new Error('failed');
+};
+const solved = (by = worker) => rx.of(1).pipe(solveWith(by, { size: 1 }));
+
+it.each<[string, () => rx.Observable<number>]>([
+  ['retry after a failed task', () => solved(inlineWorker<number, number>(fail)).pipe(rx.retry(5))],
+  ['retry after a downstream error', () => solved().pipe(rx.map(fail), rx.retry({ count: 5, delay: 10 }))],
+  ['retry around defer', () => rx.defer(() => rx.throwError(fail).pipe(solveWith(worker))).pipe(rx.retry(5))],
+  ['repeat', () => solved().pipe(rx.repeat(6))],
+])('solveWith(worker) does not mistake %s for a pool per value', async (_, create) => {
+  await settle(rx.lastValueFrom(create().pipe(rx.catchError(() => rx.of(0)))));
+  expect(warnings).toEqual([]);
+});
+
+it('close() ends a pipeline that swallows completion, and says that it was cut short', async () => {
+  const pool = createPool(worker, { size: 1 });
+  const run = collect(pullFrom([1, 2]).pipe(rx.repeat({ delay: 100 }), solveWith(pool)));
+  await settle(pool.close());
+  expect(run.ending).toBe('complete');
+  expect(warnings).toEqual([
+    expect.stringContaining('did not complete within 5000 ms'),
+    expect.stringContaining('onInterrupted'),
+  ]);
+});
+
+it('without the private fields of RxJS, values are buffered with a warning', async () => {
+  const withoutFields: Step = (source$) =>
+    new rx.Observable((subscriber) => {
+      const opaque = Object.assign(new rx.Subscriber<number>(), {
+        next: (n: number) => subscriber.next(n),
+        complete: () => subscriber.complete(),
+      });
+      Reflect.deleteProperty(opaque, 'destination');
+      return source$.subscribe(opaque);
+    });
+  const run = collect(
+    pullFrom(counted(3000)).pipe(
+      withoutFields,
+      mapAsync(async (n) => n),
+      rx.count(),
+    ),
+  );
+  await settle();
+  expect([run.values, warnings]).toEqual([[3000], [expect.stringMatching(/^REARGUARD_UNKNOWN_RXJS/)]]);
+});
+
+it.each([
+  [2, 100_000, 1],
+  [2, 10_000, 0],
+  [1, 100_000, 0],
+])(
+  'recycling with concurrencyPerWorker %i behind tasks of %i ms gives %i warnings',
+  async (concurrencyPerWorker, duration, count) => {
+    const sleeper = inlineWorker((ms: number) => rx.firstValueFrom(rx.timer(ms)));
+    const options = { size: 1, concurrencyPerWorker, recycle: { maxTasks: 2, maxAge: 1000 } };
+    const run = collect(rx.of(duration, 1, duration, 1, 1).pipe(solveWith(sleeper, options), rx.count()));
+    await vi.advanceTimersByTimeAsync(300_000);
+    expect(run.values).toEqual([5]);
+    expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^worker 1 .* recycled.*timeout/)));
+  },
+);
+
+it("waits for the pool's stopTimeout when it stops a pipeline that opens a stream for each value", async () => {
+  const pool = createPool(worker, { size: 1, stopTimeout: 200 });
+  const source$ = new rx.Subject<number>();
+  const neverCompleting$ = pullFrom(source$).pipe(rx.concatWith(rx.NEVER));
+  const run = collect(neverCompleting$.pipe(mapAsync((n) => solveOn(pool, [n]))));
+  source$.next(1);
+  await vi.advanceTimersByTimeAsync(10);
+  const closed = pool.close();
+  source$.next(2);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(warnings.join()).toContain('did not complete within 200 ms');
+  expect(run.ending).toBe('complete');
+  await closed;
+});

@@ -1,0 +1,70 @@
+import { VirtualTimeScheduler } from 'rxjs';
+import { expect, it } from 'vitest';
+import { FairClock } from '../../src/platform/lag-compensated-clock.js';
+
+/** Creates a clock in virtual time that the test can stop. */
+function fairly(): { clock: VirtualTimeScheduler; fair: FairClock; pass(ms: number): void; stand(ms: number): void } {
+  const clock = new VirtualTimeScheduler();
+  let late = 0;
+  const wall = {
+    now: () => clock.frame + late,
+    schedule: clock.schedule.bind(clock),
+  } as unknown as VirtualTimeScheduler;
+  const fair = new FairClock(wall, (then) => then());
+  const pass = (ms: number): void => {
+    clock.maxFrames = clock.frame + ms;
+    clock.schedule(() => undefined, ms);
+    clock.flush();
+  };
+  const stand = (ms: number): void => {
+    late += ms;
+  };
+  return { clock, fair, pass, stand };
+}
+
+it('goes off when its time is over', () => {
+  const { fair, pass } = fairly();
+  let over = false;
+  fair.schedule(() => {
+    over = true;
+  }, 100);
+  pass(99);
+  expect(over).toBe(false);
+  pass(1);
+  expect(over).toBe(true);
+});
+
+it('does not count the time in which nobody listened, and says how long that was', () => {
+  const { fair, pass, stand } = fairly();
+  let over = false;
+  fair.schedule(() => {
+    over = true;
+  }, 100);
+  pass(50);
+  stand(10_000);
+  pass(12.5);
+  expect(over).toBe(false);
+  pass(36);
+  expect(over).toBe(false);
+  pass(2);
+  expect(over).toBe(true);
+  expect(fair.stoodStill(0, 20_000)).toBe(10_000);
+  expect(fair.stoodStill(0, 1_000)).toBeLessThan(1_000);
+  expect(fair.stoodStill(15_000, 20_000)).toBe(0);
+});
+
+it('does not go off when it is called off by what is heard at its end', () => {
+  const clock = new VirtualTimeScheduler();
+  const timer = { off: (): void => undefined };
+  const fair = new FairClock(clock, (then) => {
+    timer.off();
+    then();
+  });
+  let over = false;
+  const waiting = fair.schedule(() => {
+    over = true;
+  }, 10);
+  timer.off = () => waiting.unsubscribe();
+  clock.flush();
+  expect(over).toBe(false);
+});

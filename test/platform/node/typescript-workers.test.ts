@@ -1,0 +1,28 @@
+import { createPool, type PoolOptions } from 'rearguard';
+import { describe, expect, it } from 'vitest';
+import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { fixture, typedFixture } from '../../support/pools.js';
+
+expectNothingLeftBehind();
+
+const worker = typedFixture<number, number>('typescript/double.worker.ts');
+const register = fixture('typescript/register.mjs').href;
+
+describe('a worker file in TypeScript is loaded by tsx', () => {
+  it.each<[string, URL, PoolOptions]>([
+    ['by its name', worker, { execArgv: ['--import', 'tsx'] }],
+    ['through a file that registers it', worker, { execArgv: ['--import', register] }],
+    ['through a worker file that registers it', fixture('typescript/bootstrap.worker.mjs'), {}],
+  ])('%s', async (_, file, options) => {
+    const pool = createPool(file, { size: 1, ...options });
+    expect(await pool.run(21)).toBe(42);
+    await pool.close();
+  });
+});
+
+it('finds the compiled file of a worker file in TypeScript', async () => {
+  // Only triple.worker.js is there, as in the output folder of tsc.
+  const pool = createPool(typedFixture<number, number>('typescript/compiled/triple.worker.ts'), { size: 1 });
+  expect(await pool.run(14)).toBe(42);
+  await pool.close();
+});

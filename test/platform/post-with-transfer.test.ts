@@ -1,0 +1,102 @@
+import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads';
+import { gzipSync } from 'node:zlib';
+import { afterEach, expect, it, vi } from 'vitest';
+import { toTransfer } from '../../src/base/interop/transfer-descriptor.js';
+import { postWithTransfer, type TransferPort } from '../../src/platform/post-with-transfer.js';
+
+/** The types of Node do not have it. */
+const { WebAssembly: wasm } = globalThis as unknown as {
+  WebAssembly: { Memory: new (size: { initial: number }) => { buffer: ArrayBuffer } };
+};
+
+const { port1, port2 } = new MessageChannel();
+afterEach(() => {
+  vi.unstubAllGlobals();
+  while (receiveMessageOnPort(port2));
+});
+
+const warnings: string[] = [];
+const warnOnce = (code: string, message: () => string): void => void warnings.push(`${code}: ${message()}`);
+
+function send(values: unknown[], transfer: readonly object[] | undefined): unknown[] {
+  warnings.length = 0;
+  postWithTransfer(port1 as unknown as TransferPort, { type: 'tasks', values }, transfer, warnOnce);
+  return receiveMessageOnPort(port2)?.message.values;
+}
+
+it('moves buffers', () => {
+  const bytes = new Uint8Array([1, 2]);
+  expect(send([bytes], [bytes.buffer])).toEqual([new Uint8Array([1, 2])]);
+  expect(bytes.byteLength).toBe(0);
+  expect(warnings).toEqual([]);
+});
+
+it.each([
+  ['a small Buffer', Buffer.from('abc')],
+  ['what zlib gives', gzipSync('x'.repeat(100_000))],
+  ['WebAssembly memory', new Uint8Array(new wasm.Memory({ initial: 1 }).buffer, 0, 3)],
+])('sends %s, and moves the other buffers of its list', (_, bytes) => {
+  const copy = [...bytes];
+  const other = new Uint8Array([1, 2]);
+  const [value] = send([{ bytes, other }], [bytes.buffer, other.buffer]) as [{ bytes: Uint8Array; other: Uint8Array }];
+  expect([...value.bytes]).toEqual(copy);
+  expect([...value.other]).toEqual([1, 2]);
+  expect(other.byteLength).toBe(0);
+  if (bytes.byteLength > 0)
+    expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: A buffer of \d+ bytes is copied/)]);
+});
+
+/** A port that refuses to move `fixed`, as newer versions of Node do with small Buffers. */
+function refusing(fixed: ArrayBuffer): TransferPort {
+  const check = (transfer: readonly object[] = []): void => {
+    if (transfer.includes(fixed))
+      throw new DOMException('Cannot transfer object of unsupported type.', 'DataCloneError');
+  };
+  const { structuredClone } = globalThis;
+  vi.stubGlobal('structuredClone', (value: unknown, options?: { transfer: object[] }) => {
+    check(options?.transfer);
+    return structuredClone(value, options as never);
+  });
+  return {
+    postMessage: (frame, transfer) => {
+      check(transfer);
+      port1.postMessage(frame, transfer as never);
+    },
+  };
+}
+
+it('copies a buffer that the runtime refuses to move, and warns with its size', () => {
+  warnings.length = 0;
+  const fixed = new Uint8Array([3]);
+  const other = new Uint8Array([1, 2]);
+  const values = [{ list: [other, { fixed }] }];
+  postWithTransfer(refusing(fixed.buffer), [0, values], [other.buffer, fixed.buffer], warnOnce);
+  expect(receiveMessageOnPort(port2)?.message).toEqual([0, [{ list: [new Uint8Array([1, 2]), { fixed }] }]]);
+  expect([other.byteLength, fixed.byteLength]).toEqual([0, 1]);
+  expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: A buffer of 1 bytes is copied/)]);
+});
+
+it('refuses what cannot be cloned, and keeps the buffers', () => {
+  const bytes = new Uint8Array([1]);
+  expect(() => send([bytes, () => 1], [bytes.buffer])).toThrow('could not be cloned');
+  expect(() => send([bytes], [bytes.buffer, {}])).toThrow();
+  expect(bytes.byteLength).toBe(1);
+});
+
+it('refuses a buffer that was moved before', () => {
+  const bytes = new Uint8Array([1]);
+  send([bytes], [bytes.buffer]);
+  expect(() => send([bytes], [bytes.buffer])).toThrow('item 0 of the transfer list was moved before');
+});
+
+it('says what to give instead of a view', () => {
+  const bytes = new Uint8Array([1]);
+  expect(() => send([bytes], [bytes])).toThrow('item 0 of the transfer list is a view: give its .buffer');
+});
+
+it('shares memory that is shared', () => {
+  const shared = new Uint8Array(new SharedArrayBuffer(1));
+  const [received] = send([shared], toTransfer([shared.buffer])) as [Uint8Array];
+  shared[0] = 7;
+  expect(received[0]).toBe(7);
+});

@@ -1,0 +1,157 @@
+import { fileURLToPath } from 'node:url';
+import { describe, expect, it } from 'vitest';
+import { fixture } from '../../support/pools.js';
+import { type Running, start } from '../../support/programs.js';
+
+const FILE = fileURLToPath(fixture('drains.mjs'));
+
+/** Starts a process whose pool is working. */
+async function working(...args: string[]): Promise<Running> {
+  const process = start('node', [FILE, ...args]);
+  await process.until('stdout', /^working$/m);
+  return process;
+}
+
+async function endOf(process: Running): Promise<{ code: number | null; lines: string[]; stderr: string }> {
+  const { code, stdout, stderr } = await process.ended;
+  return { code, lines: stdout.trimEnd().split('\n'), stderr };
+}
+
+const BEGIN = ['handlers 0 0', 'handlers 1 1', 'working'];
+
+const GIVEN_UP = 'PoolClosedError SIGTERM ended the pool before';
+
+describe('a process that is told to end', () => {
+  it.each([
+    ['SIGTERM', 143],
+    ['SIGINT', 130],
+  ] as const)('finishes what a mission has begun, and says that this is a part, on %s', async (signal, code) => {
+    const process = await working('mission', 'polite');
+    process.signal(signal);
+    expect(await endOf(process)).toEqual({
+      code,
+      lines: [
+        ...BEGIN,
+        'draining',
+        `PoolClosedError ${signal} ended the pool before the scheduler of this stream was at its end: of 5 tasks pulled, 1 done, 0 failed, 4 given up`,
+        'settled done',
+        'handlers 0 0',
+      ],
+      stderr: '',
+    });
+  });
+
+  it('finishes the task that a pool has begun, and rejects the calls that wait', async () => {
+    const process = await working('pool', 'polite');
+    process.signal('SIGTERM');
+    const { code, lines, stderr } = await endOf(process);
+    expect(lines.slice(0, 4)).toEqual([...BEGIN, 'draining']);
+    expect(lines.slice(4).sort()).toEqual([
+      `${GIVEN_UP} this task was begun`,
+      'answered 1',
+      'handlers 0 0',
+      'settled done',
+    ]);
+    expect({ code, stderr }).toEqual({ code: 143, stderr: '' });
+  });
+
+  it('finishes all that was taken, where it is to', async () => {
+    const mission = await working('mission', 'polite', '60000', 'finish');
+    mission.signal('SIGTERM');
+    const { lines } = await endOf(mission);
+    expect(lines).toContain(
+      `${GIVEN_UP} the scheduler of this stream was at its end: of 5 tasks pulled, 5 done, 0 failed, 0 given up`,
+    );
+    const pool = await working('pool', 'polite', '60000', 'finish');
+    pool.signal('SIGTERM');
+    const { code, lines: said } = await endOf(pool);
+    expect(said.slice(4).sort()).toEqual(['answered 5', 'handlers 0 0', 'settled done']);
+    expect(code).toBe(143);
+  });
+
+  it('gives everything up on a second signal, without waiting for teardown', async () => {
+    const process = await working('mission', 'frozen');
+    process.signal('SIGTERM');
+    await process.until('stdout', /^draining$/m);
+    process.signal('SIGINT');
+    expect(await endOf(process)).toEqual({
+      code: 143,
+      lines: [
+        ...BEGIN,
+        'draining',
+        'AbortError SIGINT came while the pool was draining because of SIGTERM',
+        'settled cancelled',
+        'handlers 0 0',
+      ],
+      stderr: '',
+    });
+  });
+
+  it.each(['mission', 'pool'])(
+    'gives everything up when the time is over, with a solver that never ends: %s',
+    async (kind) => {
+      const process = await working(kind, 'stubborn', '50');
+      process.signal('SIGTERM');
+      const { code, lines, stderr } = await endOf(process);
+      expect(lines.slice(0, 5)).toEqual([
+        ...BEGIN,
+        'draining',
+        'AbortError the pool was not drained within 50 ms of SIGTERM',
+      ]);
+      expect(lines).toContain('settled cancelled');
+      expect(lines.at(-1)).toBe('handlers 0 0');
+      expect({ code, stderr }).toEqual({ code: 143, stderr: '' });
+    },
+  );
+
+  it('ends at once, as ever, if nobody asked for more', async () => {
+    const process = await working('mission', 'unasked');
+    process.signal('SIGTERM');
+    expect(await endOf(process)).toEqual({
+      code: null,
+      lines: ['handlers 0 0', 'handlers 0 0', 'working'],
+      stderr: '',
+    });
+  });
+});
+
+describe('where nobody handles the errors of a pool that was told to end', () => {
+  const file = fileURLToPath(fixture('unheard.mjs'));
+  const unheard = async (...args: string[]): Promise<Running> => {
+    const process = start('node', [file, ...args]);
+    await process.until('stdout', /^working$/m);
+    return process;
+  };
+
+  it.each(['mission', 'solve', 'iterate', 'run'])(
+    'the exit code is that of the signal, and it is said: %s',
+    async (kind) => {
+      const process = await unheard(kind);
+      process.signal('SIGINT');
+      const { code, stdout, stderr } = await process.ended;
+      expect({ code, stdout }).toEqual({ code: 130, stdout: 'working\n' });
+      expect(stderr).toContain('draining');
+      expect(stderr).toContain('4 cancelled');
+      const prefix = kind === 'iterate' || kind === 'run' ? 'PoolClosedError' : 'RearguardWarning';
+      expect(stderr).toContain(`${prefix}: SIGINT ended the pool before `);
+      expect(stderr).not.toContain('    at ');
+    },
+  );
+
+  it('also when the time is over', async () => {
+    const process = await unheard('solve', '50');
+    process.signal('SIGINT');
+    const { code, stderr } = await process.ended;
+    expect(code).toBe(130);
+    expect(stderr).toContain('AbortError: the pool was not drained within 50 ms of SIGINT');
+    expect(stderr).not.toContain('    at ');
+  });
+
+  it('other errors end the process as ever', async () => {
+    const process = await unheard('throws');
+    process.signal('SIGINT');
+    const { code, stderr } = await process.ended;
+    expect(code).toBe(1);
+    expect(stderr).toContain('Error: of its own\n    at ');
+  });
+});

@@ -1,0 +1,194 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { Readable } from 'node:stream';
+import { fromDemand, fromThread, OptionError, type Scheduler, WorkerLostError } from 'rearguard';
+import { from, mergeMap, take } from 'rxjs';
+import { expect, it } from 'vitest';
+import { describeContract, type Job } from '../../support/contract/constructors.js';
+import { jobs, range, sorted } from '../../support/contract/jobs.js';
+import { all, fixture, report, until } from '../../support/pools.js';
+
+const HOUR = 3_600_000;
+const parity = ({ n }: Job): number => n % 2;
+
+const SCHEDULERS: Record<string, (tasks: Job[]) => Scheduler<Job>> = {
+  'an iterator': (tasks) => tasks.values(),
+  'an async generator function': (tasks) =>
+    async function* () {
+      yield* tasks;
+    },
+  'a Node stream': (tasks) => Readable.from(tasks),
+  'a web stream': (tasks) => Readable.toWeb(Readable.from(tasks)),
+  'an Observable': (tasks) => from(tasks),
+  fromDemand: (tasks) =>
+    fromDemand((demand$) =>
+      demand$.pipe(
+        mergeMap((count) => tasks.splice(0, count)),
+        take(tasks.length),
+      ),
+    ),
+  fromThread: (tasks) => fromThread<Job>(fixture('contract-scheduler.worker.mjs'), tasks),
+};
+
+describeContract((hire) => {
+  it.each(Object.entries(SCHEDULERS))('takes tasks from %s', async (_, make) => {
+    expect(await all(hire().mission(make(jobs(20)), { queueCapacity: 4 }))).toEqual(range(20));
+  });
+
+  it('carries every value that can be cloned', async () => {
+    const values = [
+      undefined,
+      null,
+      0,
+      -0,
+      '',
+      false,
+      Number.NaN,
+      1n,
+      new Date(5),
+      /a/g,
+      [1],
+      new Map([[1, new Set([2])]]),
+      Float64Array.of(1.5),
+      'x'.repeat(1_500_000),
+    ];
+    const tasks = values.map((value, n): Job => ({ n, value, answer: 'value' }));
+    const results = await all(hire().mission(tasks, { ordered: true }));
+    expect(results).toEqual(values);
+    expect((results.at(-2) as Float64Array).buffer.byteLength).toBe(8);
+  });
+
+  it('holds results back with ordered', async () => {
+    const crew = hire({ concurrencyPerWorker: 2 });
+    const results = all(crew.mission([{ n: 0, gate: 1 }, ...jobs(10).slice(1)], { ordered: true }));
+    await crew.seen('end', 9);
+    crew.openGate(1);
+    expect(await results).toEqual(range(10));
+  });
+
+  it.each([1, 2])('runs %i of a key at a time', async (concurrency) => {
+    const crew = hire({ concurrencyPerWorker: 6 });
+    const results = all(crew.mission(jobs(20, { gate: 1 }), { key: parity, perKey: { concurrency } }));
+    await crew.seen('start', 2 * concurrency);
+    expect(sorted(crew.all('start'))).toEqual(range(2 * concurrency));
+    crew.openGate(1);
+    expect(sorted(await results)).toEqual(range(20));
+    expect([0, 1].map((key) => crew.peak((n) => n % 2 === key))).toEqual([concurrency, concurrency]);
+  });
+
+  it('keeps the order of a key through retries', async () => {
+    const crew = hire({ concurrencyPerWorker: 2 });
+    await all(crew.mission(jobs(3, { fault: 'throw', times: 1 }), { key: () => 'one', retry: { count: 1, delay: 2 } }));
+    expect(crew.all('start')).toEqual([0, 0, 1, 1, 2, 2]);
+  });
+
+  it.each([
+    ['priority', { priority: ({ n }: Job) => n * 100 }, [5, 4, 3, 2, 1, 0]],
+    ['perKey.fair', { key: ({ n }: Job) => n < 3, perKey: { fair: true, concurrency: 3 } }, [0, 3, 1, 4, 2, 5]],
+  ])('sorts the queue by %s', async (_, options, order) => {
+    const pool$ = hire().mission(jobs(6), options);
+    pool$.pause();
+    const results = all(pool$);
+    await until(pool$.status$, ({ queued }) => queued === 6);
+    pool$.resume();
+    expect(await results).toEqual(order);
+  });
+
+  it.each([
+    ['rate', { rate: { limit: 4, interval: HOUR } }],
+    ['perKey.rate', { key: parity, perKey: { rate: { limit: 2, interval: HOUR } } }],
+  ])('hands out no more than %s allows', async (_, options) => {
+    const pool$ = hire({ concurrencyPerWorker: 2 }).mission(jobs(10), options);
+    const subscription = pool$.subscribe();
+    expect(await until(pool$.status$, ({ done }) => done >= 4)).toMatchObject({ done: 4, queued: 6 });
+    subscription.unsubscribe();
+  });
+
+  it('gives each task an id of its own', async () => {
+    const results = await all(
+      hire().mission(jobs(20, { answer: 'context', children: jobs(1, { answer: 'context' }) })),
+    );
+    expect(new Set((results as { taskId: number }[]).map(({ taskId }) => taskId)).size).toBe(40);
+  });
+
+  it('runs the children of the attempt that succeeds', async () => {
+    const parent: Job = { n: 0, fault: 'throw', times: 1, children: [{ n: 1, children: [{ n: 3 }] }, { n: 2 }] };
+    const ended = await report(hire().mission([parent], { retry: 1 }));
+    expect(ended).toMatchObject({ results: range(4), status: { pulled: 1, enqueued: 3 } });
+  });
+
+  it('emits all results of a task before those of the next with ordered', async () => {
+    const tasks = [3, 0, 2].map((values, n) => ({ n, values }));
+    expect(await all(hire({ concurrencyPerWorker: 3 }).mission(tasks, { ordered: true }))).toEqual([
+      '0.0',
+      '0.1',
+      '0.2',
+      '2.0',
+      '2.1',
+    ]);
+  });
+
+  it('asks a generator for more only while the consumer keeps up, and closes it', async () => {
+    const crew = hire();
+    let taken = 0;
+    const processResult = () =>
+      new Promise((resolve) => setImmediate(() => resolve(crew.all('yield').length - taken++)));
+    const ahead = await all(
+      crew.mission([{ n: 0, values: 50_000 }], { queueCapacity: 3, processResult }).pipe(take(100)),
+    );
+    expect(Math.max(...ahead.map(Number))).toBeLessThanOrEqual(8);
+    await crew.seen('end');
+  });
+
+  it.each([
+    [3, ['0.0', '0.1', '0.2'], undefined],
+    [1, ['0.0', '0.1'], { error: expect.any(WorkerLostError) }],
+  ] as const)(
+    'repeats no result if a worker is lost within a generator, with maxCrashes: %i',
+    async (maxCrashes, results, failure) => {
+      const crew = hire();
+      const pool$ = crew.mission([{ n: 0, values: 3, gate: 1, fault: 'exit', times: 1 }], { maxCrashes });
+      const ended = report(pool$);
+      await until(pool$, (value) => value === '0.1');
+      crew.openGate(1);
+      expect(await ended).toMatchObject({ results, failure });
+    },
+  );
+
+  it('chooses a solver by its name', async () => {
+    const { mission } = hire({ env: { KIND: 'named' } });
+    expect(await all(mission(jobs(3), {}, 'double'))).toEqual([0, 2, 4]);
+    await expect(all(mission(jobs(3), {}, 'triple'))).rejects.toThrow(OptionError);
+  });
+
+  it('awaits processResult, in the async context of the subscriber', async () => {
+    const storage = new AsyncLocalStorage<string>();
+    const processResult = async (result: unknown, { n }: Job) => [result, n, storage.getStore()].join();
+    const pool$ = hire().mission(jobs(2), { processResult });
+    expect(await storage.run('mine', () => all(pool$))).toEqual(['0,0,mine', '1,1,mine']);
+  });
+
+  it('tells an observer what happens', async () => {
+    const pool$ = hire().mission(jobs(1, { fault: 'throw', times: 1 }), { retry: 1 });
+    const expected = ['workerReady', 'started', 'retried', 'started', 'done', 'workerStopped'];
+    const events: string[] = [];
+    pool$.observe(Object.fromEntries(expected.map((event) => [event, () => events.push(event)])));
+    await all(pool$);
+    expect(events).toEqual(expected);
+  });
+
+  it('reports progress before the result', async () => {
+    const seen: unknown[] = [];
+    const pool$ = hire().mission([{ n: 7, report: 'half' }], {
+      onProgress: (value, { n }) => seen.push(`${value} of ${n}`),
+    });
+    await pool$.forEach((result) => void seen.push(result));
+    expect(seen).toEqual(['half of 7', 7]);
+  });
+
+  it('recycles workers without losing a task', async () => {
+    const ended = await report(hire({ recycle: { maxTasks: 3 } }).mission(jobs(6, { answer: 'context' })));
+    const workers = (ended.results as { workerId: number }[]).map(({ workerId }) => workerId);
+    expect(workers.map((id) => workers.indexOf(id))).toEqual([0, 0, 0, 3, 3, 3]);
+    expect(ended.status).toMatchObject({ lostWorkers: 0, retried: 0 });
+  });
+});

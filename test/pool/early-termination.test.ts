@@ -1,0 +1,527 @@
+import { EventEmitter, on } from 'node:events';
+import { join } from 'node:path';
+import { PassThrough, Readable } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
+import {
+  createPool,
+  fromDemand,
+  fromThread,
+  OptionError,
+  PoolClosedError,
+  pullFrom,
+  type Scheduler,
+  SourceError,
+  type WorkerPoolOptions,
+  workerPool,
+} from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
+import { inlineWorker } from 'rearguard/testing';
+import { exposeScheduler } from 'rearguard/worker';
+import {
+  concat,
+  concatAll,
+  concatMap,
+  concatWith,
+  from,
+  lastValueFrom,
+  NEVER,
+  Observable,
+  range,
+  take,
+  toArray,
+} from 'rxjs';
+import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
+import { folder } from '../support/journaled.js';
+import { collect, counted, FAIL_IF_INTERRUPTED, fakeTimeForEach, settle } from '../support/pipes.js';
+import { latest, workerCount } from '../support/pools.js';
+import { iterateOn, solveOn } from '../support/solve-on.js';
+import { wait } from '../support/virtual-pool.js';
+import { waitUntil } from '../support/wait-for.js';
+
+fakeTimeForEach();
+
+let warnings: MockInstance;
+beforeEach(() => {
+  warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  return () => warnings.mockRestore();
+});
+
+const worker = inlineWorker((n: number) => wait(10).then(() => n));
+const sorted = (values: number[]) => values.toSorted((a, b) => a - b);
+
+function mission(
+  scheduler: Scheduler<number>,
+  { overflow, ...options }: Partial<WorkerPoolOptions<number, number>> & Parameters<typeof pullFrom>[1] = {},
+) {
+  const dropped: number[] = [];
+  const onDropped = (task: number) => void dropped.push(task);
+  const pool$ = workerPool({
+    scheduler: pullFrom(scheduler, { overflow, onDropped }),
+    worker,
+    size: 1,
+    queueCapacity: 8,
+    ...options,
+  });
+  return { pool$, dropped, run: collect(pool$) };
+}
+
+/** A queue that forgets what it hands out. An answer takes `ms`. */
+function forgetful(ms: number) {
+  const handedOut: number[] = [];
+  const pop = (count: number) => {
+    const tasks = Array.from({ length: count }, () => handedOut.push(handedOut.length) - 1);
+    return wait(ms).then(() => tasks);
+  };
+  async function* oneByOne() {
+    for (;;) yield* await pop(1);
+  }
+  const schedulers = {
+    'a generator': oneByOne,
+    fromDemand: fromDemand((demand$) => demand$.pipe(concatMap(pop), concatAll())),
+    'an Observable': new Observable<number>((out) => {
+      while (handedOut.length < 200) out.next(handedOut.push(handedOut.length) - 1);
+    }),
+    'a pipe': pullFrom(() => ({
+      [Symbol.iterator]: () => ({ next: () => ({ value: handedOut.push(handedOut.length) - 1 }) }),
+    })),
+    fromThread: fromThread(exposeScheduler(oneByOne)),
+  };
+  return { handedOut, schedulers };
+}
+
+describe('a drain', () => {
+  const KINDS = Object.keys(forgetful(0).schedulers) as (keyof ReturnType<typeof forgetful>['schedulers'])[];
+
+  it.each(KINDS)('finishes all that was taken from %s', async (kind) => {
+    const { handedOut, schedulers } = forgetful(150);
+    const { pool$, run, dropped } = mission(schedulers[kind]);
+    await vi.advanceTimersByTimeAsync(400);
+    pool$.drain();
+    await settle();
+    expect([sorted(run.values), run.ending, dropped]).toEqual([handedOut, 'complete', []]);
+    expect(warnings).not.toHaveBeenCalled();
+  });
+
+  it.each(['a generator', 'an Observable'] as const)(
+    'hands over what %s gives too late, and counts it',
+    async (kind) => {
+      const { handedOut, schedulers } = forgetful(150);
+      const { pool$, run, dropped } = mission(schedulers[kind], { stopTimeout: 20 });
+      await vi.advanceTimersByTimeAsync(400);
+      pool$.drain();
+      await settle();
+      expect(dropped.length).toBeGreaterThan(0);
+      expect([sorted([...run.values, ...dropped]), run.ending]).toEqual([handedOut, 'complete']);
+      if (kind === 'an Observable') expect(latest(pool$.status$).dropped).toBe(dropped.length);
+    },
+  );
+
+  it('finishes what a thread takes while it starts', async () => {
+    const { handedOut, schedulers } = forgetful(150);
+    const { pool$, run, dropped } = mission(schedulers.fromThread);
+    pool$.drain();
+    await settle();
+    expect([run.values, run.ending, dropped]).toEqual([[0], 'complete', []]);
+    expect(handedOut).toEqual([0]);
+  });
+
+  it('finishes a page that is longer than the demand', async () => {
+    const scheduler = fromDemand((demand$) =>
+      demand$.pipe(
+        take(1),
+        concatMap(() => wait(100).then(() => [...counted(50)])),
+        concatAll(),
+        concatWith(NEVER),
+      ),
+    );
+    const { pool$, run } = mission(scheduler);
+    pool$.drain();
+    await settle();
+    expect([run.values.length, run.ending]).toEqual([50, 'complete']);
+  });
+
+  it('with a journal finishes what was accepted, and a resume drops nothing', async () => {
+    vi.useRealTimers();
+    const fast = inlineWorker((n: number) => n);
+    const named = mission(concat(range(0, 100), NEVER), {
+      worker: fast,
+      journal: fileJournal(join(folder(), 'a'), { id: String }),
+    });
+    named.pool$.pipe(take(1)).subscribe(() => named.pool$.drain());
+    const journal = fileJournal(join(folder(), 'b'));
+    const numbered$ = workerPool({
+      scheduler: (first) => range(first, 100 - first),
+      worker: fast,
+      size: 1,
+      queueCapacity: 8,
+      journal,
+    });
+    const stopped = collect(numbered$);
+    numbered$.pipe(take(1)).subscribe(() => numbered$.drain());
+    await waitUntil(() => named.run.ending && stopped.ending);
+    expect([named.run.values.length, named.dropped, warnings.mock.calls]).toEqual([100, [], []]);
+  });
+
+  it('warns if it leaves tasks and nobody takes them', async () => {
+    const pool$ = workerPool({ scheduler: range(0, 5000), worker, size: 1, queueCapacity: 8 });
+    pool$.subscribe();
+    pool$.drain();
+    await settle();
+    expect(warnings.mock.calls).toEqual([[expect.stringMatching(/left \d+ tasks.*onDropped/), expect.anything()]]);
+  });
+
+  it('of an open pool lists them in the error of the stream, or completes it', async () => {
+    const pool = createPool(worker, { size: 1, queueCapacity: 8 });
+    const [short, long] = [
+      collect(solveOn(pool, range(0, 50), FAIL_IF_INTERRUPTED)),
+      collect(solveOn(pool, range(0, 2000), FAIL_IF_INTERRUPTED)),
+    ];
+    await settle(pool.close());
+    expect([short.values.length, short.ending]).toEqual([50, 'complete']);
+    expect(long.ending).toBeInstanceOf(PoolClosedError);
+    expect(long.values.length + (long.ending as PoolClosedError).cancelledTasks.length).toBe(2000);
+  });
+});
+
+it('onDropped gets what overflow drops, and what waits when a run is aborted', async () => {
+  const aborter = new AbortController();
+  const { pool$, dropped } = mission(range(0, 30), {
+    overflow: { strategy: 'drop-oldest', limit: 20 },
+    signal: aborter.signal,
+  });
+  expect(dropped).toEqual([...counted(9)]);
+  aborter.abort();
+  await settle();
+  expect(latest(pool$.status$)).toMatchObject({ cancelled: 1, dropped: 29 });
+  expect(dropped).toHaveLength(29);
+});
+
+describe('a scheduler function', () => {
+  it('gets no argument for a parameter with a default', async () => {
+    const given: unknown[] = [];
+    const note = (...values: unknown[]) => (given.push(values) ? [] : []);
+    mission((size = 100, limit: unknown = 5) => note(size, limit));
+    mission((position: number, size: unknown = 100) => note(position, size));
+    mission((position, signal) => note(position, signal.aborted));
+    await settle();
+    expect(given).toEqual([
+      [100, 5],
+      [0, 100],
+      [0, false],
+    ]);
+  });
+
+  async function* idle(_: number, signal: AbortSignal) {
+    yield 1;
+    await new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+  }
+
+  it.each(['drain', 'terminate'] as const)('is told by its signal of %s, which then does not wait', async (ending) => {
+    const { pool$, run } = mission(idle);
+    await settle();
+    void pool$[ending]();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(run.ending).toEqual(ending === 'drain' ? 'complete' : expect.any(DOMException));
+  });
+
+  it.each(['drain', 'terminate'] as const)('of fromThread is told by its signal of %s', async (ending) => {
+    const { pool$, run } = mission(fromThread(exposeScheduler(idle), 0));
+    await settle();
+    void pool$[ending]();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(run.ending).toEqual(ending === 'drain' ? 'complete' : expect.any(DOMException));
+    expect(warnings).not.toHaveBeenCalled();
+  });
+
+  it('of fromThread that takes no signal keeps its defaults, and is named in a warning', async () => {
+    async function* deaf(_: unknown, first: unknown = 7) {
+      yield first as number;
+      await new Promise(() => undefined);
+    }
+    const { pool$, run } = mission(fromThread(exposeScheduler(deaf)));
+    await settle();
+    pool$.drain();
+    await settle();
+    expect([run.values, run.ending]).toEqual([[7], 'complete']);
+    expect(warnings.mock.calls).toEqual([[expect.stringContaining('(data, signal)'), expect.anything()]]);
+  });
+
+  it('of pullFrom is told too', async () => {
+    collect(
+      pullFrom(idle).pipe(
+        concatMap((n) => wait(1).then(() => n)),
+        take(1),
+      ),
+    );
+    await settle();
+    expect(warnings).not.toHaveBeenCalled();
+  });
+});
+
+describe('a scheduler is closed', () => {
+  /** A cursor whose reads take `ms`. */
+  function cursor(ms: number, release: () => unknown = () => undefined) {
+    const log: string[] = [];
+    const iterator = {
+      next: () => log.push('next') && wait(ms).then(() => ({ done: !log.push('read'), value: 1 })),
+      return: async () => ({
+        done: Boolean(log.push('return') && [await release()] && log.push('returned')),
+        value: 1,
+      }),
+    };
+    return { log, scheduler: { [Symbol.asyncIterator]: () => iterator } as AsyncIterable<number> };
+  }
+
+  it('after its pending read, and before the run fails', async () => {
+    const { log, scheduler } = cursor(100, () => wait(100));
+    const failing = inlineWorker(() => JSON.parse(''));
+    workerPool({ scheduler, worker: failing, size: 1 }).subscribe({ error: () => log.push('error') });
+    await settle();
+    expect(log.join(' ')).toBe('next read next read return returned error');
+  });
+
+  it('once more if its read ends after stopTimeout', async () => {
+    const { log, scheduler } = cursor(9000);
+    const { pool$, dropped } = mission(scheduler);
+    await settle(pool$.terminate().then(() => log.push('terminated')));
+    expect(log.join(' ')).toBe('next return returned terminated read return returned');
+    expect([dropped, warnings.mock.calls.length]).toEqual([[1], 1]);
+  });
+
+  it('at once if that ends its read', async () => {
+    const emitter = new EventEmitter();
+    const schedulers = [
+      on(emitter, 'task'),
+      pullFrom(NEVER)[Symbol.asyncIterator](),
+      new PassThrough(),
+      new ReadableStream(),
+    ];
+    const runs = schedulers.map((scheduler) => mission(scheduler as AsyncIterable<number>));
+    await settle();
+    await settle(Promise.all(runs.map(({ pool$ }) => pool$.terminate())));
+    expect(emitter.listenerCount('task')).toBe(0);
+    expect(warnings).not.toHaveBeenCalled();
+  });
+
+  const fail = () => JSON.parse('');
+  const endless = (): Iterable<number> => ({ [Symbol.iterator]: () => ({ next: () => ({ value: 1 }), return: fail }) });
+
+  describe.each<[string, Scheduler<number>]>([
+    ['an async iterator', () => cursor(100, fail).scheduler],
+    ['an iterator', endless],
+    ['a thread', fromThread(exposeScheduler(endless))],
+    [
+      'an Observable',
+      new Observable((out) => {
+        out.next(1);
+        return fail;
+      }),
+    ],
+  ])('and what %s throws then', (_, throwing) => {
+    it('errors a drain, but hides no other error', async () => {
+      const [drained, terminated] = [mission(throwing), mission(throwing)];
+      await vi.advanceTimersByTimeAsync(50);
+      drained.pool$.drain();
+      await settle(terminated.pool$.terminate('enough'));
+      expect([drained.run.ending, terminated.run.ending]).toEqual([expect.any(SourceError), 'enough']);
+    });
+
+    it('is a warning after unsubscribing', async () => {
+      collect(workerPool({ scheduler: throwing, worker, size: 1 }).pipe(take(1)));
+      await settle();
+      expect(warnings.mock.calls).toEqual([[expect.stringContaining('SyntaxError'), expect.anything()]]);
+    });
+
+    it('is thrown at a loop that breaks', async () => {
+      const pool = createPool(worker, { size: 1 });
+      const loop = async () => {
+        for await (const _ of iterateOn(pool, throwing)) break;
+      };
+      await settle(expect(loop()).rejects.toThrow('JSON'));
+      await settle(pool.close());
+      expect(warnings).not.toHaveBeenCalled();
+    });
+  });
+
+  it('without an uncaught error if one signal has ended it and the run', async () => {
+    const aborter = new AbortController();
+    const { signal } = aborter;
+    const body = new ReadableStream({
+      start: (own) => signal.addEventListener('abort', () => own.error(signal.reason)),
+    });
+    const { run } = mission(body, { signal });
+    await settle();
+    aborter.abort('enough');
+    await settle();
+    expect(run.ending).toBe('enough');
+  });
+});
+
+it.each([
+  [undefined, 'close'],
+  ['utf8', 'close'],
+  [undefined, 'readable'],
+  ['utf8', 'readable'],
+] as const)(
+  'the chunks of a Node stream stay apart, with the encoding %s and a listener for %s',
+  async (encoding, event) => {
+    vi.useRealTimers();
+    const stream = new Readable({ ...(encoding && { encoding }), read() {} }).on(event, () => undefined);
+    const lines = [...counted(300)].map(String);
+    for (const line of [...lines, null]) stream.push(line);
+    expect((await lastValueFrom(pullFrom(stream).pipe(toArray()))).map(String)).toEqual(lines);
+  },
+);
+
+describe('a stream that reads ahead', () => {
+  beforeEach(() => void vi.useRealTimers());
+
+  /** Ends a run over a stream after its fifth result. A fetch takes a turn of the event loop. */
+  async function ended(make: Make, ending: 'drain' | 'terminate', stopTimeout = 60_000) {
+    const taken: number[] = [];
+    const page = (count: number) => Array.from({ length: count }, () => taken.push(taken.length) - 1);
+    const scheduler = make((count) => setImmediate(page(count)), page);
+    const { pool$, run, dropped } = mission(scheduler, {
+      worker: inlineWorker((n: number) => setImmediate(n)),
+      stopTimeout,
+    });
+    await lastValueFrom(pool$.pipe(take(5)));
+    void pool$[ending]();
+    await waitUntil(() => run.ending);
+    return { taken, run, dropped, status: latest(pool$.status$) };
+  }
+
+  type Pop = (count: number) => Promise<number[]>;
+  type Make = (pop: Pop, popNow: (count: number) => number[]) => Scheduler<number>;
+  async function* oneByOne(pop: Pop) {
+    for (;;) yield* await pop(1);
+  }
+  const NODE: [string, Make][] = [
+    ['Readable.from', (pop) => Readable.from(oneByOne(pop))],
+    ['Readable.from with a long buffer', (pop) => Readable.from(oneByOne(pop), { highWaterMark: 16 })],
+    [
+      'a Readable of pages',
+      (pop) =>
+        new Readable({
+          objectMode: true,
+          async read() {
+            for (const task of await pop(5)) this.push(task);
+          },
+        }),
+    ],
+    [
+      'a PassThrough with writes that wait',
+      (_, popNow) => {
+        const stream = new PassThrough({ objectMode: true });
+        for (const task of popNow(80)) stream.write(task);
+        return stream;
+      },
+    ],
+  ];
+  const pulling =
+    (count: number, highWaterMark: number): Make =>
+    (pop) =>
+      new ReadableStream(
+        {
+          async pull(controller) {
+            for (const task of await pop(count)) controller.enqueue(task);
+          },
+        },
+        { highWaterMark },
+      );
+
+  it.each<[string, Make]>([
+    ...NODE,
+    ['a web stream', pulling(1, 1)],
+    ['a web stream without a queue', pulling(1, 0)],
+    ['a web stream of pages', pulling(20, 30)],
+  ])('is finished by a drain: %s', async (_, make) => {
+    const { taken, run, dropped } = await ended(make, 'drain');
+    expect([run.values, run.ending, dropped]).toEqual([taken, 'complete', []]);
+    expect(taken.length).toBeLessThan(100);
+  });
+
+  it.each(NODE)('hands over at a cancel what it has taken: %s', async (_, make) => {
+    const { taken, dropped, status } = await ended(make, 'terminate');
+    await waitUntil(() => status.pulled + dropped.length >= taken.length);
+    expect(sorted(dropped)).toEqual(taken.slice(status.pulled));
+  });
+
+  const EMITTING: [string, Make][] = [
+    [
+      'Node',
+      (_, popNow) =>
+        new Readable({
+          objectMode: true,
+          read: () => undefined,
+          construct(done) {
+            for (const task of popNow(3000)) this.push(task);
+            done();
+          },
+        }),
+    ],
+    [
+      'web',
+      (_, popNow) =>
+        new ReadableStream({
+          start(controller) {
+            for (const task of popNow(3000)) controller.enqueue(task);
+          },
+        }),
+    ],
+  ];
+
+  it.each(EMITTING)('hands over what a drain has no time for, and counts it: %s', async (_, make) => {
+    const { taken, run, dropped, status } = await ended(make, 'drain', 1);
+    expect([sorted([...run.values, ...dropped]), run.ending]).toEqual([taken, 'complete']);
+    expect(status.dropped).toBeGreaterThan(0);
+    expect(status.dropped).toBe(dropped.length);
+  });
+
+  it('emits no end if its last chunks are dropped', async () => {
+    const stream = new Readable({ objectMode: true, destroy: (_, done) => void setImmediate().then(() => done(null)) });
+    for (const task of [...counted(100), null]) stream.push(task);
+    await ended(() => stream, 'terminate');
+    await waitUntil(() => stream.closed);
+    expect(stream.readableEnded).toBe(false);
+  });
+});
+
+describe('close', () => {
+  it("with waiting: 'cancel' finishes only what runs", async () => {
+    const slow = inlineWorker((n: number) => wait(1000).then(() => n));
+    const pool = createPool(slow, { size: 2 });
+    const calls = Promise.allSettled([...counted(9)].map((n) => pool.run(n)));
+    const { pool$, run } = mission(from(counted(9)), { worker: slow, size: 2, ...FAIL_IF_INTERRUPTED });
+    await vi.advanceTimersByTimeAsync(500);
+    pool$.drain({ waiting: 'cancel' });
+    await settle(pool.close({ waiting: 'cancel' }));
+    const ends = (await calls).map((end) => (end.status === 'fulfilled' ? end.value : end.reason.name));
+    expect(ends).toEqual([0, 1, ...Array(7).fill('PoolClosedError')]);
+    expect([run.values, (run.ending as PoolClosedError).cancelledTasks.length]).toEqual([[0, 1], 7]);
+  });
+
+  it('refuses a wrong option, and stays open', async () => {
+    const pool = createPool(worker, { size: 1 });
+    await expect(pool.close({ waiting: 'drop' as never })).rejects.toBeInstanceOf(OptionError);
+    await settle(Promise.all([pool.run(1), pool.close()]));
+  });
+
+  it('says nothing while it makes progress, and names what it waits for once it does not', async () => {
+    const pool = createPool(worker, { size: 1 });
+    collect(solveOn(pool, counted(11), { processResult: (n) => (n < 10 ? wait(4000) : new Promise(() => undefined)) }));
+    void pool.close();
+    await vi.advanceTimersByTimeAsync(40_000);
+    expect(warnings).not.toHaveBeenCalled();
+    await settle();
+    expect(warnings.mock.calls).toEqual([[expect.stringContaining('processResult of stream 1'), expect.anything()]]);
+    await settle(pool.terminate());
+  });
+
+  it('settles with 1,200 workers', async () => {
+    const pool = createPool(worker, { size: 1200 });
+    await settle();
+    await settle(pool.close());
+    expect(workerCount(pool)).toBe(0);
+  });
+});

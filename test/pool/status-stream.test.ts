@@ -1,0 +1,99 @@
+import { NEVER, Subject, VirtualTimeScheduler } from 'rxjs';
+import { expect, it } from 'vitest';
+import type { Phase, PoolStatus } from '../../src/base/types/pool-status.js';
+import { INITIAL_STATUS, statusStream } from '../../src/pool/status.js';
+
+/** Creates a pool whose status the test sets, and watches it in virtual time. */
+function watched() {
+  const clock = new VirtualTimeScheduler();
+  const changed$ = new Subject<void>();
+  let status: PoolStatus = { ...INITIAL_STATUS, phase: 'running' };
+  const core = {
+    get phase(): Phase {
+      return status.phase;
+    },
+    changed$,
+    measuring$: NEVER,
+    status: () => status,
+  };
+  const told: [number, Phase, number][] = [];
+  const subscription = statusStream(core, clock).subscribe(({ phase, cancelled }) =>
+    told.push([clock.frame, phase, cancelled]),
+  );
+  return {
+    told,
+    clock,
+    subscription,
+    change(to: Partial<PoolStatus>): void {
+      status = { ...status, ...to };
+      changed$.next();
+    },
+    /** Advances the clock by `ms` and runs only what is due by then. */
+    pass(ms: number): void {
+      const until = clock.frame + ms;
+      clock.maxFrames = until;
+      clock.flush();
+      clock.frame = until;
+    },
+  };
+}
+
+it('tells the status on subscription, and samples while it changes', () => {
+  const pool = watched();
+  pool.change({ cancelled: 1 });
+  pool.pass(50);
+  pool.change({ cancelled: 2 });
+  pool.pass(250);
+  pool.change({ cancelled: 3 });
+  pool.pass(100);
+  expect(pool.told).toEqual([
+    [0, 'running', 0],
+    [100, 'running', 2],
+    [400, 'running', 3],
+  ]);
+});
+
+it('tells a change of phase at once, in place of the sample that was due', () => {
+  const pool = watched();
+  pool.change({ cancelled: 1 });
+  pool.pass(50);
+  pool.change({ phase: 'draining', cancelled: 2 });
+  pool.pass(500);
+  expect(pool.told).toEqual([
+    [0, 'running', 0],
+    [50, 'draining', 2],
+  ]);
+});
+
+it('tells what happens after a run has failed, until nothing changes any more', () => {
+  const pool = watched();
+  pool.change({ phase: 'failed' });
+  pool.change({ cancelled: 7 });
+  pool.pass(30);
+  pool.change({ cancelled: 8 });
+  pool.pass(1_000);
+  pool.change({ cancelled: 9 });
+  pool.pass(1_000);
+  expect(pool.told).toEqual([
+    [0, 'running', 0],
+    [0, 'failed', 0],
+    [100, 'failed', 8],
+    [1130, 'failed', 9],
+  ]);
+  expect(pool.clock.actions).toEqual([]);
+});
+
+it('leaves no timer once the pool has stopped', () => {
+  const pool = watched();
+  pool.change({ phase: 'stopped' });
+  pool.change({});
+  expect(pool.clock.actions).toEqual([]);
+});
+
+it('leaves no timer when nobody looks any more', () => {
+  const pool = watched();
+  pool.change({ cancelled: 1 });
+  pool.subscription.unsubscribe();
+  pool.pass(1_000);
+  expect(pool.told).toEqual([[0, 'running', 0]]);
+});

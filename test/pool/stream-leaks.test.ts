@@ -1,0 +1,468 @@
+import { getEventListeners } from 'node:events';
+import { Readable } from 'node:stream';
+import { setImmediate as turn } from 'node:timers/promises';
+import { inlineWorker } from 'rearguard/testing';
+import { EMPTY, Observable, type Subscriber, take } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import type { Scheduler } from '../../src/base/types/scheduler.js';
+import { fromDemand } from '../../src/index.js';
+import { createPool } from '../../src/pool/api/create-pool.js';
+import type { Pool } from '../../src/pool/api/pool.js';
+import { solveWith } from '../../src/pool/api/solve-with.js';
+import { workerPool } from '../../src/pool/api/worker-pool.js';
+import { expectNothingLeftBehind } from '../support/footprint.js';
+import { type Behind, browserObservable, draftObservable, oldRxObservable } from '../support/foreign.js';
+import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
+
+/** An object of the user that outlives the stream. */
+interface Thing {
+  readonly scheduler: Scheduler<unknown>;
+  /** Returns what the stream has left on the object. */
+  left(): unknown;
+}
+
+type Make = (values: readonly unknown[], behind: Behind) => Thing;
+
+const broken = new Error('broken');
+
+function rx(values: readonly unknown[], behind: Behind) {
+  let open = 0;
+  const observable$ = new Observable((subscriber: Subscriber<unknown>) => {
+    open++;
+    subscriber.add(() => open--);
+    for (const value of values) subscriber.next(value);
+    if (behind === 'ends') subscriber.complete();
+    if (behind === 'fails') subscriber.error(broken);
+  });
+  return { observable$, left: () => open };
+}
+
+function counted(make: () => object & { readonly open: number }): Thing {
+  const made = make();
+  return { scheduler: made as Scheduler<unknown>, left: () => made.open };
+}
+
+const never = new Promise<never>(() => undefined);
+
+function asyncIterator(values: readonly unknown[], behind: Behind, count: (change: number) => void) {
+  return (): AsyncIterator<unknown> => {
+    count(1);
+    const left = [...values];
+    let isOpen = true;
+    const close = () => {
+      if (isOpen) count(-1);
+      isOpen = false;
+      return { done: true, value: undefined } as const;
+    };
+    return {
+      async next() {
+        if (left.length > 0) return { done: false, value: left.shift() };
+        if (behind === 'stays') return never;
+        close();
+        if (behind === 'fails') throw broken;
+        return { done: true, value: undefined };
+      },
+      return: async () => close(),
+    };
+  };
+}
+
+const THINGS: [string, Make][] = [
+  [
+    'an Observable',
+    (values, behind) => {
+      const { observable$, left } = rx(values, behind);
+      return { scheduler: observable$, left };
+    },
+  ],
+  [
+    'the Observable of fromDemand',
+    (values, behind) => {
+      const { observable$, left } = rx(values, behind);
+      let demanded = 0;
+      const scheduler = fromDemand((demand$) => {
+        demanded++;
+        const demand = demand$.subscribe();
+        demand.add(() => demanded--);
+        // The demand subscription stays open until the demand completes.
+        return observable$;
+      });
+      return { scheduler, left: () => left() + demanded };
+    },
+  ],
+  ["the browser's Observable", (values, behind) => counted(() => browserObservable(values, behind))],
+  ['an Observable of the draft', (values, behind) => counted(() => draftObservable(values, behind))],
+  ['an Observable of RxJS 6', (values, behind) => counted(() => oldRxObservable(values, behind))],
+  [
+    'a Node stream',
+    (values, behind) => {
+      // The custom iterator adds no listeners. Node's own iterator leaves its listeners on a stream that it destroys.
+      const stream = Object.assign(new Readable({ objectMode: true, read: () => undefined }), {
+        [Symbol.asyncIterator]: asyncIterator(values, behind, () => undefined),
+      });
+      const left = () => stream.eventNames().map((name) => [name, stream.listenerCount(name)]);
+      return { scheduler: stream as AsyncIterable<unknown>, left };
+    },
+  ],
+  [
+    'a web stream',
+    (values, behind) => {
+      const stream = new ReadableStream<unknown>({
+        start(controller) {
+          for (const value of values) controller.enqueue(value);
+          if (behind === 'ends') controller.close();
+        },
+        pull(controller) {
+          if (behind === 'fails') controller.error(broken);
+        },
+      });
+      return { scheduler: stream, left: () => stream.locked };
+    },
+  ],
+  [
+    'an async iterable',
+    (values, behind) => {
+      let open = 0;
+      const count = (change: number) => {
+        open += change;
+      };
+      return { scheduler: { [Symbol.asyncIterator]: asyncIterator(values, behind, count) }, left: () => open };
+    },
+  ],
+  [
+    'an iterable',
+    (values, behind) => {
+      let open = 0;
+      const scheduler: Iterable<unknown> = {
+        *[Symbol.iterator]() {
+          open++;
+          try {
+            yield* values;
+            // More tasks than the pool has room for, but not endless: the scheduler must end when the pool is closed.
+            if (behind === 'stays') for (let more = 0; more < 100; more++) yield more;
+            if (behind === 'fails') throw broken;
+          } finally {
+            open--;
+          }
+        },
+      };
+      return { scheduler, left: () => open };
+    },
+  ],
+];
+
+interface Scene {
+  readonly make: Make;
+  readonly pool: Pool<unknown, unknown>;
+  readonly controller: AbortController;
+  readonly signal: AbortSignal;
+  /** Every object that the test made. */
+  readonly things: Thing[];
+  scheduler(values: readonly unknown[], behind?: Behind): Scheduler<unknown>;
+}
+
+const over = (made$: Observable<unknown>): Promise<void> =>
+  new Promise((resolve) => made$.subscribe({ complete: resolve, error: () => resolve() }));
+
+/** A solver whose behaviour depends on the task. */
+const solver = inlineWorker((task: unknown, { signal }) => {
+  if (task === 'throw') throw new Error('as asked');
+  if (task === 'wait') return new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+  return task;
+});
+
+const uncloneable = (): void => undefined;
+
+/** The ways in which a stream can end. */
+const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
+  ['it was empty', ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([]), { signal }))],
+  ['it was solved', ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1, 2, 3]), { signal }))],
+  ['its outcomes came', ({ pool, signal, scheduler }) => over(outcomesOn(pool, scheduler([1, 'throw']), { signal }))],
+  [
+    'its results came in order',
+    ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1, 2]), { signal, ordered: true })),
+  ],
+  ['it was empty, with outcomes', ({ pool, signal, scheduler }) => over(outcomesOn(pool, scheduler([]), { signal }))],
+  ['its scheduler broke', ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1], 'fails'), { signal }))],
+  [
+    'its scheduler broke at once',
+    ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([], 'fails'), { signal })),
+  ],
+  [
+    'the function that makes its scheduler throws',
+    ({ pool, signal }) =>
+      over(
+        solveOn(
+          pool,
+          () => {
+            throw broken;
+          },
+          { signal },
+        ),
+      ),
+  ],
+  [
+    'a task cannot be cloned',
+    ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([uncloneable], 'stays'), { signal })),
+  ],
+  [
+    'a task cannot be cloned, with dead letters',
+    ({ pool, signal, scheduler }) =>
+      over(solveOn(pool, scheduler([uncloneable]), { signal, deadLetters: { next: () => undefined } })),
+  ],
+  [
+    'the observer of dead letters throws',
+    ({ pool, signal, scheduler }) =>
+      over(
+        solveOn(pool, scheduler(['throw'], 'stays'), {
+          signal,
+          deadLetters: {
+            next() {
+              throw broken;
+            },
+          },
+        }),
+      ),
+  ],
+  [
+    'the solver throws',
+    ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler(['throw'], 'stays'), { signal })),
+  ],
+  [
+    'processResult throws',
+    ({ pool, signal, scheduler }) =>
+      over(
+        solveOn(pool, scheduler([1], 'stays'), {
+          signal,
+          processResult() {
+            throw broken;
+          },
+        }),
+      ),
+  ],
+  [
+    'processResult rejects',
+    ({ pool, signal, scheduler }) =>
+      over(solveOn(pool, scheduler([1], 'stays'), { signal, processResult: () => Promise.reject(broken) })),
+  ],
+  [
+    'key throws',
+    ({ pool, signal, scheduler }) =>
+      over(
+        solveOn(pool, scheduler([1], 'stays'), {
+          signal,
+          key() {
+            throw broken;
+          },
+        }),
+      ),
+  ],
+  [
+    'its subscriber left in the step in which it came',
+    ({ pool, signal, scheduler }) =>
+      solveOn(pool, scheduler([1], 'stays'), { signal })
+        .subscribe()
+        .unsubscribe(),
+  ],
+  ['take(0)', ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1], 'stays'), { signal }).pipe(take(0)))],
+  [
+    'take(1)',
+    ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1, 2], 'stays'), { signal }).pipe(take(1))),
+  ],
+  [
+    'its subscriber left when a task ran',
+    async ({ pool, signal, scheduler }) => {
+      const subscription = solveOn(pool, scheduler(['wait'], 'stays'), { signal }).subscribe();
+      await turn();
+      subscription.unsubscribe();
+    },
+  ],
+  [
+    'the signal was aborted before',
+    ({ pool, signal, controller, scheduler }) => {
+      controller.abort();
+      return over(solveOn(pool, scheduler([1], 'stays'), { signal }));
+    },
+  ],
+  [
+    'the signal was aborted by the function that makes the scheduler',
+    ({ pool, signal, controller, scheduler }) =>
+      over(
+        solveOn(
+          pool,
+          () => {
+            controller.abort();
+            return scheduler([1], 'stays') as Iterable<unknown>;
+          },
+          { signal },
+        ),
+      ),
+  ],
+  [
+    'the signal was aborted while tasks ran',
+    async ({ pool, signal, controller, scheduler }) => {
+      const end = over(solveOn(pool, scheduler(['wait'], 'stays'), { signal }));
+      await turn();
+      controller.abort();
+      await end;
+    },
+  ],
+  [
+    'the signal was aborted when results came',
+    ({ pool, signal, controller, scheduler }) =>
+      new Promise<void>((resolve) => {
+        const end = { complete: resolve, error: () => resolve() };
+        solveOn(pool, scheduler([1], 'stays'), { signal }).subscribe({ next: () => controller.abort(), ...end });
+      }),
+  ],
+  [
+    'the signal was aborted with the last result',
+    ({ pool, signal, controller, scheduler }) =>
+      new Promise<void>((resolve) => {
+        const end = { complete: resolve, error: () => resolve() };
+        solveOn(pool, scheduler([1]), { signal }).subscribe({ next: () => controller.abort(), ...end });
+      }),
+  ],
+  [
+    'the pool was closed',
+    async ({ pool, signal, scheduler }) => {
+      const end = over(solveOn(pool, scheduler([1], 'stays'), { signal }));
+      await turn();
+      await pool.close();
+      await end;
+    },
+  ],
+  [
+    'the pool was closed before',
+    async ({ pool, signal, scheduler }) => {
+      await pool.close();
+      await over(solveOn(pool, scheduler([1], 'stays'), { signal }));
+    },
+  ],
+  [
+    'the pool was terminated',
+    async ({ pool, signal, scheduler }) => {
+      const end = over(solveOn(pool, scheduler(['wait'], 'stays'), { signal }));
+      await turn();
+      await pool.terminate();
+      await end;
+    },
+  ],
+  [
+    'a mission came to its end',
+    ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler([1, 2]), worker: solver, size: 1, signal })),
+  ],
+  [
+    'a mission had nothing to do',
+    ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler([]), worker: solver, size: 1, signal })),
+  ],
+  [
+    'a mission failed',
+    ({ signal, scheduler }) =>
+      over(workerPool({ scheduler: scheduler(['throw'], 'stays'), worker: solver, size: 1, signal })),
+  ],
+  [
+    'a mission was left',
+    async ({ signal, scheduler }) => {
+      const pool$ = workerPool({ scheduler: scheduler([1], 'stays'), worker: solver, size: 1, signal });
+      pool$.subscribe().unsubscribe();
+      await pool$.terminate();
+    },
+  ],
+  [
+    'a mission was drained',
+    async ({ signal, scheduler }) => {
+      const pool$ = workerPool({ scheduler: scheduler([1], 'stays'), worker: solver, size: 1, signal });
+      const end = over(pool$);
+      await turn();
+      pool$.drain();
+      await end;
+    },
+  ],
+  [
+    'a mission was aborted',
+    async ({ signal, controller, scheduler }) => {
+      const end = over(workerPool({ scheduler: scheduler(['wait'], 'stays'), worker: solver, size: 1, signal }));
+      await turn();
+      controller.abort();
+      await end;
+    },
+  ],
+  ['the operator was given nothing', ({ pool, signal }) => over(EMPTY.pipe(solveWith(pool, { signal })))],
+  [
+    'iterate to the end',
+    async ({ pool, signal, scheduler }) => {
+      for await (const _ of iterateOn(pool, scheduler([1, 2]), { signal }));
+    },
+  ],
+  [
+    'iterate and break',
+    async ({ pool, signal, scheduler }) => {
+      for await (const _ of iterateOn(pool, scheduler([1, 2], 'stays'), { signal })) break;
+    },
+  ],
+  [
+    'iterate and throw',
+    async ({ pool, signal, scheduler }) => {
+      try {
+        for await (const _ of iterateOn(pool, scheduler([1], 'stays'), { signal })) throw broken;
+      } catch {
+        // The error is expected.
+      }
+    },
+  ],
+  [
+    'iterate with return() while next() is awaited',
+    async ({ pool, signal, scheduler }) => {
+      const iterator = iterateOn(pool, scheduler(['wait'], 'stays'), { signal });
+      const next = iterator.next();
+      await iterator.return?.();
+      await next;
+    },
+  ],
+  ['iterate without a next()', ({ pool, signal, scheduler }) => iterateOn(pool, scheduler([1]), { signal }).return?.()],
+  [
+    'iterate and abort',
+    async ({ pool, signal, controller, scheduler }) => {
+      const next = iterateOn(pool, scheduler(['wait'], 'stays'), { signal }).next();
+      controller.abort();
+      await next.catch(() => undefined);
+    },
+  ],
+];
+
+function scene(make: Make): Scene {
+  const things: Thing[] = [];
+  const controller = new AbortController();
+  return {
+    make,
+    controller,
+    signal: controller.signal,
+    things,
+    pool: createPool(solver, { size: 1, stopTimeout: 50, queueCapacity: 4 }),
+    scheduler(values, behind = 'ends') {
+      const thing = make(values, behind);
+      things.push(thing);
+      return thing.scheduler;
+    },
+  };
+}
+
+const listenersOf = (signal: AbortSignal): number => getEventListeners(signal, 'abort').length;
+
+/** Values of `left()` that mean that nothing is left. */
+const NOTHING: unknown[] = [0, false, []];
+
+describe.each(THINGS)('nothing stays on the signal, nor on %s, when', (_, make) => {
+  expectNothingLeftBehind();
+
+  it.each(PATHS)('%s', async (_, path) => {
+    const set = scene(make);
+    await path(set);
+    await set.pool.terminate();
+    await turn();
+    await turn();
+    expect(listenersOf(set.signal)).toBe(0);
+    for (const thing of set.things) expect(NOTHING).toContainEqual(thing.left());
+  });
+});

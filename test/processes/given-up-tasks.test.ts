@@ -1,3 +1,0 @@
-import { describeFaults } from '../support/isolation.js';
-
-describeFaults('timeout', 'cancel', 'unsubscribe');

@@ -1,0 +1,419 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { createPool, type Outcome, pullFrom, solveWith, withPayload, workerPool } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
+import { inlineWorker } from 'rearguard/testing';
+import type { TaskContext } from 'rearguard/worker';
+import { concat, from, lastValueFrom, map, NEVER, Observable, range, Subject, toArray } from 'rxjs';
+import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
+import { folder } from '../support/journaled.js';
+import { collect, counted, fakeTimeForEach, settle, stuck } from '../support/pipes.js';
+import { latest } from '../support/pools.js';
+import { runs, runsMs } from '../support/property-runs.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
+import { wait } from '../support/virtual-pool.js';
+import { waitUntil } from '../support/wait-for.js';
+
+fakeTimeForEach();
+
+let warnings: MockInstance;
+beforeEach(() => {
+  warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  return () => warnings.mockRestore();
+});
+
+const NO = new Error('no');
+const upTo = (count: number) => Array.from({ length: count }, (_, n) => n);
+const echo = inlineWorker((n: number) => n);
+const failing = inlineWorker((_: number): number => {
+  throw NO;
+});
+const messageOf = <D>(data: D) => ({ data, ack: vi.fn() });
+
+describe('payload', () => {
+  it('is all that travels, and every option gets the message', async () => {
+    useBatchesOf(3);
+    const messages = ['1', 'no JSON', '3'].map(messageOf);
+    const seen = new Set<unknown>();
+    const outcomes: Outcome<(typeof messages)[number], number>[] = [];
+    const run = collect(
+      workerPool({
+        scheduler: messages,
+        worker: withPayload(
+          inlineWorker((n: number) => 2 * n),
+          ({ data }: (typeof messages)[number]) => JSON.parse(data) as number,
+        ),
+        ordered: true,
+        retry: 2,
+        key: (message) => seen.add(message) && message,
+        processResult: (result, message) => seen.add(message) && result,
+        deadLetters: { next: ({ task }) => seen.add(task) },
+        onOutcome: (outcome) => outcomes.push(outcome),
+      }),
+    );
+    await settle();
+    expect(run).toEqual({ values: [2, 6], ending: 'complete' });
+    expect(seen).toEqual(new Set(messages));
+    expect(outcomes).toMatchObject([
+      { status: 'done', value: 2, index: 0, attempts: 1 },
+      { status: 'failed', error: { cause: expect.any(SyntaxError) }, attempts: 1 },
+      { status: 'done', value: 6 },
+    ]);
+    for (const [at, { task }] of outcomes.entries()) expect(task).toBe(messages[at]);
+  });
+
+  it('is what counts against the limits of bytes', async () => {
+    const connection = { buffer: new Uint8Array(2 ** 20) };
+    const scheduler = from(upTo(500).map((data) => ({ data, connection })));
+    const run = collect(
+      workerPool({ scheduler, worker: withPayload(echo, ({ data }: { data: number }) => data), queueCapacity: 1 }),
+    );
+    await settle();
+    expect([run.values.length, run.ending]).toEqual([500, 'complete']);
+  });
+
+  it('fails its task if it is async, and leaves no rejection behind', async () => {
+    const run = collect(workerPool({ scheduler: [1], worker: withPayload(echo, () => Promise.reject(NO) as never) }));
+    await settle();
+    expect(String(run.ending)).toContain('payload must be a function that returns no promise');
+  });
+
+  it('that throws lets the caller go on, although the message comes again at once', async () => {
+    const messages$ = new Subject<string>();
+    let left = 100;
+    const onOutcome = () => (--left > 0 ? messages$.next('?') : messages$.complete());
+    const run = collect(
+      workerPool({ scheduler: messages$, worker: withPayload(echo, (text: string) => JSON.parse(text)), onOutcome }),
+    );
+    await settle();
+    messages$.next('?');
+    expect(left).toBe(100);
+    await settle();
+    expect(run.ending).toBe('complete');
+  });
+
+  it('refuses child tasks, and gives their parent back', async () => {
+    const onOutcome = vi.fn();
+    const worker = inlineWorker((n: number, { enqueue }: TaskContext<number>) => void enqueue(n + 1));
+    const run = collect(
+      workerPool({
+        scheduler: [messageOf(1)],
+        worker: withPayload(worker, ({ data }: { data: number }) => data),
+        onOutcome,
+      }),
+    );
+    await settle();
+    expect(run.ending).toMatchObject({ option: 'payload', message: expect.stringContaining('child tasks') });
+    expect(onOutcome.mock.calls).toMatchObject([[{ status: 'cancelled', reason: run.ending }]]);
+  });
+});
+
+describe('onOutcome', () => {
+  const script = fc.record({
+    tasks: fc.array(fc.record({ ms: fc.nat(30), fails: fc.boolean(), results: fc.constantFrom(1, 1, 0, 3) }), {
+      minLength: 1,
+      maxLength: 30,
+      size: 'max',
+    }),
+    ordered: fc.boolean(),
+    way: fc.constantFrom('iterator', 'pushed', 'pullFrom'),
+    saves: fc.boolean(),
+    processConcurrency: fc.integer({ min: 1, max: 3 }),
+    queueCapacity: fc.integer({ min: 1, max: 8 }),
+    delays: fc.array(fc.nat(20), { minLength: 1 }),
+    end: fc.constantFrom(
+      'none',
+      'drain',
+      'cancel',
+      'terminate',
+      'abort',
+      'leave',
+      'key',
+      'abort in key',
+      'abort in next',
+      'save',
+      'hook',
+      'stuck',
+    ),
+    at: fc.nat(150),
+  });
+
+  it(
+    'hears of each task once, and never says done before it is saved, however the stream ends',
+    async () => {
+      await fc.assert(
+        fc.asyncProperty(script, async ({ tasks, way, saves, delays, end, at, ...options }) => {
+          const specs = tasks.map((task, n) => ({ ...task, n, results: saves ? task.results : 1 }));
+          const [taken, told, saved] = [[] as number[], [] as Outcome<{ n: number }, number>[], [] as number[]];
+          const problems: string[] = [];
+          let [calls, open] = [0, 0];
+          const pause = () => {
+            const ms = delays[calls++ % delays.length] as number;
+            return ms < 5 ? undefined : wait(ms);
+          };
+          const trips = (where: string, n: number) => {
+            if (n !== at % specs.length) return;
+            if (end === where) throw NO;
+            if (end === `abort in ${where}`) aborter.abort();
+          };
+          function* messages() {
+            for (const data of specs) {
+              taken.push(data.n);
+              if (way !== 'pushed') trips('next', data.n);
+              yield { n: data.n, data, ack: () => undefined };
+            }
+          }
+          async function* several({ n, ms, fails, results }: (typeof specs)[number]) {
+            for (let left = results; left > 0; left--) yield await wait(ms).then(() => n);
+            if (fails) throw NO;
+          }
+          const solve = (spec: (typeof specs)[number]) =>
+            spec.results === 1 ? wait(spec.ms).then(() => (spec.fails ? Promise.reject(NO) : spec.n)) : several(spec);
+          const aborter = new AbortController();
+          const source = messages() as Generator<{ n: number; data: (typeof specs)[number] }>;
+          const pool$ = workerPool({
+            ...options,
+            scheduler: { iterator: source, pushed: from(source), pullFrom: pullFrom(source) }[way],
+            worker: withPayload(
+              inlineWorker<(typeof specs)[number], number>(solve),
+              ({ data }: { data: (typeof specs)[number] }) => data,
+            ),
+            size: 2,
+            signal: aborter.signal,
+            key: ({ n }) => trips('key', n) ?? n,
+            ...(saves && {
+              processResult(n: number) {
+                trips('save', n);
+                if (end === 'stuck' && n === at % specs.length) return new Promise<never>(() => undefined);
+                return pause()?.then(() => saved.push(n) && n) ?? (saved.push(n) && n);
+              },
+            }),
+            onOutcome(outcome) {
+              const { n } = outcome.task;
+              told.push(outcome);
+              if (outcome.status === 'cancelled') return pause();
+              const { fails, results } = specs[n] as (typeof specs)[number];
+              const due = !saves || (fails && results === 1) ? 0 : results;
+              if (saved.filter((each) => each === n).length < due) problems.push(`${n} is not saved`);
+              if (open >= (options.ordered ? 1 : options.processConcurrency)) problems.push('too many calls');
+              trips('hook', n);
+              const paused = pause();
+              if (paused) open++;
+              return paused?.then(() => open--);
+            },
+          });
+          let toldAtEnd: number | undefined;
+          const ended = () => {
+            toldAtEnd = told.length;
+          };
+          const subscription = pool$.subscribe({ error: ended, complete: ended });
+          const ends: Partial<Record<typeof end, () => unknown>> = {
+            drain: () => pool$.drain(),
+            cancel: () => pool$.drain({ waiting: 'cancel' }),
+            terminate: () => pool$.terminate(),
+            stuck: () => pool$.terminate(),
+            abort: () => aborter.abort(),
+            leave: () => subscription.unsubscribe(),
+          };
+          await vi.advanceTimersByTimeAsync(at);
+          await settle(Promise.resolve(ends[end]?.()));
+
+          expect(problems).toEqual([]);
+          expect(told.map(({ task }) => task.n).sort((a, b) => a - b)).toEqual(taken);
+          if (end !== 'leave') expect(toldAtEnd).toBe(told.length);
+          const settled = told.filter(({ status }) => status !== 'cancelled');
+          for (const { status, task } of settled) expect(status).toBe(specs[task.n]?.fails ? 'failed' : 'done');
+          if (end === 'none' || end === 'drain') expect(settled).toHaveLength(taken.length);
+          // An offset can be committed at each call.
+          if (options.ordered) expect(settled.map(({ task }) => task.n)).toEqual(upTo(settled.length));
+          expect(vi.getTimerCount()).toBe(0);
+        }),
+        runs(1000),
+      );
+    },
+    runsMs(120_000),
+  );
+
+  it('gets the results of a generator only through processResult', async () => {
+    const onOutcome = vi.fn();
+    const worker = inlineWorker(function* (n: number) {
+      yield n;
+    });
+    collect(workerPool({ scheduler: [1], worker, onOutcome }));
+    await settle();
+    expect(onOutcome.mock.calls).toMatchObject([
+      [{ status: 'failed', error: { message: expect.stringContaining('onOutcome but no processResult') } }],
+    ]);
+  });
+
+  it('runs in the context of the subscriber, and its error after the end is a warning', async () => {
+    const storage = new AsyncLocalStorage<string>();
+    const contexts = new Set<unknown>();
+    const pool = createPool(
+      inlineWorker((n: number) => wait(n)),
+      { size: 1 },
+    );
+    const onOutcome = async ({ status }: Outcome<number, void>) => {
+      contexts.add(storage.getStore());
+      if (status === 'cancelled') throw NO;
+    };
+    const subscription = storage.run('mine', () => solveOn(pool, [1, 1, 500, 1, 1], { onOutcome }).subscribe());
+    await vi.advanceTimersByTimeAsync(100);
+    subscription.unsubscribe();
+    await settle(pool.close());
+    expect(contexts).toEqual(new Set(['mine']));
+    expect(warnings.mock.calls.join()).toMatch(/onOutcome threw while its stream ended: .*no/);
+    expect(warnings).toHaveBeenCalledOnce();
+  });
+
+  it('cannot commit offsets in order beside an overflow that drops', () => {
+    const options = { ordered: true, onOutcome: String };
+    const scheduler = pullFrom(range(1), { overflow: { strategy: 'drop-oldest' } });
+    expect(() => workerPool({ scheduler, worker: echo, ...options })).toThrow('overflow.strategy must be');
+  });
+
+  it.each(['at once', 'behind an operator'])('loses no read of pullFrom at a close: %s', async (where) => {
+    const [taken, heard] = [[] as number[], [] as number[]];
+    async function* popped() {
+      for (;;) yield await wait(10).then(() => taken.push(taken.length) - 1);
+    }
+    const pool = createPool(echo, { size: 1 });
+    const source$ =
+      where === 'at once' ? pullFrom(popped) : pullFrom(popped, { onDropped: (n) => heard.push(n) }).pipe(map(Number));
+    collect(source$.pipe(solveWith(pool, { onOutcome: ({ task }) => heard.push(task) })));
+    await vi.advanceTimersByTimeAsync(55);
+    await settle(pool.close());
+    expect(heard).toEqual(taken);
+  });
+
+  it('hears of what overflow drops, and status counts what an option refuses', async () => {
+    const onOutcome = vi.fn();
+    const options = { worker: echo, size: 1, queueCapacity: 1, onOutcome };
+    collect(
+      workerPool({ ...options, scheduler: pullFrom(range(9), { overflow: { strategy: 'drop-newest', limit: 2 } }) }),
+    );
+    await settle();
+    expect(onOutcome).toHaveBeenCalledTimes(9);
+    expect(onOutcome.mock.calls[0]).toMatchObject([{ status: 'cancelled', index: -1, reason: { name: 'AbortError' } }]);
+    const refusing$ = workerPool({ ...options, scheduler: [1, 2], priority: () => Number.NaN });
+    collect(refusing$);
+    await settle();
+    expect(latest(refusing$.status$)).toMatchObject({ pulled: 0, dropped: 2 });
+  });
+});
+
+describe.each(['onOutcome', 'deadLetters'] as const)('failures that wait for %s', (option) => {
+  const calling = (take: () => unknown) =>
+    option === 'onOutcome' ? { onOutcome: take } : { deadLetters: { next: take } };
+
+  it('are awaited one at a time, and hold up the scheduler and the end', async () => {
+    const [scheduler, held] = [counted(500), stuck<void>()];
+    const take = vi.fn(() => held.pass());
+    const run = collect(workerPool({ scheduler, worker: failing, size: 1, queueCapacity: 9, ...calling(take) }));
+    await settle();
+    expect([take.mock.calls.length, run.ending]).toEqual([1, undefined]);
+    expect(scheduler.pulled).toBeLessThanOrEqual(20);
+    held.release();
+    await settle();
+    expect([take.mock.calls.length, run.ending]).toEqual([500, 'complete']);
+  });
+
+  it('hold up the scheduler behind a slow task, and come in their turn', async () => {
+    const [scheduler, held, log] = [counted(500), stuck<number>(), [] as string[]];
+    const worker = inlineWorker((n: number) => (n === 0 ? held.pass(n) : Promise.reject(NO)));
+    const options = { size: 2, queueCapacity: 8, ordered: true, ...calling(() => log.push('call')) };
+    collect(workerPool({ scheduler, worker, ...options, processResult: () => log.push('saved') }));
+    await settle();
+    expect(log).toEqual([]);
+    expect(scheduler.pulled).toBeLessThanOrEqual(20);
+    held.release();
+    await settle();
+    expect([log[0], log.length]).toEqual(['saved', option === 'onOutcome' ? 501 : 500]);
+  });
+
+  it('end the stream if the call rejects', async () => {
+    const run = collect(workerPool({ scheduler: [1], worker: failing, ...calling(() => Promise.reject(42)) }));
+    await settle();
+    expect(run.ending).toBe(42);
+  });
+});
+
+it('a dead letter without an order does not wait for processResult', async () => {
+  const worker = inlineWorker((n: number) => (n === 0 ? n : Promise.reject(NO)));
+  const deadLetters = { next: vi.fn() };
+  const pool$ = workerPool({ scheduler: [0, 1], worker, size: 1, processResult: stuck().pass, deadLetters });
+  collect(pool$);
+  await settle();
+  expect(deadLetters.next).toHaveBeenCalledOnce();
+  await settle(pool$.terminate());
+});
+
+it('ordered outcomes have failed tasks in their turn', async () => {
+  const pool = createPool(
+    inlineWorker((n: number) => (n === 0 ? wait(50) : Promise.reject(NO))),
+    { size: 2 },
+  );
+  const run = collect(outcomesOn(pool, [0, 1, 2], { ordered: true }));
+  await settle(pool.onIdle());
+  await settle(pool.close());
+  expect(run.values.map(({ status, index }) => `${index} ${status}`)).toEqual(['0 done', '1 failed', '2 failed']);
+});
+
+describe('a journal', () => {
+  const id = String;
+  const journalIn = (path: string, duplicateIds?: 'skip') => fileJournal(join(path, 'journal'), { id, duplicateIds });
+
+  it.each(['withPayload', 'onOutcome'])('needs an id beside %s', (option) => {
+    const options =
+      option === 'onOutcome' ? { worker: echo, onOutcome: String } : { worker: withPayload(echo, Number) };
+    const scheduler = (from: number) => [from];
+    expect(() => workerPool({ ...options, scheduler, journal: fileJournal('unused') })).toThrow(
+      new RegExp(`^a journal beside ${option} .* give the option id`),
+    );
+  });
+
+  it.each([false, true])('can pass over a repeated id (ordered: %s)', async (ordered) => {
+    vi.useRealTimers();
+    const path = folder();
+    const run = (scheduler: number[], duplicateIds?: 'skip') =>
+      lastValueFrom(
+        workerPool({ scheduler, worker: echo, size: 1, ordered, journal: journalIn(path, duplicateIds) }).pipe(
+          toArray(),
+        ),
+      );
+    await expect(run([1, 1])).rejects.toThrow('set duplicateIds');
+    expect(await run([1, 2, 1, 2, 3], 'skip')).toEqual([2, 3]);
+  });
+
+  it('warns if a scheduler that pushes falls silent after tasks were passed over', async () => {
+    vi.useRealTimers();
+    const path = folder();
+    const options = { worker: echo, journal: journalIn(path) };
+    await lastValueFrom(workerPool({ ...options, scheduler: [1] }));
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    const passed = vi.fn(id);
+    const scheduler = concat(new Observable<number>((out) => out.next(1)), NEVER);
+    const pool$ = workerPool({ ...options, journal: fileJournal(options.journal.path, { id: passed }), scheduler });
+    collect(pool$);
+    while (passed.mock.calls.length === 0) await new Promise(setImmediate);
+    await vi.advanceTimersByTimeAsync(10_000);
+    expect(warnings.mock.calls.join()).toContain('acknowledge in onOutcome');
+    vi.useRealTimers();
+    await pool$.terminate();
+  });
+
+  it('gives a dead letter again whose call had not ended', async () => {
+    vi.useRealTimers();
+    const options = { scheduler: [1], worker: failing, journal: journalIn(folder()) };
+    const next = vi.fn<() => unknown>(() => stuck().pass(0));
+    const first$ = workerPool({ ...options, stopTimeout: 1, deadLetters: { next } });
+    collect(first$);
+    await waitUntil(() => next.mock.calls.length === 1);
+    await first$.terminate();
+    next.mockImplementation(async () => undefined);
+    for (const _ of [1, 2]) await lastValueFrom(workerPool({ ...options, deadLetters: { next } }).pipe(toArray()));
+    expect(next).toHaveBeenCalledTimes(2);
+  });
+});

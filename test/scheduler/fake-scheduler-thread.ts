@@ -1,0 +1,35 @@
+import { encodeError } from '../../src/base/protocol/encode-error.js';
+import type { MemberState } from '../../src/base/types/quorum.js';
+import type { StartScheduler } from '../../src/scheduler/adapters/from-thread.js';
+import type { SchedulerThreadEvents } from '../../src/workers/link/scheduler-link.js';
+
+/** A fake thread that the test controls. It records the frames it gets. */
+export class FakeThread {
+  readonly heard: (number | 'close')[] = [];
+  readonly states: MemberState[] = [];
+  started: Parameters<StartScheduler> | undefined;
+  events: SchedulerThreadEvents | undefined;
+
+  readonly start: StartScheduler = (...started) => {
+    this.started = started;
+    this.events = started[3];
+    return { request: (count) => void this.heard.push(count), close: () => void this.heard.push('close') };
+  };
+
+  ready(): void {
+    this.events?.frame({ type: 'ready' });
+  }
+
+  tasks(...values: unknown[]): void {
+    this.events?.frame({ type: 'tasks', values });
+  }
+
+  /** Reports the end of the thread. An extra argument is the error that it failed with. */
+  says(type: 'ended' | 'released', ...thrown: unknown[]): void {
+    this.events?.frame({ type, error: thrown.length > 0 ? encodeError(thrown[0]) : undefined });
+  }
+
+  gone(reason = 'exited with code 0', cause?: unknown): void {
+    this.events?.gone(reason, cause);
+  }
+}

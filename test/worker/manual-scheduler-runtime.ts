@@ -1,0 +1,52 @@
+import { decodeError } from '../../src/base/protocol/decode-error.js';
+import { readSchedulerFrame, type SchedulerUpFrame } from '../../src/base/protocol/scheduler-frames.js';
+import { detach } from '../../src/base/serialization/detach.js';
+import type { TaskFactory } from '../../src/base/types/thread-scheduler.js';
+import { SchedulerRuntime } from '../../src/worker/scheduler/scheduler-runtime.js';
+
+/** A scheduler's thread whose clock and event loop the test controls. */
+export class SchedulerByHand {
+  now = 0;
+  /** Calls of `leave` and `exit`, in order. */
+  readonly ends: string[] = [];
+  /** What the thread sent: `ready`, its tasks as arrays, and each end with its error. */
+  readonly said: unknown[] = [];
+  private readonly turns: (() => void)[] = [];
+  private readonly runtime: SchedulerRuntime;
+
+  constructor(tasks: TaskFactory<unknown, never>, data?: unknown) {
+    this.runtime = new SchedulerRuntime(tasks, data, {
+      post: (message, transfer) => void this.said.push(inShort(readSchedulerFrame(detach(message, transfer)))),
+      now: () => this.now,
+      later: (work) => void this.turns.push(work),
+      leave: () => void this.ends.push('leave'),
+      exit: () => void this.ends.push('exit'),
+    });
+    this.runtime.start();
+  }
+
+  request(count: number): void {
+    this.runtime.receive({ type: 'request', count });
+  }
+
+  close(): void {
+    this.runtime.receive({ type: 'close' });
+  }
+
+  exit(): void {
+    this.runtime.receive({ type: 'exit' });
+  }
+
+  /** Runs one turn of the event loop. Returns false if nothing was waiting for it. */
+  turn(): boolean {
+    const waiting = this.turns.splice(0);
+    for (const work of waiting) work();
+    return waiting.length > 0;
+  }
+}
+
+function inShort(frame: SchedulerUpFrame): unknown {
+  if (frame.type === 'tasks') return frame.values;
+  if (frame.type === 'ready') return 'ready';
+  return frame.error ? [frame.type, decodeError(frame.error)] : frame.type;
+}

@@ -1,0 +1,548 @@
+import { once } from 'node:events';
+import { Socket } from 'node:net';
+import { createInterface } from 'node:readline';
+import { PassThrough, Readable } from 'node:stream';
+import { concat, EMPTY, finalize, interval, NEVER, Observable, of, range, Subject, tap, throwError } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
+import { decodeError } from '../../src/base/protocol/decode-error.js';
+import { runningLeases } from '../../src/base/protocol/shared-lease-state.js';
+import { transfer } from '../../src/worker/transfer.js';
+import { abort, credit, settled, stopNow, task, tasks, WorkerByHand } from './manual-solver-runtime.js';
+
+/** Returns what the worker has sent since `ready`. */
+const said = (worker: WorkerByHand): string[] => worker.words.slice(1);
+
+/** Runs the worker until nothing is left that can happen by itself. */
+async function play(worker: WorkerByHand): Promise<void> {
+  for (let i = 0; i < 5; i++) {
+    worker.turn();
+    await settled();
+  }
+}
+
+function failure(worker: WorkerByHand): Error {
+  const frame = worker.outcomes.find(({ failed }) => failed);
+  return decodeError(frame?.values[frame.failed?.[0] as number] as never) as Error;
+}
+
+class Log {
+  readonly lines: string[] = [];
+  *numbers(count = Number.POSITIVE_INFINITY): Generator<number> {
+    try {
+      for (let n = 0; n < count; n++) {
+        this.lines.push(`${n}`);
+        yield n;
+      }
+    } finally {
+      this.lines.push('closed');
+    }
+  }
+  async *later(count = Number.POSITIVE_INFINITY): AsyncGenerator<number> {
+    yield* this.numbers(count);
+  }
+}
+
+/** Like a selection of cheerio: it is iterable, and its methods have nothing to do with iterating. */
+class Selection {
+  isReturned = false;
+  next(): Selection {
+    return this;
+  }
+  return(): void {
+    this.isReturned = true;
+  }
+}
+
+const selection = () => Object.assign(new Selection(), { [Symbol.iterator]: () => new Log().numbers(3) });
+const asyncSelection = () => Object.assign(new Selection(), { [Symbol.asyncIterator]: () => new Log().later(3) });
+
+describe('what gives several results', () => {
+  it.each<[string, () => unknown]>([
+    ['a generator', () => new Log().numbers(3)],
+    ['an async generator', () => new Log().later(3)],
+    ['a promise of a generator', async () => new Log().numbers(3)],
+    ['an iterator of an array', () => [0, 1, 2].values()],
+    ['an iterable whose next means something else', selection],
+    ['an async iterable whose next means something else', asyncSelection],
+    ['an Observable', () => of(0, 1, 2)],
+    ['an Observable of another library', () => ({ '@@observable': () => ({ subscribe: subscribeByHand }) })],
+    ['an async iterable', () => ({ [Symbol.asyncIterator]: () => new Log().later(3) })],
+    ['a readable stream', () => ReadableStream.from([0, 1, 2])],
+  ])('is %s: its results leave in order, then its end', async (_, make) => {
+    const worker = new WorkerByHand(make).start();
+    worker.receive(task(0, 'a'));
+    await play(worker);
+    expect(said(worker).join()).toMatch(/^(0\+0:0 1 2|0\+0:0,0\+1:1,0\+2:2|0\+0:0 1,0\+2:2|0\+0:0,0\+1:1 2),0\.$/);
+  });
+
+  it.each<[string, unknown]>([
+    ['a string', 'text'],
+    ['an array', [1, 2]],
+    ['bytes', new Uint8Array(2)],
+    ['a map', new Map([[1, 2]])],
+    ['a set', new Set([1])],
+    ['an object', { next: 1 }],
+    ['nothing', undefined],
+    ['null', null],
+  ])('is not %s: that is one result', async (_, result) => {
+    const worker = new WorkerByHand(() => result).start();
+    worker.receive(task(0, 'a'));
+    expect(worker.outcomes[0]).toMatchObject({ values: [result] });
+    expect(worker.outcomes[0]?.ended).toBeUndefined();
+  });
+
+  it('may have no result at all', async () => {
+    const worker = new WorkerByHand((what: string) => (what === 'a' ? new Log().numbers(0) : EMPTY)).start();
+    worker.receive(task(0, 'a'), task(1, 'b'));
+    await play(worker);
+    expect(said(worker)).toEqual(['0.', '1.']);
+  });
+
+  it.each([selection, asyncSelection])('is closed through its iterator, not its own methods: %#', async (make) => {
+    const result = make();
+    const worker = new WorkerByHand(() => result).start();
+    worker.receive(task(0, 'a', 0));
+    await play(worker);
+    expect([said(worker), result.isReturned]).toEqual([['0!'], false]);
+  });
+
+  it('is refused, closed and not begun where one result is wanted', async () => {
+    const log = new Log();
+    const worker = new WorkerByHand(() => log.numbers()).start();
+    worker.receive(task(0, 'a', 0));
+    await play(worker);
+    expect(said(worker)).toEqual(['0!']);
+    expect(failure(worker).message).toBe(
+      'the solver returned a Generator, which gives several results, but this task can have only one: return an array instead. Several results are not supported with remote(), with a journal plus withPayload or onOutcome, or with onOutcome but no processResult. In place of run() on a local pool, use solveWith()',
+    );
+    expect(log.lines).toEqual([]);
+  });
+});
+
+describe('a stream', () => {
+  it.each<[string, () => object, number, string]>([
+    ['socket', () => new Socket(), 1, 'a Socket, a stream that is written to as well'],
+    [
+      'transform, where one is wanted',
+      () => new PassThrough(),
+      0,
+      'a PassThrough, a stream that is written to as well',
+    ],
+    ['of rows, where one is wanted', () => Readable.from(['a']), 0, 'a Readable, which gives several results'],
+    ['of the web, where one is wanted', () => new ReadableStream(), 0, 'a ReadableStream, which gives several results'],
+  ])('%s, is refused by its name, and closed', async (_, make, credit, words) => {
+    const stream = make();
+    const closed = isWeb(stream) ? isClosed(stream) : once(stream as Readable, 'close');
+    const worker = new WorkerByHand(() => stream).start();
+    worker.receive(task(0, 'a', credit));
+    await play(worker);
+    expect(said(worker)).toEqual(['0!']);
+    expect(failure(worker).message).toContain(`the solver returned ${words}`);
+    await closed;
+  });
+
+  it.each<[string, () => object]>([
+    ['of Node', () => Readable.from(['a', 'b'])],
+    ['of the web', () => Readable.toWeb(Readable.from(['a', 'b']))],
+    ['of lines, which can be written to', () => createInterface({ input: Readable.from(['a\nb\n']) })],
+  ])('%s gives its chunks', async (_, make) => {
+    const worker = new WorkerByHand(() => make()).start();
+    worker.receive(task(0, 'a', 9));
+    while (!said(worker).includes('0.')) {
+      await new Promise((resolve) => setImmediate(resolve));
+      await play(worker);
+    }
+    expect(said(worker).filter((word) => !word.startsWith('0+'))).toEqual(['0.']);
+    expect(said(worker).join().match(/[ab]/g)).toEqual(['a', 'b']);
+  });
+});
+
+const isWeb = (stream: object): stream is ReadableStream => stream instanceof ReadableStream;
+
+/** Checks that a refused stream was released: it can be read and has ended. */
+async function isClosed(stream: ReadableStream): Promise<void> {
+  await new Promise((resolve) => setImmediate(resolve));
+  await stream.getReader().closed;
+}
+
+describe('credit', () => {
+  it.each([
+    ['generator', (log: Log) => log.numbers()],
+    ['async generator', (log: Log) => log.later()],
+  ])('a %s is asked for no more than there is credit for', async (_, make) => {
+    const log = new Log();
+    const worker = new WorkerByHand(() => make(log)).start();
+    worker.receive(task(0, 'a', 2));
+    await play(worker);
+    expect(log.lines).toEqual(['0', '1']);
+    worker.receive(credit(0, 5), credit(0, 3), credit(0, 5));
+    await play(worker);
+    expect(log.lines).toEqual(['0', '1', '2', '3', '4']);
+    expect(worker.words).not.toContain('0.');
+  });
+
+  it('is not needed for the values of an Observable, but for its end', async () => {
+    const worker = new WorkerByHand(() => range(0, 5)).start();
+    worker.receive(task(0, 'a', 2));
+    await play(worker);
+    expect(said(worker)).toEqual(['0+0:0 1 2 3 4']);
+    worker.receive(credit(0, 9));
+    await play(worker);
+    expect(said(worker)).toEqual(['0+0:0 1 2 3 4', '0.']);
+  });
+
+  it('keeps a million numbers of an Observable', async () => {
+    let isComplete = false;
+    const worker = new WorkerByHand(() => range(0, 1e6).pipe(tap({ complete: () => (isComplete = true) }))).start();
+    worker.receive(task(0, 'a', 2));
+    await play(worker);
+    expect([isComplete, worker.outcomes]).toEqual([true, []]);
+  });
+
+  it('has room again for as much as it has sent', async () => {
+    const source$ = new Subject<string>();
+    const worker = new WorkerByHand(() => source$).start();
+    worker.receive(task(0, 'a', 1));
+    const text = 'x'.repeat(2 ** 20);
+    let emitted = 0;
+    for (; emitted < 200; emitted++) source$.next(text);
+    worker.receive(credit(0, 4));
+    await play(worker);
+    for (; source$.observed; emitted++) source$.next(text);
+    expect(emitted).toBe(256 + 4 + 1);
+  });
+
+  it.each([
+    ['copied', (bytes: Uint8Array<ArrayBuffer>) => bytes],
+    ['moved', (bytes: Uint8Array<ArrayBuffer>) => transfer(bytes, [bytes.buffer])],
+  ])('fails the attempt of an Observable that is too far ahead with %s results, and stops it', async (_, wrap) => {
+    let emitted = 0;
+    const endless$ = new Observable((subscriber) => {
+      while (!subscriber.closed) subscriber.next(emitted++ < 16 ? 0 : wrap(new Uint8Array(2 ** 20)));
+    });
+    const worker = new WorkerByHand(() => endless$).start();
+    worker.receive(task(0, 'a', 16));
+    await play(worker);
+    expect(emitted).toBe(256 + 16 + 1);
+    const sentBytes = worker.said.reduce((sum, frame) => sum + (frame.type === 'parts' ? frame.bytes : 0), 0);
+    expect(sentBytes / 2 ** 20).toBeCloseTo(16);
+    expect(failure(worker).message).toContain('256 MiB of results ahead');
+  });
+
+  it.each([0, 1])('keeps results whole if a getter of one makes the Observable of task %i emit and end', async (at) => {
+    const sources = [new Subject<unknown>(), new Subject<unknown>()];
+    const worker = new WorkerByHand((index: number) => sources[index], { concurrency: 2 }).start();
+    worker.receive(task(0, 0), task(1, 1));
+    await play(worker);
+    const inner = ['inner'];
+    const get = (): string => {
+      sources[at]?.next(inner);
+      sources[at]?.complete();
+      inner[0] = 'changed';
+      return 'outer';
+    };
+    sources[0]?.next(Object.defineProperty({}, 'late', { get, enumerable: true }));
+    await play(worker);
+    const sent = worker.said.flatMap((frame) => (frame.type === 'parts' ? frame.runs.flatMap(([, , all]) => all) : []));
+    expect(sent).toEqual([{ late: 'outer' }, ['inner']]);
+    expect(said(worker).at(-1)).toBe(`${at}.`);
+  });
+
+  it('lets an Observable be a little ahead for ever', async () => {
+    const source$ = new Subject<number>();
+    const worker = new WorkerByHand(() => source$).start();
+    worker.receive(task(0, 'a', 1));
+    source$.next(0);
+    for (let n = 1; n < 5_000; n++) {
+      source$.next(n);
+      source$.next(-n);
+      worker.receive(credit(0, 2 * n + 1));
+    }
+    await play(worker);
+    const sent = worker.said.flatMap((frame) => (frame.type === 'parts' ? frame.runs.flatMap(([, , all]) => all) : []));
+    expect(sent).toEqual([0, ...[...Array(4_999).keys()].flatMap((n) => [n + 1, -n - 1])]);
+  });
+
+  it('is of each task by itself: the other places go on', async () => {
+    const worker = new WorkerByHand((what: string) => (what === 'a' ? new Log().numbers() : what), {
+      concurrency: 2,
+    }).start();
+    worker.receive(task(0, 'a', 1), tasks(1, 'b', 'c'));
+    await play(worker);
+    expect(said(worker)).toEqual(['0+0:0', '1=b', '2=c']);
+  });
+
+  it('is not needed for results that were delivered before', async () => {
+    const log = new Log();
+    const worker = new WorkerByHand(() => log.numbers()).start();
+    worker.receive(task(0, 'a', 2, 3));
+    await play(worker);
+    expect(said(worker)).toEqual(['0+0:3 4']);
+    expect(log.lines).toEqual(['0', '1', '2', '3', '4']);
+  });
+
+  it('skips the one result of a task that has given several before', async () => {
+    const worker = new WorkerByHand((what) => what).start();
+    worker.receive(task(0, 'a', 1, 3));
+    expect(said(worker)).toEqual(['0.']);
+  });
+
+  it('counts none of many waits that are shorter than a millisecond', async () => {
+    const worker = new WorkerByHand(() => new Log().numbers(100)).start();
+    worker.now = 10;
+    worker.receive(task(0, 'a', 1));
+    await play(worker);
+    for (let until = 2; until < 42; until++) {
+      worker.now += 0.25;
+      worker.receive(credit(0, until));
+      await play(worker);
+    }
+    expect(runningLeases(worker.block)).toEqual([{ tag: 1, since: 20, waitsAfterMs: 0 }]);
+  });
+
+  it('stands its time still while it waits for it', async () => {
+    const worker = new WorkerByHand(() => new Log().numbers(2)).start();
+    worker.now = 10;
+    worker.receive(task(0, 'a', 1));
+    await play(worker);
+    expect(runningLeases(worker.block)).toEqual([{ tag: 1, since: 10, waitsAfterMs: 0 }]);
+    worker.now = 500;
+    worker.receive(credit(0, 2));
+    expect(runningLeases(worker.block)).toEqual([{ tag: 1, since: 500, waitsAfterMs: 0 }]);
+    worker.receive(credit(0, 3));
+    expect(runningLeases(worker.block)).toEqual([]);
+    await play(worker);
+    expect(said(worker)).toEqual(['0+0:0', '0+1:1', '0.']);
+  });
+});
+
+describe('turns', () => {
+  it('a generator that works long lets go of its thread and sends what it has', async () => {
+    const worker: WorkerByHand = new WorkerByHand(function* () {
+      for (let n = 0; n < 6; n++) {
+        worker.now += 2;
+        yield n;
+      }
+    }).start();
+    worker.receive(task(0, 'a'));
+    expect(said(worker)).toEqual(['0+0:0 1']);
+    worker.turn();
+    expect(said(worker)).toEqual(['0+0:0 1', '0+2:2 3']);
+    await play(worker);
+    expect(said(worker)).toEqual(['0+0:0 1', '0+2:2 3', '0+4:4 5', '0.']);
+  });
+
+  it('goes on with the next task after a task that ended by itself', async () => {
+    const worker = new WorkerByHand((what: string) => (what === 'b' ? 'one' : new Log().later(1))).start();
+    worker.receive({ ...tasks(0, 'a', 'b', 'c'), credit: 9 });
+    await play(worker);
+    expect(said(worker)).toEqual(['0+0:0', '0.', '1=one', '2+0:0', '2.']);
+  });
+
+  it('children come with the outcome', async () => {
+    const worker = new WorkerByHand(function* (_, { enqueue }) {
+      enqueue('x' as never);
+      yield 1;
+      enqueue('y' as never);
+    }).start();
+    worker.receive(task(0, 'a'));
+    await play(worker);
+    expect(worker.outcomes[0]?.children).toEqual([[0, ['x', 'y']]]);
+  });
+});
+
+describe('failure', () => {
+  it.each<[string, () => unknown]>([
+    [
+      'a generator',
+      function* () {
+        yield 0;
+        throw new RangeError('no more');
+      },
+    ],
+    [
+      'an async generator',
+      async function* () {
+        yield 0;
+        throw new RangeError('no more');
+      },
+    ],
+    [
+      'an Observable',
+      () =>
+        concat(
+          of(0),
+          throwError(() => new RangeError('no more')),
+        ),
+    ],
+  ])('of %s comes after its results', async (_, make) => {
+    const worker = new WorkerByHand(make).start();
+    worker.receive(task(0, 'a'));
+    await play(worker);
+    expect(said(worker)).toEqual(['0+0:0', '0!']);
+    expect(failure(worker)).toMatchObject({ name: 'RangeError', message: 'no more' });
+  });
+
+  it.each<[string, () => unknown]>([
+    ['an Observable that throws at once', () => throwError(() => new Error('no'))],
+    [
+      'a subscription that throws',
+      () => ({
+        '@@observable': () => ({
+          subscribe: () => {
+            throw new Error('no');
+          },
+        }),
+      }),
+    ],
+    [
+      'an iterable that cannot be iterated over',
+      () => ({
+        [Symbol.asyncIterator]: () => {
+          throw new Error('no');
+        },
+      }),
+    ],
+  ])('of %s is that of the task', async (_, make) => {
+    const worker = new WorkerByHand(make).start();
+    worker.receive(task(0, 'a'));
+    await play(worker);
+    expect(said(worker)).toEqual(['0!']);
+    expect(failure(worker).message).toBe('no');
+  });
+
+  it.each([true, false])('is that of a task with a result that cannot be cloned (it has ended: %s)', async (ended) => {
+    const close = vi.fn();
+    const worker = new WorkerByHand(function* (what: string) {
+      try {
+        yield `${what}1`;
+        yield () => what;
+        yield `${what}3`;
+        if (!ended) for (;;) yield 0;
+      } finally {
+        close();
+      }
+    }).start();
+    worker.receive(task(0, 'a', 5));
+    await play(worker);
+    expect(said(worker)).toEqual(['0+0:a1', '0!']);
+    expect(close).toHaveBeenCalledOnce();
+  });
+});
+
+describe('giving up', () => {
+  it.each([
+    ['generator', (log: Log) => log.numbers()],
+    ['async generator', (log: Log) => log.later()],
+  ])('closes a %s once', async (_, make) => {
+    const log = new Log();
+    const worker = new WorkerByHand(() => make(log)).start();
+    worker.receive(task(0, 'a', 2));
+    await play(worker);
+    worker.receive(abort(0), abort(0));
+    await play(worker);
+    worker.receive(credit(0, 9));
+    await play(worker);
+    expect(log.lines).toEqual(['0', '1', 'closed']);
+    expect(said(worker)).toEqual([expect.any(String), '0!']);
+    expect(failure(worker)).toBe('given up');
+  });
+
+  it('closes a generator in the middle of its work', async () => {
+    const log = new Log();
+    const worker: WorkerByHand = new WorkerByHand(function* () {
+      for (const each of log.numbers()) {
+        worker.now += 5;
+        yield each;
+      }
+    }).start();
+    worker.receive(task(0, 'a'));
+    worker.receive(abort(0));
+    await play(worker);
+    expect(log.lines).toEqual(['0', 'closed']);
+    expect(said(worker)).toEqual(['0+0:0', '0!']);
+  });
+
+  it('keeps the place until an async generator has let go', async () => {
+    let release: (value?: unknown) => void = () => undefined;
+    const worker = new WorkerByHand(async function* () {
+      yield 0;
+      await new Promise((resolve) => {
+        release = resolve;
+      });
+      yield 1;
+    }).start();
+    worker.receive(task(0, 'a'));
+    await play(worker);
+    worker.receive(abort(0));
+    await play(worker);
+    expect(said(worker)).toEqual(['0+0:0']);
+    release();
+    await play(worker);
+    expect(said(worker)).toEqual(['0+0:0', '0!']);
+  });
+
+  it('unsubscribes from an Observable once, and from what it was made of', async () => {
+    const closed = vi.fn();
+    const source$ = new Subject<number>();
+    const worker = new WorkerByHand(() => new Observable<number>((to) => source$.subscribe(to).add(closed))).start();
+    worker.receive(task(0, 'a', 1));
+    source$.next(1);
+    source$.next(2);
+    await play(worker);
+    worker.receive(abort(0), abort(0));
+    await play(worker);
+    expect(closed).toHaveBeenCalledOnce();
+    expect(source$.observed).toBe(false);
+    expect(said(worker)).toEqual(['0+0:1 2', '0!']);
+  });
+
+  it.each([
+    ['Observable that is silent', () => NEVER],
+    ['Observable with a timer', () => interval(5)],
+    ['promise of a generator', () => settled().then(() => new Log().numbers())],
+  ])('everything lets a worker leave: %s', async (_, make) => {
+    const worker = new WorkerByHand(make).start();
+    worker.receive(task(0, 'a'));
+    worker.receive(stopNow);
+    await play(worker);
+    expect(worker.words.slice(-2)).toEqual(['0!', 'stopped']);
+  });
+
+  it('runs what an Observable does at its end', async () => {
+    const closed = vi.fn();
+    const worker = new WorkerByHand(() => EMPTY.pipe(finalize(closed))).start();
+    worker.receive(task(0, 'a'));
+    await play(worker);
+    expect(closed).toHaveBeenCalledOnce();
+  });
+});
+
+it('moves what a result names, if it is large', async () => {
+  const bytes = new Uint8Array(2 ** 17);
+  const worker = new WorkerByHand(function* () {
+    yield transfer(0, [new ArrayBuffer(4)]);
+    yield transfer(bytes, [bytes.buffer]);
+    yield 2;
+  }).start();
+  worker.receive(task(0, 'a'));
+  await play(worker);
+  expect(said(worker)).toEqual(['0+0:0', `0+1:${bytes}`, '0+2:2', '0.']);
+  expect(worker.moved.map((each) => each === bytes.buffer)).toEqual([true]);
+});
+
+/** Emits 0, 1 and 2, then completes. */
+function subscribeByHand(to: { next(n: number): void; complete(): void }): { unsubscribe(): void } {
+  for (const n of [0, 1, 2]) to.next(n);
+  to.complete();
+  return { unsubscribe: () => undefined };
+}
+
+it('sends each result at once if no memory is shared', () => {
+  const source$ = new Subject<number>();
+  const worker = new WorkerByHand(() => source$, { welcome: { shared: undefined } }).start();
+  worker.receive(task(0, 'a', 1));
+  source$.next(1);
+  source$.next(2);
+  expect(said(worker)).toEqual(['0+0:1', '0+1:2']);
+});

@@ -1,0 +1,296 @@
+import { describe, expect, test } from 'vitest';
+import { encodeError } from '../../src/base/protocol/encode-error.js';
+import { markAborted, runningLeases, tagOf } from '../../src/base/protocol/shared-lease-state.js';
+import { createSharedBuffer, ThreadMemory } from '../../src/base/protocol/shared-memory.js';
+import { RevocableTasks } from '../../src/base/protocol/task-claims.js';
+import type { TasksFrame } from '../../src/base/protocol/worker-frames.js';
+import type { Solve, TaskContext } from '../../src/base/types/solver.js';
+import { MicrotaskGate } from '../../src/worker/microtask-gate.js';
+import { abort, gate, settled, stopNow, tasks, WorkerByHand } from './manual-solver-runtime.js';
+
+describe('the lease block', () => {
+  test("says when each task began, by the pool's clock", () => {
+    const seen: unknown[] = [];
+    const worker = new WorkerByHand(
+      () => {
+        seen.push(runningLeases(worker.block));
+        worker.now += 4;
+      },
+      { clockOrigin: 1_500, welcome: { clockOrigin: 1_000 } },
+    ).start();
+    worker.now = 20;
+    worker.receive(tasks(0, 'a', 'b'));
+    expect(seen).toEqual([[{ tag: tagOf(0), since: 520 }], [{ tag: tagOf(1), since: 524 }]]);
+  });
+
+  test('does not count the first stretch of an async task to the one that begins after it', () => {
+    const worker = new WorkerByHand(
+      () => {
+        worker.now += 4;
+        return gate().promise;
+      },
+      { concurrency: 2 },
+    ).start();
+    worker.receive(tasks(0, 'a', 'b'));
+    expect(runningLeases(worker.block)?.map(({ since }) => since)).toEqual([0, 4]);
+  });
+
+  test('is empty once the tasks have ended, failed ones too', async () => {
+    const worker = new WorkerByHand((task: string) => {
+      if (task === 'bad') throw new Error('no');
+      return Promise.resolve(task);
+    }).start();
+    worker.receive(tasks(0, 'bad', 'good'));
+    await settled();
+    expect(worker.words).toEqual(['ready', '0!', '1=good']);
+    expect(runningLeases(worker.block)).toEqual([]);
+  });
+});
+
+describe('context.aborted', () => {
+  test('turns true inside of a loop that never lets go, by the lease block alone', () => {
+    let rounds = 0;
+    const worker = new WorkerByHand((_: string, context: TaskContext) => {
+      while (!context.aborted) if (++rounds === 3) markAborted(worker.block, [0]);
+      return `after ${rounds}`;
+    }).start();
+    worker.receive(tasks(0, 'loop'));
+    expect(worker.words).toEqual(['ready', '0=after 3']);
+  });
+
+  test('stays false for the task after one that was called off, in the same place', () => {
+    const seen: boolean[] = [];
+    const worker = new WorkerByHand((_: string, context: TaskContext) => {
+      seen.push(context.aborted);
+      markAborted(worker.block, [0]);
+      seen.push(context.aborted);
+    }).start();
+    worker.receive(tasks(0, 'called off', 'next'));
+    expect(seen).toEqual([false, true, false, false]);
+  });
+
+  test('turns true, with the signal, by a frame where no memory is shared', async () => {
+    const contexts: TaskContext[] = [];
+    const worker = new WorkerByHand(
+      (_: string, context: TaskContext) => {
+        contexts.push(context);
+        return new Promise((_, reject) => {
+          context.signal.addEventListener('abort', () => reject(context.signal.reason));
+        });
+      },
+      { welcome: { block: undefined } },
+    ).start();
+    worker.receive(tasks(0, 'a'));
+    expect(contexts[0]?.aborted).toBe(false);
+    worker.receive(abort(0));
+    expect(contexts[0]).toMatchObject({ aborted: true, signal: { aborted: true, reason: 'given up' } });
+    await settled();
+    expect(worker.words).toEqual(['ready', '0!']);
+  });
+});
+
+describe('a lease that was given up', () => {
+  const async = () => {
+    const gates = Array.from({ length: 6 }, gate);
+    const begun: number[] = [];
+    const worker = new WorkerByHand((at: number) => {
+      begun.push(at);
+      return gates[at]?.promise;
+    }).start();
+    return { gates, begun, worker };
+  };
+
+  test('while it waits, is answered once, in its turn, and never begun', async () => {
+    const { gates, begun, worker } = async();
+    worker.receive(tasks(0, 0, 1), tasks(2, 2), abort(1, 1, 2));
+    gates[0]?.open('done');
+    await settled();
+    expect(begun).toEqual([0]);
+    expect(worker.words.slice(1)).toEqual(['0=done', '1!', '2!']);
+  });
+
+  test('after its end, or before anything was heard of it, leaves nothing behind', async () => {
+    const { gates, begun, worker } = async();
+    worker.receive(tasks(0, 0, 1));
+    gates[0]?.open('first');
+    await settled();
+    // Lease 0 has already ended and lease 2 has not arrived. An abort of either must not affect later tasks.
+    worker.receive(abort(0, 2));
+    gates[1]?.open('second');
+    await settled();
+    worker.receive(tasks(2, 2));
+    gates[2]?.open('third');
+    await settled();
+    expect(begun).toEqual([0, 1, 2]);
+    expect(worker.words.filter((word) => word.includes('!'))).toEqual([]);
+    expect(abortedIn(worker)).toBe(0);
+  });
+
+  test('is forgotten as soon as it has its answer, also while others still run', async () => {
+    const { gates, worker } = async();
+    worker.receive(tasks(0, 0, 1, 2), abort(1));
+    expect(abortedIn(worker)).toBe(1);
+    gates[0]?.open();
+    await settled();
+    worker.turn();
+    expect(worker.words.slice(1)).toEqual(['0=undefined', '1!']);
+    expect(abortedIn(worker)).toBe(0);
+  });
+
+  test('with all others by a stop, is answered as all others are', async () => {
+    const { begun, worker, gates } = async();
+    worker.receive(tasks(0, 0, 1), tasks(2, 2), stopNow);
+    gates[0]?.open('done');
+    await settled();
+    expect(begun).toEqual([0]);
+    expect(worker.words.slice(1)).toEqual(['0=done', '1!', '2!', 'stopped']);
+    expect(abortedIn(worker)).toBe(0);
+  });
+});
+
+describe('the heap', () => {
+  const measured = (reportsMemory: boolean) => {
+    let asked = 0;
+    const worker = new WorkerByHand(() => undefined, {
+      welcome: { reportsMemory },
+      memory: () => ({ heapMb: 40 + asked++ }),
+    }).start();
+    [0, 50, 99, 100, 150, 200].forEach((now, at) => {
+      worker.now = now;
+      worker.receive(tasks(at, at));
+    });
+    return { asked, told: worker.outcomes.map(({ memory }) => memory?.heapMb) };
+  };
+
+  test('is looked at once at the start, then told with outcomes every 100 ms at most', () => {
+    expect(measured(true)).toEqual({ asked: 4, told: [41, undefined, undefined, 42, undefined, 43] });
+  });
+
+  test('is not looked at where nobody wants to know', () => {
+    expect(measured(false)).toEqual({ asked: 0, told: new Array(6).fill(undefined) });
+  });
+
+  test('is told also when a result cannot be cloned', () => {
+    const worker = new WorkerByHand((task: string) => (task === 'bad' ? () => undefined : task), {
+      welcome: { reportsMemory: true },
+      memory: () => ({ heapMb: 40 }),
+    }).start();
+    worker.receive(tasks(0, 'good', 'bad'));
+    expect(worker.words.slice(1)).toEqual(['0=good', '1!']);
+    expect(worker.outcomes.map(({ memory }) => memory?.heapMb)).toEqual([40]);
+  });
+});
+
+/** Returns the number of remembered aborts. A leaked entry has no other visible effect until there are millions. */
+function abortedIn(worker: WorkerByHand): number {
+  const { runtime } = worker as unknown as { runtime: { runner: { aborted: Map<number, unknown> } } };
+  return runtime.runner.aborted.size;
+}
+
+/** A worker that shares memory with the test, which stands for its link. */
+function sharing(solve: Solve<never, unknown>) {
+  const shared = createSharedBuffer() as SharedArrayBuffer;
+  const memory = new ThreadMemory(shared);
+  const revocable = new RevocableTasks(memory);
+  const worker = new WorkerByHand(solve, { welcome: { shared } }).start();
+  const send = (...frames: TasksFrame[]): void => {
+    for (const { first, values, isTransferred } of frames) if (!isTransferred) revocable.add(first, values.length);
+    worker.receive(...frames);
+  };
+  return { worker, revocable, send, collect: () => worker.reader.collect(memory, true) };
+}
+
+describe('what can be taken back', () => {
+  test('is all that waits behind a task that waits, however short the stretches of those before were', async () => {
+    const gates = Array.from({ length: 8 }, () => gate());
+    const { revocable, send } = sharing((at: number) => gates[at]?.promise);
+    send(tasks(0, 0, 1, 2, 3, 4, 5, 6, 7));
+    for (let at = 0; at < 5; at++) {
+      gates[at]?.open(at);
+      await settled();
+    }
+    expect(revocable.revoke(100)).toEqual([7, 6]);
+  });
+
+  test('is all that waits behind a task that blocks, however tiny those before were', () => {
+    const { worker, revocable, send } = sharing((at: number) => (at === 3 ? revocable.revoke(100) : at));
+    send(tasks(0, 0, 1, 2, 3, 4, 5, 6));
+    expect(worker.words.slice(1)).toEqual(['returned', '0=0', '1=1', '2=2', '3=6,5,4']);
+    expect(runningLeases(worker.block)).toEqual([]);
+  });
+
+  test('is not a task that has moved, though it stands between others', async () => {
+    const first = gate();
+    const { worker, revocable, send } = sharing((task: string) => (task === 'a' ? first.promise : task));
+    send(tasks(0, 'a', 'b'), { ...tasks(2, 'moved'), isTransferred: true }, tasks(3, 'd'));
+    expect(revocable.revoke(100)).toEqual([3, 1]);
+    first.open('A');
+    await settled();
+    expect(worker.words.filter((word) => word.includes('='))).toEqual(['0=A', '2=moved']);
+  });
+});
+
+test('a task that blocks does not hide the results before it from the link', () => {
+  const seen: unknown[] = [];
+  const { worker, send, collect } = sharing((task: string) => {
+    if (task === 'long') seen.push(...collect());
+    return task;
+  });
+  send(tasks(0, 'a', 'b', 'long'));
+  expect(seen).toMatchObject([{ leases: 0, values: ['a', 'b'] }]);
+  expect(worker.words.slice(1)).toEqual(['2=long']);
+});
+
+test.each([
+  [{ abortTimeoutMs: 100, shared: createSharedBuffer() }, [24, 6]],
+  [{ abortTimeoutMs: 99, shared: createSharedBuffer() }, [6, 6, 6, 6, 6]],
+  [{ abortTimeoutMs: 100, shared: undefined }, [6, 6, 6, 6, 6]],
+])('frames get in every 5 ms, and answers wait up to 20 ms if the pool allows it (%#)', (welcome, sizes) => {
+  const worker: WorkerByHand = new WorkerByHand(() => worker.now++, { welcome }).start();
+  worker.receive(tasks(0, ...Array(30).keys()));
+  const turns = [worker.now];
+  while (worker.now < 30) {
+    worker.turn();
+    turns.push(worker.now);
+  }
+  expect(turns).toEqual([6, 12, 18, 24, 30]);
+  expect(worker.outcomes.map(({ values }) => values.length)).toEqual(sizes);
+});
+
+test('a task that could not be sent fails in its turn, and is not begun', async () => {
+  const first = gate();
+  const worker = new WorkerByHand(() => first.promise).start();
+  worker.receive(tasks(0, 'a'), { ...tasks(1, undefined), sendError: encodeError(new Error('no clone')) });
+  first.open('A');
+  await settled();
+  expect(worker.words.slice(1)).toEqual(['0=A', '1!']);
+  expect(worker.outcomes[0]?.values[1]).toMatchObject([{ message: 'no clone' }]);
+});
+
+describe('the microtask gate', () => {
+  test('lets no task begin before the result of an async one is written down', async () => {
+    const reused = [''];
+    const solve = async (task: string) => reused.fill(task);
+    const worker = new WorkerByHand(solve, { concurrency: 3, gate: new MicrotaskGate(setImmediate) }).start();
+    worker.receive(tasks(0, 'a', 'b', 'c'));
+    for (let turn = 0; turn < 3; turn++) await settled();
+    expect(worker.words.slice(1)).toEqual(['0=a', '1=b', '2=c']);
+  });
+
+  test('opens once, resumes each waiter once, and keeps one that closes it again for the next time', () => {
+    const openings: (() => void)[] = [];
+    const closing = new MicrotaskGate((open) => openings.push(open));
+    const wasClosed: boolean[] = [];
+    const wait = (): void => {
+      closing.close();
+      closing.whenOpen(resume);
+    };
+    const resume = (): void => void (wasClosed.push(closing.isClosed) === 1 && wait());
+    wait();
+    wait();
+    openings[0]?.();
+    expect([wasClosed, openings.length]).toEqual([[false], 2]);
+    openings[1]?.();
+    expect(wasClosed).toEqual([false, false]);
+  });
+});

@@ -1,0 +1,100 @@
+import { EventEmitter } from 'node:events';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import type { Foreign } from '../../src/base/interop/plain-function-solver.js';
+import { addSerializer, registeredSerializers } from '../../src/base/interop/threads-js-serializers.js';
+import { transferredArguments } from '../../src/base/interop/transfer-descriptor.js';
+import { removeThreadsJsListeners } from '../../src/platform/node/loader/threads-js-listeners.js';
+import { watchExpose } from '../../src/platform/node/loader/watch-expose.js';
+
+afterEach(() => void vi.useRealTimers());
+
+/** The port of a thread whose file has exposed one function. The test answers in the place of threads.js. */
+function exposed() {
+  const passed: unknown[] = [];
+  const port = Object.assign(new EventEmitter(), { postMessage: (message: unknown) => void passed.push(message) });
+  const received: unknown[] = [];
+  const end = vi.fn();
+  let found: Foreign | undefined;
+  watchExpose(
+    port,
+    end,
+  )((foreign) => {
+    found = foreign;
+  });
+  port.on('message', () => expect.unreachable('a listener of the file got a call'));
+  port.on('message', (message) => received.push(message));
+  port.postMessage({ type: 'init', exposed: { type: 'function' } });
+  // Nobody subscribes, as for a call of `run`.
+  const call = () => found?.main?.([7], { worker: { emit: () => undefined } } as never);
+  return { port, passed, received, end, call };
+}
+
+it('takes the messages of threads.js, and lets all others pass', async () => {
+  const { port, passed, received, call } = exposed();
+  const result = call();
+  const others = [null, 'text', { type: 'result' }, { type: 'mine', uid: -1 }];
+  for (const message of others) port.postMessage(message);
+  port.postMessage({ type: 'result', uid: -1, complete: true, payload: 8 });
+  expect(await result).toBe(8);
+  expect(received).toEqual([{ type: 'run', uid: -1, args: [7] }]);
+  expect(passed).toEqual(others);
+});
+
+it('ends a worker whose Observable goes on for a second after it was cancelled', async () => {
+  vi.useFakeTimers({ toFake: ['Date'] });
+  const { port, received, end, call } = exposed();
+  void call();
+  port.postMessage({ type: 'running', uid: -1, resultType: 'observable' });
+  const emitAfter = (ms: number): void => {
+    vi.setSystemTime(Date.now() + ms);
+    port.postMessage({ type: 'result', uid: -1, payload: 0 });
+  };
+  emitAfter(0);
+  emitAfter(1_000);
+  expect(end).not.toHaveBeenCalled();
+  emitAfter(1);
+  expect(end).toHaveBeenCalledOnce();
+  await Promise.resolve();
+  expect(received.at(-1)).toEqual({ type: 'cancel', uid: -1 });
+});
+
+it('removes the listeners of threads.js, also later ones, and no others', async () => {
+  const before = process.listeners('newListener' as never);
+  const terminateWorkersAndMaster = vi.fn();
+  const [early, late, own] = [() => terminateWorkersAndMaster(), () => terminateWorkersAndMaster(), () => undefined];
+  onTestFinished(() => {
+    for (const listener of [early, late, own]) process.off('SIGTERM', listener);
+    for (const listener of process.listeners('newListener' as never))
+      if (!before.includes(listener)) process.off('newListener', listener);
+  });
+  process.on('SIGTERM', early);
+  removeThreadsJsListeners();
+  process.on('SIGTERM', late).on('SIGTERM', own);
+  await Promise.resolve();
+  expect([early, late, own].map((each) => process.listeners('SIGTERM').includes(each))).toEqual([false, false, true]);
+});
+
+it('asks the last serializer first, and falls back to the one for errors', () => {
+  const mark = Symbol('only this test has it');
+  for (const name of ['first', 'last']) {
+    addSerializer({
+      serialize: (input, fallback) => (input === mark ? name : fallback(input)),
+      deserialize: (message, fallback) => (message === mark ? name : fallback(message)),
+    });
+  }
+  const { serialize, deserialize } = registeredSerializers;
+  expect([serialize(mark), deserialize(mark)]).toEqual(['last', 'last']);
+  const sent = serialize(new RangeError('too far'));
+  expect(sent).not.toBeInstanceOf(Error);
+  expect(deserialize(sent)).toMatchObject({ name: 'RangeError', message: 'too far' });
+});
+
+it('moves nothing for arguments that only look like Transfer, or cannot be read', () => {
+  const buffer = new ArrayBuffer(1);
+  const { proxy, revoke } = Proxy.revocable([], {});
+  revoke();
+  expect([[{ send: buffer, transferables: [buffer] }], proxy].map(transferredArguments)).toEqual([
+    undefined,
+    undefined,
+  ]);
+});

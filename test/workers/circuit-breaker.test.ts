@@ -1,0 +1,287 @@
+import { createPool, type DeadLetter, type Pool, type PoolOptions, type SolveOptions } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import type { TaskContext } from 'rearguard/worker';
+import { lastValueFrom, toArray } from 'rxjs';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { pass, settled } from '../support/fake-time.js';
+import { solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
+
+type Solver = (task: number, context: Pick<TaskContext, 'workerId' | 'recycleWorker'>) => unknown;
+
+declare const WebAssembly: { readonly RuntimeError: ErrorConstructor };
+
+const retry = { count: 2 };
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
+const fail = (error: unknown = new Error('no')): never => {
+  throw error;
+};
+let started = 0;
+let warnings: string[] = [];
+let pools: Pool<number, unknown>[] = [];
+
+beforeEach(() => {
+  vi.useFakeTimers({ now: 0 });
+  [started, warnings, pools] = [0, [], []];
+  vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)));
+});
+
+afterEach(async () => {
+  try {
+    await settled(...pools.map((pool) => pool.terminate()));
+    expect(vi.getTimerCount()).toBe(0);
+  } finally {
+    vi.useRealTimers();
+    vi.restoreAllMocks();
+  }
+});
+
+function open(solve: Solver, options: PoolOptions, setup: () => unknown = () => undefined): Pool<number, unknown> {
+  const hooks = { setup: () => ++started && setup() };
+  const worker = inlineWorker(solve, hooks);
+  pools.push(createPool(worker, options));
+  return pools.at(-1) as Pool<number, unknown>;
+}
+
+/** Solves the tasks from 0 up to `count`, and returns the results and the tasks that have failed. */
+async function solveAll(pool: Pool<number, unknown>, count: number, options: SolveOptions<number, unknown> = {}) {
+  const letters: DeadLetter<number>[] = [];
+  const deadLetters = { next: (letter: DeadLetter<number>) => void letters.push(letter) };
+  const [results] = await settled(
+    lastValueFrom(solveOn(pool, range(count), { ...options, deadLetters }).pipe(toArray())),
+  );
+  expect(results).toHaveLength(count - letters.length);
+  return { results, letters, failed: letters.map(({ task }) => task) };
+}
+
+const firstIsBroken =
+  (ms: number): Solver =>
+  (task, { workerId }) =>
+    workerId === 1 ? fail() : sleep(ms).then(() => task);
+
+const SHAPES: [string, PoolOptions, SolveOptions<number, unknown>, batchSize?: number][] = [
+  ['batches', {}, {}, 8],
+  ['order and keys', {}, { ordered: true, key: (task) => task % 7 }],
+  ['concurrencyPerWorker', { concurrencyPerWorker: 3 }, {}],
+];
+
+describe('a broken worker', () => {
+  it.each<(typeof SHAPES)[number]>([
+    ...SHAPES,
+    ['a delay', {}, { retry: { ...retry, delay: 5_000 } }],
+    ['a rate for each key', {}, { key: (task) => task % 9, perKey: { rate: { limit: 1, interval: 30 } } }],
+  ])('fails no task: %s', async (_, ofPool, ofStream, batchSize) => {
+    if (batchSize) useBatchesOf(batchSize);
+    const pool = open(firstIsBroken(10), { size: 4, ...ofPool });
+    expect((await solveAll(pool, 60, { retry, ...ofStream })).failed).toEqual([]);
+    expect(started).toBe(4);
+    expect(warnings).toEqual([]);
+  });
+
+  it.each([8_000, 40_000])('fails no task while those of the others take %d ms', async (ms) => {
+    expect((await solveAll(open(firstIsBroken(ms), { size: 4 }), 12, { retry })).failed).toEqual([]);
+  });
+
+  it('fails no head of an ordered stream while the others wait for it', async () => {
+    const solve: Solver = (_, { workerId }) => (workerId === 1 ? sleep(10).then(fail) : range(20).values());
+    const results$ = solveOn(open(solve, { size: 3, queueCapacity: 5 }), range(4), { retry, ordered: true });
+    expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(4).flatMap(() => range(20))]);
+    expect(Date.now()).toBeLessThan(1_000);
+  });
+
+  it.each([500, 8_000])('fails no task while the others take %d ms to start', async (ms) => {
+    const pool = open(firstIsBroken(10), { size: 2 }, () => started > 1 && sleep(ms));
+    expect((await solveAll(pool, 5, { retry })).failed).toEqual([]);
+  });
+
+  it('fails no task while the other is being recycled', async () => {
+    const solve: Solver = (task, context) => {
+      if (context.workerId > 1) context.recycleWorker();
+      return firstIsBroken(10)(task, context);
+    };
+    expect(
+      (
+        await solveAll(
+          open(solve, { size: 2 }, () => sleep(50)),
+          10,
+          { retry },
+        )
+      ).failed,
+    ).toEqual([]);
+  });
+
+  it('gets every attempt if no other worker can start', async () => {
+    const pool = open(firstIsBroken(0), { size: 4 }, () => started > 1 && fail());
+    expect((await solveAll(pool, 5, { retry })).failed).toHaveLength(5);
+    expect(Date.now()).toBeLessThan(1_000);
+  });
+
+  it('fails no task of a stream that has one long task for each worker', async () => {
+    expect((await solveAll(open(firstIsBroken(40_000), { size: 4 }), 4, { retry })).failed).toEqual([]);
+  });
+
+  it.each([
+    [1, 10_000],
+    [3, 30_000],
+    [50, 300_000],
+  ])('gets the last attempts of %d calls after %d ms if the other stays busy', async (calls, ms) => {
+    const pool = open((task) => (task === 0 ? sleep(400_000) : fail(Date.now())), { size: 2 });
+    const long = pool.run(0);
+    const failedAt = range(calls).map(() => pool.run(1, { retry }).catch(({ cause }) => cause));
+    await pass(401_000);
+    await long;
+    expect(await Promise.all(failedAt)).toEqual(new Array(calls).fill(expect.closeTo(ms, -3)));
+  });
+
+  it.each([0, 20_000])('fails no task in an elastic crew of one, with %d ms between calls', async (ms) => {
+    const pool = open(firstIsBroken(0), { size: { min: 1, max: 4 } }, () => sleep(50));
+    const failed: number[] = [];
+    for (const task of range(20)) {
+      await settled(pool.run(task, { retry }).catch(() => failed.push(task)));
+      await pass(ms);
+    }
+    expect(failed).toEqual([]);
+  });
+});
+
+describe('a healthy worker', () => {
+  it('finishes an ordered stream of generators if no spare worker can start', async () => {
+    const solve: Solver = (task) => (task === 0 && Date.now() < 100 ? fail() : range(600).values());
+    const pool = open(solve, { size: 1, queueCapacity: 7 }, () => started > 1 && fail());
+    const results$ = solveOn(pool, range(3), { retry: { ...retry, delay: 100 }, ordered: true });
+    expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(3).flatMap(() => range(600))]);
+  });
+
+  it('gets one attempt of each task that fails everywhere', async () => {
+    const pool = open((task) => sleep(1 + (task % 5)).then(() => task < 40 && fail()), { size: 3 });
+    const { letters } = await solveAll(pool, 60, { retry });
+    expect(letters.map(({ history }) => new Set(history.map(({ workerId }) => workerId)).size)).toEqual(
+      new Array(40).fill(3),
+    );
+    expect(started).toBe(3);
+  });
+
+  it('goes on with other tasks while a retry waits, and gets it if the other worker stays busy', async () => {
+    let failures = 1;
+    const pool = open((task) => (task === 0 ? sleep(60_000) : task === 1 && failures-- > 0 ? fail() : Date.now()), {
+      size: 2,
+    });
+    const long = pool.run(0);
+    expect(await settled(pool.run(1, { retry }), pool.run(2))).toEqual([
+      expect.closeTo(2_000, -2),
+      expect.closeTo(0, -2),
+    ]);
+    await pass(60_000);
+    await long;
+  });
+
+  it('gets a retry while the other keeps emitting the results of one task', async () => {
+    async function* ticks() {
+      for (const tick of range(60)) yield sleep(1_000).then(() => tick);
+    }
+    let failures = 1;
+    const pool = open((task) => (task === 0 ? ticks() : failures-- > 0 ? fail() : Date.now()), { size: 2 });
+    const long = lastValueFrom(solveOn(pool, [0]));
+    await pass(100);
+    expect(await settled(pool.run(1, { retry }), long)).toEqual([expect.closeTo(2_000, -3), 59]);
+  });
+
+  it('gets a retry at once if it is the only one', async () => {
+    const { letters } = await solveAll(
+      open(() => fail(Date.now()), { size: 1 }),
+      20,
+      { retry },
+    );
+    expect(letters.map(({ error }) => error.cause)).toEqual(new Array(20).fill(expect.closeTo(0, -2)));
+    expect(started).toBe(1);
+  });
+});
+
+describe('a spoiled worker', () => {
+  /** Task 10 spoils its worker, on which every task then fails. */
+  function spoiledBy(spoil: (context: Parameters<Solver>[1]) => unknown): Solver {
+    const spoiled = new Set<number>();
+    return async (task, context) => {
+      await sleep(5);
+      if (spoiled.has(context.workerId)) fail();
+      if (task !== 10) return task;
+      spoiled.add(context.workerId);
+      return spoil(context);
+    };
+  }
+  const trap = () => fail(new WebAssembly.RuntimeError('unreachable'));
+
+  it.each(SHAPES)('fails only the task that has trapped: %s', async (_, ofPool, ofStream, batchSize) => {
+    if (batchSize) useBatchesOf(batchSize);
+    const { failed } = await solveAll(open(spoiledBy(trap), { size: 1, ...ofPool }), 30, ofStream);
+    expect([failed, started, warnings]).toEqual([[10], 2, []]);
+  });
+
+  it('fails only the generator that has trapped, and no result comes twice', async () => {
+    const solve = spoiledBy(trap);
+    const pool = open(
+      async function* (task, context) {
+        yield `${task}a`;
+        await solve(task, context);
+        yield `${task}b`;
+      },
+      { size: 1, concurrencyPerWorker: 3 },
+    );
+    const deadLetters = { next: vi.fn() };
+    const [results] = await settled(
+      lastValueFrom(solveOn(pool, range(15), { ordered: true, deadLetters }).pipe(toArray())),
+    );
+    expect(results).toEqual(range(15).flatMap((task) => (task === 10 ? '10a' : [`${task}a`, `${task}b`])));
+    expect(deadLetters.next).toHaveBeenCalledOnce();
+  });
+
+  it.each(['in a step', 'as it is closed'])('is made by a generator that traps after its timeout, %s', async (when) => {
+    const solve = spoiledBy(trap);
+    const pool = open(
+      async function* (task, context) {
+        try {
+          if (task === 10) await sleep(200);
+          yield task === 10 && when !== 'in a step' ? task : await solve(task, context);
+        } finally {
+          if (task === 10 && when !== 'in a step') await solve(task, context);
+        }
+      },
+      { size: 1 },
+    );
+    expect([(await solveAll(pool, 15, { timeout: 100 })).failed, started]).toEqual([[10], 2]);
+  });
+
+  it('does not repeat a task beside the trap that must not run twice', async () => {
+    const pool = open(spoiledBy(trap), { size: 1, concurrencyPerWorker: 2 });
+    expect((await solveAll(pool, 14, { maxCrashes: 1 })).failed).toEqual([10, 11]);
+  });
+
+  class LibraryError extends Error {}
+  class RuntimeError extends Error {}
+  it.each<[string, Parameters<typeof spoiledBy>[0], number[]]>([
+    ['recycleWorker', ({ recycleWorker }) => recycleWorker(), []],
+    ['recycleWorker and an error', ({ recycleWorker }) => fail(recycleWorker()), [10]],
+    ['a trap as a cause', () => fail(new Error('wrapped', { cause: new WebAssembly.RuntimeError() })), [10]],
+    ['a base class', () => fail(new (class Special extends LibraryError {})()), [10]],
+    ['a code', () => fail(Object.assign(new Error(), { code: 'E_BROKEN' })), [10]],
+    ['not another class with the name of a trap', () => fail(new RuntimeError()), [10, 11, 12]],
+  ])('is made by %s', async (_, spoil, failed) => {
+    useBatchesOf(8);
+    const pool = open(spoiledBy(spoil), { size: 1, recycle: { onErrors: ['LibraryError', 'E_BROKEN'] } });
+    expect((await solveAll(pool, 13)).failed).toEqual(failed);
+  });
+
+  it('is replaced once its other task has finished', async () => {
+    const pool = open((task) => (task === 0 ? sleep(60_000) : task === 3 ? Date.now() : trap()), {
+      size: 1,
+      concurrencyPerWorker: 2,
+    });
+    const long = pool.run(0);
+    await settled(pool.run(1));
+    const next = pool.run(3);
+    await pass(61_000);
+    await long;
+    expect([await next, started]).toEqual([expect.closeTo(60_000, -3), 2]);
+  });
+});

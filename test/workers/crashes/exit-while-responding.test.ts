@@ -1,0 +1,30 @@
+import { WorkerLostError } from 'rearguard';
+import { expect, it } from 'vitest';
+import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { all, closed, type Deed, echoes, open } from '../../support/pools.js';
+import { outcomesOn } from '../../support/solve-on.js';
+import { useBatchesOf } from '../../support/stream-tuning.js';
+
+expectNothingLeftBehind();
+
+const exits: Deed = { do: 'exitWhenCopied', code: 7 };
+
+it('a worker that exits while a result is copied is lost under that task, not by itself: the pool lives on', async () => {
+  const pool = open({ size: 1 });
+  const error = await pool.run(exits).catch((reason: unknown) => reason);
+  expect(error).toBeInstanceOf(WorkerLostError);
+  expect(error).toMatchObject({ exitCode: 7 });
+  expect((error as Error).message).toContain('3 of 3 lost workers');
+  expect(await pool.run({ do: 'echo', value: 'still there' })).toBe('still there');
+  expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 3 });
+});
+
+it('its neighbours in the batch lose nothing', async () => {
+  useBatchesOf(8);
+  const pool = open({ size: 1 });
+  const tasks = [...echoes(5), exits, ...echoes(5)];
+  const outcomes = await all(outcomesOn(pool, tasks, { maxCrashes: 1 }));
+  expect(outcomes.filter(({ status }) => status === 'done')).toHaveLength(10);
+  expect(outcomes.filter(({ status }) => status === 'failed')).toMatchObject([{ index: 5 }]);
+  expect(await closed(pool)).toMatchObject({ done: 10, failed: 1, lostWorkers: 1 });
+});

@@ -1,0 +1,81 @@
+import { WorkerLostError } from 'rearguard';
+import { describe, expect, it } from 'vitest';
+import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { all, closed, echoes, mission, open } from '../../support/pools.js';
+import { outcomesOn } from '../../support/solve-on.js';
+import { useBatchesOf } from '../../support/stream-tuning.js';
+
+expectNothingLeftBehind();
+
+const bystanders = echoes(60);
+
+it.each([
+  ['throws outside of it', 'uncaught'],
+  ['leaves a rejection unhandled', 'unhandled'],
+])('names the task and the cause when it %s', async (_, deed) => {
+  const task = { do: deed, message: 'out of the blue' };
+  const { failure, status } = await mission([task, ...bystanders], { maxCrashes: 1 });
+  const error = failure?.error as WorkerLostError;
+  expect(error).toBeInstanceOf(WorkerLostError);
+  expect(error.task).toBe(task);
+  expect(error.reason).toBe('died of an uncaught error (Error: out of the blue)');
+  expect(error.cause).toMatchObject({ name: 'Error', message: 'out of the blue' });
+  expect(error.exitCode).toBe(1);
+  expect(status.lostWorkers).toBe(1);
+});
+
+describe.each([
+  ['is thrown', false],
+  ['is a rejection', true],
+])('what a worker died of is told as it was when it %s:', (_, rejected) => {
+  it.each([
+    ['abort', 'AbortError: gone', { name: 'AbortError', message: 'gone', code: 20 }],
+    ['text', 'boom', 'boom'],
+    ['nothing', 'undefined', undefined],
+    ['object', '{"code":7}', { code: 7 }],
+    ['many', 'AggregateError: many', { name: 'AggregateError', errors: [{ message: 'one' }] }],
+  ])('%s', async (what, words, cause) => {
+    const { failure } = await mission([{ do: 'dieOf', what, rejected }], { maxCrashes: 1 });
+    const error = failure?.error as WorkerLostError;
+    expect(error).toBeInstanceOf(WorkerLostError);
+    expect(error.reason).toBe(`died of an uncaught error (${words})`);
+    if (typeof cause === 'object') expect(error.cause).toMatchObject(cause);
+    else expect(error.cause).toBe(cause);
+  });
+});
+
+it('says nothing of an error that the worker has taken care of', async () => {
+  const { failure } = await mission([{ do: 'surviveThenExit' }], { maxCrashes: 1 });
+  expect(failure?.error).toMatchObject({ reason: 'exited with code 3', exitCode: 3, cause: undefined });
+});
+
+it.each(['uncaught', 'unhandled'])('does a task again that left an error %s, and no other', async (deed) => {
+  const turns = [
+    { do: deed, message: 'once' },
+    { do: 'echo', value: 'done again' },
+  ];
+  const pool = open();
+  const outcomes = await all(outcomesOn(pool, [...bystanders, { do: 'inTurn', turns }, ...bystanders]));
+  expect(outcomes).toHaveLength(121);
+  expect(outcomes.filter(({ attempts }) => attempts > 1)).toMatchObject([{ value: 'done again', attempts: 2 }]);
+  expect(await closed(pool)).toMatchObject({ done: 121, retried: 1, lostWorkers: 1 });
+});
+
+it('holds a rejection that comes after the result against no task', async () => {
+  useBatchesOf(1);
+  const next = { do: 'unhandled', message: 'too late' };
+  const pool = open();
+  const tasks = bystanders.slice(0, 6).map((first) => ({ do: 'resultThenAtOnce', first, next }));
+  const outcomes = await all(outcomesOn(pool, tasks));
+  expect(outcomes.map(({ index }) => index).sort()).toEqual([...tasks.keys()]);
+  for (const outcome of outcomes) expect(outcome).toMatchObject({ status: 'done', attempts: 1 });
+  expect(await pool.run({ do: 'echo', value: 'after' })).toBe('after');
+  await pool.terminate();
+});
+
+it('fails the task, not the worker, when its stack overflows', async () => {
+  const pool = open({ size: 1 });
+  await expect(pool.run({ do: 'recurse' })).rejects.toMatchObject({ name: 'TaskError', cause: { name: 'RangeError' } });
+  expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
+  expect(await closed(pool)).toMatchObject({ lostWorkers: 0 });
+});

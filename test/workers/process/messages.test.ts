@@ -1,0 +1,8 @@
+import { describeOnProcesses } from '../../support/isolation.js';
+
+describeOnProcesses(
+  'base/serialization/uncloneable',
+  'dispatch/child-tasks',
+  'dispatch/key-limits.integration',
+  'pool/broadcast',
+);
