@@ -1,4 +1,4 @@
-// The build: `npm run build`. Each object below is a Rolldown configuration. See "The package" in docs/internals/decisions.md.
+// The build: `npm run build`. Each object below is a Rolldown configuration. See "The package" in docs/decisions.md.
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { build } from 'rolldown';

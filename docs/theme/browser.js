@@ -1,14 +1,14 @@
-// In the browser, on every page of the site.
+// This script runs on every page of the site.
 
 // The groups that most readers need are open in the menu until somebody closes them.
 try {
-  for (const group of ['Reference', 'Reference$Run tasks', 'Guides', 'How-to', 'Add-ons'])
+  for (const group of ['Guides', 'Tooling', 'Production', 'Recipes', 'Reference', 'Reference$Run tasks'])
     localStorage[`tsd-accordion-${group}`] ??= 'true';
 } catch {
   // Without storage the menu begins closed.
 }
 
-/** What is wider than its place can be reached and scrolled by keyboard, and tells so. */
+/** Makes overflowing tables and code blocks focusable, and marks them so that the styles can show a scroll hint. */
 function markWhatScrolls() {
   for (const each of document.querySelectorAll('.scroller, pre, .tsd-signature')) {
     const scrolls = each.scrollWidth > each.clientWidth + 1;
@@ -53,7 +53,7 @@ function showCurrentPage() {
   filled.observe(menu, { childList: true, subtree: true });
 }
 
-// TypeDoc opens the menu of a narrow screen by mouse and finger only.
+// TypeDoc opens the menu of a narrow screen only for mouse and touch events, so add keyboard support.
 document.addEventListener('DOMContentLoaded', () => {
   const trigger = document.getElementById('tsd-toolbar-menu-trigger');
   const released = 'ontouchstart' in document.documentElement ? ['mouseup', 'touchend'] : ['mouseup'];

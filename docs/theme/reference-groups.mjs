@@ -64,7 +64,7 @@ export function optionSections(options) {
 
 function memberSections(page) {
   if (isOptions(page)) return optionSections(page.children);
-  if (page.name.endsWith('Pool')) return byTopic(page.children, POOL_TOPICS, 'Other members');
+  if (/Pool(?:Observable)?$/.test(page.name)) return byTopic(page.children, POOL_TOPICS, 'Other members');
   // Users catch errors and do not make them, so a constructor without a comment says nothing. Nor does `name`.
   const isNoise = (member) => (member.name === 'constructor' || member.overwrites) && !commentOf(member);
   return byTopic(

@@ -16,7 +16,7 @@ export const USES = {
     'WorkerOf',
   ],
   'Adapt workers': ['namedSolver', 'spreadArgs', 'withPayload'],
-  'Feed a pool': [
+  'Sources and pipelines': [
     'pullFrom',
     'mapAsync',
     'fromDemand',
@@ -26,7 +26,7 @@ export const USES = {
     'PausableObservable',
   ],
   Options: ['PoolOptions', 'SolveOptions', 'TaskOptions', 'Retry', 'Recycle', 'Overflow'],
-  'Handle failures': [
+  Errors: [
     'Outcome',
     'DeadLetter',
     'RearguardError',
@@ -41,20 +41,20 @@ export const USES = {
     'TeardownError',
     'OptionError',
   ],
-  'Watch a pool': ['PoolStatus', 'showProgress', 'report', 'trace', 'rearguard/otel'],
-  'Resume a job': ['rearguard/journal'],
-  'Use many machines': ['createNatsQueue', 'NatsQueue', 'rearguard/nats'],
-  'Come from threads.js': ['rearguard/threads'],
+  Monitoring: ['PoolStatus', 'showProgress', 'report', 'trace', 'rearguard/otel'],
+  Checkpointing: ['rearguard/journal'],
+  Distributed: ['createNatsQueue', 'NatsQueue', 'rearguard/nats'],
+  'threads.js compatibility': ['rearguard/threads'],
   'Test and bundle': ['rearguard/testing', 'bundleWorkers'],
 };
 
 /** The sections of a long list of options. */
 export const OPTION_TOPICS = {
   'Tasks and workers': ['scheduler', 'worker', 'size', 'concurrencyPerWorker', 'workerData', 'signal'],
-  'Many machines': ['connection', 'ackWait', 'replicas'],
+  Distributed: ['connection', 'ackWait', 'replicas'],
   Results: ['ordered', 'processResult', 'processConcurrency', 'onOutcome', 'onProgress'],
   Failures: ['retry', 'timeout', 'gracePeriod', 'deadLetters', 'maxCrashes', 'journal'],
-  Backpressure: ['maxQueue', 'queueCapacity', 'resultBytes'],
+  Backpressure: ['maxQueue', 'queueCapacity'],
   Scheduling: ['priority', 'rate', 'key', 'perKey'],
   Messages: ['transferList', 'serializer'],
   'Threads and processes': ['isolation', 'env', 'execArgv', 'resourceLimits'],
@@ -63,9 +63,9 @@ export const OPTION_TOPICS = {
 
 /** The sections of the page of a pool. */
 export const POOL_TOPICS = {
-  'Run tasks': ['run', 'queue', 'solver', 'map', 'solve', 'iterate', 'outcomes', 'transform'],
+  'Run tasks': ['run', 'queue', 'solver'],
   Control: ['pause', 'resume', 'resize', 'setRate', 'broadcast'],
-  Watch: ['status$', 'quorum$', 'events', 'size', 'queued', 'utilization'],
-  Wait: ['ready', 'room', 'idle', 'completed', 'settled', '[asyncIterator]'],
-  End: ['drain', 'close', 'terminate', '[asyncDispose]'],
+  Monitor: ['status$', 'quorum$', 'events'],
+  Wait: ['waitUntilReady', 'waitForCapacity', 'onIdle', 'completed', 'settled', '[asyncIterator]'],
+  'Shut down': ['drain', 'close', 'terminate', '[asyncDispose]'],
 };

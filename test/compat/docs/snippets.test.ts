@@ -37,7 +37,6 @@ const AROUND = /\/(?:flaky-server|small-site)\.ts$/;
 it.each([
   ...filesIn('docs/snippets/guides', '.ts', '.js'),
   ...filesIn('docs/snippets/recipes', '.ts', '.js', '.sh', '.ndjson', '.yaml').filter((file) => !AROUND.test(file)),
-  ...filesIn('docs/snippets/landing-page', '.js'),
   ...filesIn('docs/snippets/migration', '.js', '.sh'),
   ...filesIn('docs/snippets/readme', '.ts', '.js'),
 ])('%s is shown somewhere', (file) => {

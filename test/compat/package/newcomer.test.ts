@@ -1,5 +1,4 @@
-// The walk of a newcomer who has a checkout and its README, and nothing else: each command of the README in its order,
-// and what is seen. It begins in a folder in which nothing is installed or built.
+// Follows the README's installation steps and runs its examples, starting from a checkout with nothing installed or built.
 import { exec } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,8 +10,6 @@ import { npmEnvironment } from './user-environment.js';
 
 const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
 const NOT_IN_A_CHECKOUT = new Set(['node_modules', 'dist', 'build', 'coverage', '.git', '.cache']);
-/** Node runs TypeScript from this version on. */
-const RUNS_TYPESCRIPT = 'typescript' in process.features;
 
 let home: string;
 let folder: string;
@@ -40,49 +37,34 @@ function paste(file: string): string {
   return code;
 }
 
-test('from a fresh checkout to a typed pool in which a faulty task is isolated', async () => {
-  // The package, in a project of one's own.
+test('the README examples install, run and type-check from a fresh checkout', async () => {
   expect(await type('npm ci && npm pack --pack-destination ..')).toMatch(/^rearguard-.*\.tgz$/m);
-  await type('mkdir ../hashes');
-  folder = join(home, 'hashes');
+  await type('mkdir ../primes');
+  folder = join(home, 'primes');
   await type('npm init -y && npm pkg set type=module');
   await type('npm install ../rearguard-0.1.0.tgz rxjs');
+  await type('npm install --save-dev tsx @types/node');
 
-  // A pipe. The task that cannot be solved is named, and all others have their results.
-  paste('pipe.ts');
-  paste('hash.worker.ts');
-  const printed = await type(RUNS_TYPESCRIPT ? 'node pipe.ts' : 'npx tsx pipe.ts');
-  expect(printed).toMatch(/^every task has its outcome$/m);
-  expect(printed).toMatch(/^node_modules: .*EISDIR/m);
-  const lines = readFileSync(join(folder, 'hashes.txt'), 'utf8').split('\n');
-  for (const file of ['package.json', 'hash.worker.ts', 'pipe.ts'])
-    expect(lines).toContainEqual(expect.stringMatching(new RegExp(`^[\\da-f]{64} ${file}$`)));
+  const main = paste('main.ts');
+  paste('primes.worker.ts');
+  expect(await type('npx tsx main.ts')).toBe(/<!-- prints: \S+main\.ts -->\n```text\n([^`]+)/.exec(readme)?.[1]);
 
-  // A single task.
-  const pool = paste('pool.ts');
-  // The guide "Pipelines" has one more program for this worker.
-  cpSync(join(ROOT, 'docs/snippets/readme/stream.ts'), join(folder, 'stream.ts'));
-  const run = async (name: string): Promise<string> => {
-    const command = `${RUNS_TYPESCRIPT ? 'node' : 'npx --prefer-offline tsx'} ${name}.ts`;
-    return (await promisify(exec)(command, { cwd: folder, env: npmEnvironment() })).stdout;
-  };
-  expect(await run('pool')).toMatch(/^[\da-f]{64}$/m);
-  expect(await run('stream')).toMatch(/^[\da-f]{64} package\.json\n[\s\S]*^every task has its outcome$/m);
+  paste('pipeline.ts');
+  expect(await type('npx tsx pipeline.ts')).toBe('Wrote primes.csv\n');
+  const rows = readFileSync(join(folder, 'primes.csv'), 'utf8').trimEnd().split('\n');
+  expect(rows).toHaveLength(5_001);
+  expect(rows).toContain('1000,168');
 
-  // The pool is typed.
-  const flags = '--noEmit --strict --module nodenext --target es2023 --allowImportingTsExtensions --skipLibCheck';
+  const flags = '--noEmit --strict --module nodenext --target es2023 --skipLibCheck';
   const compile = (file: string) =>
     promisify(exec)(
-      `"${process.execPath}" "${join(ROOT, 'node_modules/@typescript/native/bin/tsc')}" ${flags} --types node --typeRoots "${join(ROOT, 'node_modules/@types')}" ${file}`,
+      `"${process.execPath}" "${join(ROOT, 'node_modules/@typescript/native/bin/tsc')}" ${flags} --types node ${file}`,
       { cwd: folder },
     ).then(
       () => '',
       ({ stdout }: { stdout: string }) => stdout,
     );
-  expect(await compile('pool.ts')).toBe('');
-  expect(await compile('pipe.ts')).toBe('');
-  writeFileSync(join(folder, 'wrong.ts'), pool.replace("run('package.json')", 'run(42)'));
-  expect(await compile('wrong.ts')).toMatch(
-    /^wrong\.ts\(\d+,\d+\): error TS2345: Argument of type 'number' is not assignable to parameter of type 'string'/,
-  );
+  expect(await compile('main.ts pipeline.ts')).toBe('');
+  writeFileSync(join(folder, 'wrong.ts'), main.replace(/scheduler: \[.*\]/, "scheduler: ['ten']"));
+  expect(await compile('wrong.ts')).toMatch(/Type '(?:string|number)' is not assignable to type '(?:number|string)'/);
 });

@@ -1,0 +1,13 @@
+import { type WorkerOf, workerPool } from 'rearguard';
+import type solver from './primes.worker.js';
+
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+
+const pool$ = workerPool({
+  scheduler: [10, -1, 100],
+  worker,
+  ordered: true,
+  deadLetters: ({ task, error }) => console.log(`Skipped ${task}: ${error.cause}`),
+});
+
+pool$.subscribe(({ limit, count }) => console.log(`${count} primes below ${limit}`));
