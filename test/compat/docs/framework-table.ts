@@ -25,7 +25,7 @@ export const withFrameworks = (page: string): string =>
   withTable(page, 'frameworks', () => [
     ['', 'setting', 'works in development', 'works in production'],
     ...FRAMEWORKS.map(({ name, folder, from, setting, development = 'yes' }) => {
-      const { dependencies, devDependencies } = JSON.parse(read(`test/compat/frameworks/${folder}/package.json`));
+      const { dependencies, devDependencies } = JSON.parse(read(`examples/integrations/frameworks/${folder}/package.json`));
       return [`${name} ${{ ...dependencies, ...devDependencies }[from]}`, setting, development, 'yes'];
     }),
   ]);
