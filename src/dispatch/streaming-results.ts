@@ -163,7 +163,7 @@ function describeDeadlock({ emitting, workers }: DispatchState): string {
   });
   if (emitting.size > named.length) named.push(`${emitting.size - named.length} more`);
   return (
-    `all ${workers.length} workers are held by tasks whose results nobody takes, and other tasks wait: ${named.join('; ')}. ` +
-    'Read or cancel these streams, give them a pool of their own, or increase size'
+    `all ${workers.length} workers are blocked by tasks whose results are not being consumed, and other tasks wait: ${named.join('; ')}. ` +
+    'Read or cancel these streams, run them in a separate pool, or increase size'
   );
 }

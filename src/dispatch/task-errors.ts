@@ -14,7 +14,7 @@ function describeCause(thrown: unknown): string {
   try {
     return `${typeof thrown === 'string' ? JSON.stringify(thrown) : String(thrown)} was thrown`;
   } catch {
-    return 'something was thrown that has no text';
+    return 'the thrown value cannot be converted to a string';
   }
 }
 
@@ -33,7 +33,7 @@ export function timeoutError(task: Task): TaskTimeoutError {
 export function workerLostError(task: Task, loss: Loss): WorkerLostError {
   const attempt = task.attempts + 1;
   const detail = task.transferList
-    ? 'which cannot run again: what it transferred went down with the worker'
+    ? 'which cannot run again: its transferred objects were lost with the worker'
     : `${task.losses} of ${task.maxCrashes} lost workers`;
   return new WorkerLostError(
     `worker ${task.worker} ${loss.reason} while it ${task.transferList ? 'had' : 'ran'} task ${task.index} (attempt ${attempt}, ${detail})`,

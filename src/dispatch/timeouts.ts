@@ -76,7 +76,7 @@ export class Watchdog {
       if (!violation) continue;
       if (unresponsive.has(worker)) {
         worker.phase = 'terminating';
-        state.effects.push(() => state.control.terminateWorker(worker.id, `was ended by force: ${violation}`));
+        state.effects.push(() => state.control.terminateWorker(worker.id, `was forcibly terminated: ${violation}`));
       } else {
         // If it was the main thread that was slow, the answer is waiting, and is received before a second check.
         this.unresponsive.add(worker);
@@ -106,7 +106,7 @@ export class Watchdog {
       // If the worker runs nothing and yet does not start the task, something else blocks its thread.
       const limit = Math.max(timeout, this.graceMs);
       const isStarved = running.size === 0 && this.hasElapsed(limit, Math.max(task.leasedAt, worker.lastFrameAt));
-      return isStarved && !this.isDebugging() ? `it did not begin a task within ${limit} ms` : undefined;
+      return isStarved && !this.isDebugging() ? `it did not start a task within ${limit} ms` : undefined;
     }
     const runTime = this.runTime(task.leasedAt, started);
     // The clock of a task stops while it waits for credit.
@@ -140,7 +140,7 @@ export class Watchdog {
     const runTime = !running && state.concurrency === 1 ? state.now - worker.activeAt : this.runTime(leasedAt, started);
     const isRunning = started !== undefined || !running;
     const since = Math.max(at, isRunning ? state.now - runTime : worker.lastFrameAt);
-    const overdue = (ms: number): string => `it did not give up a task within ${ms} ms`;
+    const overdue = (ms: number): string => `it did not stop an aborted task within ${ms} ms`;
     const limit = cause === 'cancel' ? state.options.stopTimeout : graceMs;
     if (this.hasElapsed(limit, since)) return overdue(limit);
     if (!isRunning) return undefined;

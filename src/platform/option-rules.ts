@@ -50,10 +50,12 @@ export const isIntegerAtLeast = (given: unknown, from: number): given is number 
 
 /** A whole number, at least `from`. */
 export const integerAtLeast = (from: number): Rule<number> =>
-  need(`a whole number from ${from}`, (given) => isIntegerAtLeast(given, from));
+  need(['a non-negative integer', 'a positive integer'][from] ?? `an integer of at least ${from}`, (given) =>
+    isIntegerAtLeast(given, from),
+  );
 
 export const byteCount: Rule<number> = need(
-  'a whole number of bytes from 1, or Infinity',
+  'a positive integer (bytes), or Infinity',
   (given) => given === Number.POSITIVE_INFINITY || isIntegerAtLeast(given, 1),
 );
 
@@ -66,17 +68,20 @@ export const isDuration = (given: unknown): given is number =>
 
 /** A time above 0 that a timer can wait. */
 export const milliseconds: Rule<number> = need(
-  `a number of milliseconds above 0, up to ${MAX_DELAY_MS}`,
+  `a positive number of milliseconds, up to ${MAX_DELAY_MS}`,
   (given) => typeof given === 'number' && given > 0 && given <= MAX_DELAY_MS,
 );
 
 export const millisecondsOrInfinity: Rule<number> = need(
-  `a number of milliseconds above 0, up to ${MAX_DELAY_MS}, or Infinity`,
+  `a positive number of milliseconds, up to ${MAX_DELAY_MS}, or Infinity`,
   (given) => given === Number.POSITIVE_INFINITY || (isDuration(given) && given > 0),
 );
 
 /** A time that a timer can wait, including 0. */
-export const nonNegativeMs: Rule<number> = need(`a number of milliseconds from 0, up to ${MAX_DELAY_MS}`, isDuration);
+export const nonNegativeMs: Rule<number> = need(
+  `a non-negative number of milliseconds, up to ${MAX_DELAY_MS}`,
+  isDuration,
+);
 
 /** A function. Its parameters are not checked. */
 export const callable = <F>(): Rule<F> => need('a function', (given) => typeof given === 'function');
@@ -85,7 +90,7 @@ export const text: Rule<string> = need('a string', (given) => typeof given === '
 
 /** A size in MiB, or undefined. */
 export const megabytes: Rule<number | undefined> = or(
-  need('a number above 0', (given) => Number.isFinite(given) && given > 0),
+  need('a positive number', (given) => Number.isFinite(given) && given > 0),
 );
 
 export const flag: Rule<boolean> = need('true or false', (given) => typeof given === 'boolean');
@@ -106,7 +111,7 @@ export function reading<V>(option: string, given: unknown, check: () => V): V {
 
 function unknownOption(name: string, given: unknown, prefix: string, allowed: string[], hint?: Hint): OptionError {
   const near = closestName(name, allowed);
-  const known = near === undefined ? `allowed are ${allowed.join(', ')}` : `did you mean "${prefix}${near}"?`;
+  const known = near === undefined ? `valid options are ${allowed.join(', ')}` : `did you mean "${prefix}${near}"?`;
   const advice = hint?.(name, allowed, near) ?? known;
   return new OptionError(prefix + name, given, `unknown option ${describeValue(prefix + name)}: ${advice}`);
 }

@@ -73,7 +73,7 @@ function spreading<T, R>({ solve, links, offer }: CheckedWorker<T, R> & { kind: 
     throw invalidOption(
       'spreadArgs',
       true,
-      'left out, because the worker calls exposeSolver: write ([a, b]) => … there',
+      'omitted, because the worker calls exposeSolver: write ([a, b]) => … there',
     );
   return (task: unknown): unknown => Reflect.apply(solve, undefined, argumentsOf(task));
 }

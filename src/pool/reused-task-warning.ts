@@ -13,7 +13,7 @@ const MAX_VALUES = 256;
 const SPREAD = 32;
 
 const REUSED =
-  'The same object was handed over as a task again, changed, while it still waited in the queue. A task is copied only when it is sent, so the earlier task has changed as well. Hand over a copy each time: structuredClone(task), or Buffer.from(bytes).';
+  'The same object was modified and submitted again while it was still queued as a task. A task is copied only when it is sent, so the earlier task has changed as well. Submit a copy each time: structuredClone(task), or Buffer.from(bytes).';
 
 /** The last time that an object was handed over. */
 interface Handover {

@@ -179,7 +179,7 @@ export class SharedRun {
 
     return () => {
       if (shutdown.state.step === 'stopped') return;
-      const reason = new DOMException('the last subscriber left', 'AbortError');
+      const reason = new DOMException('the last subscriber unsubscribed', 'AbortError');
       stream.abandon(reason);
       shutdown.terminate(reason);
     };

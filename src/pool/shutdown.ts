@@ -78,7 +78,7 @@ export class Shutdown {
   rejection(): Ending {
     const { step, failure } = this.state;
     if (failure || step === 'open') return failure;
-    return { error: new PoolClosedError('the pool is closed: it takes no more tasks') };
+    return { error: new PoolClosedError('the pool is closed: it no longer accepts tasks') };
   }
 
   /** Lets the pool stop when its tasks are done, because no more will arrive. */

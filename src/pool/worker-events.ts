@@ -46,7 +46,6 @@ export function connectWorkers(pool: PoolParts, shutdown: Shutdown, checkWorker:
 }
 
 export const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
-  new SpawnError(
-    isWorkerFileNotFound(cause) ? cause.message : `no worker is left and none can be started: the last one ${reason}`,
-    { cause },
-  );
+  new SpawnError(isWorkerFileNotFound(cause) ? cause.message : `no worker could be started: the last one ${reason}`, {
+    cause,
+  });

@@ -10,7 +10,7 @@ export const DRAIN_CALLED: EarlyEnd = { why: 'drain() was called', isWanted: tru
 /** The same request, with the error for tasks that are given up. */
 export const withCause = ({ why }: Pick<EarlyEnd, 'why'>): Required<Pick<EarlyEnd, 'why' | 'cause'>> => ({
   why,
-  cause: new PoolClosedError(`${why} before this task was begun`),
+  cause: new PoolClosedError(`${why} before this task started`),
 });
 
 /** How far a stream has come, and what is missing from it. */
@@ -30,10 +30,10 @@ export function incompleteError(
   if (isAtEnd && cancelled === 0) return undefined;
   const before = isAtEnd
     ? 'before all tasks of this stream were done'
-    : 'before the scheduler of this stream was at its end';
+    : 'before the scheduler of this stream had finished';
   const of = `${formatTasks(pulled)} pulled${enqueued > 0 ? ` and ${formatTasks(enqueued)} enqueued` : ''}`;
   return new PoolClosedError(
-    `${why} ${before}: of ${of}, ${formatCount(done)} done, ${formatCount(failed)} failed, ${formatCount(cancelled)} given up`,
+    `${why} ${before}: of ${of}, ${formatCount(done)} done, ${formatCount(failed)} failed, ${formatCount(cancelled)} cancelled`,
     {
       counts,
       cancelledTasks,

@@ -153,7 +153,7 @@ describe('iterate', () => {
     const given = pool((n: number) => n);
     expect(() => iterateOn(given, [1], { ordered: 'yes' as never })).toThrow(OptionError);
     expect(() => iterateOn(given, [1], { ordered: true, priority: () => 1 })).toThrow(
-      'ordered must be left out where there is a priority',
+      'ordered cannot be combined with priority',
     );
     expect(() => iterateOn(given, [1], { processConcurrency: 0 })).toThrow(OptionError);
   });

@@ -103,12 +103,9 @@ describe('an ordered stream with toArray', () => {
 
 test.each<[SolveOptions<string, string>, RegExp]>([
   [{ perKey: {} }, /^key must be a function .* perKey: got undefined/],
-  [
-    { key: initial, perKey: { concurrency: 0 } },
-    /^perKey.concurrency must be a whole number from 1, or Infinity: got 0/,
-  ],
+  [{ key: initial, perKey: { concurrency: 0 } }, /^perKey.concurrency must be a positive integer, or Infinity: got 0/],
   [{ key: initial, perKey: { rate: { limit: 1, interval: 0 } } }, /^perKey.rate.interval must be/],
-  [{ key: initial, perKey: fair }, /^perKey.fair must be left out where results come in the order/],
+  [{ key: initial, perKey: fair }, /^perKey.fair must be omitted when ordered is set/],
   [{ id: initial } as never, /fileJournal.* distinct/],
 ])('refuses %o', async (options, message) => {
   const { pool } = await open({ size: 1 });

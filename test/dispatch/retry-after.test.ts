@@ -144,7 +144,7 @@ describe('RetryAfterError', () => {
 
   test.each([Number.NaN, -1, Number.POSITIVE_INFINITY, 2 ** 31, '5', undefined, null])('refuses %s', (ms) => {
     expect(() => new RetryAfterError(ms as number)).toThrow(
-      /^RetryAfterError\(delay\): delay must be a number of milliseconds from 0, up to 2147483647: got ./,
+      /^RetryAfterError\(delay\): delay must be a non-negative number of milliseconds, up to 2147483647: got ./,
     );
   });
 

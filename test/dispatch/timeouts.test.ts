@@ -53,7 +53,7 @@ it('gives a solver its grace period before its worker is ended', async () => {
 });
 
 it.each(['spin', 'never'])(
-  'runs the neighbours of a task that was ended by force (%s) again, with no attempt lost',
+  'runs the neighbours of a task that was forcibly terminated (%s) again, with no attempt lost',
   async (deed) => {
     useBatchesOf(31);
     const pool = open({ size: 1, gracePeriod: 800 });

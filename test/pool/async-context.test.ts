@@ -189,7 +189,7 @@ describe('the async context of the caller is there', () => {
         ),
       ),
     );
-    await expect(ended).rejects.toThrow('before the scheduler of this stream was at its end');
+    await expect(ended).rejects.toThrow('before the scheduler of this stream had finished');
     await closed(pool);
     expect(seen).toEqual(['mine']);
   });

@@ -88,7 +88,7 @@ describe('a pool that is closed while a stream is on', () => {
       // This also holds if unread results fill the buffer.
       expect(pulled).toBeLessThan(2_000);
       expect(message).toBe(
-        `the pool was closed before the scheduler of this stream was at its end: of ${pulled} tasks pulled, ${pulled} done, 0 failed, 0 given up`,
+        `the pool was closed before the scheduler of this stream had finished: of ${pulled} tasks pulled, ${pulled} done, 0 failed, 0 cancelled`,
       );
     });
   }
@@ -269,12 +269,12 @@ describe('a pool that a signal ends', () => {
     expect(error).toMatchObject({
       name: 'PoolClosedError',
       message:
-        'SIGUSR2 ended the pool before all tasks of this stream were done: of 3 tasks pulled, 1 done, 0 failed, 2 given up',
+        'SIGUSR2 ended the pool before all tasks of this stream were done: of 3 tasks pulled, 1 done, 0 failed, 2 cancelled',
       cancelledTasks: [2, 3],
     });
     const told = (results as Outcome<number, number>[]).map(({ status, task }) => `${status} ${task}`);
     expect(told.sort()).toEqual(['cancelled 2', 'cancelled 3', 'done 1']);
-    expect(await call).toMatchObject({ message: 'SIGUSR2 ended the pool before this task was begun' });
+    expect(await call).toMatchObject({ message: 'SIGUSR2 ended the pool before this task started' });
     await own.close();
     expect(begun).toEqual([1]);
     expect(listenersBefore('SIGUSR2')).toBe(before);

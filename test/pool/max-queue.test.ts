@@ -59,7 +59,7 @@ describe('maxQueue', () => {
   });
 
   test('is refused where no calls are made', () => {
-    expect(() => held({ maxQueue: -1 })).toThrow('maxQueue must be a whole number from 0: got -1');
+    expect(() => held({ maxQueue: -1 })).toThrow('maxQueue must be a non-negative integer: got -1');
   });
 });
 

@@ -77,7 +77,7 @@ describe('payload', () => {
   it('fails its task if it is async, and leaves no rejection behind', async () => {
     const run = collect(workerPool({ scheduler: [1], worker: withPayload(echo, () => Promise.reject(NO) as never) }));
     await settle();
-    expect(String(run.ending)).toContain('payload must be a function that returns no promise');
+    expect(String(run.ending)).toContain('payload must be a synchronous function');
   });
 
   it('that throws lets the caller go on, although the message comes again at once', async () => {

@@ -15,7 +15,7 @@ export const asText: Read<string> = (text) => text;
 
 export function positiveInteger(text: string, name: string): number {
   if (/^\d+$/.test(text) && Number(text) >= 1 && Number.isSafeInteger(Number(text))) return Number(text);
-  throw invalidFlag(name, 'a whole number from 1', text);
+  throw invalidFlag(name, 'a positive integer', text);
 }
 
 export function nonNegativeInteger(text: string, name: string): number {

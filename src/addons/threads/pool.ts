@@ -96,7 +96,7 @@ function createPool<W>(spawnWorker: () => PromiseLike<W>, given?: number | PoolO
         defaultSize(),
       ),
       concurrency: or(
-        number('a number above 0', (value) => value > 0),
+        number('a positive number', (value) => value > 0),
         1,
       ),
       maxQueuedJobs: or(

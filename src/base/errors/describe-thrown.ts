@@ -9,6 +9,6 @@ export function describeThrown(thrown: unknown): string {
     const text = String(thrown);
     return text === '[object Object]' ? truncate(JSON.stringify(thrown)) : text;
   } catch {
-    return 'something that has no text';
+    return 'a value that cannot be converted to a string';
   }
 }

@@ -13,6 +13,6 @@ export function cloneOption(option: string, value: unknown, rules: CloneRules, s
     return snapshot(option, value, rules, serializer);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    throw new OptionError(option, value, `${option} must be something that can be cloned: ${why}`);
+    throw new OptionError(option, value, `${option} must be cloneable: ${why}`);
   }
 }

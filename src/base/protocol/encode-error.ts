@@ -119,7 +119,7 @@ function encodeFields(error: Error, add: Add, copy: Copy): Pick<ErrorPart, 'fiel
 /** Takes the place of errors that are left out. */
 class OmittedErrors extends Error {
   constructor(what: string) {
-    super(`${what} left out: one error travels with ${MAX_PARTS - 1} others`);
+    super(`${what} omitted: an error is serialized with at most ${MAX_PARTS - 1} others`);
     this.stack = `Error: ${this.message}`;
   }
 }

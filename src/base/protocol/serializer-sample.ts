@@ -29,7 +29,7 @@ export function sampleOf(serializer: Serializer | undefined, side: Side): Sample
     return serializer && pack(encodeWith(serializer, known(side)));
   } catch (thrown) {
     if (!DEVELOPMENT) throw thrown;
-    const wanted = 'serializer must encode any plain data, at once, to something that can be cloned';
+    const wanted = 'serializer must synchronously encode any plain data to a cloneable value';
     throw new OptionError('serializer', serializer, `${wanted}: ${describeThrown(thrown)}`);
   }
 }
@@ -51,7 +51,7 @@ export function serializerMisfit(serializer: Serializer | undefined, offer: Seri
   let why = !serializer
     ? 'is missing: the worker has one, and the pool needs the same'
     : isThreadsJs
-      ? 'must be left out, because the worker calls expose of threads.js: use registerSerializer, or exposeSolver'
+      ? 'must be omitted, because the worker calls expose of threads.js: use registerSerializer, or exposeSolver'
       : sample === undefined
         ? 'is missing in the worker file: write exposeSolver(solve, { serializer }), or export it from a plain module'
         : 'differs from that of the worker, or keeps state between values, as with structures or sequential of msgpackr: give both the same one, synchronous and without state';

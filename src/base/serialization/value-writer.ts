@@ -388,7 +388,7 @@ export class ValueWriter extends ByteWriter {
   }
 }
 
-const DETACHED = 'is detached: its buffer was moved, or its WebAssembly memory has grown';
+const DETACHED = 'is detached: its buffer was transferred, or its WebAssembly memory has grown';
 
 const isMostlyUnused = (buffer: ArrayBuffer, viewed = Number.POSITIVE_INFINITY): boolean =>
   2 * viewed < buffer.byteLength;

@@ -94,7 +94,7 @@ export function drainOnSignals<T, R, S = unknown>(
     throw new OptionError(
       'pool',
       pool,
-      'pool must be what createPool or workerPool returned: call this once for each pool. Instead of solveWith(worker), use solveWith(pool) or workerPool({ scheduler: source$, worker })',
+      'pool must be the return value of createPool or workerPool: call this once for each pool. Instead of solveWith(worker), use solveWith(pool) or workerPool({ scheduler: source$, worker })',
     );
   }
   const checked = checkAll(options, rules(processSignals));

@@ -56,7 +56,7 @@ export function sharedPool<T, R, S = unknown>(name: string, open: () => Pool<T, 
   }
   if (!shared || given !== shared.pool) {
     if (shared !== before) void shared?.pool.terminate().catch(() => undefined);
-    const wanted = 'open must return the pool that createPool returns in it, as in () => createPool(…)';
+    const wanted = 'open must call createPool and return that pool, as in () => createPool(…)';
     throw new OptionError('open', given, `${wanted}: got ${describeValue(given)}`);
   }
   pools.set(name, shared);

@@ -164,7 +164,7 @@ export const schedulerRule =
     throw new OptionError(
       option,
       given,
-      'scheduler is missing: give an iterable, an Observable, or a function that makes one',
+      'scheduler is missing: pass an iterable, an Observable, or a function that returns one',
     );
   };
 
@@ -176,13 +176,13 @@ export const schedulerRule =
 export function solverNameError(solver: string | undefined, names: readonly string[]): OptionError | undefined {
   if (names.includes(solver ?? '') || (solver === undefined && names.length === 0)) return undefined;
   if (names.length === 0)
-    return invalidOption('solver', solver, 'left out, because the worker does not call exposeSolvers');
+    return invalidOption('solver', solver, 'omitted, because the worker does not call exposeSolvers');
   const all = names.filter(Boolean).join(', ');
   if (solver === undefined)
     return new OptionError(
       'solver',
       solver,
-      `solver is missing: give one of ${all} to pool.solver(), namedSolver() or --solver`,
+      `solver is missing: pass one of ${all} to pool.solver(), namedSolver() or --solver`,
     );
   const near = closestName(solver, names);
   const suggestion = near === undefined ? '' : `; did you mean "${near}"?`;

@@ -24,7 +24,7 @@ export const rateRule: Rule<Rate | undefined> = or(nested({ limit: integerAtLeas
 export const limitRules = <D>(concurrency: D): Rules<{ concurrency: number | D; rate: Rate | undefined }> => ({
   concurrency: or(
     need<number>(
-      'a whole number from 1, or Infinity',
+      'a positive integer, or Infinity',
       (given) => given === Number.POSITIVE_INFINITY || isIntegerAtLeast(given, 1),
     ),
     concurrency,
@@ -52,8 +52,6 @@ type StreamOptions = KeyOptions & { readonly [K in 'key' | 'ordered']?: unknown 
 
 /** @throws OptionError: an option of a stream lacks the one that it refines, or contradicts another */
 export function checkKeyOptions({ key, perKey, ordered }: StreamOptions): void {
-  if (perKey && !key)
-    throw invalidOption('key', key, 'a function that returns the key of a task where there is perKey');
-  if (asGiven(perKey).fair && ordered)
-    throw invalidOption('perKey.fair', true, 'left out where results come in the order of their tasks');
+  if (perKey && !key) throw invalidOption('key', key, 'a function that returns the key of a task when perKey is set');
+  if (asGiven(perKey).fair && ordered) throw invalidOption('perKey.fair', true, 'omitted when ordered is set');
 }

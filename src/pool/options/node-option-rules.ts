@@ -23,7 +23,7 @@ export type CheckedNodeOptions = Checked<
 > & { readonly env: Readonly<Record<string, string>> | undefined };
 
 const stack: Rule<number | undefined> = or(
-  need('a number from 0.5', (given) => Number.isFinite(given) && given >= 0.5),
+  need('a number of at least 0.5', (given) => Number.isFinite(given) && given >= 0.5),
 );
 
 const env: Rule<Record<string, string>> = (given, option) => {

@@ -12,7 +12,7 @@ const groups = (): Record<string, object> => ({
 
 const WORKER_ADVICE =
   'the worker is an argument of createPool and solveWith, and the option worker of workerPool: a URL';
-const FACTORY_ADVICE = 'give a function that makes the worker with it: () => new Worker(url, { … })';
+const FACTORY_ADVICE = 'set it in a worker factory: () => new Worker(url, { … })';
 const SOLVER_ADVICE = 'select a named solver with pool.solver(name) or namedSolver(worker, name)';
 const RECYCLE_HINT = 'recycle, { maxTasks, maxAge, maxHeapMb, maxRssMb }';
 const SIZE_HINT = 'size, a number or { min, max }';
@@ -67,7 +67,7 @@ addAliases(
 addAliases('signal', 'abortsignal cancelsignal aborter');
 addAliases('transferList', 'transfer transferables');
 addAliases(
-  'resourceLimits, env and execArgv, each by itself',
+  'resourceLimits, env and execArgv as top-level options',
   'workeropts workerthreadopts workeroptions forkopts forkargs',
 );
 addAliases('scheduler', 'tasks source input');

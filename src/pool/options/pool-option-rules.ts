@@ -60,7 +60,7 @@ const range = nested({ min: integerAtLeast(0), max: integerAtLeast(1) });
 
 export const sizeRule: Rule<CheckedPoolOptions['size']> = (given, option) => {
   if (isIntegerAtLeast(given, 1)) return { min: given, max: given };
-  if (!isRecord(given)) throw invalidOption(option, given, 'a whole number from 1, or { min, max }');
+  if (!isRecord(given)) throw invalidOption(option, given, 'a positive integer, or { min, max }');
   const { min, max } = range(given, option);
   if (max < min) throw invalidOption(`${option}.max`, max, `at least ${option}.min, ${min}`);
   return { min, max };
@@ -92,7 +92,7 @@ export const poolRules = (defaults: { size: number }): Rules<Omit<CheckedPoolOpt
       maxRssMb: megabytes,
       onErrors: or(
         need(
-          'an array of names or codes of errors, such as ["ExitStatus"]',
+          'an array of error names or codes, such as ["ExitStatus"]',
           (given: unknown) =>
             Array.isArray(given) &&
             given.every((each) => Number.isInteger(each) || (typeof each === 'string' && each !== '')),

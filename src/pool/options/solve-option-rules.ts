@@ -51,7 +51,7 @@ export const retryRule = <T>(): Rule<Retry<T>> => {
     count: or(need<number>('a non-negative integer or Infinity', isCount), Infinity),
     delay: or(
       need<NonNullable<Retry<T>['delay']>>(
-        `a number of milliseconds from 0, up to ${MAX_DELAY_MS}, or a function`,
+        `a non-negative number of milliseconds, up to ${MAX_DELAY_MS}, or a function`,
         (given) => typeof given === 'function' || isDuration(given),
       ),
       0,
@@ -90,8 +90,7 @@ export function checkCombination<O extends Pick<CheckedSolveOptions<unknown, unk
 ): O {
   checkKeyOptions(options);
   if (!options.ordered || !options.priority) return options;
-  const message =
-    'ordered must be left out where there is a priority: results come in the order of the tasks, or by rank';
+  const message = 'ordered cannot be combined with priority: remove one of the two options';
   throw new OptionError('ordered', true, message);
 }
 
@@ -122,7 +121,7 @@ export type CheckedTaskOptions<T = unknown> = Checked<Omit<TaskOptions<T>, 'retr
   readonly retry: Retry<T> | undefined;
 };
 
-const value = /* @__PURE__ */ need('a value, as only streams take a function', (given) => typeof given !== 'function');
+const value = /* @__PURE__ */ need('a value (only streams accept a function)', (given) => typeof given !== 'function');
 
 /** The rules for the options of one task. */
 export const taskRules = (): Rules<CheckedTaskOptions> => ({
@@ -131,7 +130,7 @@ export const taskRules = (): Rules<CheckedTaskOptions> => ({
   retry: or(retryRule()),
   transferList: or(
     need(
-      'an array of what can be transferred',
+      'an array of transferable objects',
       (given: unknown) => Array.isArray(given) && given.every((each) => Object(each) === each),
     ),
   ),

@@ -50,7 +50,7 @@ function checkOverflow(overflow: Overflow | undefined, { ordered, onOutcome, pri
   const strategy = overflow?.strategy;
   // An offset would be committed behind a message that was dropped.
   if (ordered && onOutcome && isDropping(overflow))
-    throw invalidOption('overflow.strategy', strategy, 'error or buffer where onOutcome is called in order');
+    throw invalidOption('overflow.strategy', strategy, 'error or buffer when onOutcome is combined with ordered');
   // The pool then has no queue in which tasks could overtake each other.
   if (priority && queueShareOf(overflow) === 0)
     throw invalidOption(
@@ -150,9 +150,5 @@ function readPayload(payload: (value: unknown) => unknown, value: unknown): unkn
   const part = payload(value);
   if (!isThenable(part)) return part;
   part.then(undefined, () => undefined);
-  throw invalidOption(
-    'payload',
-    payload,
-    'a function that returns no promise: await in the scheduler or in the solver',
-  );
+  throw invalidOption('payload', payload, 'a synchronous function: await in the scheduler or in the solver');
 }

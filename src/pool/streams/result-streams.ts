@@ -82,7 +82,7 @@ export class ResultStreams {
     const consumer = new PausableSubscriber(subscriber);
     const stream = this.open(definition, { wanted: 'values', consumer, inContext, ended });
     return () => {
-      if (!hasEnded) stream?.abandon(new DOMException('the subscriber left', 'AbortError'));
+      if (!hasEnded) stream?.abandon(new DOMException('the subscriber unsubscribed', 'AbortError'));
     };
   }
 

@@ -66,9 +66,7 @@ export function exposeModule(module: SolverModule<unknown, unknown>, call: unkno
 
 function begin(module: SolverModule<unknown, unknown>, wire: WorkerWire, sent: WorkerInit): number | undefined {
   if (sent.spread && !module.isForeign)
-    throw new TypeError(
-      'spreadArgs must be left out, because the worker calls exposeSolver: write ([a, b]) => … there',
-    );
+    throw new TypeError('spreadArgs must be omitted, because the worker calls exposeSolver: write ([a, b]) => … there');
   const readFrame = createFrameReader(compileRecord);
   wire.listen((message) => runtime.receive(readFrame(message)));
   const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), workerData: unpack(sent.workerData) };

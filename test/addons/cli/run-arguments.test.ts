@@ -50,7 +50,7 @@ describe('the arguments of rearguard run', () => {
     ['w --what', 'unknown option --what'],
     ['w -s', 'unknown option -s'],
     ['w --size', "Option '-j, --size <value>' argument missing"],
-    ['w --size 0', '--size must be a whole number from 1: got "0"'],
+    ['w --size 0', '--size must be a positive integer: got "0"'],
     ['w --timeout 5d', '--timeout must be a time above 0, such as 500ms, 10s or 5m: got "5d"'],
     ['w --timeout 0', '--timeout must be a time above 0, such as 500ms, 10s or 5m: got "0"'],
     ['w --rate 5', '--rate must be a number per s, m or h, such as 100/s: got "5"'],

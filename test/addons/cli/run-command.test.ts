@@ -143,8 +143,12 @@ describe('rearguard run that is used wrongly', () => {
     ['a worker that is not there', ['nowhere.mjs'], 'Worker file not found: '],
     ['a file that is not there', [worker, 'nowhere'], 'cannot read nowhere: ENOENT'],
     ['a folder', [worker, '.'], 'cannot read .: is a folder'],
-    ['no number', [worker, '--size', 'many'], '--size must be a whole number from 1: got "many"'],
-    ['options that exclude each other', [worker, '--ordered', '--priority', 'a'], 'ordered must be left out'],
+    ['no number', [worker, '--size', 'many'], '--size must be a positive integer: got "many"'],
+    [
+      'options that exclude each other',
+      [worker, '--ordered', '--priority', 'a'],
+      'ordered cannot be combined with priority',
+    ],
     ['a folder for dead letters', [worker, '--dead', '.'], '--dead: cannot write .'],
     ['a page in no folder', [worker, '--report', 'no/run.html'], '--report: file cannot be written: ENOENT'],
     ['a trace in no folder', [worker, '--trace', 'no/run.json'], '--trace: file cannot be written: ENOENT'],
@@ -183,7 +187,7 @@ describe('rearguard run that is used wrongly', () => {
       ndjson(1),
     );
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
-    expect(stderr).toMatch(/^rearguard run: no worker is left and none can be started: .*\n$/);
+    expect(stderr).toMatch(/^rearguard run: no worker could be started: .*\n$/);
   });
 });
 

@@ -284,8 +284,11 @@ describe('a stream that could not go on is refused at once:', () => {
 
   it.each<[object, RegExp]>([
     [{ replay: 'all' }, /replay must be one of none, results: got "all"/],
-    [{ syncInterval: 0 }, /syncInterval must be a number of milliseconds above 0/],
-    [{ sync: 1 }, /unknown option "sync": allowed are id, replay, retryFailed, duplicateIds, syncInterval, job, force/],
+    [{ syncInterval: 0 }, /syncInterval must be a positive number of milliseconds/],
+    [
+      { sync: 1 },
+      /unknown option "sync": valid options are id, replay, retryFailed, duplicateIds, syncInterval, job, force/,
+    ],
   ])('%o', (options, message) => {
     expect(() => fileJournal('x', options)).toThrow(message);
   });

@@ -166,7 +166,9 @@ it.each([
   [{ nam: 'x' }, 'unknown option "nam": did you mean "name"?'],
 ])('refuses %o', (options, message) => {
   const pool$ = workerPool({ scheduler: [], worker });
-  expect(() => instrument({ status$: pool$.status$ })).toThrow('pool must be what createPool or workerPool returned');
+  expect(() => instrument({ status$: pool$.status$ })).toThrow(
+    'pool must be the return value of createPool or workerPool',
+  );
   expect(() => instrument(pool$, options as InstrumentOptions)).toThrow(message);
 });
 

@@ -19,7 +19,7 @@ describe.each([
 
   it('leaves the file alone if there is no pool', () => {
     const file = join(temporaryFolder(), 'run');
-    expect(() => write({ status$: NEVER }, file)).toThrow('pool must be what createPool or workerPool returned');
+    expect(() => write({ status$: NEVER }, file)).toThrow('pool must be the return value of createPool or workerPool');
     expect(existsSync(file)).toBe(false);
   });
 });

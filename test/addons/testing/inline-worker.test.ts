@@ -16,11 +16,11 @@ test('an inline worker is a module, with faults only if some were given', () => 
 test.each<[string, unknown, string]>([
   ['no list', { faults: {} }, 'faults must be an array of faults: got {}'],
   ['no fault', { faults: [1] }, 'faults[0] must be an object: got 1'],
-  ['nothing in it', { faults: [{}] }, 'faults[0].frame must be a whole number from 1: got undefined'],
+  ['nothing in it', { faults: [{}] }, 'faults[0].frame must be a positive integer: got undefined'],
   [
     'a frame before the first',
     { faults: [{ frame: 0, direction: 'to-worker', do: 'lose' }] },
-    'faults[0].frame must be a whole number from 1: got 0',
+    'faults[0].frame must be a positive integer: got 0',
   ],
   [
     'no direction',
@@ -40,7 +40,7 @@ test.each<[string, unknown, string]>([
   [
     'a delay that goes back in time',
     { faults: [{ frame: 1, direction: 'to-worker', do: 'delay', duration: -1 }] },
-    'faults[0].duration must be a number of milliseconds above 0, up to 2147483647: got -1',
+    'faults[0].duration must be a positive number of milliseconds, up to 2147483647: got -1',
   ],
   [
     'a time without a delay',
@@ -50,7 +50,7 @@ test.each<[string, unknown, string]>([
   [
     'a worker before the first',
     { faults: [{ frame: 1, direction: 'to-worker', do: 'lose', worker: 0 }] },
-    'faults[0].worker must be a whole number from 1: got 0',
+    'faults[0].worker must be a positive integer: got 0',
   ],
   [
     'the second of two',

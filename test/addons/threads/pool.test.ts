@@ -383,7 +383,7 @@ describe('a start that fails', () => {
 
 it.each([
   [0, 'size must be a finite number above 0: got 0'],
-  [{ concurrency: '2' }, 'concurrency must be a number above 0: got "2"'],
+  [{ concurrency: '2' }, 'concurrency must be a positive number: got "2"'],
   [{ maxQueuedJobs: -1 }, 'maxQueuedJobs must be a number from 0: got -1'],
   [{ sizes: 2 }, 'did you mean "size"?'],
 ])('refuses the options %j', (options, message) => {

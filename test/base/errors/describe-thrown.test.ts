@@ -5,10 +5,10 @@ test.each([
   [new RangeError('too far'), 'RangeError: too far'],
   ['a string', 'a string'],
   [undefined, 'undefined'],
-  [Object.create(null), 'something that has no text'],
+  [Object.create(null), 'a value that cannot be converted to a string'],
   [{ code: 7 }, '{"code":7}'],
   [{ text: 'x'.repeat(500) }, `{"text":"${'x'.repeat(191)}…`],
-  [{ big: 1n }, 'something that has no text'],
+  [{ big: 1n }, 'a value that cannot be converted to a string'],
   [Symbol('s'), 'Symbol(s)'],
 ])('there is a line of text for whatever was thrown: %#', (thrown, text) => {
   expect(describeThrown(thrown)).toBe(text);

@@ -195,7 +195,7 @@ describe('an AggregateError arrives', () => {
     const cut = many(6_000);
     expect(cut).toHaveLength(5_000);
     expect(cut.at(-2)?.message).toBe('4998');
-    expect(cut.at(-1)?.message).toBe('1001 more left out: one error travels with 4999 others');
+    expect(cut.at(-1)?.message).toBe('1001 more omitted: an error is serialized with at most 4999 others');
   });
 });
 

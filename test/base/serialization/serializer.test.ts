@@ -261,7 +261,7 @@ describe('a pool and a worker that disagree', () => {
   it('both refuse what is no serializer', () => {
     for (const encode of [async () => '', () => Promise.reject(new Error('not now'))])
       expect(() => createPool(file, { serializer: { ...json, encode }, workerData: 1 })).toThrow(
-        'serializer must encode any plain data, at once',
+        'serializer must synchronously encode any plain data',
       );
     const wrong = { serialize, deserialize } as never;
     expect(() => createPool(file, { serializer: wrong })).toThrow('an object with the functions encode and decode');

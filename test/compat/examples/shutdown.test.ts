@@ -14,7 +14,7 @@ test.each([
     expect(ended).toMatchObject({ code, stderr: '' });
     const [working, message, missing] = ended.stdout.split('\n');
     expect([working, missing]).toEqual(['working', 'nothing is missing: true']);
-    expect(message).toContain(`${signal} ended the pool before the scheduler of this stream was at its end: of `);
+    expect(message).toContain(`${signal} ended the pool before the scheduler of this stream had finished: of `);
   },
 );
 

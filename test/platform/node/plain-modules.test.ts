@@ -166,11 +166,11 @@ describe('spread', () => {
   });
 
   it('is refused by a worker that calls exposeSolver', async () => {
-    expect(() => createPool(spreadArgs(exposeSolver(String)))).toThrow('spreadArgs must be left out');
+    expect(() => createPool(spreadArgs(exposeSolver(String)))).toThrow('spreadArgs must be omitted');
     const error = await open(spreadArgs(own))
       .run([1])
       .catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(SpawnError);
-    expect(String(error)).toContain('spreadArgs must be left out');
+    expect(String(error)).toContain('spreadArgs must be omitted');
   });
 });

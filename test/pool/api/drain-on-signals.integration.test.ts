@@ -33,7 +33,7 @@ describe('a process that is told to end', () => {
       lines: [
         ...BEGIN,
         'draining',
-        `PoolClosedError ${signal} ended the pool before the scheduler of this stream was at its end: of 5 tasks pulled, 1 done, 0 failed, 4 given up`,
+        `PoolClosedError ${signal} ended the pool before the scheduler of this stream had finished: of 5 tasks pulled, 1 done, 0 failed, 4 cancelled`,
         'settled done',
         'handlers 0 0',
       ],
@@ -47,7 +47,7 @@ describe('a process that is told to end', () => {
     const { code, lines, stderr } = await endOf(process);
     expect(lines.slice(0, 4)).toEqual([...BEGIN, 'draining']);
     expect(lines.slice(4).sort()).toEqual([
-      `${GIVEN_UP} this task was begun`,
+      `${GIVEN_UP} this task started`,
       'answered 1',
       'handlers 0 0',
       'settled done',
@@ -60,7 +60,7 @@ describe('a process that is told to end', () => {
     mission.signal('SIGTERM');
     const { lines } = await endOf(mission);
     expect(lines).toContain(
-      `${GIVEN_UP} the scheduler of this stream was at its end: of 5 tasks pulled, 5 done, 0 failed, 0 given up`,
+      `${GIVEN_UP} the scheduler of this stream had finished: of 5 tasks pulled, 5 done, 0 failed, 0 cancelled`,
     );
     const pool = await working('pool', 'polite', '60000', 'finish');
     pool.signal('SIGTERM');

@@ -188,7 +188,7 @@ it('refuses wrong options and installs nothing', () => {
   const before = listeners();
   const pool$ = workerPool({ scheduler: [1], worker: solver });
   const wrong: [unknown, string][] = [
-    [{ timeout: 0 }, 'timeout must be a number of milliseconds above 0, up to 2147483647: got 0'],
+    [{ timeout: 0 }, 'timeout must be a positive number of milliseconds, up to 2147483647: got 0'],
     [{ signals: 'SIGTERM' }, 'got "SIGTERM"'],
     [{ signals: [] }, 'got []'],
     [{ signals: ['SIGTREM'] }, 'signals must be a list of signals that can be handled, such as ["SIGTERM", "SIGINT"]'],

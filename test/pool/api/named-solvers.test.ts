@@ -42,7 +42,7 @@ test('calls, streams and child tasks reach the solver that they name', async () 
 test.each([
   ['doubled', 'solver must be one of double, parse, countDown: got "doubled"; did you mean "double"?'],
   ['toString', 'solver must be one of double, parse, countDown: got "toString"'],
-  [undefined, 'solver is missing: give one of double, parse, countDown to pool.solver(), namedSolver() or --solver'],
+  [undefined, 'solver is missing: pass one of double, parse, countDown to pool.solver(), namedSolver() or --solver'],
 ])('the name %s is refused before and after a worker has started, and other tasks go on', async (name, message) => {
   const pool = open();
   const selected = (name ? pool.solver(name as 'double') : pool) as Pool<unknown, unknown>;
@@ -60,7 +60,7 @@ test.each([
 test('a name is refused if the only solver has none, and in the options of run', async () => {
   const solve = vi.fn();
   await expect(all(workerPool({ scheduler: [1], worker: namedSolver(inlineWorker(solve), 'a') }))).rejects.toThrow(
-    'solver must be left out',
+    'solver must be omitted',
   );
   expect(solve).not.toHaveBeenCalled();
   const double = open().solver('double');

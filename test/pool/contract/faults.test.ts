@@ -182,11 +182,11 @@ describeContract((hire) => {
 
   it('refuses a wrong option at the call', () => {
     const { mission, open } = hire();
-    expect(() => mission([], { queueCapacity: 0 })).toThrow('queueCapacity must be a whole number from 1: got 0');
+    expect(() => mission([], { queueCapacity: 0 })).toThrow('queueCapacity must be a positive integer: got 0');
     expect(() => mission([], { ordered: true, priority: () => 1 })).toThrow(OptionError);
     expect(() => mission([], { perKey: { concurrency: 2 } })).toThrow(OptionError);
     expect(() => mission([], { timeouts: 1 } as never)).toThrow('did you mean "timeout"?');
     expect(() => mission(5 as never)).toThrow(OptionError);
-    expect(() => open({ maxQueue: -1 })).toThrow('maxQueue must be a whole number from 0: got -1');
+    expect(() => open({ maxQueue: -1 })).toThrow('maxQueue must be a non-negative integer: got -1');
   });
 });

@@ -201,11 +201,11 @@ describe('good options', () => {
   });
 });
 
-const SIZE = 'size must be a whole number from 1, or { min, max }: got';
-const MS = 'must be a number of milliseconds above 0, up to 2147483647: got';
-const TIMEOUT = 'must be a number of milliseconds above 0, up to 2147483647, or Infinity: got';
-const MS_0 = 'must be a number of milliseconds from 0, up to 2147483647: got';
-const DELAY = 'retry.delay must be a number of milliseconds from 0, up to 2147483647, or a function: got';
+const SIZE = 'size must be a positive integer, or { min, max }: got';
+const MS = 'must be a positive number of milliseconds, up to 2147483647: got';
+const TIMEOUT = 'must be a positive number of milliseconds, up to 2147483647, or Infinity: got';
+const MS_0 = 'must be a non-negative number of milliseconds, up to 2147483647: got';
+const DELAY = 'retry.delay must be a non-negative number of milliseconds, up to 2147483647, or a function: got';
 const POOL_NAMES =
   'size, concurrencyPerWorker, queueCapacity, rate, startTimeout, stopTimeout, idleTimeout, gracePeriod, recycle, isolation, resourceLimits, env, execArgv, workerData, serializer';
 const SOLVE_NAMES =
@@ -225,25 +225,25 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
     [{ size: () => 4 }, 'size', `${SIZE} a function`],
     [{ size: Symbol('4') }, 'size', `${SIZE} Symbol(4)`],
     [{ size: { min: 3, max: 2 } }, 'size.max', 'size.max must be at least size.min, 3: got 2'],
-    [{ size: { min: -1, max: 1 } }, 'size.min', 'size.min must be a whole number from 0: got -1'],
-    [{ size: { min: 0.5, max: 1 } }, 'size.min', 'size.min must be a whole number from 0: got 0.5'],
-    [{ size: { min: 0, max: 0 } }, 'size.max', 'size.max must be a whole number from 1: got 0'],
-    [{ size: { min: 1 } }, 'size.max', 'size.max must be a whole number from 1: got undefined'],
-    [{ size: {} }, 'size.min', 'size.min must be a whole number from 0: got undefined'],
+    [{ size: { min: -1, max: 1 } }, 'size.min', 'size.min must be a non-negative integer: got -1'],
+    [{ size: { min: 0.5, max: 1 } }, 'size.min', 'size.min must be a non-negative integer: got 0.5'],
+    [{ size: { min: 0, max: 0 } }, 'size.max', 'size.max must be a positive integer: got 0'],
+    [{ size: { min: 1 } }, 'size.max', 'size.max must be a positive integer: got undefined'],
+    [{ size: {} }, 'size.min', 'size.min must be a non-negative integer: got undefined'],
     [
       { size: { min: 1, max: Number.POSITIVE_INFINITY } },
       'size.max',
-      'size.max must be a whole number from 1: got Infinity',
+      'size.max must be a positive integer: got Infinity',
     ],
     [{ size: { min: 1, maxx: 2 } }, 'size.maxx', 'unknown option "size.maxx": did you mean "size.max"?'],
-    [{ concurrencyPerWorker: 0 }, 'concurrencyPerWorker', 'concurrencyPerWorker must be a whole number from 1: got 0'],
+    [{ concurrencyPerWorker: 0 }, 'concurrencyPerWorker', 'concurrencyPerWorker must be a positive integer: got 0'],
     [
       { concurrencyPerWorker: Number.POSITIVE_INFINITY },
       'concurrencyPerWorker',
-      'concurrencyPerWorker must be a whole number from 1: got Infinity',
+      'concurrencyPerWorker must be a positive integer: got Infinity',
     ],
-    [{ queueCapacity: 0 }, 'queueCapacity', 'queueCapacity must be a whole number from 1: got 0'],
-    [{ queueCapacity: 2 ** 53 }, 'queueCapacity', 'queueCapacity must be a whole number from 1: got 9007199254740992'],
+    [{ queueCapacity: 0 }, 'queueCapacity', 'queueCapacity must be a positive integer: got 0'],
+    [{ queueCapacity: 2 ** 53 }, 'queueCapacity', 'queueCapacity must be a positive integer: got 9007199254740992'],
     [{ startTimeout: 0 }, 'startTimeout', `startTimeout ${MS} 0`],
     [{ startTimeout: -5 }, 'startTimeout', `startTimeout ${MS} -5`],
     [{ startTimeout: '5s' }, 'startTimeout', `startTimeout ${MS} "5s"`],
@@ -254,12 +254,12 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
     [
       { resourceLimits: { stackSizeMb: 0 } },
       'resourceLimits.stackSizeMb',
-      'resourceLimits.stackSizeMb must be a number from 0.5: got 0',
+      'resourceLimits.stackSizeMb must be a number of at least 0.5: got 0',
     ],
     [
       { resourceLimits: { maxOldGenerationSizeMb: '64' } },
       'resourceLimits.maxOldGenerationSizeMb',
-      'resourceLimits.maxOldGenerationSizeMb must be a number above 0: got "64"',
+      'resourceLimits.maxOldGenerationSizeMb must be a positive number: got "64"',
     ],
     [
       { resourceLimits: { maxOldGenerationSize: 64 } },
@@ -269,7 +269,7 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
     [
       { resourceLimits: { heap: 64 } },
       'resourceLimits.heap',
-      'unknown option "resourceLimits.heap": allowed are maxOldGenerationSizeMb, maxYoungGenerationSizeMb, codeRangeSizeMb, stackSizeMb',
+      'unknown option "resourceLimits.heap": valid options are maxOldGenerationSizeMb, maxYoungGenerationSizeMb, codeRangeSizeMb, stackSizeMb',
     ],
     [{ env: 'A=1' }, 'env', 'env must be an object of strings: got "A=1"'],
     [{ env: { PORT: 80 } }, 'env.PORT', 'env.PORT must be a string: got 80'],
@@ -284,37 +284,37 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
     [{ QUEUECAPACITY: 5 }, 'QUEUECAPACITY', 'unknown option "QUEUECAPACITY": did you mean "queueCapacity"?'],
     [{ startTimeoutMs: 5 }, 'startTimeoutMs', 'unknown option "startTimeoutMs": did you mean "startTimeout"?'],
     [{ sise: 5 }, 'sise', 'unknown option "sise": did you mean "size"?'],
-    [{ mode: 5 }, 'mode', `unknown option "mode": allowed are ${POOL_NAMES}`],
+    [{ mode: 5 }, 'mode', `unknown option "mode": valid options are ${POOL_NAMES}`],
     [{ idleTimeout: 0 }, 'idleTimeout', `idleTimeout ${MS.replace(':', ', or Infinity:')} 0`],
     [{ gracePeriod: -1 }, 'gracePeriod', `gracePeriod ${MS_0} -1`],
     [{ gracePeriod: Number.NaN }, 'gracePeriod', `gracePeriod ${MS_0} NaN`],
     [{ gracePeriod: '1s' }, 'gracePeriod', `gracePeriod ${MS_0} "1s"`],
     [{ rate: 5 }, 'rate', 'rate must be an object: got 5'],
-    [{ rate: { limit: 0, interval: 1 } }, 'rate.limit', 'rate.limit must be a whole number from 1: got 0'],
-    [{ rate: { limit: 1.5, interval: 1 } }, 'rate.limit', 'rate.limit must be a whole number from 1: got 1.5'],
+    [{ rate: { limit: 0, interval: 1 } }, 'rate.limit', 'rate.limit must be a positive integer: got 0'],
+    [{ rate: { limit: 1.5, interval: 1 } }, 'rate.limit', 'rate.limit must be a positive integer: got 1.5'],
     [{ rate: { limit: 3 } }, 'rate.interval', `rate.interval ${MS} undefined`],
     [{ rate: { limit: 3, interval: 0 } }, 'rate.interval', `rate.interval ${MS} 0`],
     [{ rate: { limit: 3, interval: Number.NaN } }, 'rate.interval', `rate.interval ${MS} NaN`],
-    [{ rate: { limit: 3, per: 1 } }, 'rate.per', 'unknown option "rate.per": allowed are limit, interval'],
+    [{ rate: { limit: 3, per: 1 } }, 'rate.per', 'unknown option "rate.per": valid options are limit, interval'],
     [{ recycle: true }, 'recycle', 'recycle must be an object: got true'],
     [{ recycle: null }, 'recycle', 'recycle must be an object: got null'],
-    [{ recycle: { maxTasks: 0 } }, 'recycle.maxTasks', 'recycle.maxTasks must be a whole number from 1: got 0'],
-    [{ recycle: { maxTasks: 1.5 } }, 'recycle.maxTasks', 'recycle.maxTasks must be a whole number from 1: got 1.5'],
+    [{ recycle: { maxTasks: 0 } }, 'recycle.maxTasks', 'recycle.maxTasks must be a positive integer: got 0'],
+    [{ recycle: { maxTasks: 1.5 } }, 'recycle.maxTasks', 'recycle.maxTasks must be a positive integer: got 1.5'],
     [
       { recycle: { onErrors: 'Trap' } },
       'recycle.onErrors',
-      'recycle.onErrors must be an array of names or codes of errors, such as ["ExitStatus"]: got "Trap"',
+      'recycle.onErrors must be an array of error names or codes, such as ["ExitStatus"]: got "Trap"',
     ],
     [{ recycle: { maxAge: 0 } }, 'recycle.maxAge', `recycle.maxAge ${MS} 0`],
-    [{ recycle: { maxHeapMb: 0 } }, 'recycle.maxHeapMb', 'recycle.maxHeapMb must be a number above 0: got 0'],
-    [{ recycle: { maxHeapMb: '64' } }, 'recycle.maxHeapMb', 'recycle.maxHeapMb must be a number above 0: got "64"'],
+    [{ recycle: { maxHeapMb: 0 } }, 'recycle.maxHeapMb', 'recycle.maxHeapMb must be a positive number: got 0'],
+    [{ recycle: { maxHeapMb: '64' } }, 'recycle.maxHeapMb', 'recycle.maxHeapMb must be a positive number: got "64"'],
     [
       { recycle: { maxTask: 5 } },
       'recycle.maxTask',
       'unknown option "recycle.maxTask": did you mean "recycle.maxTasks"?',
     ],
-    [JSON.parse('{ "__proto__": 1 }'), '__proto__', `unknown option "__proto__": allowed are ${POOL_NAMES}`],
-    [{ constructor: 1 }, 'constructor', `unknown option "constructor": allowed are ${POOL_NAMES}`],
+    [JSON.parse('{ "__proto__": 1 }'), '__proto__', `unknown option "__proto__": valid options are ${POOL_NAMES}`],
+    [{ constructor: 1 }, 'constructor', `unknown option "constructor": valid options are ${POOL_NAMES}`],
     [null, 'options', 'options must be an object: got null'],
     [4, 'options', 'options must be an object: got 4'],
     ['4', 'options', 'options must be an object: got "4"'],
@@ -354,8 +354,8 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
     ],
     [{ processResult: true }, 'processResult', 'processResult must be a function: got true'],
     [{ transferList: [] }, 'transferList', 'transferList must be a function: got []'],
-    [{ maxCrashes: 0 }, 'maxCrashes', 'maxCrashes must be a whole number from 1: got 0'],
-    [{ maxCrashes: 10n }, 'maxCrashes', 'maxCrashes must be a whole number from 1: got 10n'],
+    [{ maxCrashes: 0 }, 'maxCrashes', 'maxCrashes must be a positive integer: got 0'],
+    [{ maxCrashes: 10n }, 'maxCrashes', 'maxCrashes must be a positive integer: got 10n'],
     [
       { signal: new AbortController() },
       'signal',
@@ -363,7 +363,7 @@ describe('a wrong option of a stream is refused with its name, what is allowed a
     ],
     [{ signal: { aborted: false } }, 'signal', 'signal must be an AbortSignal: got { aborted: false }'],
     [{ maxCrahes: 2 }, 'maxCrahes', 'unknown option "maxCrahes": did you mean "maxCrashes"?'],
-    [{ colour: 2 }, 'colour', `unknown option "colour": allowed are ${SOLVE_NAMES}`],
+    [{ colour: 2 }, 'colour', `unknown option "colour": valid options are ${SOLVE_NAMES}`],
     [{ timeout: 0 }, 'timeout', `timeout ${TIMEOUT} 0`],
     [{ timeout: '5s' }, 'timeout', `timeout ${TIMEOUT} "5s"`],
     ...[-1, 1.5, Number.NaN, Number.NEGATIVE_INFINITY, true].map((retry): [object, string, string] => [
@@ -404,12 +404,12 @@ describe('the options of one task', () => {
     [
       { transferList: new ArrayBuffer(1) },
       'transferList',
-      'transferList must be an array of what can be transferred: got an instance of ArrayBuffer',
+      'transferList must be an array of transferable objects: got an instance of ArrayBuffer',
     ],
     [
       { transferList: ['buffer'] },
       'transferList',
-      'transferList must be an array of what can be transferred: got ["buffer"]',
+      'transferList must be an array of transferable objects: got ["buffer"]',
     ],
     [{ timeout: 0 }, 'timeout', `timeout ${TIMEOUT} 0`],
     [{ timeout: AbortSignal.timeout }, 'timeout', `timeout ${TIMEOUT} a function`],
@@ -418,7 +418,7 @@ describe('the options of one task', () => {
     [
       { colour: 2 },
       'colour',
-      'unknown option "colour": allowed are signal, timeout, retry, transferList, key, priority, queueTimeout, maxCrashes, onProgress',
+      'unknown option "colour": valid options are signal, timeout, retry, transferList, key, priority, queueTimeout, maxCrashes, onProgress',
     ],
     [null, 'options', 'options must be an object: got null'],
   ])('are refused when wrong: %o', (options, option, message) => {
@@ -483,30 +483,26 @@ describe('the options of a mission', () => {
   });
 
   test.each<[unknown, string, string]>([
-    [undefined, 'scheduler', 'scheduler is missing: give an iterable, an Observable, or a function that makes one'],
+    [undefined, 'scheduler', 'scheduler is missing: pass an iterable, an Observable, or a function that returns one'],
     [
       { worker: url },
       'scheduler',
-      'scheduler is missing: give an iterable, an Observable, or a function that makes one',
+      'scheduler is missing: pass an iterable, an Observable, or a function that returns one',
     ],
     [
       { worker: url, scheduler: null },
       'scheduler',
-      'scheduler is missing: give an iterable, an Observable, or a function that makes one',
+      'scheduler is missing: pass an iterable, an Observable, or a function that returns one',
     ],
     [{ worker: url, sheduler: [] }, 'sheduler', 'unknown option "sheduler": did you mean "scheduler"?'],
     [{ workers: url, scheduler: [] }, 'workers', 'unknown option "workers": did you mean "worker"?'],
     [
       { worker: url, scheduler: [], colour: 4 },
       'colour',
-      `unknown option "colour": allowed are scheduler, worker, ${POOL_NAMES}, ${SOLVE_NAMES}`,
+      `unknown option "colour": valid options are scheduler, worker, ${POOL_NAMES}, ${SOLVE_NAMES}`,
     ],
     [{ worker: url, scheduler: [], size: 0 }, 'size', `${SIZE} 0`],
-    [
-      { worker: url, scheduler: [], maxCrashes: 0.5 },
-      'maxCrashes',
-      'maxCrashes must be a whole number from 1: got 0.5',
-    ],
+    [{ worker: url, scheduler: [], maxCrashes: 0.5 }, 'maxCrashes', 'maxCrashes must be a positive integer: got 0.5'],
     [
       { worker: new URL('ftp://host/solve.js'), scheduler: [] },
       'worker',

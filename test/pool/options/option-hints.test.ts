@@ -50,7 +50,7 @@ test.each([
     'teardown',
     'setup, teardown and onBroadcast are hooks: the second argument of exposeSolver in the worker file',
   ],
-  ['createPool', 'argv', 'give a function that makes the worker with it: () => new Worker(url, { … })'],
+  ['createPool', 'argv', 'set it in a worker factory: () => new Worker(url, { … })'],
 ])('%s answers %s with what is meant', async (place, name, advice) => {
   const given = new Promise((resolve) => resolve(places[place]?.({ [name]: 1 })));
   await expect(given).rejects.toMatchObject({

@@ -28,7 +28,7 @@ describe('options of the flow', () => {
     ['ordered', 1, 'ordered must be true or false: got 1'],
     ['key', 'id', 'key must be a function: got "id"'],
     ['priority', 5, 'priority must be a function: got 5'],
-    ['processConcurrency', 0, 'processConcurrency must be a whole number from 1: got 0'],
+    ['processConcurrency', 0, 'processConcurrency must be a positive integer: got 0'],
   ])('refuse %s: %s', (option, given, message) => {
     expect(() => checkSolveOptions({ [option]: given })).toThrow(message);
   });

@@ -61,7 +61,7 @@ export function instrument(pool: Instrumentable, options?: InstrumentOptions): (
 function observeMethodOf(pool: Instrumentable): (observer: Observer) => () => void {
   const { observe } = pool as { observe?(observer: Observer): () => void };
   if (typeof observe === 'function') return observe.bind(pool);
-  throw new OptionError('pool', pool, 'pool must be what createPool or workerPool returned');
+  throw new OptionError('pool', pool, 'pool must be the return value of createPool or workerPool');
 }
 
 function statusNow(pool: Instrumentable): PoolStatus {

@@ -18,7 +18,7 @@ export interface Reportable {
 export function observeInto(file: string | URL, pool: Reportable, observer: Observer): () => void {
   const { observe } = Object(pool) as { observe?(observer: Observer): () => void };
   if (typeof observe !== 'function') {
-    throw new OptionError('pool', pool, 'pool must be what createPool or workerPool returned');
+    throw new OptionError('pool', pool, 'pool must be the return value of createPool or workerPool');
   }
   closeSync(openOutput(file));
   return observe.call(pool, observer);
