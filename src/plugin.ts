@@ -1,5 +1,6 @@
 /**
- * A plugin for bundlers, with which worker files arrive in the build. Install its package first: `npm install --save-dev unplugin`.
+ * A bundler plugin that includes worker files in the build. Install its peer dependency first:
+ * `npm install --save-dev unplugin`.
  *
  * @module rearguard/plugin
  * @group Reference

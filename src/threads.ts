@@ -1,7 +1,7 @@
 /**
- * The `Pool` of threads.js, for programs that use it already: it replaces dead workers, and settles every task.
- * It passes on `spawn`, `Worker`, `Thread` and the rest of threads.js unchanged.
- * Its import adds no listeners to `process`: those that threads.js adds for signals are removed.
+ * A replacement for the threads.js `Pool` that restarts crashed workers and settles every task. `spawn`, `Worker`,
+ * `Thread` and the rest of threads.js are re-exported unchanged. Importing this module leaves no listeners on
+ * `process`: the signal handlers that threads.js installs are removed.
  *
  * @module rearguard/threads
  * @group Reference

@@ -1,5 +1,6 @@
 /**
- * API for files that run in a thread: workers that solve tasks, and schedulers that have their own thread.
+ * The API for worker files: expose a solver (task handler), or a scheduler (task source) that runs in a dedicated
+ * thread.
  *
  * @module rearguard/worker
  * @group Reference

@@ -18,10 +18,11 @@ export interface MarkOptions<T> {
 }
 
 /**
- * Returns the function that reads the marks of each task; undefined if none of the options is set.
+ * Returns the function that computes the key, priority, timeout and transfer list of each task; undefined if none of
+ * the options is set.
  *
- * That function throws what the options throw, and an OptionError if `priority` returns no finite number or
- * `transferList` no array.
+ * The returned function propagates errors from these options. It throws an OptionError if `priority` does not return a
+ * finite number, or `transferList` does not return an array.
  */
 export function markTasks<T>({
   key,

@@ -139,8 +139,8 @@ export function sendBatch(state: DispatchState, stream: TaskStream, tasks: reado
 function failUnsendable(state: DispatchState, stream: TaskStream, task: Task, frame: TasksFrame): void {
   const worker = state.worker(task.worker) as WorkerLeases;
   if (worker.tasks.indexOf(task) >= state.concurrency || stream.handlers.payload) {
-    // A placeholder takes the task's way through the worker. So the failure does not overtake earlier tasks, and the
-    // event loop turns even if a broker redelivers the message at once.
+    // A placeholder is sent through the worker instead of the task. So the failure does not overtake earlier tasks, and
+    // the event loop turns even if a broker redelivers the message at once.
     state.control.send(worker.id, { ...frame, values: [undefined], sendError: encodeError(undefined) });
     return;
   }

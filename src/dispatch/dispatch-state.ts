@@ -115,7 +115,7 @@ export class DispatchState implements QueueContext {
     return this.workers.length * this.concurrency > this.slots;
   }
 
-  /** Number of unanswered leases. */
+  /** Number of tasks that were sent to workers and have not been answered. */
   get load(): number {
     const { workers } = this;
     let load = 0;

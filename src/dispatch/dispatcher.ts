@@ -83,7 +83,7 @@ export class Dispatcher {
     return this.inputs.length === 0 && this.state.streams.size === 0;
   }
 
-  /** Whether a worker holds a task, even an abandoned one. */
+  /** Whether a worker holds a task, even one that was cancelled or has timed out. */
   get hasLeases(): boolean {
     return this.state.load > 0;
   }

@@ -80,13 +80,15 @@ function assignBatch(state: DispatchState, stream: TaskStream, first: Task): boo
 
 function leastLoadedWorker(state: DispatchState, task: Task): WorkerLeases | undefined {
   const { workers, concurrency } = state;
-  // A suspect runs alone. What a task transfers cannot be revoked and is lost with its worker, so it must not wait.
+  // A task suspected of crashing a worker runs alone. What a task transfers cannot be revoked and is lost with its
+  // worker, so it must not wait.
   let leastLoad = task.suspect ? 0.5 : task.transferList ? concurrency - 0.5 : Infinity;
   let best: WorkerLeases | undefined;
   const mayUseIdle = !state.hasSpares || isBelowSize(state);
   for (let at = 0; at < workers.length && leastLoad > 0; at++) {
     const worker = workers[at] as WorkerLeases;
-    // A worker with an abandoned task may have to be terminated, so its free slots are used last.
+    // A worker with a task that was cancelled or has timed out may have to be terminated, so its free slots are used
+    // last.
     const load = worker.abandoned.size > 0 ? Math.max(worker.load, concurrency - 0.5) : worker.load;
     if (load >= leastLoad || !worker.acceptsTasks) continue;
     if (load === 0 ? !mayUseIdle : load >= concurrency && !canQueueIn(state, worker)) continue;

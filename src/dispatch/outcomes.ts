@@ -168,7 +168,7 @@ function thrownBySolver(state: DispatchState, task: Task, encoded: EncodedError)
 function decodeThrown({ serializer }: DispatchState, encoded: EncodedError): unknown {
   const [first] = encoded;
   if (!serializer?.isThreadsJs || first?.kind !== 'value') return decodeError(encoded);
-  // threads.js throws what its serializer has made of an error.
+  // threads.js throws errors in serialized form, so they have to be decoded.
   try {
     return decodeError([{ ...first, value: decodeWith(serializer, first.value) }, ...encoded.slice(1)]);
   } catch (error) {
@@ -179,7 +179,7 @@ function decodeThrown({ serializer }: DispatchState, encoded: EncodedError): unk
 /** Handles a `RetryAfterError`. It does not count as an attempt, and holds back all tasks with the same key. */
 function backOff(state: DispatchState, task: Task, cause: unknown, ms: number, runTime: number): void {
   const stream = state.streamOf(task);
-  // Even a solver that always asks for 0 ms must let the event loop turn.
+  // Even a solver that always asks for 0 ms must yield to the event loop.
   const delay = Math.max(1, ms);
   if (stream.backOff(task.key, state.now + delay)) {
     const hasSameKey = ({ streamId, key }: Task): boolean => streamId === task.streamId && Object.is(key, task.key);

@@ -48,7 +48,8 @@ function scheduleRetry(state: DispatchState, task: Task, delay: number | undefin
   report();
   if (isRedelivered) settleReturned(state, stream, [task]);
   else park(state, task, 'retry', delay);
-  // The timer is due in the next round at the earliest, so observers hear of the failure before the next attempt.
+  // The timer is due in the next round at the earliest, so observers are notified of the failure before the next
+  // attempt.
   if (!isRedelivered && delay === 0) state.effects.push(() => state.touch(stream));
   return true;
 }
@@ -84,7 +85,7 @@ function waitForNotifier(state: DispatchState, task: Task, notifier$: Observable
         next: () => resume(() => scheduleRetry(state, task, 0, report) || failWith(thrown)),
         error: (cause) => resume(() => failWith(cause)),
       });
-    // Observers hear of the failed attempt now, so that its span does not include the wait.
+    // Observers are notified of the failed attempt now, so that its span does not include the wait.
     if (!subscription.closed) state.post(() => stream.parked.has(task) && report());
   });
 }

@@ -1,5 +1,5 @@
-// A broken worker fails at once, so it is always free and would get every attempt of a task. A retry therefore waits
-// for a worker on which it has not failed. Spark excludes executors for a task in the same way.
+// A broken worker fails immediately, so it is always free and would get every attempt of a task. A retry therefore
+// waits for a worker on which it has not failed. Spark excludes executors for a task in the same way.
 
 import type { Task } from '../base/types/task.js';
 import type { DispatchState } from './dispatch-state.js';
@@ -29,7 +29,7 @@ function penalty(task: Task, worker: WorkerLeases): number {
 /** Returns until when, at least, a task waits for a better worker than this one; 0 if there is none. */
 function avoidsUntil(state: DispatchState, task: Task, worker: WorkerLeases): number {
   const { now, concurrency, startingSince } = state;
-  // A suspect needs an idle worker, and one with several slots may never be idle.
+  // A task suspected of crashing a worker needs an idle worker, and one with several slots may never be idle.
   if (task.attempts === task.losses || (task.suspect && concurrency > 1)) return 0;
   const own = penalty(task, worker);
   if (own === 0) return 0;
@@ -70,7 +70,7 @@ export const workerForRetry = (state: DispatchState, task: Task): WorkerLeases |
 
 /** Parks a task that was taken from its queue, so that the tasks behind it can use the worker that it avoids. */
 export function parkRetry(state: DispatchState, task: Task, avoided: WorkerLeases): void {
-  // Only the first task of a line is checked, so tasks with different time limits need separate lines.
+  // Only the first task of a line is checked, so tasks with different timeouts need separate lines.
   const key = failuresOn(avoided, task) >= 2 ? `${avoided.id} ${task.streamId}` : `${avoided.id}`;
   const line = state.retryLines.get(key) ?? { avoided, tasks: new Set() };
   line.tasks.add(task);

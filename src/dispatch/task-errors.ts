@@ -18,7 +18,7 @@ function describeCause(thrown: unknown): string {
   }
 }
 
-/** Creates the error of an attempt that exceeded its time limit. */
+/** Creates the error of an attempt that exceeded its timeout. */
 export function timeoutError(task: Task): TaskTimeoutError {
   const attempt = task.attempts + 1;
   const timeout = task.timeout ?? 0;

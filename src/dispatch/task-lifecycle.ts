@@ -172,7 +172,10 @@ export function requeue(state: DispatchState, task: Task): void {
   stream.queue.putBack([task]);
 }
 
-/** Ends a lease, and returns its task if the answer still counts. The end of an abandoned lease unlocks its key. */
+/**
+ * Ends a lease (the assignment of a task to a worker), and returns its task if the answer still counts. The end of an
+ * abandoned lease unlocks its key.
+ */
 export function endLease(state: DispatchState, worker: WorkerLeases, lease: LeaseId): Task | undefined {
   worker.closable.delete(lease);
   const task = worker.abandoned.get(lease)?.task;

@@ -36,7 +36,7 @@ export const zeroCounters = (): TaskCounters => ({
 });
 
 /**
- * The accounts of one stream of tasks. Every task is in exactly one place:
+ * The bookkeeping of one stream of tasks. Every task is in exactly one place:
  * `pulled + enqueued = queue.size + parked.size + inFlight + done + failed + cancelled`.
  */
 export class TaskStream {

@@ -21,7 +21,10 @@ const DEBUGGER_POLL_MS = 1_000;
 /** Rounding can leave a remainder so small that the next check would come at the same time. */
 const EPSILON_MS = 0.001;
 
-/** The leases that a worker is running, by their tags. They are unknown without shared memory. */
+/**
+ * The leases (task assignments) that a worker is running, by their tags in shared memory. They are unknown without
+ * shared memory.
+ */
 type Running = ReadonlyMap<number, RunningLease> | undefined;
 
 const findLease = (running: Running, lease: LeaseId): RunningLease | undefined => running?.get(tagOf(lease));
@@ -133,7 +136,7 @@ export class Watchdog {
       ? !started && running.size > 0
       : (worker.tasks[state.concurrency - 1]?.lease ?? Infinity) < lease;
     if (isQueued || cause === 'cancel') state.checkTimeoutsBy(state.now + POLL_MS);
-    // It is skipped in its turn, and the tasks before it have limits of their own.
+    // The worker will skip this task when it reaches it, and the tasks ahead of it have their own timeouts.
     if (isQueued) return undefined;
 
     // Without shared memory, it has started at the latest when the task before it ended.

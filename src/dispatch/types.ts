@@ -83,7 +83,7 @@ export interface StreamHandlers extends TaskSink {
   readonly source: Source;
   /** Evaluates the per-task options, such as `key`. If it throws, the stream fails. */
   readonly marks: ((values: readonly unknown[]) => readonly Marks[]) | undefined;
-  /** If it throws, the task fails. */
+  /** Selects the part of a task to send to the worker. If it throws, the task fails. */
   readonly payload: ((value: unknown) => unknown) | undefined;
   /** A journal, `deadLetters` or `onOutcome` treats a failure as final, whereas a cancelled task may come again. */
   readonly keepsFailures?: boolean | undefined;
@@ -91,7 +91,7 @@ export interface StreamHandlers extends TaskSink {
   readonly onQueued?: ((task: Task) => void) | undefined;
   /** Returns the delay before the next attempt, or undefined for none. If it throws, the stream fails. */
   retryAfter(task: Task, thrown: unknown): RetryDelay | undefined;
-  /** If it throws, the stream fails. */
+  /** Receives a progress report. If it throws, the stream fails. */
   readonly progress?: ((task: Task, value: unknown) => void) | undefined;
   /** The input has ended, and every task is settled. */
   over(counts: Readonly<TaskCounters>): void;
@@ -105,7 +105,7 @@ export interface CallSettings {
   readonly timeout: number | undefined;
   readonly maxCrashes: number | undefined;
   readonly transferList: TransferList | undefined;
-  /** `cancelCalls` may be called for it. */
+  /** Whether `cancelCalls` may be called for this call. */
   readonly cancellable: boolean;
 }
 

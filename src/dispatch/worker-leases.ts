@@ -13,7 +13,7 @@ export interface AbandonedLease {
 /** The tasks that one worker holds. Each has a lease: a number that is never reused, so late answers are harmless. */
 export class WorkerLeases {
   readonly id: WorkerId;
-  /** Its functions get no `TaskContext`, so they cannot notice that a task was aborted. */
+  /** Whether the worker's functions get no `TaskContext`, so they cannot notice that a task was aborted. */
   readonly ignoresAbort: boolean;
   phase: 'active' | 'retiring' | 'terminating' = 'active';
   /** In the order of their leases. */
@@ -40,9 +40,9 @@ export class WorkerLeases {
   /** When it last finished an attempt, or got tasks while it was idle. */
   activeAt = 0;
   lastFrameAt = 0;
-  /** When it was asked for a sign of life that has not arrived. */
+  /** When the worker was sent a ping that it has not answered yet. */
   pingedAt: number | undefined = undefined;
-  /** Its latest attempt has succeeded. */
+  /** Whether the worker's latest attempt succeeded. */
   isHealthy = false;
   /** Number of different tasks that have failed on it since its last success. */
   failedTasks = 0;

@@ -36,7 +36,7 @@ export class PausedProducers {
 
 /** The estimated size of a buffer at which a soft limit applies, however few values it holds. */
 export const SOFT_LIMIT_BYTES: number = 16 * MIB;
-/** A stall causes a warning once the buffer has so many values, or its limit has grown by this factor. */
+/** A stall causes a warning once the buffer has this many values, or its limit has grown by this factor. */
 const WARN_AT = { size: 1000, limit: 16 };
 const FIRST_TIMEOUT_MS = 1000;
 

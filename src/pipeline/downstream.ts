@@ -39,7 +39,7 @@ export class Downstream {
   /** Errors the pipelines at the operator that is still working. */
   cancel(reason: unknown): void {
     for (const pipeline of [...this.pipelines]) {
-      // A later stage would finish its own values before it forwards the error, so it is cancelled in turn.
+      // A downstream stage would finish its own values before it forwards the error, so it is cancelled in turn.
       for (let left = pipeline.length; left > 0; left--) finishingIn(pipeline)?.output.error(reason);
     }
   }

@@ -36,7 +36,7 @@ export interface InputBuffer {
  *
  * - A producer that feeds only this stage, and whose value has just arrived, is paused as soon as the stage has no
  *   capacity. Nothing is read ahead.
- * - If an operator such as `delay` emits its values later, the source of the pipe is paused at a high-water mark.
+ * - If an operator such as `delay` emits its values later, the source of the pipeline is paused at a high-water mark.
  * - Any other producer may have consumers that this stage is waiting for, so it gets a `SoftLimit`.
  */
 export class Inlet implements Receiver {
@@ -107,7 +107,7 @@ export class Inlet implements Receiver {
     this.awaitingCapacity.resume();
   }
 
-  /** Returns a value that arrives, as `Held` if it has a ticket. */
+  /** Returns a value that arrives, as `Held` if it has an acknowledgement ticket. */
   hold(value: unknown): unknown {
     if (!this.holds) return value;
     const producer = emittingProducer();
@@ -117,11 +117,15 @@ export class Inlet implements Receiver {
     return ticket ? new Held(value, ticket) : value;
   }
 
-  /** No value will arrive any more. If the source is complete, what it has kept back was filtered out. */
+  /**
+   * Called when no more values will arrive. If the source completed, values that never arrived were filtered out, and
+   * are acknowledged.
+   */
   settle(isComplete: boolean, failure?: ConsumerFailure): void {
     const { carried } = this;
     this.carried = undefined;
-    // An error during an emission was thrown by an operator such as `map`. Any other error is no fault of the values.
+    // An error during an emission was thrown by an operator such as `map`. Any other error was not caused by the
+    // values.
     carried?.release(isComplete, emittingProducer()?.hold && failure);
   }
 

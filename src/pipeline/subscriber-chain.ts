@@ -36,8 +36,8 @@ export function setConnection(connection: Connection): void {
 }
 
 /**
- * For `stage$.pipe(…)` and for the subscriber of `stage$`, returns the same origin. That tells the source of a pipe from
- * its side inputs, such as the notifier of `takeUntil`.
+ * For `stage$.pipe(…)` and for the subscriber of `stage$`, returns the same origin. That tells the source of a pipeline
+ * from its side inputs, such as the notifier of `takeUntil`.
  */
 export const originOf = (target: object): Origin | undefined => (target as Tagged)[ORIGIN];
 
@@ -54,7 +54,7 @@ export function chainFrom(subscriber: Link): Link[] {
   return chain;
 }
 
-/** Like `chainFrom`, but continues through later stages. */
+/** Like `chainFrom`, but continues through downstream stages. */
 export function pipelineFrom(subscriber: Link): Link[] {
   const chain = chainFrom(subscriber);
   const next = inletOf(chain.at(-1) as Link)?.outlet?.connections[0]?.subscriber;
@@ -67,7 +67,7 @@ export function branchesOf(subscriber: Link): Link[] {
   return connection && !connection.inlet ? [...(originOf(subscriber)?.branches ?? [])] : [];
 }
 
-/** Call it when a subscriber has subscribed to a pipe. If no chain leads to it, then a Subject feeds it. */
+/** Call it when a subscriber has subscribed to a pipeline. If no chain leads to it, then a Subject feeds it. */
 export function recordBranch(origin: Origin | undefined, subscriber: Link): void {
   if (!origin || connectionOf(subscriber) || upstreamOf(subscriber).length > 0) return;
   origin.branches.add(subscriber);

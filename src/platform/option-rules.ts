@@ -20,7 +20,7 @@ export type Checked<O, Defaulted extends keyof O> = {
 /** Returns advice about an unknown option, if it has any. `near` is an allowed option that was probably misspelt. */
 export type Hint = (name: string, allowed: readonly string[], near?: string) => string | undefined;
 
-/** The error for an invalid value: `size must be a whole number from 1: got -1`. */
+/** The error for an invalid value: `size must be a positive integer: got -1`. */
 export const invalidOption = (option: string, given: unknown, wanted: string): OptionError =>
   new OptionError(option, given, `${option} must be ${wanted}: got ${describeValue(given)}`);
 
@@ -41,14 +41,14 @@ export const or: {
   (given, option) =>
     given === undefined ? fallback : rule(given, option);
 
-/** One of these words. */
+/** Accepts one of the given strings. */
 export const oneOf = <V extends string>(...words: V[]): Rule<V> =>
   need(`one of ${words.join(', ')}`, (given) => words.includes(given));
 
 export const isIntegerAtLeast = (given: unknown, from: number): given is number =>
   Number.isSafeInteger(given) && (given as number) >= from;
 
-/** A whole number, at least `from`. */
+/** Accepts an integer that is at least `from`. */
 export const integerAtLeast = (from: number): Rule<number> =>
   need(['a non-negative integer', 'a positive integer'][from] ?? `an integer of at least ${from}`, (given) =>
     isIntegerAtLeast(given, from),
@@ -62,11 +62,11 @@ export const byteCount: Rule<number> = need(
 // A longer delay overflows the 32 bits of a timer, which then fires at once.
 export const MAX_DELAY_MS: number = 2 ** 31 - 1;
 
-/** Whether this is a time that a timer can wait, including 0. */
+/** Whether a value is a valid timer delay, including 0. */
 export const isDuration = (given: unknown): given is number =>
   typeof given === 'number' && given >= 0 && given <= MAX_DELAY_MS;
 
-/** A time above 0 that a timer can wait. */
+/** Accepts a positive timer delay. */
 export const milliseconds: Rule<number> = need(
   `a positive number of milliseconds, up to ${MAX_DELAY_MS}`,
   (given) => typeof given === 'number' && given > 0 && given <= MAX_DELAY_MS,
@@ -77,7 +77,7 @@ export const millisecondsOrInfinity: Rule<number> = need(
   (given) => given === Number.POSITIVE_INFINITY || (isDuration(given) && given > 0),
 );
 
-/** A time that a timer can wait, including 0. */
+/** Accepts a timer delay, including 0. */
 export const nonNegativeMs: Rule<number> = need(
   `a non-negative number of milliseconds, up to ${MAX_DELAY_MS}`,
   isDuration,
@@ -116,14 +116,17 @@ function unknownOption(name: string, given: unknown, prefix: string, allowed: st
   return new OptionError(prefix + name, given, `unknown option ${describeValue(prefix + name)}: ${advice}`);
 }
 
-/** Whether this is an object of a class that has none of these options: an AbortSignal, for example. A Map has a `size`, but it is no option. */
+/**
+ * Detects a class instance, such as an AbortSignal, that was passed in place of the options. Iterables always count, so
+ * that the `size` of a Map is not mistaken for an option.
+ */
 const isForeign = (given: object, allowed: string[]): boolean =>
   classNameOf(given) !== undefined &&
   (Symbol.iterator in given || !allowed.some((name) => name in given && !isPolluted(given, name)));
 
 /**
- * Checks an object of options. Refuses names without a rule, and reads each option only once. Options may be
- * inherited, but not from `Object.prototype`.
+ * Checks an object of options. Rejects names without a rule, and reads each option only once. Options may be inherited,
+ * but not from `Object.prototype`.
  *
  * @param given - `undefined` means no options
  * @param option - name of the object in messages
@@ -149,7 +152,7 @@ export function checkAll<O>(given: unknown, rules: Rules<O>, hint?: Hint, option
   });
 }
 
-/** An object with options of its own. */
+/** Accepts an object of nested options. */
 export const nested =
   <O>(rules: Rules<O>): Rule<O> =>
   (given, option) =>

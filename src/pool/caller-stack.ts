@@ -23,8 +23,8 @@ const needsCaller = (error: unknown, signal: AbortSignal | undefined): error is 
   error instanceof RearguardError && !named.has(error) && error !== signal?.reason;
 
 /**
- * Gives an error of the pool the frames of `origin`, which was made during the call. Its own frames are those of a
- * message handler, and say nothing.
+ * Replaces the stack of a pool error with that of `origin`, which was captured during the call. The error's own stack
+ * shows only an internal message handler.
  */
 export function nameCaller(error: unknown, origin: Error, signal: AbortSignal | undefined): unknown {
   if (!DEVELOPMENT || !needsCaller(error, signal) || typeof origin.stack !== 'string') return error;

@@ -10,7 +10,7 @@ export { namedSolver, spreadArgs, withPayload } from './api/worker-adapters.js';
 export { workerPool } from './api/worker-pool.js';
 export { PoolObservable } from './api/pool-observable.js';
 
-// Wrapping a stream (`journal`, `nats`, `command`). Start with `streams/middleware.ts`.
+// Wrapping a stream (`journal`, `nats`, `cli`). Start with `streams/middleware.ts`.
 export type {
   MakeSink,
   MiddlewareSession,

@@ -1,4 +1,4 @@
-// Parts of the core that `command`, `testing` and `threads` reuse. Other add-ons are limited to `extension.ts`.
+// Parts of the core that `cli`, `testing` and `threads` reuse. Other add-ons are limited to `extension.ts`.
 
 export { OrderedSink } from '../results/ordered-sink.js';
 export { selectSolver } from '../worker/select-solver.js';

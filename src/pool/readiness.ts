@@ -16,8 +16,8 @@ import type { PoolParts } from './pool-types.js';
 import { noWorkersError } from './worker-events.js';
 
 /**
- * How long calls wait during an outage. If they were rejected immediately, a retry loop would starve the event loop, and
- * the next worker could never start.
+ * How long calls wait during an outage, in which no worker can be started. If they were rejected immediately, a retry
+ * loop would starve the event loop, and the next worker could never start.
  */
 const REJECT_MS = 250;
 

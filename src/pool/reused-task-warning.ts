@@ -2,28 +2,31 @@ import { warnOnce } from '#platform';
 import type { HandoverWatch } from '../base/types/source.js';
 import type { Task } from '../base/types/task.js';
 
-/** So many objects are all watched. */
+/** Every object is tracked until this many have been seen. */
 const FIRST = 128;
-/** After them, one of so many is watched while the next `ROTATION` come. To look each one up would take 30 ns. */
+/**
+ * After that, one object in this many is tracked for the next `ROTATION` tasks. Looking up every task would cost 30 ns
+ * each.
+ */
 const SAMPLE = 1024;
 const ROTATION = 32;
-/** A fingerprint ends at about so many values. */
+/** The approximate maximum number of values in a fingerprint. */
 const MAX_VALUES = 256;
-/** A long list stands for itself with so many members from its start, and as many spread over it. */
+/** A long list is sampled with this many leading elements, plus as many evenly spaced ones. */
 const SPREAD = 32;
 
 const REUSED =
   'The same object was modified and submitted again while it was still queued as a task. A task is copied only when it is sent, so the earlier task has changed as well. Submit a copy each time: structuredClone(task), or Buffer.from(bytes).';
 
-/** The last time that an object was handed over. */
+/** The most recent submission of an object as a task. */
 interface Handover {
   readonly fingerprint: readonly unknown[];
-  /** Number of times that it was handed over and has not reached the queue. */
+  /** Number of its submissions that have not reached the queue yet. */
   underWay: number;
   task: Task | undefined;
 }
 
-/** Warns if an object is handed over as a task again, changed, while it still waits. It looks at samples only. */
+/** Warns if an object is mutated and submitted again while it is still queued. Only a sample of tasks is checked. */
 export class ReuseWatch implements HandoverWatch {
   private watched: WeakMap<object, Handover> | undefined;
   private count = 0;
@@ -77,7 +80,7 @@ function fingerprintOf(value: object): unknown[] {
       values[at] = values.length < MAX_VALUES && addMembers(each, values);
     }
   } catch {
-    // A proxy, or a buffer that was moved. Cloning it will report the error.
+    // A proxy, or a detached buffer. Cloning it will report the error.
     return [];
   }
   return values;

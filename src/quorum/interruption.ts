@@ -7,13 +7,13 @@ export const CLOSED: EarlyEnd = { why: 'the pool was closed' };
 
 export const DRAIN_CALLED: EarlyEnd = { why: 'drain() was called', isWanted: true };
 
-/** The same request, with the error for tasks that are given up. */
+/** Adds to a shutdown request the error with which waiting tasks are cancelled. */
 export const withCause = ({ why }: Pick<EarlyEnd, 'why'>): Required<Pick<EarlyEnd, 'why' | 'cause'>> => ({
   why,
   cause: new PoolClosedError(`${why} before this task started`),
 });
 
-/** How far a stream has come, and what is missing from it. */
+/** The progress of an interrupted stream, and the work that it left unfinished. */
 export interface Shortfall {
   readonly counts: StreamCounts;
   /** Whether the scheduler has ended. */

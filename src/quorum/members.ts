@@ -4,7 +4,7 @@ import type { Member, MemberState, Quorum } from '../base/types/quorum.js';
 export const isStopped = (state: MemberState): boolean => state === 'stopped' || state === 'lost';
 export const isIdle = (state: MemberState): boolean => state === 'idle' || isStopped(state);
 
-/** Derives the quorum from the states of its members. */
+/** Derives the quorum, which is the combined state of a pool's workers and schedulers (task sources). */
 export const quorumOf = (members: readonly Member[]): Quorum => ({
   members,
   allIdle: members.every(({ state }) => isIdle(state)),

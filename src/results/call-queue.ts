@@ -6,7 +6,7 @@ export interface Calls<I> {
   /** Calls the user's function. May throw, or return a promise. */
   call(item: I): unknown;
   threw(item: I, error: unknown): void;
-  /** Follows each call, also one that threw. */
+  /** Called after each call, even one that threw. */
   done(item: I, returned: unknown): void;
   /** Runs the continuation of an asynchronous call. */
   resume(work: () => void): void;

@@ -21,7 +21,7 @@ import type {
  */
 export abstract class ResultBuffer implements ResultSink {
   readonly timed: boolean = false;
-  /** False if a callback of the user sees the results first, and may have kept them. */
+  /** False if a user callback sees the results first, and may have kept them. */
   ownsValues = true;
   protected readonly values: ArrayQueue<unknown> = new ArrayQueue();
   protected readonly events: SinkEvents;

@@ -41,7 +41,7 @@ export interface ResultSink extends TaskSink {
 
 /** What a sink reports to its stream. */
 export interface SinkEvents {
-  /** Present once an input of the stream has come with a ticket. */
+  /** Present once an input of the stream has come with an acknowledgement ticket. */
   readonly tickets?: TicketRelay | undefined;
   /** The consumer took results after their delivery, which frees result capacity. */
   consumed(count: number): void;

@@ -4,8 +4,8 @@ import type { ConsumerFailure } from '../base/types/pipeline.js';
 import type { Task } from '../base/types/task.js';
 
 /**
- * Carries tickets from the inputs of a stream to its results, so that an upstream queue or journal waits for the
- * consumer of this stream. Child tasks have the index of their parent, and therefore share its ticket.
+ * Carries acknowledgement tickets from the inputs of a stream to its results, so that an upstream queue or journal
+ * waits for the consumer of this stream. Child tasks have the index of their parent, and therefore share its ticket.
  */
 export class TicketRelay {
   /** By task index. `pending` counts the tasks and streamed results that have yet to reach the result buffer. */

@@ -1,7 +1,7 @@
-/** The array is not compacted while it has fewer taken entries in front than this. */
+/** The array is compacted only after at least this many entries have been dequeued. */
 const COMPACT_THRESHOLD = 1024;
 
-/** A first-in, first-out queue. Adding and taking cost the same for any number of values. */
+/** A FIFO queue whose operations take amortized constant time. */
 export class ArrayQueue<V> {
   private values: (V | undefined)[] = [];
   private head = 0;

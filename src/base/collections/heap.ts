@@ -3,7 +3,7 @@
  * time.
  */
 export class Heap<V> {
-  /** Only the heap changes it. A getter would be called many times for each batch. */
+  /** Read-only for callers. It is a field rather than a getter because it is read on a hot path. */
   size = 0;
   private readonly values: V[] = [];
   private readonly before: (a: V, b: V) => boolean;

@@ -1,6 +1,5 @@
 /**
- * Numbers to skip in a sequence. Neighbours are kept as one range, so a long row of them, behind one slow task, costs
- * no more than one number.
+ * A set of sequence numbers to skip. Consecutive numbers are stored as one range, so a long run takes constant memory.
  */
 export class RangeSet {
   /** Maps the first number of each range to the one after its last. `startOf` maps back. */

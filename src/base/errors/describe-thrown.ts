@@ -2,7 +2,7 @@ const MAX_LENGTH = 200;
 
 const truncate = (text: string): string => (text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH)}…` : text);
 
-/** Describes what was thrown in one line. Anything can be thrown, so some values have no text. */
+/** Describes a thrown value in one line, even if it cannot be converted to a string. */
 export function describeThrown(thrown: unknown): string {
   try {
     if (thrown instanceof Error) return `${thrown.name}: ${thrown.message}`;

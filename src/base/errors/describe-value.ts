@@ -14,7 +14,7 @@ function describe(value: unknown, depth: number): string {
   if (typeof value === 'function') return 'a function';
   if (typeof value !== 'object' || value === null) return String(value);
   if (depth === 0) return '…';
-  // More members than fit into the text, but not all of a million.
+  // Read enough members to fill the description, without traversing a huge collection.
   if (Array.isArray(value))
     return `[${value
       .slice(0, MAX_LENGTH)

@@ -30,7 +30,7 @@ export class OptionError extends RearguardError {
 }
 
 /**
- * The scheduler failed, cannot be read a second time, or is not a scheduler.
+ * The scheduler (task source) failed, cannot be read a second time, or is not a scheduler.
  *
  * ```marbles
  * The error comes after the results
@@ -49,7 +49,8 @@ export class SourceError extends RearguardError {
 }
 
 /**
- * A source that cannot be paused is further ahead than `overflow` allows. `pullFrom` makes one that can be paused.
+ * A source that cannot be paused has exceeded its `overflow` limit. To get backpressure, read the input with
+ * `pullFrom`.
  *
  * ```marbles
  * overflow: limit 1, and d is one too many
@@ -74,7 +75,7 @@ export class OverflowError extends SourceError {
 }
 
 /**
- * The pool has `maxQueue` waiting `run()` calls and takes no more at the moment.
+ * A `run()` call was rejected because `maxQueue` calls are already waiting.
  *
  * ```marbles
  * maxQueue 1: c finds no place
@@ -100,8 +101,8 @@ export class QueueFullError extends RearguardError {
 }
 
 /**
- * A task failed: its solver threw or rejected, or the task or its result cannot be cloned. `cause` is the original
- * error.
+ * A task failed: its solver (the worker's task handler) threw or rejected, or the task or its result cannot be cloned.
+ * `cause` is the original error.
  *
  * ```marbles
  * b throws: the stream ends, and c is aborted
@@ -147,7 +148,7 @@ export class TaskError<T = unknown> extends RearguardError {
  */
 export class TaskTimeoutError<T = unknown> extends TaskError<T> {
   override readonly name = 'TaskTimeoutError';
-  /** The time limit in milliseconds. */
+  /** The timeout in milliseconds. */
   readonly timeout: number;
   constructor(message: string, task: T, attempts: number, timeout: number) {
     super(message, task, attempts);
@@ -156,7 +157,7 @@ export class TaskTimeoutError<T = unknown> extends TaskError<T> {
 }
 
 /**
- * Too many workers were lost while they ran the task; `SolveOptions.maxCrashes` sets the limit.
+ * Too many workers crashed or exited while running the task. `SolveOptions.maxCrashes` sets the limit.
  *
  * ```marbles
  * maxCrashes 2: a ends two workers
@@ -210,18 +211,18 @@ export interface StreamCounts {
   readonly pulled: number;
   /** Number of child tasks. */
   readonly enqueued: number;
-  /** Number of tasks that were solved. */
+  /** Number of tasks that succeeded. */
   readonly done: number;
-  /** Number of tasks that failed for good. */
+  /** Number of tasks that failed permanently. */
   readonly failed: number;
-  /** Number of tasks that were given up. */
+  /** Number of tasks that were cancelled. */
   readonly cancelled: number;
 }
 
 const NO_TASKS: StreamCounts = { pulled: 0, enqueued: 0, done: 0, failed: 0, cancelled: 0 };
 
 /**
- * The pool was closed, terminated, or told to end by a signal.
+ * The pool was closed, terminated, or shut down by a signal.
  *
  * ```marbles
  * A signal: b is finished, c is given up
@@ -233,9 +234,9 @@ const NO_TASKS: StreamCounts = { pulled: 0, enqueued: 0, done: 0, failed: 0, can
  * pool$      -------A-----(B|)
  * ```
  *
- * A new call or stream on such a pool is refused with this error, and all counts are 0. An open stream passes it to
- * `onInterrupted` if its results are incomplete: its scheduler had not finished, or some of its tasks were cancelled. The counts then show
- * how far the stream came. The results of all tasks counted as `done` were delivered before.
+ * A new call or stream on such a pool is rejected with this error, and all counts are 0. An open stream passes it to
+ * `onInterrupted` if its results are incomplete: its scheduler had not finished, or some of its tasks were cancelled.
+ * The counts then show how far the stream got. The results of all tasks counted as `done` have already been delivered.
  *
  * @example
  * {@includeCode ../../../docs/snippets/guides/shutdown.ts}

@@ -54,10 +54,7 @@ export function onAbort(signal: AbortSignal, listener: AbortListener): () => voi
   return (groups.get(signal) ?? new ListenerGroup(signal)).add(listener);
 }
 
-/**
- * Returns why a signal was aborted. If it does not say, as signals from before `reason` was standardised, returns an
- * `AbortError`.
- */
+/** Returns the abort reason of a signal, or an `AbortError` for older implementations that have no `reason`. */
 export function reasonOf({ reason }: AbortSignal): unknown {
   return reason === undefined ? new DOMException('This operation was aborted', 'AbortError') : reason;
 }

@@ -1,15 +1,21 @@
 import type { ConsumerFailure, Producer, Ticket } from '../types/pipeline.js';
 
-/** So many values may lie between two that arrive at a stage. More are not in a buffer but filtered out, and count as taken. */
+/**
+ * Maximum number of tickets that accumulate between two values reaching a stage. Beyond this, the values are assumed to
+ * have been filtered out rather than buffered, and are acknowledged.
+ */
 const MOST_CARRIED = 100_000;
 
-/** A ticket that counts its holders. The idea is that of the event finalizers of Vector. */
+/**
+ * A reference-counted ticket, which acknowledges a value once every pipeline stage that holds it has finished with it.
+ * It is modelled on the event finalizers of Vector.
+ */
 export class Claim implements Ticket {
   private holders = 1;
   private isDone = true;
   private failure: ConsumerFailure | undefined;
   private readonly settle: Ticket['release'];
-  /** Set if it stands for several tickets. */
+  /** Set if this claim combines several tickets. */
   private parts: Ticket[] | undefined;
 
   /** The caller is its first holder. `settle` is called after the last one, with their combined verdict. */
@@ -56,8 +62,8 @@ export class Claim implements Ticket {
 }
 
 /**
- * Gives the next stages the ticket of the value that is about to be emitted. An operator such as `bufferCount` may keep
- * the value. Its ticket then goes with the next value that arrives.
+ * Gives the downstream stages the ticket of the value that is about to be emitted. An operator such as `bufferCount`
+ * may keep the value. Its ticket then goes with the next value that arrives.
  */
 export function announce(outlet: Producer): void {
   for (const inlet of outlet.inlets) if (inlet.holds) inlet.carried = outlet.hold?.(inlet.carried);

@@ -20,14 +20,14 @@ export function isHeld(value: unknown): value is Held {
   }
 }
 
-/** Returns the value itself. If it has a ticket, it counts as not taken. */
+/** Unwraps a value and releases its ticket, if any, without acknowledging it. */
 export function dropHeld(given: unknown): unknown {
   if (!isHeld(given)) return given;
   given.ticket.release(false);
   return given.value;
 }
 
-/** Emits a value that may have a ticket. Only later stages hold it afterwards. */
+/** Emits a value that may have a ticket. Only downstream stages hold it afterwards. */
 export function emitHeld(given: unknown, outlet: Producer, observer: { next(value: unknown): void }): void {
   if (!isHeld(given)) return observer.next(given);
   given.ticket.passOn(outlet, () => observer.next(given.value));

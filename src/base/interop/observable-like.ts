@@ -3,7 +3,7 @@ export type Teardown = { unsubscribe(): void; readonly closed?: boolean } | (() 
 
 /** Receives what an Observable emits, such as an RxJS subscriber. */
 export interface ObservableReceiver {
-  /** The receiver takes nothing more, so the Observable should stop. */
+  /** Whether the receiver has unsubscribed, so that the Observable should stop. */
   readonly closed: boolean;
   next(value: unknown): void;
   error(error: unknown): void;
@@ -30,8 +30,8 @@ export function isObservableLike(value: object): boolean {
  * Subscribes to an Observable of any library.
  *
  * The observer consists of plain functions, because some libraries call them without `this` and some derive their own
- * observers from it. RxJS 7 and later take it for a subscriber, so an Observable that emits endlessly before
- * `subscribe` returns can be stopped. Other libraries are stopped by the means that they have for it.
+ * observers from it. RxJS 7 and later treat it as a subscriber, so an Observable that emits endlessly before
+ * `subscribe` returns can be stopped. Other libraries are stopped through their own mechanisms.
  *
  * @returns what ends the subscription; undefined if there is nothing to end
  */
@@ -80,7 +80,8 @@ function asTeardown(returned: unknown): Teardown | undefined {
   return typeof unsubscribe === 'function' ? (returned as Teardown) : undefined;
 }
 
-// RxJS's `from` is no help: it settles on one of the two names when it is loaded, and the symbol may be defined later.
+// RxJS's `from` cannot be used: it chooses between `Symbol.observable` and `@@observable` at import, and a polyfill may
+// define the symbol later.
 function interopOf(candidate: Candidate): (() => unknown) | undefined {
   const { observable } = Symbol as { observable?: symbol };
   const bySymbol = observable === undefined ? undefined : candidate[observable];

@@ -1,7 +1,9 @@
 import { describeValue } from '../errors/describe-value.js';
 import type { SolverHooks, SolverModule, TaskContext } from '../types/solver.js';
 
-/** Calls a function of a foreign file. It may return whatever a solver may. */
+/**
+ * Calls a function of a plain module or a threads.js worker. It may return anything that a solver (task handler) may.
+ */
 export type ForeignCall = (args: readonly unknown[], context: TaskContext) => unknown;
 
 /** The functions of a worker file that was not written for this library. */
@@ -20,7 +22,7 @@ interface Running extends TaskContext {
   readonly worker: { readonly spread?: boolean | undefined };
 }
 
-/** Joins the functions of a foreign file to one solver. */
+/** Combines the functions of a plain module or a threads.js worker into one solver. */
 export function foreignSolver({ main, named, hooks = {}, isThreadsJs }: Foreign): SolverModule<unknown, unknown> {
   const calls = new Map(named);
   if (main) calls.set('', main);
@@ -39,7 +41,7 @@ export function foreignSolver({ main, named, hooks = {}, isThreadsJs }: Foreign)
   };
 }
 
-/** @throws TypeError: the task is no array, which `spreadArgs` needs */
+/** @throws TypeError: the task is not an array, as `spreadArgs` requires */
 export function argumentsOf(task: unknown): readonly unknown[] {
   if (Array.isArray(task)) return task;
   throw new TypeError(`with spreadArgs, a task must be an array of arguments: got ${describeValue(task)}`);

@@ -1,4 +1,4 @@
-/** Whether an object has this property only from `Object.prototype`, where a flaw in any package can put it. */
+/** Whether an object inherits this property from `Object.prototype`, which indicates prototype pollution. */
 export function isPolluted(given: object, name: PropertyKey): boolean {
   if (!(name in Object.prototype)) return false;
   let owner: object | null = given;
@@ -14,6 +14,9 @@ export const bareObject = <O>(): O => Object.create(NOTHING);
 export const optionOf = (given: object, name: PropertyKey): unknown =>
   isPolluted(given, name) ? undefined : Reflect.get(given, name);
 
-/** Shows the options of an object as `checkAll` reads them, but without defaults. It lists no names, so it cannot be spread. */
+/**
+ * Returns a view of the options that ignores polluted properties and applies no defaults. It has no enumerable keys, so
+ * it cannot be spread.
+ */
 export const asGiven = <O extends object>(given: O | undefined): Partial<O> =>
   new Proxy(Object.create(null), { get: (_, name) => optionOf(Object(given), name) });

@@ -6,14 +6,17 @@ import { queueMicrotask } from './real-timers.js';
 import { errorOf, type ThreadsJsMessage } from './threads-js-messages.js';
 import { withTransfer } from './transfer-descriptor.js';
 
-/** Time for which an Observable may go on after it was cancelled, in ms. threads.js cannot stop one that never yields. */
+/**
+ * Time for which an Observable may keep emitting after it was cancelled, in ms. threads.js cannot stop one that never
+ * yields.
+ */
 const RUNAWAY_MS = 1_000;
 
-/** The way to a worker that has called `expose` of threads.js. */
+/** The connection to a worker that has called `expose` from threads.js. */
 export interface ThreadsJsWorker {
-  /** Gives it a message. It may answer before this returns. */
+  /** Sends a message to the worker, which may reply synchronously. */
   post(message: object): void;
-  /** Ends it, because an Observable does not stop. */
+  /** Terminates the worker because a cancelled Observable keeps emitting. */
   end(): void;
   /** Releases the objects that came with a value of a cancelled call. */
   discard?(transferred: TransferList | undefined): void;
@@ -21,7 +24,7 @@ export interface ThreadsJsWorker {
 
 /** The functions of such a worker. */
 export interface ThreadsJsCalls extends Foreign {
-  /** Takes a message of the worker, with its transfer list. Returns false if it is no answer to a call. */
+  /** Handles a message from the worker. Returns false if it is not a reply to a call. */
   hear(message: ThreadsJsMessage, transferred: TransferList | undefined): boolean;
 }
 
@@ -55,7 +58,10 @@ export function threadsJsCalls({ exposed }: ThreadsJsMessage, worker: ThreadsJsW
         worker.post({ type: 'run', uid, method, args });
       });
 
-  /** The results begin at once, not through the promise: the Observable may emit for a long time before `post` returns. */
+  /**
+   * Start streaming synchronously rather than through the promise, because the Observable may emit for a long time
+   * before `post` returns.
+   */
   const observe = (uid: number, call: Call): void => {
     const cancel = (): void => {
       calls.delete(uid);

@@ -8,7 +8,7 @@ const NAMES: Readonly<Record<string, string>> = {
 
 type Listener = (...args: unknown[]) => void;
 
-/** A page has no `process`, or an imitation. */
+/** In browsers, `process` is missing or is a shim. */
 const { process } = globalThis as {
   process?: { listeners?(event: string): Listener[]; off(event: string, listener: Listener): unknown };
 };

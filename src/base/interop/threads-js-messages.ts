@@ -1,7 +1,7 @@
 /** A message of a worker of threads.js 1.x, or any other object that a worker posts. */
 export interface ThreadsJsMessage {
   readonly type?: 'init' | 'running' | 'result' | 'error' | 'uncaughtError';
-  /** Of `init`. It has no `methods` if one function is exposed. */
+  /** Present in `init` messages. `methods` is absent if a single function is exposed. */
   readonly exposed?: { readonly methods?: readonly string[] };
   /** The number of the call. */
   readonly uid?: number;

@@ -7,7 +7,7 @@ interface Registered {
   deserialize(message: unknown, fallback: (message: unknown) => unknown): unknown;
 }
 
-/** All serializers of the main thread, joined. */
+/** The combined serializers of the main thread. */
 export interface Serializers {
   serialize(input: unknown): unknown;
   deserialize(message: unknown): unknown;
@@ -24,13 +24,13 @@ const defaultSerializers: Serializers = {
 
 let registered = defaultSerializers;
 
-/** Stands for the serializers of threads.js where the pool cannot find them: in pages and bundles. */
+/** Replaces the serializer registry of threads.js where the pool cannot access it, as in browsers and bundles. */
 export const registeredSerializers: Serializers = {
   serialize: (input) => registered.serialize(input),
   deserialize: (message) => registered.deserialize(message),
 };
 
-/** Adds a serializer to `registeredSerializers`. It is asked before the earlier ones. */
+/** Adds a serializer to `registeredSerializers`. It takes precedence over the earlier ones. */
 export function addSerializer(serializer: Registered): void {
   const { serialize, deserialize } = registered;
   registered = {
@@ -41,11 +41,14 @@ export function addSerializer(serializer: Registered): void {
 
 /** A serializer as a pool uses it. */
 export interface PoolSerializer extends Serializer {
-  /** Whether `decode` also gets each thrown value that is no error. */
+  /** Whether `decode` is also applied to thrown values that are not errors. */
   readonly isThreadsJs?: true;
 }
 
-/** Does to arguments and results what the main thread of threads.js does: it unwraps `Transfer`, and applies the serializers. */
+/**
+ * Processes arguments and results as threads.js does on the main thread: unwraps `Transfer` and applies the
+ * serializers.
+ */
 export function threadsJsSerializer(
   { serialize, deserialize }: Serializers,
   spread: boolean | undefined,
@@ -56,7 +59,7 @@ export function threadsJsSerializer(
     encode(task) {
       if (!spread || !Array.isArray(task)) return argument(task);
       const made = task.map(argument);
-      // A new list would be copied once more.
+      // Return the original array if nothing has changed, because a new one would be copied again.
       return made.every((each, at) => each === task[at]) ? task : made;
     },
     decode: deserialize,

@@ -1,6 +1,6 @@
 import type { TransferList } from '../types/transfer-list.js';
 
-// These pools register their symbols, so neither has to be installed.
+// piscina and tinypool use global symbols, so their markers can be recognized without importing them.
 const PISCINA = /* @__PURE__ */ Symbol.for('Piscina.transferable');
 const TINYPOOL = /* @__PURE__ */ Symbol.for('Tinypool.transferable');
 
@@ -25,10 +25,13 @@ export function unwrapTransfer(result: unknown): Wrapped | undefined {
     : unwrapForeignTransfer(result);
 }
 
-/** A smaller buffer is copied faster than a message travels. */
+/** Transferring needs a separate message, which costs more than copying a buffer below this size. */
 const MIN_TRANSFER_BYTES = 128 * 1024;
 
-/** Returns the objects of a transfer list that are worth moving, or that cannot be copied. Undefined if there are none. */
+/**
+ * Returns the objects of a transfer list that are worth transferring, or that cannot be copied. Undefined if there are
+ * none.
+ */
 export function toTransfer(list: TransferList | undefined): TransferList | undefined {
   const transferred = list?.filter((item) => {
     const tag = (item as ArrayBufferLike | undefined)?.[Symbol.toStringTag];
@@ -44,7 +47,7 @@ export function unwrapForeignTransfer(
 ): { readonly value: unknown; readonly list: TransferList } | undefined {
   if (typeof given !== 'object' || given === null) return undefined;
   try {
-    // Each task comes here. V8 answers at once if a line always asks for the same symbol.
+    // This runs for every task. Checking one fixed symbol per expression keeps V8's inline caches effective.
     const pool = PISCINA in given ? 'Piscina' : TINYPOOL in given && 'Tinypool';
     if (!pool) return 'transferables' in given ? unwrapThreadsJs(given) : undefined;
     const read = (name: string) => Reflect.get(given, Symbol.for(`${pool}.${name}`));
@@ -55,7 +58,7 @@ export function unwrapForeignTransfer(
   }
 }
 
-/** Its symbol is private, so it is known by its description. */
+/** The marker symbol of threads.js is private, so it is recognized by its description. */
 function unwrapThreadsJs(given: object): ReturnType<typeof unwrapForeignTransfer> {
   const { send, transferables } = given as { send: unknown; transferables: TransferList };
   const isMarked = Object.getOwnPropertySymbols(given).some(({ description }) => description === 'thread.transferable');
@@ -65,7 +68,7 @@ function unwrapThreadsJs(given: object): ReturnType<typeof unwrapForeignTransfer
 /** A longer array is data, not a list of arguments. */
 export const MAX_ARGUMENTS = 32;
 
-/** Returns what the arguments in a task ask to move, each with a `Transfer` of its own. Undefined if there is none. */
+/** Collects the transfer lists of the arguments that are wrapped in `Transfer`. Returns undefined if there are none. */
 export function transferredArguments(task: unknown): TransferList | undefined {
   try {
     if (!Array.isArray(task) || task.length > MAX_ARGUMENTS || !task.some(unwrapForeignTransfer)) return undefined;

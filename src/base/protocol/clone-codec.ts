@@ -65,7 +65,7 @@ function readFrame(message: unknown): DownFrame {
   const frame = message as DownFrame;
   if (frame.type !== 'tasks') return frame;
   const tasks = frame.values.map(unpack);
-  // A task that transfers something is always alone.
+  // A task that transfers something is never batched.
   return { ...frame, values: tasks.length === 1 ? tasks : unshare(tasks) };
 }
 
@@ -74,7 +74,7 @@ function unshare(tasks: unknown[]): unknown[] {
   try {
     return tasks.map((task) => structuredClone(task));
   } catch {
-    // One is nested too deeply for this thread. After this error, the pool sends each task alone.
+    // A task is nested too deeply for this thread. After this error, the pool sends each task alone.
     throw unreadableFrame();
   } finally {
     discard(tasks);
@@ -89,7 +89,7 @@ export function createTaskWriter(rules: CloneRules, post: OutboxEnv['post']): Ta
   };
   return {
     write(task, transferred) {
-      // Only these can wait for a batch, because they neither change nor fail to be cloned.
+      // Only these primitives can wait for a batch, because they are immutable and always cloneable.
       if (typeof task === 'number' || typeof task === 'string') return void primitives.push(task);
       flush();
       if (DEVELOPMENT) rules.cloneWarning?.check('task', task, transferred);

@@ -5,9 +5,9 @@ import type { LeaseId } from '../types/task.js';
 import type { TransferList } from '../types/transfer-list.js';
 import type { DownFrame, EncodedError, MemoryUse, UpFrame } from './worker-frames.js';
 
-/** The main-thread side of the codec. All links of a pool share one. */
+/** The main-thread side of the codec. All worker connections of a pool share one instance. */
 export interface PoolCodec<Memory> {
-  /** Makes the message for a frame. This, or posting the message, throws if a value cannot be cloned. */
+  /** Creates the message for a frame. This, or posting the message, throws if a value cannot be cloned. */
   pack(frame: DownFrame, transferred?: TransferList): unknown;
   createReader(): OutboxReader<Memory>;
 }
@@ -32,35 +32,48 @@ export interface OutboxEnv {
   memory(): MemoryUse | undefined;
 }
 
-/** Takes the answers of a worker, and copies each at once. The methods that settle a task return the current time. */
+/**
+ * Collects a worker's outgoing results and errors, and copies each immediately. The methods that settle a task return
+ * the current time.
+ */
 export interface Outbox {
   /** A getter of the value that is being copied may call back. */
   isWriting: boolean;
   /** Absent if each answer is posted at once. */
   readonly buffer?: OutboxBuffer;
   /**
-   * @param isInRow - the task did not wait. If it is tiny, time may stand still, so that a later task seems to run for both.
+   * @param isInRow - whether the task ran without waiting. Very short tasks may then skip reading the clock, so their
+   *   time is attributed to a later task.
    * @throws DOMException: `DataCloneError`, if the result cannot be cloned.
    */
   result(task: Attempt, result: unknown, isInRow: boolean): number;
-  /** Adds the successful end of a task that has already given all its results. */
+  /** Adds the successful end of a task that has already streamed all its results. */
   end(task: Attempt): number;
   failure(task: Attempt, error: EncodedError): number;
-  /** Adds one of several results. Throws like `result`. */
+  /** Adds one streamed result. Throws like `result`. */
   part(lease: LeaseId, index: number, result: unknown): void;
-  /** Sends a snapshot of what a task has reported, after all that waits. `version` is from `deferProgress`. */
+  /** Sends a snapshot of a progress report, after all buffered entries. `version` comes from `deferProgress`. */
   progress(lease: LeaseId, value: unknown, version?: number): void;
 }
 
-/** The answers that wait to share a message. */
+/** Buffers outgoing entries so that they can be sent in one message. */
 export interface OutboxBuffer {
-  /** Printed output is on its way. The next entry must follow it in a message, because shared memory would be faster. */
+  /**
+   * Set while console output is in transit. The next entry must then be sent in a message, because through shared
+   * memory it would overtake the output.
+   */
   followsOutput: boolean;
-  /** Leaves a throttled report where the link finds it if the task blocks this thread. Returns its version, or 0. */
+  /**
+   * Stores a throttled progress report where the main thread can read it even if the task blocks this thread. Returns
+   * its version, or 0.
+   */
   deferProgress(lease: LeaseId, value: unknown): number;
-  /** Lets the link see what waits. Call this before code of the user runs. A lease file must be saved afterwards. */
+  /**
+   * Makes the buffered entries visible to the main thread. Call this before user code runs. In a worker process, the
+   * `LeaseFile` must be saved afterwards.
+   */
   publish(): void;
-  /** Sends what waits. Returns the time. */
+  /** Sends the buffered entries and returns the current time. */
   flush(): number;
   /** Like `flush`, without the cost of reading the clock. */
   send(): void;

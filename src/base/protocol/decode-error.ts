@@ -5,7 +5,7 @@ export const HIDDEN: readonly string[] = ['cause', 'errors'];
 /** Properties that are not enumerable on a native `SuppressedError`. */
 export const SUPPRESSED: readonly string[] = ['error', 'suppressed'];
 
-/** Makes an error of the built-in class with this name, if there is one. */
+/** Creates an error of the built-in class with this name, if there is one. */
 export function builtIn(name: string): Error | undefined {
   const known: unknown = Reflect.get(globalThis, name);
   if (typeof known !== 'function' || !(known.prototype instanceof Error)) return undefined;
@@ -37,7 +37,7 @@ function restore(part: EncodedPart): unknown {
   return error;
 }
 
-/** Returns the milliseconds of a `RetryAfterError`; undefined for all else that is thrown. */
+/** Returns the delay of a `RetryAfterError` in milliseconds, or undefined for any other thrown value. */
 export function retryAfterDelay([thrown]: EncodedError): number | undefined {
   const ms = thrown?.kind === 'error' && thrown.fields.get('isRetryAfter') === true && thrown.fields.get('delay');
   return typeof ms === 'number' && ms >= 0 && ms < 2 ** 31 ? ms : undefined;

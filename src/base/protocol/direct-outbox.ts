@@ -12,7 +12,7 @@ import type { OutcomesFrame, UpFrame } from './worker-frames.js';
  * alone if it cannot be cloned, and never waits for the next task.
  */
 export function createOutbox(init: WorkerInit, env: OutboxEnv, _shared: unknown, serializer?: Serializer): Outbox {
-  /** The page adds the fields that are left out. */
+  /** The main thread fills in the omitted fields. */
   function post(frame: Partial<UpFrame>, transferred?: TransferList): void {
     env.post(pack(frame, transferred), transferred);
   }

@@ -17,7 +17,7 @@ const MAX_PARTS = 5_000;
 // Deep enough to show a request attached to an error, but not the socket behind it.
 const PLAIN_DEPTH = 3;
 
-/** Is among the names of a trap. Its own name, `RuntimeError`, is that of many classes. */
+/** Added to the names of a WebAssembly trap, because many unrelated classes are also called `RuntimeError`. */
 export const TRAP = 'WebAssembly.RuntimeError';
 
 function isError(value: unknown): value is Error {
@@ -64,7 +64,7 @@ function toCloneable(value: unknown, copy: Copy): unknown {
   return copy(toPlain(value, PLAIN_DEPTH));
 }
 
-/** Makes a JSON-like copy of a value that cannot be cloned, up to `depth` levels deep. */
+/** Creates a JSON-like copy of a value that cannot be cloned, up to `depth` levels deep. */
 function toPlain(value: unknown, depth: number): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (isError(value)) return structuredClone(value);
@@ -116,7 +116,7 @@ function encodeFields(error: Error, add: Add, copy: Copy): Pick<ErrorPart, 'fiel
   return { fields, links };
 }
 
-/** Takes the place of errors that are left out. */
+/** A placeholder for the errors that exceed `MAX_PARTS`. */
 class OmittedErrors extends Error {
   constructor(what: string) {
     super(`${what} omitted: an error is serialized with at most ${MAX_PARTS - 1} others`);

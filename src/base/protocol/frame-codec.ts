@@ -16,7 +16,7 @@ const TRANSFERRED = 2;
 const HAS_RARE = 4;
 
 /**
- * Makes the message for a frame to a worker. Each task in it is a copy of its own.
+ * Serializes a frame for a worker. Each task in it is an independent copy.
  *
  * @throws what `ValueWriter.write` throws
  */

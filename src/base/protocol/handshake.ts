@@ -8,16 +8,19 @@ export interface WorkerInit extends CloneRules {
   readonly workerId: WorkerId;
   /** Maximum number of tasks that it runs at the same time. */
   readonly concurrency: number;
-  /** It travels packed. */
+  /** Sent in serialized form. */
   readonly workerData: unknown;
-  /** Only if the pool has a serializer, which has encoded `workerData` then. */
+  /** Present if the pool has a custom serializer, in which case `workerData` is encoded with it. */
   readonly sample?: Sample;
   readonly block: LeaseBlock | undefined;
-  /** The file that stands for shared memory in a process. The worker itself opens it. */
+  /** The file that emulates shared memory for a worker process. The worker opens it itself. */
   readonly leaseFile?: LeaseFile | undefined;
   /** See `ThreadMemory`. */
   readonly shared: SharedArrayBuffer | undefined;
-  /** The pool may end a worker that owes an answer and runs no task after so many ms. Default 0. */
+  /**
+   * Milliseconds after which the pool may terminate a worker that has an unanswered task but is not running any.
+   * Default 0.
+   */
   readonly abortTimeoutMs?: number | undefined;
   /** Origin of the pool's clock, in ms of the machine's clock (see `clockOrigin`). Start times in the lease block use the pool's clock. */
   readonly clockOrigin: number;
@@ -27,13 +30,13 @@ export interface WorkerInit extends CloneRules {
   readonly reportsCloneLoss?: boolean;
   /** Whether `Control.connect` returns the limit of the heap. */
   readonly reportsHeapLimit?: boolean;
-  /** See `PoolOptions.spread`. */
+  /** Whether each task is an array of arguments; see `spreadArgs`. */
   readonly spread?: boolean | undefined;
   /** See `Recycle.onErrors`. */
   readonly recycleOn?: readonly (string | number)[] | undefined;
 }
 
-/** Code of the error that a worker dies of if it gets a message that it cannot read. */
+/** The error code with which a worker exits if it cannot deserialize a message. */
 export const UNREADABLE_FRAME = 'ERR_UNREADABLE_FRAME';
 
 export const unreadableFrame = (): Error =>

@@ -7,32 +7,36 @@ import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from './sh
 import type { MemoryUse, OutcomesFrame, PartsRun, UpFrame } from './worker-frames.js';
 
 /**
- * An entry of the outbox is a value, its kind, and its lease. An outcome goes on with its running time, and its child
- * tasks if it `HAS_CHILDREN`; a partial result with its number; a progress report with its version.
+ * The outbox is a worker's buffer of outgoing results. Each entry holds a value, its kind, and its lease (the id of the
+ * task's assignment to the worker). An outcome is followed by its running time and, with `HAS_CHILDREN`, its child
+ * tasks. A streamed result is followed by its index, and a progress report by its version.
  */
 export const RESULT = 0;
 export const FAILURE = 1;
-/** Of a task whose results came before. */
+/** The end of a task that has streamed its results. */
 export const END = 2;
 export const PART = 3;
 export const PROGRESS = 4;
-/** The other kinds have nothing but their value. This is the result of the lease after that of the outcome before. */
+/** The remaining kinds hold only a value. This one is a result whose lease follows that of the previous outcome. */
 export const NEXT_RESULT = 5;
-/** The running time of the last of these. */
+/** The running time of the preceding `NEXT_RESULT` entries. */
 export const TIME = 6;
 export const MEMORY = 7;
 const KIND = 7;
 export const TIMED = 8;
 export const HAS_CHILDREN = 16;
 
-/** The main-thread end of an outbox. It turns entries into frames, each entry once, whether it came in a message or was collected before. */
+/**
+ * The main-thread end of an outbox. It turns entries into frames, each entry once, whether it came in a message or was
+ * read from shared memory earlier.
+ */
 export class AnswerReader {
   private messages = 0;
-  /** Has read the beginning of the next message. */
+  /** The reader that has already read the start of the next message from shared memory. */
   private ahead: ValueReader | undefined;
-  /** Has the entries that were read, but not returned. */
+  /** Entries that have been read but not yet returned. */
   private held: FrameBuilder | undefined;
-  /** What the last look saw, and the one before it. */
+  /** The state of the outbox at the last two polls. */
   private lastState = 0;
   private olderState = 0;
   private lease = 0;
@@ -45,7 +49,7 @@ export class AnswerReader {
 
   /**
    * @param hasMore - another message follows at once. Their entries are then returned together: a result with a large
-   * buffer travels alone, but the pool need not dispatch after each.
+   *   buffer is sent in a separate message, but the pool need not dispatch after each.
    */
   receive(message: PackedMessage, hasMore = false): UpFrame[] {
     const reader = this.readerOf(message);
@@ -55,8 +59,9 @@ export class AnswerReader {
   }
 
   /**
-   * Returns what waits in the outbox. Unless the worker `isGone`, only what was there at an earlier call.
-   * A worker that still adds answers gets one call more, because it is about to send them.
+   * Reads unsent entries from shared memory. Unless the worker `isGone`, it returns only entries that an earlier call
+   * has seen. If the worker is still adding entries, it waits for one more call, because they are about to be sent
+   * anyway.
    */
   collect(shared: SharedMemory, isGone: boolean): UpFrame[] {
     return [...this.collectOutbox(shared, isGone), ...this.progressSlot.poll(shared, this.messages)];
@@ -68,7 +73,7 @@ export class AnswerReader {
     this.olderState = this.lastState;
     this.lastState = now;
     const length = state & OUTBOX_BYTES;
-    // With another count, a message is on its way.
+    // A different message count means that a message is in transit.
     if (state !== outboxState(this.messages, length) || length <= (this.ahead?.position ?? 0)) return [];
     const bytes = shared.copyOutbox(length);
     // The worker writes over these bytes only after it has raised the count, as in a sequence lock.
@@ -110,7 +115,7 @@ export class AnswerReader {
 
 type Outcomes = { -readonly [K in keyof OutcomesFrame]: OutcomesFrame[K] };
 
-/** Joins entries to as few frames as keep the order of what a consumer sees. */
+/** Merges entries into as few frames as possible without changing the order that a consumer observes. */
 class FrameBuilder {
   memory: MemoryUse | undefined;
   private readonly frames: UpFrame[] = [];
@@ -135,7 +140,7 @@ class FrameBuilder {
     else if ((flags & KIND) === END) frame.ended = added(frame.ended, at);
   }
 
-  /** Adds the result of the lease after that of the outcome before. */
+  /** Adds a result whose lease follows that of the previous outcome. */
   nextResult(lease: LeaseId, value: unknown, bytes: number): void {
     const frame = this.outcomes;
     if (typeof frame?.leases !== 'number' || frame.times) return this.outcome(RESULT, lease, 0, value, bytes);

@@ -22,26 +22,27 @@ import { ProgressSlotWriter } from './progress-slot.js';
 import { OUTBOX_BYTES, OUTBOX_STATE, outboxState, type SharedMemory } from './shared-memory.js';
 import type { EncodedError } from './worker-frames.js';
 
-/** Tasks shorter than this, in ms, are timed in groups, because a look at the clock would be much of their cost. */
+/** Tasks shorter than this, in ms, are timed in groups, because reading the clock would dominate their cost. */
 const TINY_MS = 0.01;
 const MAX_GROUP = 16;
 /** The minimum time between two readings of the memory in use, each of which takes some microseconds. */
 const MEMORY_INTERVAL_MS = 100;
 
 /**
- * Holds what tasks have handed over, to send much in one message. Each value is written down at once, so nothing that
- * happens later changes it, and in memory that the link can read, so no long task holds it up and no crash loses it.
+ * Buffers a worker's results so that many can be sent in one message. Each value is serialized immediately, so later
+ * mutations do not affect it. The buffer is in memory that the main thread can read, so a long task cannot hold back
+ * earlier results and a crash cannot lose them.
  */
 export class BufferedOutbox implements Outbox, OutboxBuffer {
   readonly buffer: OutboxBuffer = this;
   private messages = 0;
   /** The lease after that of the last outcome in this message. */
   private nextLease = -1;
-  /** Number of results in a row whose time was not taken, since when, and how many may share one time. */
+  /** The current group of results that are timed together: its size, its start time and its maximum size. */
   private untimed = 0;
   private untimedSince = 0;
   private group = 1;
-  /** Number of bytes that the link can see. */
+  /** Number of bytes that are visible to the main thread. */
   private published = 0;
   private memoryReadAt = Number.NEGATIVE_INFINITY;
   isWriting = false;
@@ -97,7 +98,7 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
       writer.byte(PART);
       writer.number(lease);
       writer.number(index);
-      // Without shared memory, the link could not collect the result while the task goes on computing.
+      // Without shared memory, the main thread could not collect the result while the task keeps the worker busy.
       if (this.shared) this.flushIfDue(transferred);
       else this.send(transferred);
     } catch (thrown) {
@@ -159,10 +160,10 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
     this.writer.byte(MEMORY);
   }
 
-  /** Begins an entry with a result. Returns what must be moved with it. */
+  /** Starts an entry with a result. Returns the objects to transfer with it. */
   private write(value: unknown, wrapped: Wrapped | undefined): TransferList | undefined {
     const transferred = wrapped && !this.init.remote ? toTransfer(wrapped.list) : undefined;
-    // It travels alone, because only the attempt to send it shows whether it can be moved.
+    // Send this result in a separate message, because a failed transfer is detected only when the message is posted.
     if (transferred) this.flush();
     this.isWriting = true;
     try {
@@ -184,7 +185,7 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
     writer.byte(kind | (task.timed ? TIMED : 0) | (children ? HAS_CHILDREN : 0));
     writer.number(lease);
     writer.number(runTime);
-    // They are snapshots, so they share nothing.
+    // Child tasks are already snapshots, so they share no objects.
     if (children) writer.write(children, undefined, false);
     return this.flushIfDue(transferred) ?? time;
   }
@@ -194,7 +195,10 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
     this.untimed = 0;
   }
 
-  /** Natives are not copied yet, and the link sees neither them nor what has outgrown the shared memory. */
+  /**
+   * Flushes entries that the main thread cannot read from shared memory: those that have outgrown it, and those with
+   * natives (values left to structured clone), which have not been copied yet.
+   */
   private flushIfDue(transferred: TransferList | undefined): number | undefined {
     const isDue = transferred !== undefined || this.followsOutput || this.writer.hasNatives || !this.writer.isAtHome;
     return isDue ? this.flush(transferred) : undefined;

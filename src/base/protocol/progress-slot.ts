@@ -1,5 +1,5 @@
 // A throttled progress report waits for a timer, which cannot fire while its task computes. So the worker also keeps
-// the latest one in shared memory, and the link delivers it from there once it has stopped changing.
+// the latest one in shared memory, and the main thread delivers it from there once it has stopped changing.
 
 import { ValueReader } from '../serialization/value-reader.js';
 import { ValueWriter } from '../serialization/value-writer.js';
@@ -7,7 +7,7 @@ import type { LeaseId } from '../types/task.js';
 import { PROGRESS_BYTES, type SharedMemory } from './shared-memory.js';
 import type { ProgressFrame } from './worker-frames.js';
 
-/** The link polls every 10 ms, so this keeps reports as far apart as the throttle does. */
+/** The main thread polls every 10 ms, so this keeps reports as far apart as the throttle does. */
 const STABLE_POLLS = 5;
 const MAX_VERSION = 2 ** 30;
 

@@ -21,6 +21,6 @@ export type SchedulerUpFrame =
   /** The scheduler was released after `close`; `error` is set if that failed. The thread then ends by itself. */
   | { readonly type: 'released'; readonly error: EncodedError | undefined };
 
-/** Tasks travel packed, and all other frames as they are. */
+/** Decodes a message from a scheduler thread. Tasks are serialized, whereas other frames are posted unchanged. */
 export const readSchedulerFrame = (message: unknown): SchedulerUpFrame =>
   isPacked(message) ? { type: 'tasks', values: unpackAll(message) } : (message as SchedulerUpFrame);

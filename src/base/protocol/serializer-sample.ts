@@ -5,7 +5,7 @@ import { OptionError } from '../errors/error-classes.js';
 import { decodeWith, encodeWith, type Serializer } from '../serialization/serializer.js';
 import type { Sample } from './worker-frames.js';
 
-/** What a worker says about its values. */
+/** What a worker reports about its serializer during the handshake. */
 export interface SerializerOffer {
   /** Null if it cannot read the sample of the pool. */
   readonly sample?: Sample | null;
@@ -15,11 +15,14 @@ export interface SerializerOffer {
 
 type Side = 'pool' | 'worker';
 
-/** Each side has keys of its own, so the other cannot know them from its own sample. */
+/**
+ * Each side uses different keys, so that a stateful serializer cannot learn the other side's keys from its own sample.
+ */
 const known = (side: Side): object => ({ [side]: [1, 0.5, 'é', true, null] });
 
 /**
- * The value is encoded twice. If the serializer remembers its keys, nobody else can read the second one.
+ * Encodes the sample twice to detect stateful serializers: if the keys are cached, the other side cannot decode the
+ * second encoding.
  *
  * @throws OptionError: it cannot encode plain data
  */
@@ -34,7 +37,7 @@ export function sampleOf(serializer: Serializer | undefined, side: Side): Sample
   }
 }
 
-/** Whether a serializer reads what that of the sample writes, or there is neither. */
+/** Whether the serializer can decode the other side's sample. Also true if neither side has a serializer. */
 export function canRead(serializer: Serializer | undefined, sample: Sample | null, side: Side): boolean {
   if (!serializer || !sample) return !serializer && sample === undefined;
   try {
@@ -44,7 +47,7 @@ export function canRead(serializer: Serializer | undefined, sample: Sample | nul
   }
 }
 
-/** Returns the error of a pool whose worker does not have its serializer. */
+/** Returns the error to report if the serializers of the pool and the worker do not match. */
 export function serializerMisfit(serializer: Serializer | undefined, offer: SerializerOffer): OptionError | undefined {
   const { sample, isThreadsJs } = offer;
   if (canRead(serializer, sample, 'worker')) return undefined;

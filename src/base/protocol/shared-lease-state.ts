@@ -2,11 +2,12 @@ import type { LeaseId } from '../types/task.js';
 import type { SharedMemory } from './shared-memory.js';
 
 /**
- * A few integers that a worker and its link share. Each place has six cells: the tag of the running lease
- * (0 if there is none), its start time, the tag of a lease that is to be aborted, 1 more than the ms that the running lease
- * has run if it waits for credit (else 0), and the tag of a lease with its latest credit.
- * The block outlives the worker, so the link can tell which tasks were running when the worker died.
- * Both sides can use it while the worker runs a loop that receives no messages.
+ * Shared memory that records a worker's running leases. A lease is the assignment of a task to the worker, and its
+ * credit is the number of results that it may stream. Each concurrency slot (place) has six cells: the tag of the
+ * running lease (0 if none); its start time; the tag of a lease to abort; the running time in ms plus 1 while the lease
+ * waits for credit (otherwise 0); and the tag of a lease with its latest credit. The block outlives the worker, so the
+ * main thread can tell which tasks were running when it crashed. It also works while the worker's event loop is
+ * blocked.
  */
 export type LeaseBlock = Int32Array;
 
@@ -15,7 +16,7 @@ export interface RunningLease {
   readonly tag: number;
   /** Start time in milliseconds of the pool's clock, rounded up and truncated to 32 bits. Use `elapsedMs` to read it. */
   readonly since: number;
-  /** Set while the lease waits for credit: its running time in ms, which stands still. */
+  /** Set while the lease waits for credit: its running time in ms, which does not advance during the wait. */
   readonly waitsAfterMs?: number;
 }
 
@@ -32,12 +33,12 @@ const MAX_TAG = 2 ** 31 - 1;
 /** The tag of a lease in the block. Lease numbers grow without limit, so they are reduced to 31 bits. Tags are still unique: no worker has two billion open leases. */
 export const tagOf = (lease: LeaseId): number => (lease < MAX_TAG ? lease : lease % MAX_TAG) + 1;
 
-/** What a worker writes into a file, because it shares no memory with its link. The file outlives the worker. */
+/** Emulates shared memory with a file, for a worker process. The file outlives the worker. */
 export interface LeaseFile extends SharedMemory {
   readonly block: LeaseBlock;
   /** Writes the block and the cells that have changed. `load` does that as well. */
   save(): void;
-  /** Returns a block with the cells that the link writes: aborts and credit. */
+  /** Returns a block with the cells that the main thread writes: aborts and credit. */
   marks(): LeaseBlock;
 }
 
@@ -82,7 +83,8 @@ export function markCredit(block: LeaseBlock | undefined, lease: LeaseId, until:
   if (!block) return;
   for (let at = 0; at < block.length; at += CELLS) {
     if (Atomics.load(block, at) !== tagOf(lease)) continue;
-    // The tag comes last, so no lease sees the credit of the one before. Cut to 32 bits, a credit only gets smaller.
+    // Write the tag last, so that a lease never reads its predecessor's credit. Truncation to 32 bits can only lower a
+    // credit.
     Atomics.store(block, at + CREDIT, until);
     Atomics.store(block, at + CREDITED, tagOf(lease));
   }

@@ -1,4 +1,4 @@
-/** Cells of 32 bits that a worker and its link share. */
+/** 32-bit cells that a worker shares with the main thread. */
 export interface SharedCells {
   /** Reads a cell that the other side writes. The other side sees all earlier stores from now on. */
   load(cell: number): number;
@@ -6,13 +6,13 @@ export interface SharedCells {
 }
 
 /**
- * Memory that a worker and its link share beside the lease block: cells of 32 bits, and the bytes of the outbox. Both
- * sides can use it while the worker runs a loop that receives no messages, and it outlives the worker.
+ * Memory that a worker shares with the main thread, in addition to its `LeaseBlock`: 32-bit cells, and the outbox,
+ * which buffers its results. It stays usable while the worker's event loop is blocked, and after the worker has exited.
  */
 export interface SharedMemory extends SharedCells {
   /** Where the worker writes its outbox. */
   readonly outbox: Uint8Array;
-  /** Lets the link see the bytes of the outbox from `from` on, and its new state. */
+  /** Creates the outbox bytes starting at `from`, and the new state, visible to the main thread. */
   publish(from: number, state: number): void;
   /** Copies the first bytes of the outbox. */
   copyOutbox(length: number): Uint8Array;
@@ -29,7 +29,10 @@ export const CLAIMED = 0;
 export const REVOCATIONS_READ = 1;
 /** Written by the worker: see `outboxState`. */
 export const OUTBOX_STATE = 2;
-/** Written by the link, as are all later cells: the number of revocations. A ring with two cells for each follows. */
+/**
+ * Written by the main thread, as are all later cells: the number of revocations. A ring buffer with two cells per
+ * revocation follows.
+ */
 export const REVOCATIONS = 3;
 export const MAX_REVOCATIONS = 256;
 
@@ -78,7 +81,7 @@ export class ThreadMemory extends ThreadCells implements SharedMemory {
   }
 
   publish(_from: number, state: number): void {
-    // No atomic store: the link reads the bytes only long after it has seen this.
+    // An atomic store is unnecessary, because the main thread reads the bytes only long after it has seen this state.
     this.cells[OUTBOX_STATE] = state;
   }
 

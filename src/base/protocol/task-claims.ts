@@ -2,7 +2,7 @@ import type { LeaseId } from '../types/task.js';
 import { CLAIMED, MAX_REVOCATIONS, REVOCATIONS, REVOCATIONS_READ, type SharedCells } from './shared-memory.js';
 import type { UpFrame } from './worker-frames.js';
 
-/** The leases from `from` up to, but without, `to`. */
+/** A range of leases (assignments of tasks to a worker), including `from` and excluding `to`. */
 interface Leases {
   readonly from: LeaseId;
   to: LeaseId;
@@ -14,8 +14,9 @@ const cellOf = (revocation: number): number => REVOCATIONS + 1 + 2 * (revocation
 const leaseOf = (cell: number, near: LeaseId): LeaseId => near + ((cell - near) | 0);
 
 /**
- * The worker's side of taking tasks back. As in Dekker's algorithm, each side first writes what it wants and then reads
- * what the other wants, so at least one of them sees a conflict. That needs no compare-and-exchange, which a file lacks.
+ * The worker's side of revocation, with which the main thread takes back tasks that have not started. As in Dekker's
+ * algorithm, each side first writes what it wants and then reads what the other wants, so at least one of them sees a
+ * conflict. That needs no compare-and-exchange, which is unavailable where a file emulates shared memory.
  */
 export class TaskClaims {
   private read = 0;
@@ -26,7 +27,7 @@ export class TaskClaims {
     this.shared = shared;
   }
 
-  /** Claims a lease, which must be higher than all before. Returns false if the link has revoked it. */
+  /** Claims a lease, which must be higher than all earlier ones. Returns false if the main thread has revoked it. */
   claim(lease: LeaseId): boolean {
     const { shared } = this;
     shared.store(CLAIMED, lease + 1);
@@ -45,15 +46,15 @@ export class TaskClaims {
 /** Leases that were taken back. With `isPart`, earlier ones may follow in a `returned` frame. */
 export type Revoked = LeaseId[] & { readonly isPart?: true };
 
-/** Number of batches from which the link looks which of them the worker has passed. */
+/** Number of tracked batches at which those that the worker has already claimed are pruned. */
 const PRUNE_AT = 64;
 
-/** The link's side: the tasks that it can take back. */
+/** The main thread's side of revocation. It tracks the tasks that can still be taken back. */
 export class RevocableTasks {
   private waiting: Leases[] = [];
   private pruneAt = PRUNE_AT;
   private revocations = 0;
-  /** Leases that were claimed while they were revoked. Only the worker knows whether it has begun them. */
+  /** Leases that were claimed and revoked concurrently. Only the worker knows whether it has started them. */
   private readonly contested = new Set<LeaseId>();
   private readonly shared: SharedCells;
 
@@ -66,7 +67,7 @@ export class RevocableTasks {
     if (this.waiting.push({ from: first, to: first + count }) >= this.pruneAt) this.prune(first);
   }
 
-  /** Takes back up to `count` tasks that were not begun, the last ones first. */
+  /** Revokes up to `count` tasks that have not started, newest first. */
   revoke(count: number): Revoked {
     const { shared } = this;
     const to = this.waiting.at(-1)?.to;
@@ -93,8 +94,8 @@ export class RevocableTasks {
   }
 
   /**
-   * The worker names all leases that it has found revoked, or all that it has if it is spoiled. Returns a frame with those
-   * that `revoke` has not returned.
+   * Handles the worker's list of leases that it found revoked, or of all its waiting leases if it is unhealthy. Returns
+   * a frame with those that `revoke` has not already returned.
    */
   returned(leases: readonly LeaseId[]): UpFrame & { type: 'returned' } {
     const batchOf = (lease: LeaseId) => this.waiting.find(({ from, to }) => from <= lease && lease < to);
@@ -104,7 +105,7 @@ export class RevocableTasks {
       if (batch) batch.to = lease;
     }
     this.waiting = this.waiting.filter(({ from, to }) => from < to);
-    // The worker names them in order, so it has begun the lower ones.
+    // The worker reports leases in order, so it must have started the lower ones.
     for (const lease of this.contested) if (lease < (leases[0] as LeaseId)) this.contested.delete(lease);
     return { type: 'returned', leases: fresh };
   }

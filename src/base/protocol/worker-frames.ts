@@ -1,12 +1,15 @@
 import type { SolverOffer } from '../types/solver.js';
 import type { LeaseId } from '../types/task.js';
 
-/** A known value as a serializer has encoded it. Undefined stands for no serializer. */
+/** A known value, encoded to check that both sides use the same serializer. Undefined if there is no serializer. */
 export type Sample = object | undefined;
 
 /** One error or value, encoded to be sent to another thread. */
 export type EncodedPart = {
-  /** Set in the first part if another task had spoiled the worker, so that the failure costs no attempt. */
+  /**
+   * Set in the first part if another task had made the worker unhealthy, so that this failure does not count as an
+   * attempt.
+   */
   isExcused?: true;
 } & (
   | { readonly kind: 'value'; readonly value: unknown }
@@ -25,7 +28,7 @@ export type EncodedPart = {
 /** A thrown value, followed by the errors that it refers to. The list is flat, so depth and cycles do not matter. */
 export type EncodedError = readonly EncodedPart[];
 
-/** A batch of tasks. Task `i` has the lease `first + i`. */
+/** A batch of tasks. Task `i` has the lease `first + i`, which identifies its assignment to this worker. */
 export interface TasksFrame {
   readonly type: 'tasks';
   readonly first: LeaseId;
@@ -40,9 +43,12 @@ export interface TasksFrame {
   readonly credit: number;
   /** Number of results of each task that earlier attempts have delivered, and that must not be sent again; undefined if there are none. */
   readonly skips?: number[] | undefined;
-  /** Stands for the one task, which cannot be sent. It fails with this error in its turn, not before the tasks ahead of it. */
+  /**
+   * Replaces a single task that could not be serialized. The worker fails it with this error, which keeps the failure
+   * in order with earlier tasks.
+   */
   readonly sendError?: EncodedError | undefined;
-  /** Set by the link: objects were moved with the task, so it cannot be taken back. */
+  /** Set if objects were transferred with the task, in which case it cannot be revoked. */
   readonly isTransferred?: boolean | undefined;
   /** The values that an observer of the pool attaches to the tasks. */
   readonly carried?: readonly unknown[] | undefined;
@@ -53,11 +59,14 @@ export interface TasksFrame {
 /** A frame from the main thread to a worker. */
 export type DownFrame =
   | TasksFrame
-  /** Aborts leases: running tasks are aborted, waiting tasks are not begun. Each lease still gets an answer. */
+  /** Aborts leases: running tasks are aborted, waiting tasks are not started. Each lease still gets an answer. */
   | { readonly type: 'abort'; readonly leases: LeaseId[]; readonly reason: EncodedError }
   /** Raises the credit of an attempt: it may send `until` results in total. */
   | { readonly type: 'credit'; readonly lease: LeaseId; readonly until: number }
-  /** Asks for up to `count` tasks that were not begun. The worker answers with `returned`. Used only if memory is not shared. */
+  /**
+   * Asks the worker to return up to `count` tasks that have not started. The worker answers with `returned`. Used only
+   * if memory is not shared.
+   */
   | { readonly type: 'return'; readonly count: number }
   /** Answers `paused`: the worker may begin tasks again. */
   | { readonly type: 'resume' }
@@ -65,13 +74,16 @@ export type DownFrame =
   | { readonly type: 'stop'; readonly abort: EncodedError | undefined }
   /** Passes a message to the `onBroadcast` hook. */
   | { readonly type: 'broadcast'; readonly message: unknown }
-  /** Ends the worker at once, without `teardown`. A worker that can receive this ends more cleanly than by force. */
+  /**
+   * Makes the worker exit immediately, without `teardown`. For a responsive worker, this is cleaner than terminating
+   * it.
+   */
   | { readonly type: 'exit' };
 
 /** Consecutive results of one attempt: its lease, the index of the first result among those that it sent (from 0), and the results. */
 export type PartsRun = [lease: LeaseId, from: number, values: unknown[]];
 
-/** Results of tasks that give several. The outcomes of these tasks follow later in the same channel. */
+/** Streamed results. The outcomes of these tasks follow later in the same channel. */
 export interface PartsFrame {
   readonly type: 'parts';
   readonly runs: PartsRun[];
@@ -89,7 +101,7 @@ export interface ProgressFrame {
 /** Memory that a worker uses, in MiB. */
 export interface MemoryUse {
   readonly heapMb: number;
-  /** Only of a process: threads share it. */
+  /** Reported only by worker processes, because threads share one resident set. */
   readonly rssMb?: number;
 }
 
@@ -103,7 +115,7 @@ export interface OutcomesFrame {
   /** The serialized size of the values, including transferred buffers but not shared memory. */
   readonly bytes: number;
   readonly failed: number[] | undefined;
-  /** Positions of tasks that gave several results, or none. Their results were sent before. */
+  /** Positions of tasks that streamed their results. Those results, if any, were sent earlier. */
   readonly ended?: number[] | undefined;
   /** Child tasks of successful attempts: the position of the parent and its children. */
   readonly children: [number, unknown[]][] | undefined;
@@ -111,35 +123,44 @@ export interface OutcomesFrame {
   readonly runTime: number;
   /** Running time of each task in ms, if the batch was `timed`. */
   readonly times: number[] | undefined;
-  /** What the worker uses, if it is needed and was read for this frame. */
+  /** The worker's memory usage, if it was requested and was sampled for this frame. */
   readonly memory: MemoryUse | undefined;
 }
 
 /** A frame from a worker to the main thread. */
 export type UpFrame =
   /** `setup` succeeded. The worker is idle and waits for tasks. */
-  /** `memory`: what the fresh worker uses, if `reportsMemory` is set. `ignoresAbort`: its functions cannot see one. */
+  /**
+   * `memory` is the initial usage, if `reportsMemory` is set. `ignoresAbort` means that its functions cannot observe an
+   * abort.
+   */
   | {
       readonly type: 'ready';
       readonly offer?: SolverOffer;
-      /** Only of an `ExternalWorker`: it checks the name of the solver with each task. */
+      /** Set only by an `ExternalWorker` that validates the solver name with each task. */
       readonly hasUnknownSolvers?: true;
       readonly memory?: MemoryUse;
       readonly ignoresAbort?: true;
       readonly isThreadsJs?: true;
       readonly sample?: Sample | null;
     }
-  /** Only of a worker that `ignoresAbort`: this task gives several results, so the worker can close it. */
+  /** Sent only by a worker that `ignoresAbort`: this task streams its results, so it can still be cancelled. */
   | { readonly type: 'emits'; readonly lease: LeaseId }
-  /** Only of an `ExternalWorker`: the number of tasks that it wants to hold from now on, at least 1. */
+  /** Sent only by an `ExternalWorker`: the number of tasks that it wants to hold from now on, at least 1. */
   | { readonly type: 'capacity'; readonly concurrency: number }
   /** `setup` or `onBroadcast` failed. */
   | { readonly type: 'failed'; readonly error: EncodedError }
-  /** The worker gives these leases back, or has found them revoked. They were not begun and never will be. With `isPart`, more may follow. */
+  /**
+   * The worker gives these leases back, or has found them revoked. They have not started and never will. With `isPart`,
+   * more may follow.
+   */
   | { readonly type: 'returned'; readonly leases: LeaseId[]; readonly isPart?: true }
   /** A task has thrown a `RetryAfterError`. No task begins until `resume`, so that those that wait can be taken back. */
   | { readonly type: 'paused' }
-  /** The worker begins no further task, and gives back all that it gets. `isBroken`: an error is the reason. It may come again. */
+  /**
+   * The worker starts no further tasks, and returns any that it receives. `isBroken` means that an error was the cause.
+   * This frame may be sent more than once.
+   */
   | { readonly type: 'unhealthy'; readonly isBroken: boolean }
   | ProgressFrame
   | PartsFrame

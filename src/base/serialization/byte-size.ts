@@ -1,4 +1,4 @@
-/** What a number, or the reference to a value, takes. */
+/** The size of a number or a reference, in bytes. */
 export const WORD = 8;
 
 export const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;

@@ -1,9 +1,9 @@
 import { FLOAT, INTEGER, LATIN1, MAX_STRING_MESSAGE, NodeBuffer, type NodeBytes, UTF16 } from './value-format.js';
 
-/** A longer text is copied faster by native code. */
+/** Longer strings are copied faster by native code. */
 const SHORT_TEXT = 32;
 
-/** Writes numbers and texts into memory that grows as needed. */
+/** Writes numbers and strings into a buffer that grows as needed. */
 export class ByteWriter {
   /** Number of bytes written. */
   length = 0;
@@ -11,7 +11,7 @@ export class ByteWriter {
   private view: DataView;
   private buffer: NodeBytes | undefined;
   private readonly home: Uint8Array;
-  /** The memory that it has last grown into. The next large message finds it, unless the garbage was collected. */
+  /** The most recent overflow buffer. The next large message reuses it, unless it has been garbage-collected. */
   private spare: WeakRef<Uint8Array> | undefined;
   private isReused = false;
 
@@ -21,7 +21,7 @@ export class ByteWriter {
     this.view = new DataView(home.buffer, home.byteOffset, home.length);
   }
 
-  /** Whether all that was written is in the memory that the constructor got. */
+  /** Whether the output is still in the buffer that was passed to the constructor. */
   get isAtHome(): boolean {
     return this.bytes === this.home;
   }
@@ -31,7 +31,7 @@ export class ByteWriter {
     this.bytes[at] = byte;
   }
 
-  /** Writes a whole number from 0 to 2³² − 1. Most take one byte. */
+  /** Writes an unsigned 32-bit integer in a variable-length encoding. Small values take one byte. */
   size(size: number): void {
     if (size < 0xff) return this.byte(size);
     const at = this.reserve(5);
@@ -92,7 +92,7 @@ export class ByteWriter {
     return this.bytes.slice(0, this.length);
   }
 
-  /** The same as a text, if that is short and this is Node. */
+  /** Returns the output as a string with one character per byte. Only for short output, and only in Node. */
   protected toText(): string | undefined {
     if (!NodeBuffer || this.length > MAX_STRING_MESSAGE) return undefined;
     this.buffer ??= NodeBuffer.from(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length);

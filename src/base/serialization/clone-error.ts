@@ -4,15 +4,18 @@ import { isProxy } from './value-format.js';
 /** The name of the checked value, with which a path begins: `task`, `result` … */
 export type CloneRoot = string;
 
-/** The key of a function in an error made here. It says the same about a value that holds the refused part. */
+/**
+ * Errors created here keep a function under this key, which rebuilds the message for a value that contains the
+ * uncloneable part.
+ */
 const DESCRIBE = Symbol('describe');
 
 type Describe = (root: CloneRoot, value: unknown) => string;
 
-/** A longer path is shown by its two ends. */
+/** Longer paths are abbreviated in the middle. */
 const MAX_STEPS = 12;
 
-/** Makes the error for a part of a value that cannot travel. `why` completes "a function, which …". */
+/** Creates the error for a part of a value that cannot be cloned. `why` completes "a function, which …". */
 export function notCloneable(part: unknown, why = 'cannot be cloned', cause?: unknown): DOMException {
   const what = typeof part === 'object' ? describeObject(part as object) : `a ${typeof part}`;
   return dataCloneError(`${what} ${why}`, cause, (root, value) => {

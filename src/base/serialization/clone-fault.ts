@@ -25,7 +25,7 @@ export const entryStep = (at: number): string => `.values()[${at}]`;
 
 export const tagOf = (value: object): string => Object.prototype.toString.call(value).slice(8, -1);
 
-/** What shows whether an object is what its class or its tag says: it throws for any other. */
+/** Brand checks for built-in classes. Each throws unless the object is a real instance. */
 const PROOFS: readonly (readonly [new (...args: never[]) => object, (object: object) => unknown])[] = [
   [Map, (object) => Map.prototype.has.call(object, 0)],
   [Set, (object) => Set.prototype.has.call(object, 0)],
@@ -34,7 +34,7 @@ const PROOFS: readonly (readonly [new (...args: never[]) => object, (object: obj
   [ArrayBuffer, (object) => Reflect.get(ArrayBuffer.prototype, 'byteLength', object)],
 ];
 
-/** Whether the platform takes it for an ordinary object, and no tag says otherwise. */
+/** Whether this is an ordinary object without a custom `Symbol.toStringTag`. */
 export const isUntagged = (object: object): boolean =>
   !(Symbol.toStringTag in object) && Object.prototype.toString.call(object) === '[object Object]';
 

@@ -1,6 +1,6 @@
 import type { TransferList } from '../types/transfer-list.js';
 
-/** Does to a message what a port would do, without one. */
+/** Clones a message and detaches its transferred objects, as posting it through a port would. */
 export function detach<M>(message: M, transferred: TransferList = []): M {
   if ((typeof message === 'string' || ArrayBuffer.isView(message)) && transferred.length === 0) return message;
   return structuredClone(message, { transfer: [...transferred] as never });

@@ -8,7 +8,7 @@ export const SMALL_TASK_BYTES = 2048;
 const MAX_OBJECTS = 1024;
 /** Primitives and buffers are cheap to measure, so this many are read for each object that the budget allows. */
 const MEMBERS_PER_OBJECT = 32;
-/** Of many objects, few enough are sampled that each has this budget for the objects inside it. */
+/** When objects are sampled, the sample is kept small enough to give each this budget for its nested objects. */
 const BUDGET_PER_SAMPLE = 4;
 const MIN_SAMPLES = 8;
 

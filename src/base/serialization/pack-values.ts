@@ -47,7 +47,7 @@ export function snapshotWithTransfer(
 ): Wrapped {
   if (!transferred) return { value: snapshot(root, value, rules), list: [] };
   const packed = pack(value, rules, transferred, root);
-  // A buffer that cannot move would be copied, even if the value does not need it.
+  // A buffer that cannot be transferred would be copied, even if the value does not need it.
   const needed = transferred.filter((item) => (packed as unknown[]).includes(item));
   const [message, list] = structuredClone([packed, needed] as const, { transfer: transferred as never });
   return { value: unpack(message), list };

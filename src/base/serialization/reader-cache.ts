@@ -1,18 +1,18 @@
-/** Makes an object of the members in `stack`, from `from` on. */
+/** Creates an object from the values in `stack`, starting at index `from`. */
 export type MakeRecord = (stack: readonly unknown[], from: number) => object;
 
 /** Generates the code for objects with these keys. Returns undefined if it cannot. */
 export type CompileRecord = (keys: readonly string[]) => MakeRecord | undefined;
 
-/** Code is generated for the keys of so many objects. It then has cost less than they did. */
+/** Number of objects with the same keys after which generating code for them pays off. */
 const HOT = 100;
 const MAX_SHAPES = 512;
-/** The keys of a dictionary are longer, in all. They seldom come again. */
+/** If the keys are longer than this in total, the object is probably a dictionary whose keys will not recur. */
 const MAX_KEYS_LENGTH = 2048;
 /** Longer lists of keys gain nothing by `intern`. */
 const FEW_KEYS = 8;
 
-/** Returns the one copy of a text that V8 has as the name of a property. Only that is quick as a key. */
+/** Returns V8's internalized copy of a string, which is faster to use as a property key. */
 const intern = (key: string): string => Object.keys({ [key]: 0 })[0] as string;
 
 const isInherited = (key: string): boolean => key in Object.prototype;
@@ -34,7 +34,7 @@ export class Shape {
     };
   }
 
-  /** Like `make`, for an object that exists. */
+  /** Like `make`, but fills an existing object. */
   fill(object: object, stack: readonly unknown[], from: number): object {
     const { keys } = this;
     const { length } = keys;
@@ -52,7 +52,7 @@ export class Shape {
   }
 }
 
-/** What the readers of a pool or of a worker keep from one message to the next. It is bounded, and changes no value. */
+/** A bounded cache that the deserializers of a pool or a worker share across messages. It affects only speed. */
 export class ReaderCache {
   private readonly shapes = new Map<string, Shape>();
   private last: Shape | undefined;
@@ -67,7 +67,7 @@ export class ReaderCache {
     let shape = this.last?.keys.length === count ? this.last : undefined;
     for (let at = 0; shape && at < count; at++) if (shape.keys[at] !== stack[from + at]) shape = undefined;
     shape ??= this.lookUp(stack.slice(from, from + count) as string[]);
-    // The prototype may have got a setter since.
+    // A setter may have been added to the prototype since the shape was cached.
     shape.isInherited ||= shape.keys.some(isInherited);
     return shape;
   }

@@ -1,11 +1,11 @@
-/** Among so few objects, a search is faster than a set. */
+/** Up to this many objects, a linear search is faster than a set. */
 const FEW = 16;
 
-/** Numbers the objects of one value in the order in which they are met. */
+/** Numbers the objects in a value in visiting order, so that repeated references and cycles can be serialized. */
 export class SeenObjects {
   count = 0;
   private readonly few: (object | undefined)[] = [];
-  /** Most values are trees, for which a set does: it takes half the time of a map. */
+  /** Most values are trees, for which a set is sufficient and twice as fast as a map. */
   private many: Set<object> | undefined;
   private numbers: Map<object, number> | undefined;
 

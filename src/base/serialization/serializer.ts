@@ -1,21 +1,24 @@
 import { isThenable } from '../interop/is-thenable.js';
 
 /**
- * Turns values into something that can travel, and back: see `PoolOptions.serializer`. A `Packr` of msgpackr is one. Both
- * functions are synchronous, and are called as methods. They must take any plain data, and keep no state between
- * values. `undefined` is not passed to them. A promise from either fails that task.
+ * A custom serializer, such as a `Packr` from msgpackr; see `PoolOptions.serializer`. Both functions are called as
+ * methods. They must be synchronous, accept any plain data, and keep no state between values. They are never called
+ * with `undefined`. If either returns a promise, the task fails.
  */
 export interface Serializer {
-  /** Returns bytes, a text, or anything else that can be cloned. Bytes are copied at once, so it may reuse them. */
+  /**
+   * Encodes a value as bytes, a string or any other cloneable value. Bytes are copied immediately, so the buffer may be
+   * reused.
+   */
   encode(value: unknown): unknown;
-  /** Returns the value. `data` is a copy of what `encode` has returned. The value may keep it. */
+  /** Decodes a value. `data` is a copy of what `encode` returned, so the decoded value may keep a reference to it. */
   decode(data: unknown): unknown;
 }
 
 export const isSerializer = (given: unknown): given is Serializer =>
   typeof Object(given).encode === 'function' && typeof Object(given).decode === 'function';
 
-/** A promise would be taken for the value, and its rejection would end the process. */
+/** A promise would be mistaken for the value, and its unhandled rejection would crash the process. */
 export function assertNotPromise<T>(value: T, option = 'serializer'): T {
   if (!isThenable(value)) return value;
   value.then(undefined, () => undefined);
@@ -28,6 +31,6 @@ export const encodeWith = (serializer: Serializer | undefined, value: unknown): 
 export const decodeWith = (serializer: Serializer | undefined, data: unknown): unknown =>
   serializer && data !== undefined ? assertNotPromise(serializer.decode(data)) : data;
 
-/** Copies bytes that an encoder may write over. The `slice` of a `Buffer` would not. */
+/** Copies bytes that the encoder may overwrite later. `Buffer.prototype.slice` would not make a copy. */
 export const keptBytes = (data: unknown): unknown =>
   ArrayBuffer.isView(data) && 'length' in data ? Uint8Array.prototype.slice.call(data) : data;

@@ -1,14 +1,14 @@
-/** Objects with more keys are dictionaries, whose keys seldom come again. */
+/** Objects with more keys are dictionaries, whose keys rarely recur. */
 const MAX_KEYS = 64;
 
-/** A list of keys, and the lists that begin with it. */
+/** A node in a trie of key lists. */
 interface Shape {
   readonly key: string;
   /** 0 unless an object has had exactly these keys. */
   id: number;
-  /** The longer list that was needed last. */
+  /** The most recently used child. */
   last: Shape | undefined;
-  /** All longer lists, if there are several. */
+  /** All children, if there is more than one. */
   others: Map<string, Shape> | undefined;
 }
 
@@ -26,7 +26,10 @@ export class ShapeTable {
   /** Number of lists that were written. */
   count = 0;
 
-  /** Returns the number of these keys, from 1. Returns 0 if they must be written: then they have the next number. */
+  /**
+   * Returns the one-based id of a known key list. For a new list, it assigns the next id and returns 0, and the caller
+   * must write the keys.
+   */
   idOf(keys: readonly string[]): number {
     const shape = keys.length > MAX_KEYS ? undefined : this.find(keys);
     if (shape?.id) return shape.id;
@@ -35,7 +38,7 @@ export class ShapeTable {
     return 0;
   }
 
-  /** Forgets all lists, and goes on as if `count` were written. */
+  /** Clears the table, and continues numbering as if `count` lists had been written. */
   reset(count: number): void {
     if (this.count > count) this.root = newShape('');
     this.count = count;

@@ -25,7 +25,7 @@ export type Prepared = [value: unknown, bytes: number, ...images: ImageArguments
 
 export const isPacked = (message: unknown): message is Prepared => Array.isArray(message);
 
-/** Prepares a value. It is not copied yet, so it must be posted before code of the user runs. */
+/** Prepares a value. It is not copied yet, so it must be posted before user code runs. */
 export function pack(value: unknown, transferred: TransferList = []): Prepared {
   const { objects, bytes } = scan(value);
   const replacements = trimViews(objects, transferred);
@@ -86,7 +86,7 @@ export function snapshotWithTransfer(
   }
 }
 
-/** Closes the media in a value that no code of the user will see. A camera or a decoder stalls while its frames are open. */
+/** Closes the media in a value that no user code will see. A camera or a decoder stalls while its frames are open. */
 export function discard(value: unknown): void {
   try {
     for (const media of mediaIn(value)) media.close();

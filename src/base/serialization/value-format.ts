@@ -1,8 +1,9 @@
 import type { CloneWarning } from './clone-warning.js';
 
 /**
- * Values as bytes. A list also holds the _natives_: parts that only the structured clone of the platform can carry, such
- * as shared memory, or that it carries faster, such as large buffers. Beside them, a few bytes travel as a text.
+ * Serialized values. The array form also holds _natives_: parts that are left to the platform's structured clone,
+ * because only it supports them (shared memory) or because it is faster (large buffers). In that form, short byte
+ * sequences are sent as a string.
  */
 export type Packed = Uint8Array | [bytes: Uint8Array | string, ...natives: unknown[]];
 
@@ -14,14 +15,14 @@ export const MAX_STRING_MESSAGE = 2048;
 export const isPacked = (message: unknown): message is PackedMessage =>
   typeof message === 'string' || ArrayBuffer.isView(message) || Array.isArray(message);
 
-/** What may travel to the other end. */
+/** Determines which values can be sent to the receiver. */
 export interface CloneRules {
   readonly cloneWarning?: CloneWarning | undefined;
   /** Where the other end is, unless it is in this process. A journal gets a copy of what a view of shared memory shows. */
   readonly remote?: 'another process' | 'another machine' | 'a journal' | undefined;
 }
 
-/** The byte before each value. */
+/** The type tag that precedes each value. */
 export const UNDEFINED = 0;
 export const NULL = 1;
 export const FALSE = 2;
@@ -31,25 +32,25 @@ export const FLOAT = 5;
 export const LATIN1 = 6;
 export const UTF16 = 7;
 export const BIGINT = 8;
-/** An object that this value has had before, by its number. */
+/** A reference, by index, to an object that occurred earlier in this value. */
 export const SEEN = 9;
 export const NATIVE = 10;
 export const DATE = 11;
 export const BYTES = 12;
 export const VIEW = 13;
-/** From here on, members follow. */
+/** This tag and the following container tags are followed by their members. */
 export const RECORD = 14;
 export const ARRAY = 15;
 export const MAP = 16;
 export const SET = 17;
 /** A native error, and its cause. */
 export const ERROR = 18;
-/** The text that had this slot last, in this message. */
+/** A reference to the string that was last cached in a given slot in this message. */
 export const SAME_TEXT = 19;
 
-/** Writer and reader both put each short text into one of these slots. Names and types come again and again. */
+/** The writer and the reader both cache short strings in this many slots, because such strings often repeat. */
 export const TEXT_SLOTS = 256;
-/** @param at - its position. A tiny message is not worth the slots. */
+/** @param at - the position of the string in the message. Caching does not pay off for very short messages. */
 export const hasSlot = ({ length }: string, at: number): boolean => at > 128 && length > 0 && length <= 32;
 
 export function slotOf(text: string): number {
@@ -58,10 +59,10 @@ export function slotOf(text: string): number {
   return (hash + 3 * length) & (TEXT_SLOTS - 1);
 }
 
-/** Members below this depth follow after the value instead of inside it, so no value is too deep for a stack. */
+/** Members beyond this depth are written after the value instead of inside it, which prevents a stack overflow. */
 export const MAX_DEPTH = 100;
 
-/** The position in this list stands for the class of a view. */
+/** The class of a view is encoded as its index in this list. */
 export const VIEWS: readonly string[] = [
   'Buffer',
   'DataView',

@@ -2,11 +2,11 @@ import { estimateBytes } from './estimate-bytes.js';
 import { define, type ReaderCache, Shape } from './reader-cache.js';
 import * as format from './value-format.js';
 
-/** Up to this length, V8 copies a slice of a text. A longer one would keep the whole alive. */
+/** Up to this length, V8 copies a substring. A longer slice would keep the whole parent string alive. */
 const SHORT_TEXT = 12;
 const WINDOW = 512;
 
-/** By their tags. */
+/** Indexed by type tag. */
 const CONSTANTS = [undefined, null, false, true];
 const ENDS_EARLY = 'the message ends too early';
 
@@ -19,9 +19,10 @@ function createScratch() {
 let scratch: ReturnType<typeof createScratch> | undefined;
 
 /**
- * Reads what a `ValueWriter` has written. It throws if the bytes are anything else.
+ * Deserializes the output of a `ValueWriter`, and throws if the bytes are malformed.
  *
- * The members of an object are read onto a stack, and then it is made in one step. Only a cycle needs it sooner.
+ * The members of an object are read onto a stack, and the object is then created in one step. It is created earlier
+ * only if a cycle refers to it.
  */
 export class ValueReader {
   private at = 0;
@@ -29,7 +30,7 @@ export class ValueReader {
   private bytes!: Uint8Array;
   private view!: DataView;
   private buffer: format.NodeBytes | undefined;
-  /** Some of the bytes as a text. To slice that is cheaper than a native call for each short text. */
+  /** A range of the bytes, decoded as a string. Slicing it is cheaper than a native call for each short string. */
   private window = '';
   private windowFrom = 0;
   private natives: readonly unknown[] = [];
@@ -39,7 +40,9 @@ export class ValueReader {
   private texts: string[] | undefined;
   private readonly cache: ReaderCache | undefined;
   private readonly stack: unknown[] = [undefined];
-  /** The objects of the value that is being read, by their numbers. One that is not made yet has its tag here. */
+  /**
+   * The objects of the current value, by index. An object that has not been created yet is represented by its type tag.
+   */
   private readonly seen: unknown[] = [undefined];
   private seenCount = 0;
   private deferred: [tag: number, container: object][] | undefined;
@@ -63,7 +66,7 @@ export class ValueReader {
     return this.at >= this.end;
   }
 
-  /** Goes on in a message that begins with the one before. */
+  /** Continues reading in a longer message, of which the previous one is a prefix. */
   extend(message: format.PackedMessage): void {
     const content = Array.isArray(message) ? message[0] : message;
     if (Array.isArray(message)) this.natives = message;
@@ -123,7 +126,7 @@ export class ValueReader {
     return this.stack[top];
   }
 
-  /** Reads values onto the stack. What is common is in this one function, so that V8 has little to compile. */
+  /** Reads values onto the stack. All common cases are in this one function, so that V8 has little to compile. */
   private values(from: number, count: number, depth: number): void {
     const { bytes, view, stack, seen } = this;
     for (let top = from; top < from + count; top++) {

@@ -10,26 +10,28 @@ import { SeenObjects } from './seen-objects.js';
 import { ShapeTable } from './shape-table.js';
 import * as format from './value-format.js';
 
-/** Texts and buffers of this size travel as natives, which saves copies. */
+/**
+ * Strings and buffers of at least this size are sent as natives (values left to structured clone), which saves copies.
+ */
 const LARGE = 16_384;
-/** From this length, an array is not copied just to find out whether it has gaps or names. */
+/** From this length, an array is not copied just to find out whether it has holes or named properties. */
 const LONG_ARRAY = 256;
-/** The natives that V8 writes as bytes. Others are handles of this process, which it would leave out without a word. */
+/** The natives that V8 can serialize to bytes. Others are process-local handles, which it would silently omit. */
 const PORTABLE = /^(Error|RegExp|Boolean|Number|String|BigInt|ArrayBuffer)$/;
 const HANDLES = /(KeyObject|X509Certificate|BlockList|SocketAddress)$/;
 const INSPECT = /* @__PURE__ */ Symbol.for('nodejs.util.inspect.custom');
 
 /**
- * Writes many values into one message, each as it is at that moment and as if it travelled alone: they share no object.
- * What arrives is what `structuredClone` gives, but for a `Buffer`, which stays one, and a view, which leaves the rest of
- * its buffer behind. No depth is too much.
+ * Serializes many values into one message. Each is an independent snapshot that shares no objects with the others. The
+ * result matches `structuredClone`, except that a `Buffer` remains a `Buffer`, a view is sent without the rest of its
+ * underlying buffer, and the nesting depth is unlimited.
  *
- * Large buffers are not copied yet. So if it `hasNatives`, the message must be sent before code of the user runs.
+ * Large buffers are not copied yet. So if it `hasNatives`, the message must be sent before user code runs.
  */
 export class ValueWriter extends ByteWriter {
   private natives: unknown[] = [];
   private readonly shapes = new ShapeTable();
-  /** What the reader has in its slots. It may have more. */
+  /** The strings that are known to be in the reader's cache. */
   private texts: (string | undefined)[] | undefined;
   /** The keys of the value before, if that was a flat record, and their number in `shapes` (0 in a new message). */
   private lastKeys: readonly string[] | undefined;
@@ -37,14 +39,14 @@ export class ValueWriter extends ByteWriter {
   /** Buffers among the natives. */
   private attached: Set<ArrayBuffer> | undefined;
   private readonly rules: format.CloneRules;
-  /** What a warning calls the values. */
+  /** The name of the values in warnings, such as `task` or `result`. */
   private readonly root: string;
 
-  // The rest is about the value that is being written.
+  // The remaining fields describe the value that is being written.
   private readonly seen = new SeenObjects();
   private deferred: [tag: number, container: object][] | undefined;
   private transferred: TransferList | undefined;
-  /** How many bytes of each moved buffer are in views. */
+  /** For each transferred buffer, the number of bytes that views cover. */
   private viewed: Map<object, number> | undefined;
   private spans: Span[] | undefined;
   private covers: Covers | undefined;
@@ -83,7 +85,10 @@ export class ValueWriter extends ByteWriter {
     this.anyObject(value, transferred, warnsOfLoss ? this.rules.cloneWarning : undefined);
   }
 
-  /** Writes a record of small primitives that has the keys of the one before, as most small tasks do. Gives up at anything else. */
+  /**
+   * The fast path for a record of small primitives with the same keys as the previous one, which covers most small
+   * tasks. It bails out for anything else.
+   */
   private flatRecord(record: Record<string, unknown>, keys: readonly string[]): boolean {
     if (format.isProxy?.(record) || record.constructor !== Object) return false;
     let count = 0;
@@ -117,7 +122,8 @@ export class ValueWriter extends ByteWriter {
     this.transferred = transferred;
     try {
       this.graph(value);
-      // A buffer that is mostly unused stays out of the value. That of WebAssembly cannot move, and would be copied whole.
+      // Do not send the whole of a mostly unused buffer. WebAssembly memory cannot be transferred, and would be copied
+      // in full.
       const { viewed } = this;
       if (viewed)
         this.transferred = transferred?.filter((item) => !isMostlyUnused(item as ArrayBuffer, viewed.get(item)));
@@ -146,7 +152,8 @@ export class ValueWriter extends ByteWriter {
   /** Returns the message, and begins the next. */
   take(): format.Packed {
     const { natives } = this;
-    // While large buffers come and go, V8 collects all garbage whenever a new one is made, however small.
+    // While large buffers are being allocated and freed, even a small new buffer makes V8 run a full garbage
+    // collection.
     const message: format.Packed =
       natives.length === 0
         ? this.toBytes()
@@ -221,7 +228,7 @@ export class ValueWriter extends ByteWriter {
     this.natives.push(native);
   }
 
-  /** Writes a reference if this value has had the object before. Otherwise the object gets the next number. */
+  /** Writes a reference if the object has already occurred in this value. Otherwise, assigns it the next index. */
   private repeats(object: object): boolean {
     const number = this.seen.meet(object);
     if (number === undefined) return false;
@@ -235,7 +242,7 @@ export class ValueWriter extends ByteWriter {
     if (format.isProxy?.(object)) throw notCloneable(object);
     if (Array.isArray(object)) return this.container(format.ARRAY, object, depth);
     if (ArrayBuffer.isView(object)) return this.bufferView(object);
-    // Most objects are told by their tag and their first key, whatever their class.
+    // Most objects can be identified by their tag and their first key, whatever their class.
     if (!this.transferred && depth < format.MAX_DEPTH && isUntagged(object)) {
       const keys = Object.keys(object);
       if (areFields(object, keys)) {
@@ -249,7 +256,7 @@ export class ValueWriter extends ByteWriter {
 
   private instance(object: object, depth: number): void {
     if (this.transferred?.includes(object)) return this.attach(object);
-    // Tags also find objects of other realms. What the platform defines has a global name, or no fields.
+    // Tags also identify objects from other realms. Platform objects either have a global class name or have no fields.
     const tag = kindOf(object);
     const isOfUser = (tag === 'Object' || !(tag in globalThis)) && areFields(object, Object.keys(object));
     if (isOfUser || (tag === 'Object' && isPlain(object))) return this.container(format.RECORD, object, depth);
@@ -276,7 +283,7 @@ export class ValueWriter extends ByteWriter {
     try {
       copy = structuredClone(object);
     } catch (cause) {
-      // The walk then finds the field that is to blame.
+      // Traversing the object will find the field that cannot be cloned.
       if (kindOf(object) === 'Object' && Object.keys(object).length > 0)
         return this.container(format.RECORD, object, depth);
       throw notCloneable(object, undefined, cause);
@@ -324,7 +331,7 @@ export class ValueWriter extends ByteWriter {
       return this.floats(array);
     }
     const values = isBare ? array : Object.values(array);
-    // Gaps and names, as in the result of a regular expression, can make up for each other in the count.
+    // Comparing lengths is not enough: holes and named properties, as on a RegExp match, can cancel each other out.
     const isDense = values.length === array.length && (!array.includes(undefined) || hasNoGaps(array));
     this.byte(isDense ? format.TRUE : format.FALSE);
     if (isDense) return this.list(values, depth);
@@ -374,7 +381,7 @@ export class ValueWriter extends ByteWriter {
     this.spans ??= [];
     this.spans.push(span);
     let bytes = new Uint8Array(buffer, from, to - from);
-    // The bytes that only align the views belong to somebody else.
+    // Zero the alignment padding, which would otherwise leak unrelated data.
     if (first > from) bytes = bytes.slice().fill(0, 0, first - from);
     if (to - from < LARGE) {
       this.byte(format.BYTES);
@@ -393,11 +400,11 @@ const DETACHED = 'is detached: its buffer was transferred, or its WebAssembly me
 const isMostlyUnused = (buffer: ArrayBuffer, viewed = Number.POSITIVE_INFINITY): boolean =>
   2 * viewed < buffer.byteLength;
 
-/** The handles of Node that have a field, such as a histogram, begin with their `constructor`. */
+/** Node handles that have fields, such as histograms, list `constructor` as their first key. */
 const areFields = (object: object, keys: readonly string[]): boolean =>
   keys.length > 0 && (keys[0] !== 'constructor' || typeof object.constructor !== 'function') && !isHandle(object);
 
-/** The other handles that Node clones, which a user may have given a field. Few objects have these symbols. */
+/** Detects the other cloneable Node handles, to which a user may have added fields. Few objects have these symbols. */
 const isHandle = (object: object): boolean =>
   (INSPECT in object || Symbol.toStringTag in object) && HANDLES.test(object.constructor?.name);
 

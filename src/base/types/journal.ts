@@ -1,13 +1,13 @@
 /**
- * Keeps the outcomes of a stream of tasks, so that another process can go on where this one was killed. `fileJournal` of
- * `rearguard/journal` makes one.
+ * Records the outcomes of a stream of tasks, so that a job can resume after its process was killed. Create one with
+ * `fileJournal` from `rearguard/journal`.
  *
- * @typeParam T - task.
+ * @typeParam T - the task type.
  */
 export interface Journal<T = unknown> {
   /** Returns the id of a task. Absent if tasks are identified by their position. */
   id?(task: T): string;
-  /** The text that names its job. Empty if it was given none. */
+  /** The name of the job that this journal belongs to, or an empty string if none was given. */
   readonly job: string;
   /** @internal */
   wrapStream(stream: never): unknown;

@@ -1,6 +1,6 @@
 import type { SolverHooks, SolverResult, TaskContext } from './solver.js';
 
-/** Solvers by their names. Each has its own types of task and result; see `Solve`. */
+/** A map from names to solvers (task handlers). Each solver has its own task and result types; see `Solve`. */
 export type Solvers = {
   /** The solver with this name. */
   // biome-ignore lint/suspicious/noExplicitAny: with never or unknown, solvers could not state their own types
@@ -26,7 +26,7 @@ export interface SolversModule<S> {
 /** The task type of a worker that has only named solvers. The compiler quotes it when a task is submitted. */
 export type NeedsName = 'choose a solver with pool.solver(name) or namedSolver(worker, name)';
 
-/** What arrives of a `TransferDescriptor` of threads.js. Its mark is a private symbol. */
+/** Unwraps a threads.js `TransferDescriptor`. It is matched by shape, because its marker symbol is private. */
 export type Transferred<V> = V extends { send: infer Sent; transferables: unknown }
   ? [keyof V & symbol] extends [never]
     ? V

@@ -9,7 +9,7 @@ export interface EarlyEnd {
   readonly cause?: Error;
   /** Waiting tasks are cancelled instead of finished. */
   readonly cancelsWaiting?: true;
-  /** The caller requested it or is told elsewhere, so unread input alone deserves no warning or error. */
+  /** The user requested the shutdown or is notified elsewhere, so unread input alone causes no warning or error. */
   readonly isWanted?: true;
 }
 
@@ -24,7 +24,7 @@ export interface StopRequest {
 
 /** The source of a stage, with everything that is upstream of it. */
 export interface Supplier {
-  /** It drops all but a few waiting values, so downstream stages should not queue them either. */
+  /** Whether the source drops all but a few waiting values. If so, downstream stages should not queue them either. */
   readonly isLossy: boolean;
   /** For a source that is an Observable: whether any stage has ever fed it. */
   readonly hasStages?: boolean;
@@ -50,11 +50,11 @@ export interface Producer {
   readonly supplier: Supplier | undefined;
   /** The stages that its subscribers lead to without crossing a Subject. */
   readonly inlets: readonly Receiver[];
-  /** One for each of its subscribers. */
+  /** One connection for each subscriber. */
   readonly connections: readonly Connection[];
   /** Set once the stage was terminated or aborted. Downstream stages then cancel their work instead of finishing it. */
   readonly cancellation: { readonly reason: unknown } | undefined;
-  /** It emits nothing until every `owner` that has paused it has resumed it. */
+  /** Stops emitting until every `owner` that has paused the producer has resumed it. */
   pause(owner: object): void;
   resume(owner: object): void;
   /** Calls `work` when the values that are being emitted together have all been emitted. */
@@ -89,11 +89,11 @@ export interface Receiver {
   connected(connection: Connection): void;
   /** Called after such a producer has emitted a value, which an operator may have delayed or discarded. */
   emitted(connection: Connection): void;
-  /** It receives the results of one call of `mapAsync`. */
+  /** Whether this input receives the results of a single `mapAsync` callback. */
   readonly isCall: boolean | undefined;
   /** Present for a `for await` loop. Receives the error to throw after the last value, if a shutdown cut its input short. */
   readonly interrupted?: ((error: Error) => void) | undefined;
-  /** Whether its stage takes tickets. */
+  /** Whether the stage accepts values that carry an acknowledgement `Ticket`. */
   readonly holds?: boolean | undefined;
   /** The ticket of the values that were emitted for it since the last one arrived. */
   carried?: Ticket | undefined;
@@ -112,6 +112,6 @@ export interface Ticket {
    * @param failure - set if the holder failed on this very value, as opposed to dropping it because the pipeline ended.
    */
   release(isDone: boolean, failure?: ConsumerFailure): void;
-  /** Runs `emit`, which emits something that is made of the value. The stages that get it hold the ticket too. */
+  /** Runs `emit`, which emits a value derived from this one. The stages that receive it also become holders. */
   passOn(outlet: Producer, emit: () => void): void;
 }

@@ -23,13 +23,13 @@ export interface Observer {
   called?(stream: StreamId, index: number): void;
   /** Returns one value per task to send along with it. Solvers find the value in their context. */
   carried?(tasks: readonly Task[]): readonly unknown[] | undefined;
-  /** The tasks are handed to a worker. `at` is the time on the pool's clock in ms, here and below. */
+  /** The tasks are sent to a worker. `at` is the time on the pool's clock in ms, here and below. */
   started?(worker: WorkerId, tasks: readonly Task[], at: number): void;
   /** The tasks are done. `times` is the running time of each task in ms, or one number if only the mean is known. */
   done?(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number): void;
   /**
-   * Is asked before a task fails for good in a stream that keeps its failures. It must call `end`, at once or later: with
-   * a reason to cancel the task instead, or without one.
+   * Called before a task fails permanently in a stream that records its failures. It must eventually call `end`, either
+   * with a reason to cancel the task instead, or without one to let it fail.
    */
   readonly deferFailure?: (error: Error, end: (reason?: Error) => void) => void;
   failed?(task: Task, last: FailedAttempt, at: number): void;

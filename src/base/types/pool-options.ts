@@ -8,28 +8,29 @@ import type { TransferList } from './transfer-list.js';
 import type { WorkerSource } from './worker-source.js';
 
 /**
- * Limits of each worker, in MiB. Node only: Bun and Deno refuse them with an `OptionError`, and browsers ignore them. For
- * worker processes they become flags of V8, which ends a process over its limit with `SIGABRT`.
+ * Memory limits of each worker, in MiB. Only Node supports them: Bun and Deno throw an `OptionError`, and browsers
+ * ignore them. Worker processes receive them as V8 flags, and V8 aborts a process that exceeds its limit with
+ * `SIGABRT`.
  */
 export interface ResourceLimits {
   /**
-   * How much heap a worker may use, not counting garbage. A worker that uses more is lost: it ran out of memory. The
-   * pool itself checks this ten times a second, even during a synchronous task, so the worker can use more for a moment.
-   * Buffers are outside of the heap and do not count. Default: the limit of the process.
+   * Maximum heap size of a worker, excluding garbage. A worker that exceeds it is treated as having run out of memory.
+   * The pool checks the heap ten times per second, even during a synchronous task, so a worker can exceed the limit
+   * briefly. Buffers are allocated outside the heap and do not count. Default: the limit of the process.
    */
   readonly maxOldGenerationSizeMb?: number | undefined;
-  /** Size of the part of the heap for new objects. Default: that of V8. */
+  /** Maximum size of V8's young generation, which holds new objects. Default: chosen by V8. */
   readonly maxYoungGenerationSizeMb?: number | undefined;
-  /** Size of the memory for compiled code. Default: that of V8. */
+  /** Size of the memory range for compiled code. Default: chosen by V8. */
   readonly codeRangeSizeMb?: number | undefined;
-  /** Size of the stack in MiB, from 0.5. Default 4. */
+  /** Stack size in MiB, at least 0.5. Default 4. */
   readonly stackSizeMb?: number | undefined;
 }
 
 /**
- * When a worker is replaced by a new one: as soon as it reaches one of the limits `maxTasks`, `maxAge`,
- * `maxHeapMb` and `maxRssMb`. If `size` allows several workers, each is replaced up to a fifth before its limits, so
- * that they do not all start anew at the same moment. A limit of memory that a fresh worker exceeds causes a warning.
+ * Controls worker recycling. A worker is replaced as soon as it reaches `maxTasks`, `maxAge`, `maxHeapMb` or
+ * `maxRssMb`. If `size` allows several workers, each is replaced up to 20 % early, so that they do not all restart at
+ * the same time. The pool warns if a newly started worker already exceeds a memory limit.
  *
  * The old worker gets no new tasks, finishes the tasks that it has, runs `teardown` and stops. Then its replacement
  * starts, so `setup` can acquire what `teardown` has released, such as a lock or a port. In the meantime, tasks go to
@@ -40,31 +41,32 @@ export interface ResourceLimits {
  */
 export interface Recycle {
   /**
-   * Maximum number of tasks that a worker runs, a whole number from 1. Every attempt counts, whatever its outcome. With
-   * 1, every task gets a worker of its own. Default: no limit.
+   * Maximum number of tasks that a worker runs, a positive integer. Every attempt counts, whatever its outcome. With 1,
+   * every task gets a new worker. Default: no limit.
    */
   readonly maxTasks?: number | undefined;
-  /** Maximum age of a worker in milliseconds, above 0, counted from when it was ready. Default: no limit. */
+  /** Maximum age of a worker, a positive number of milliseconds, counted from when it was ready. Default: no limit. */
   readonly maxAge?: number | undefined;
   /**
-   * Maximum heap in use in MiB (2²⁰ bytes), above 0. Garbage that has not been collected yet counts. The heap is
-   * measured when the worker sends results, at most ten times per second. Not in browsers. Default: no limit.
+   * Maximum heap in use in MiB (2²⁰ bytes), a positive number. Garbage that has not been collected yet counts. The heap
+   * is measured when the worker sends results, at most ten times per second. Not in browsers. Default: no limit.
    */
   readonly maxHeapMb?: number | undefined;
   /**
-   * Maximum memory of a worker process in MiB, above 0: its resident set size, with buffers and native memory. It is
-   * measured like `maxHeapMb`. Only with `isolation: 'process'`, because all threads share the memory of one process.
-   * Default: no limit.
+   * Maximum resident set size (RSS) of a worker process, a positive number of MiB. It includes buffers and native
+   * memory, and is sampled like `maxHeapMb`. Requires `isolation: 'process'`, because threads share the memory of one
+   * process. Default: no limit.
    */
   readonly maxRssMb?: number | undefined;
   /**
-   * Errors that spoil a worker, each by its `name`, the name of one of its classes, or its `code`, such as
-   * `['ExitStatus', 'ERR_DLOPEN_FAILED']`. They also count as a `cause` or among `errors`. A `WebAssembly.RuntimeError`
-   * always does; to keep the worker, catch it and throw something else. Default: no others.
+   * Errors that mark a worker as unhealthy, matched by `name`, class name or `code`, such as
+   * `['ExitStatus', 'ERR_DLOPEN_FAILED']`. Errors nested in `cause` or `errors` also match. A
+   * `WebAssembly.RuntimeError` always matches; to keep the worker, catch it and throw a different error. Default: no
+   * other errors.
    *
-   * The task fails as usual. Its worker begins no further task and is replaced, and a failure of its `teardown` is
-   * ignored. Tasks that wait in it go to other workers. Tasks that run beside it go on, and run again if they fail,
-   * unless they cannot or `maxCrashes` is 1. None of them loses an attempt.
+   * The task fails as usual. Its worker starts no further tasks and is replaced, and any error from its `teardown` is
+   * ignored. Tasks queued in that worker move to other workers. Tasks that are running concurrently in it continue. If
+   * they fail, they run again, unless they cannot be repeated or `maxCrashes` is 1. This does not count as an attempt.
    */
   readonly onErrors?: readonly (string | number)[] | undefined;
 }
@@ -73,12 +75,13 @@ export interface Recycle {
  * Whether and how failed tasks are retried. Attempts that fail because their worker was lost are not counted here:
  * `SolveOptions.maxCrashes` limits them.
  *
- * A retry prefers a worker on which the task has not failed. It waits for one while other tasks go on, until those
+ * A retry prefers a worker on which the task has not failed. It waits for one while other tasks continue, until those
  * workers have finished no task for 2 s plus the time of two average tasks. If the task has failed twice on a worker
- * that is still failing, the 2 s become 10 s for each task that has failed there in a row, up to 5 minutes. The full
- * 5 minutes apply if the other worker runs a task of the same stream. If there is no other worker, the retry does not wait.
+ * that is still failing, the 2 s become 10 s for each task that has failed there in a row, up to 5 minutes. The full 5
+ * minutes apply if the other worker runs a task of the same stream. If there is no other worker, the retry does not
+ * wait.
  *
- * @typeParam T - task.
+ * @typeParam T - the task type.
  */
 export interface Retry<T> {
   /**
@@ -107,64 +110,65 @@ export interface Retry<T> {
   readonly shouldRetry?: ((error: unknown, task: T) => boolean) | undefined;
 }
 
-/** Limits how fast attempts are handed to workers: at most `limit` of them in any period of `interval` milliseconds. */
+/** A rate limit: at most `limit` attempts are sent to workers in any window of `interval` milliseconds. */
 export interface Rate {
-  /** Maximum number of attempts per period, a whole number from 1. */
+  /** Maximum number of attempts per period, a positive integer. */
   readonly limit: number;
-  /** Length of the period in milliseconds, above 0. */
+  /** Length of the period, a positive number of milliseconds. */
   readonly interval: number;
 }
 
 /**
- * Limits for each key, such as a tenant or a domain. They count within one stream, or among the calls of one solver.
+ * Limits for each key, such as a tenant or a domain. They apply within one stream, or across the `run()` calls of one
+ * solver.
  *
  * **Backpressure** Tasks that wait for their key stay in the queue and count against `queueCapacity` or `maxQueue`. They
  * occupy no worker.
  *
- * **Cancellation** A running task that is cancelled or times out counts until its worker has given it up.
+ * **Cancellation** A running task that is cancelled or times out counts until its worker has stopped running it.
  *
  * @example
  * {@includeCode ../../../docs/snippets/guides/tenants.ts}
  */
 export interface PerKey {
   /**
-   * Maximum number of tasks of one key at a time, a whole number from 1, or `Infinity`. A task counts from when it is
-   * handed to a worker until it has its outcome, also while it waits for a retry. Default 1.
+   * Maximum number of concurrent tasks per key: a positive integer or `Infinity`. A task counts from when it is sent to
+   * a worker until it settles, including while it waits for a retry. Default 1.
    */
   readonly concurrency?: number | undefined;
   /**
-   * Limits how fast attempts of one key are handed out, retries included. Works like `PoolOptions.rate`. A key is
-   * remembered for `interval` after its last attempt began. Default: no limit.
+   * Rate limit for each key, including retries. Works like `PoolOptions.rate`. A key is remembered for `interval` after
+   * its last attempt began. Default: no limit.
    */
   readonly rate?: Rate | undefined;
   /**
-   * Whether keys take turns, one task each (round-robin), so that a key with many tasks does not hold up the others. Only
-   * tasks in the queue take part: for a stream, `queueCapacity` says how many. Cannot be combined with `ordered`. Default
-   * false: tasks are handed out in the order in which they came.
+   * Whether keys are served round-robin, one task each, so that a key with many tasks cannot starve the others. Only
+   * queued tasks are considered, which for a stream means up to `queueCapacity`. Cannot be combined with `ordered`.
+   * Default false: tasks are dispatched in arrival order.
    */
   readonly fair?: boolean | undefined;
 }
 
-/** Options of a pool. An option that is `undefined` has its default. */
+/** Options of a pool. Options that are `undefined` use their defaults. */
 export interface PoolOptions {
   /**
-   * Number of workers, a whole number from 1, or a range `{ min, max }`.
+   * Number of workers: a positive integer, or a range `{ min, max }` for a pool that scales with the load.
    *
-   * With a range, `min` workers (from 0) start at once. More are started, up to `max`, while there are more tasks than
-   * the running workers can take. A worker above `min` stops after it has been idle for `idleTimeout`.
+   * With a range, `min` workers (which may be 0) start at once. More are started, up to `max`, while there are more
+   * tasks than the running workers can take. A worker above `min` stops after it has been idle for `idleTimeout`.
    *
    * With `size: 1` and the default `concurrencyPerWorker`, tasks run one at a time. A spare worker starts beyond `size` only when
    * the pool would otherwise deadlock, which only tasks that stream their results can cause. A consumer that reads
    * nothing for a second, while another task needs its worker, counts as a deadlock. A spare worker runs `setup` like
    * any other, and stops after `idleTimeout` without work. If 16 spare workers are not enough, the pool warns.
    *
-   * Default: one for each processor. That is `os.availableParallelism()`, or the CPU limit of the
-   * container, rounded up, if that is lower. In browsers: `navigator.hardwareConcurrency`.
+   * Default: one per CPU core. That is `os.availableParallelism()`, or the CPU limit of the container, rounded up, if
+   * that is lower. In browsers: `navigator.hardwareConcurrency`.
    */
   readonly size?: number | { readonly min: number; readonly max: number } | undefined;
   /**
-   * Maximum number of tasks that one worker runs at the same time, a whole number from 1. Values above 1 help only
-   * solvers that wait for I/O. Default 1.
+   * Maximum number of tasks that one worker runs at the same time, a positive integer. Values above 1 help only
+   * I/O-bound solvers (task handlers). Default 1.
    */
   readonly concurrencyPerWorker?: number | undefined;
   /**
@@ -195,10 +199,10 @@ export interface PoolOptions {
    */
   readonly queueCapacity?: number | undefined;
   /**
-   * Limits how fast the pool hands attempts to workers, for example because the workers call a service with a rate
-   * limit. In any period of `interval` milliseconds, at most `limit` attempts are handed out, retries included, across all
-   * streams and `run()` calls. An attempt is handed out only when a worker can start it at once. All other tasks wait
-   * in the queue. Default: no limit.
+   * Limits how fast the pool sends attempts to workers, for example because the workers call a service with a rate
+   * limit. In any period of `interval` milliseconds, at most `limit` attempts are dispatched, retries included, across
+   * all streams and `run()` calls. An attempt is dispatched only when a worker can start it at once. All other tasks
+   * wait in the queue. Default: no limit.
    *
    * ```marbles
    * rate: no more than 2 in any 8
@@ -211,9 +215,10 @@ export interface PoolOptions {
    */
   readonly rate?: Rate | undefined;
   /**
-   * Milliseconds that a worker may take to start and run `setup`, above 0. After that it has failed, and another worker
-   * is tried. Default 30,000. It does not apply while Node is open for a debugger, unless `NODE_ENV` is `production`.
-   * If Node's thread pool is too busy to load the file, the worker gets this time again, up to ten times in all.
+   * Timeout for a worker to start and run `setup`, a positive number of milliseconds. When it expires, the pool tries
+   * another worker. Default 30,000. The timeout is disabled while Node's inspector is open, unless `NODE_ENV` is
+   * `production`. If Node's thread pool is too busy to load the file, the timeout restarts, for up to ten periods in
+   * total.
    *
    * After three failures in a row, the pool warns and starts one worker at a time, with exponential backoff from 0.1 s to
    * 5 s. While no worker can be started, `run()` rejects with a `SpawnError` within 250 ms. Waiting streams and
@@ -224,17 +229,22 @@ export interface PoolOptions {
    */
   readonly startTimeout?: number | undefined;
   /**
-   * Milliseconds that a worker may take to abort its tasks and run `teardown` once it was told to stop, above 0. After
-   * that it is terminated. A stream that ends early waits as long for its scheduler and for the functions that take its outcomes. Default 5,000.
+   * Timeout for a stopping worker to abort its tasks and run `teardown`, a positive number of milliseconds. When it
+   * expires, the worker is terminated. It also limits how long a stream that ends early waits for its scheduler (the
+   * task source) and for its outcome callbacks. Default 5,000.
    *
    * In Node, terminating a thread during a call to a native add-on can abort the process. Such a thread is replaced at
    * once, but terminated only after 30 s, or after `stopTimeout` if that is longer.
    */
   readonly stopTimeout?: number | undefined;
-  /** Milliseconds that a worker above `size.min` may be idle, above 0, or `Infinity`. After that it stops. Default 10,000. */
+  /**
+   * How long a worker in excess of `size.min` may be idle before it stops: a positive number of milliseconds, or
+   * `Infinity`. Default 10,000.
+   */
   readonly idleTimeout?: number | undefined;
   /**
-   * Milliseconds that a solver has to stop an aborted task, from 0. After that its worker is terminated and replaced.
+   * How long a solver has to stop an aborted task cooperatively, a non-negative number of milliseconds. After that, its
+   * worker is terminated and replaced.
    *
    * It applies after a `timeout`, and after a cancellation while the cancelled task blocks its worker and other work is
    * waiting, or the pool is stopping in a page without cross-origin isolation.
@@ -245,11 +255,11 @@ export interface PoolOptions {
    */
   readonly gracePeriod?: number | undefined;
   /**
-   * Whether each worker is a thread or a process. A process costs more memory and a longer start, and everything that
-   * is sent to it is copied. In return, whatever happens in it cannot end your application: a crash of a native add-on,
-   * a full heap, `process.abort()`. It has its own `process`, so it may call `process.chdir()`. Worker processes end
-   * when the process of the pool ends, even if that is killed, and the commands that they have started end with them.
-   * Browsers ignore this. Default `thread`.
+   * Whether each worker is a thread or a child process. A process uses more memory, starts more slowly, and receives a
+   * copy of everything that is sent to it. In return, your application survives if a native add-on crashes in the
+   * worker, its heap fills up, or it calls `process.abort()`. A worker process may also call `process.chdir()`. Worker
+   * processes and their subprocesses exit when the parent process exits, even if it is killed. Browsers ignore this
+   * option. Default `thread`.
    */
   readonly isolation?: 'thread' | 'process' | undefined;
   /** When workers are replaced by new ones, for solvers that leak memory. Default: never. */
@@ -257,23 +267,25 @@ export interface PoolOptions {
   /** Memory limits of each worker thread. Node only. Default: those of the process. */
   readonly resourceLimits?: ResourceLimits | undefined;
   /**
-   * Environment variables of the workers, as properties: a `Map` is refused. Node only. Default: a copy of `process.env`. It is
-   * taken when the first worker starts.
+   * Environment variables of the workers, as a plain object; a `Map` is not supported. Node only. Default: a copy of
+   * `process.env`, taken when the first worker starts.
    */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
   /**
-   * Node command-line options of the workers. An example is `['--import', new URL('./register.mjs', import.meta.url).href]`.
-   * Node only: Bun and Deno refuse them with an `OptionError`. Default: the options of the process. If the process has
-   * the flag `--permission`, they must repeat it, with all its `--allow-…` flags.
+   * Node command-line options of the workers. An example is
+   * `['--import', new URL('./register.mjs', import.meta.url).href]`. Node only: Bun and Deno throw an `OptionError`.
+   * Default: the options of the process. If the process has the flag `--permission`, they must repeat it, with all its
+   * `--allow-…` flags.
    *
-   * A relative path, here or in `NODE_OPTIONS`, is looked for in the folder in which the pool was opened. One
-   * that is inherited from the process starts where the process did, even after `process.chdir()`.
+   * Relative paths, here or in `NODE_OPTIONS`, are resolved against the working directory at the time the pool was
+   * created. Paths inherited from the process are resolved against its initial working directory, even after
+   * `process.chdir()`.
    *
    * TypeScript workers need no flags if the program itself runs from TypeScript. Otherwise, use `['--import', 'tsx']`.
    */
   readonly execArgv?: readonly string[] | undefined;
   /**
-   * Data for every worker: any value that can be cloned. It is copied when the pool is created. Default: none.
+   * Data for every worker: any cloneable value. It is copied when the pool is created. Default: none.
    *
    * It is passed to the `setup` hook. A second copy is the `workerData` of `node:worker_threads`, piscina and tinypool, in
    * threads and processes. Only `setup` receives it if the worker is not given as a URL, or if there is a `serializer`.
@@ -281,20 +293,22 @@ export interface PoolOptions {
    */
   readonly workerData?: unknown;
   /**
-   * Encodes and decodes values in place of the structured clone, like `new Packr()` of msgpackr. Use it for instances of
-   * classes, or for large trees of small objects. The idea is that of `registerSerializer` of threads.js.
+   * A custom serializer that replaces structured cloning, such as `new Packr()` from msgpackr. Use it to send class
+   * instances, or large trees of small objects. It is modelled on `registerSerializer` in threads.js.
    *
-   * The worker file names the same one: `exposeSolver(solve, { serializer })`, or the export `serializer` of a plain
-   * module. So does `exposeScheduler`. When a worker starts, each side decodes a sample of the other. If one has no
-   * serializer, another one, or one that keeps state between values, the pool fails with an `OptionError`. Classes that
-   * only one side has registered are not noticed, so import it from one module.
+   * The worker file must use the same serializer: pass it to `exposeSolver(solve, { serializer })` or
+   * `exposeScheduler`, or export it as `serializer` from a plain module. When a worker starts, each side decodes a
+   * sample from the other. The pool fails with an `OptionError` if one side has no serializer, a different one, or one
+   * that keeps state between values. This check does not detect classes that only one side has registered, so import
+   * the serializer from a shared module.
    *
-   * It gets each task, result, child task, report and broadcast by itself, and `workerData`. A journal stores with it
-   * what JSON cannot hold. It does not get thrown values or the data of `fromThread`. Dead
-   * letters have the task as it was given. A buffer that it writes into its bytes is copied, even if it is moved.
+   * The serializer is called separately for each task, result, child task, progress report and broadcast, and for
+   * `workerData`. A journal uses it for values that JSON cannot represent. It is not applied to thrown values or to the
+   * data of `fromThread`, and dead letters contain the original task. A buffer that it embeds in its output is copied,
+   * even if the buffer is in a transfer list.
    *
-   * **Errors** If it throws at a task or a result, on either side, only that task fails, with the error as `cause`.
-   * `enqueue`, `reportProgress` and `broadcast` throw at the call. Default: none.
+   * **Errors** If it throws for a task or a result, on either side, only that task fails, with the error as `cause`.
+   * `enqueue`, `reportProgress` and `broadcast` throw synchronously. Default: none.
    */
   readonly serializer?: Serializer | undefined;
 }
@@ -302,67 +316,74 @@ export interface PoolOptions {
 /** Options of `createPool`. */
 export interface CreatePoolOptions extends PoolOptions {
   /**
-   * Default `timeout` of all calls and streams, in milliseconds above 0: see `SolveOptions.timeout`. They can override
-   * it, or switch it off with `Infinity`. Default: no limit.
+   * Default `timeout` for all calls and streams, a positive number of milliseconds; see `SolveOptions.timeout`. Each
+   * call or stream can override it, or disable it with `Infinity`. Default: no limit.
    */
   readonly timeout?: number | undefined;
   /**
-   * Default `retry` of all calls and streams: see `SolveOptions.retry`. Their own option replaces it as a whole, and
-   * `retry: 0` switches it off. Default: no retries.
+   * Default `retry` for all calls and streams; see `SolveOptions.retry`. The option of a call or stream replaces it
+   * entirely, and `retry: 0` disables it. Default: no retries.
    */
   readonly retry?: number | Retry<unknown> | undefined;
   /**
-   * Maximum number of `run()` calls that wait for a worker, a whole number from 0. At most `size × concurrencyPerWorker +
-   * maxQueue` calls are unsettled at any time; `run` rejects further ones with a `QueueFullError`. To wait instead, use
-   * `await pool.waitForCapacity()` before the call. Streams of tasks do not count: `queueCapacity` limits them. Default: no limit.
+   * Maximum number of `run()` calls that wait for a worker, a non-negative integer. At most
+   * `size × concurrencyPerWorker + maxQueue` calls are unsettled at any time; `run` rejects further ones with a
+   * `QueueFullError`. To wait instead, use `await pool.waitForCapacity()` before the call. Streams of tasks do not
+   * count: `queueCapacity` limits them. Default: no limit.
    */
   readonly maxQueue?: number | undefined;
-  /** Limits for `run()` calls that have a `key`. Streams have an option of their own. Default: one call of a key at a time. */
+  /**
+   * Limits for `run()` calls that have a `key`. Streams use `SolveOptions.perKey` instead. Default: one call per key at
+   * a time.
+   */
   readonly perKey?: PerKey | undefined;
 }
 
 /**
- * Options of one stream of tasks. An option that is `undefined` has its default.
+ * Options of one stream of tasks. Options that are `undefined` use their defaults.
  *
- * @typeParam T - task.
- * @typeParam R - result.
+ * @typeParam T - the task type.
+ * @typeParam R - the result type.
  * @typeParam P - what `processResult` returns.
  */
 export interface SolveOptions<T, R, P = R> {
   /**
-   * A function, or an observer such as a `Subject`, that receives each task that failed for good; the stream then
-   * continues without it. If the function or `next` returns a promise, it is awaited like that of `processResult`. What
-   * it throws errors the stream. Default: none. The first failed task then errors the stream, unless there is `onOutcome`.
+   * A function, or an observer such as a `Subject`, that receives each task that failed permanently; the stream then
+   * continues without it. If the function or `next` returns a promise, it is awaited like that of `processResult`. If
+   * it throws, the stream errors. Default: none. The first failed task then errors the stream, unless there is
+   * `onOutcome`.
    */
   readonly deadLetters?: ((letter: DeadLetter<T>) => unknown) | NextObserver<DeadLetter<T>> | undefined;
   /**
    * Processes each result before it is emitted, for example to save it. The return value is emitted in place of the
-   * result; a promise is awaited first. If a task has several results, each of them is processed. What it throws errors
-   * the stream. Default: none.
+   * result; a promise is awaited first. If a task streams its results, each of them is processed. If it throws, the
+   * stream errors. Default: none.
    */
   processResult?(result: R, task: T): P | PromiseLike<P>;
   /**
-   * Is called exactly once for each task that was taken from the scheduler, and for each child task: the place to
-   * acknowledge a message, give it back or commit an offset. It comes after `processResult` or `deadLetters`, and before
-   * the result is emitted. A failed task does not end the stream. What it throws errors the stream. The idea is the
-   * acknowledger of Broadway. Beside a `journal` it also hears of tasks that were done before.
+   * Called exactly once for each task that was taken from the scheduler, and for each child task. Use it to acknowledge
+   * or requeue a message, or to commit an offset, as with an acknowledger in Broadway. It runs after `processResult` or
+   * `deadLetters`, and before the result is emitted. With this option, a failed task does not end the stream, but an
+   * exception from the callback does. With a `journal`, it is also called for tasks that an earlier run completed.
    * Default: none.
    *
-   * With `ordered`, it is called for one task at a time, in their order, and all tasks behind a cancelled one are
-   * cancelled as well. A task may give several results only if there is `processResult`. Its `value` is then `undefined`.
+   * With `ordered`, it is called for one task at a time, in input order, and all tasks after a cancelled one are
+   * cancelled as well. A task may stream its results only if `processResult` is set. The `value` of its outcome is then
+   * `undefined`.
    *
    * **Backpressure** A promise is awaited. Outcomes that wait count against `queueCapacity`.
    *
-   * **Cancellation** However the stream ends, even by unsubscribing, the tasks that are left are reported as `cancelled`,
-   * also those whose result was not processed. Those that never entered the queue have the `index` -1, and wait for no
-   * other call. A cancelled stream waits for these calls at most `stopTimeout`, and then makes the remaining ones at once.
-   * Values that still wait inside a stream or an earlier stage of a pipe were not taken: see the guide on schedulers.
+   * **Cancellation** However the stream ends, even by unsubscription, the remaining tasks are reported as `cancelled`,
+   * including those whose result was not processed. Tasks that never entered the queue have an `index` of -1, and are
+   * reported without waiting for other calls. A cancelled stream waits up to `stopTimeout` for pending calls, and then
+   * makes the remaining ones together. Values that are still buffered in a source stream or an upstream stage are not
+   * reported; see the guide on schedulers.
    */
   onOutcome?(outcome: Outcome<T, R>): unknown;
   /**
-   * Maximum number of calls of `processResult` that run at the same time, a whole number from 1. It applies likewise to
-   * `deadLetters`, and to `onOutcome` unless `ordered` is set. Calls start in the order in which the outcomes arrive. Results are emitted as
-   * the calls finish, or in task order with `ordered`. Default 1.
+   * Maximum number of calls of `processResult` that run at the same time, a positive integer. It applies likewise to
+   * `deadLetters`, and to `onOutcome` unless `ordered` is set. Calls start in the order in which the outcomes arrive.
+   * Results are emitted as the calls finish, or in task order with `ordered`. Default 1.
    */
   readonly processConcurrency?: number | undefined;
   /**
@@ -372,11 +393,11 @@ export interface SolveOptions<T, R, P = R> {
    * far the workers run ahead of a slow task; beyond that, the scheduler has to wait. Cannot be combined with
    * `priority`.
    *
-   * - If a task has several results, all of them are emitted before those of the next task. If later tasks hold all
-   *   workers while an earlier one has to run again, it gets a spare worker. If none can be started, a later
-   *   task runs to its end, and its results are buffered beyond `queueCapacity`. If they
-   *   exceed 256 MiB, the stream errors.
-   * - Failed and cancelled tasks are reported in their turn, too. Only a failure that ends the stream does so at once.
+   * - If a task streams its results, all of them are emitted before those of the next task. If later tasks hold all
+   *   workers while an earlier one has to run again, it gets a spare worker. If none can be started, a later task runs
+   *   to its end, and its results are buffered beyond `queueCapacity`. If they exceed 256 MiB, the stream errors.
+   * - Failed and cancelled tasks are reported in their turn, too. Only a failure that ends the stream does so
+   *   immediately.
    * - Child tasks come after the tasks that were pulled before their parent was done.
    *
    * ```marbles
@@ -390,15 +411,15 @@ export interface SolveOptions<T, R, P = R> {
    */
   readonly ordered?: boolean | undefined;
   /**
-   * Returns the key of a task. Tasks with the same key run one at a time, in the order in which they came. The next one
-   * starts when the previous one is done, failed or cancelled, after all its retries and the delays between them.
+   * Returns the key of a task. Tasks with the same key run one at a time, in arrival order. The next one starts when
+   * the previous one is done, failed or cancelled, after all its retries and the delays between them.
    *
-   * A running task that times out or is cancelled is reported at once, but keeps its key until the worker has given it
-   * up or was terminated after `gracePeriod` or `stopTimeout`. Only then does its next attempt, or the next task with the
-   * same key, start.
+   * A running task that times out or is cancelled is reported immediately, but keeps its key until the worker has
+   * stopped running it or was terminated after `gracePeriod` or `stopTimeout`. Only then does its next attempt, or the
+   * next task with the same key, start.
    *
    * Keys are compared as in a `Map`, and a key that is not in use takes no memory. The function is called when a task
-   * is queued; what it throws errors the stream. Tasks that wait for their key stay in the queue. Default: no keys.
+   * is queued; if it throws, the stream errors. Tasks that wait for their key stay in the queue. Default: no keys.
    *
    * ```marbles
    * key: a, b and c one at a time
@@ -410,43 +431,46 @@ export interface SolveOptions<T, R, P = R> {
    * ```
    */
   key?(task: T): unknown;
-  /** How many tasks of one `key` run at a time, how fast, and whether keys take turns. Needs `key`. Default: one at a time. */
+  /**
+   * Concurrency limit, rate limit and fairness for tasks that share a key. Requires `key`. Default: one task per key at
+   * a time.
+   */
   readonly perKey?: PerKey | undefined;
   /**
    * Returns the priority of a task, a finite number. Tasks with a higher priority run first. One level is worth one
    * second of waiting: a task that has waited n seconds longer runs before a newer task that is n levels higher, so no
    * task starves.
    *
-   * The function is called when a task is queued; what it throws errors the stream. Only tasks in the queue are sorted.
+   * The function is called when a task is queued; if it throws, the stream errors. Only tasks in the queue are sorted.
    * Default: all tasks have the same priority.
    */
   priority?(task: T): number;
   /**
-   * Returns the objects of a task that are moved to the worker instead of being copied. Do not use them
-   * afterwards. Moving is a wish: buffers below 128 KiB are copied, and worker processes get copies. A task that
-   * has moved something has one attempt, whatever `retry` and `maxCrashes` say. It is called once, when the task is
-   * queued. If it throws, the stream ends with that error. Default: all is copied.
+   * Returns the objects in a task to transfer to the worker instead of copying them. Do not use them afterwards.
+   * Transfer is best-effort: buffers smaller than 128 KiB are copied, and worker processes always receive copies. A
+   * task that has transferred an object gets only one attempt, regardless of `retry` and `maxCrashes`. The function is
+   * called once, when the task is queued. If it throws, the stream errors. Default: everything is copied.
    */
   transferList?(task: T): TransferList;
   /**
-   * Maximum running time of one attempt in milliseconds, above 0. The time in the queue does not count.
-   * `Infinity` means no limit. Default: the `timeout` of the pool, if it has one.
-   * It does not apply while Node is open for a debugger, unless `NODE_ENV` is `production`.
+   * Timeout for each attempt, a positive number of milliseconds. Time spent in the queue does not count. `Infinity`
+   * means no limit. Default: the `timeout` of the pool, if it has one. It is disabled while Node's inspector is open,
+   * unless `NODE_ENV` is `production`.
    *
-   * When the time has passed, the attempt fails with a `TaskTimeoutError`, and `context.signal` is aborted. If the
-   * solver does not give up within `PoolOptions.gracePeriod`, its worker is terminated and replaced, even if the solver
+   * When the timeout expires, the attempt fails with a `TaskTimeoutError`, and `context.signal` is aborted. If the
+   * solver does not stop within `PoolOptions.gracePeriod`, its worker is terminated and replaced, even if the solver
    * blocks its thread. Other tasks in that worker are run again, which does not count as an attempt.
    *
-   * If memory can be shared with the workers, the time that a task with several results waits for its consumer does not
+   * If shared memory is available, the time that a task with streaming results spends waiting for its consumer does not
    * count.
    *
-   * A function returns the limit of each task, child tasks included, or `undefined` for the default. It is called once, when the
-   * task is queued. If it throws or returns anything else, the stream errors.
+   * To vary the timeout, pass a function that returns it for each task and child task, or `undefined` for the default.
+   * It is called once, when the task is queued. If it throws or returns anything else, the stream errors.
    */
   readonly timeout?: number | { limit(task: T): number | undefined }['limit'] | undefined;
   /**
-   * Receives what running tasks pass to `TaskContext.reportProgress`, with the task. What it throws errors the stream. Default:
-   * reports are dropped.
+   * Receives what running tasks pass to `TaskContext.reportProgress`, with the task. If it throws, the stream errors.
+   * Default: reports are dropped.
    */
   onProgress?(value: unknown, task: T): void;
   /**
@@ -460,9 +484,9 @@ export interface SolveOptions<T, R, P = R> {
    */
   onInterrupted?(reason: PoolClosedError): void;
   /**
-   * Whether and how failed tasks are retried. A whole number from 0 counts retries, as in `retry(3)` of RxJS: 3 is short
-   * for `{ count: 3 }`, and 0 means none. What `shouldRetry` throws errors the stream. A `RetryAfterError` does not
-   * count, and needs no `retry`. Default: the `retry` of the pool, if it has one.
+   * Whether and how failed tasks are retried. A non-negative integer is the number of retries, as in RxJS's `retry(3)`:
+   * 3 is short for `{ count: 3 }`, and 0 means none. If `shouldRetry` throws, the stream errors. A `RetryAfterError`
+   * does not count, and needs no `retry`. Default: the `retry` of the pool, if it has one.
    *
    * ```marbles
    * retry: b fails twice, and waits without a worker
@@ -476,31 +500,31 @@ export interface SolveOptions<T, R, P = R> {
   /** Cancels this stream when it is aborted. The stream then errors with the reason of the signal. Default: none. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Number of workers that may be lost while they run the same task, a whole number from 1. After that the task fails
-   * with a `WorkerLostError`; until then it is run again, alone in its worker. With 1, it is not run again. Default 3.
+   * Maximum number of worker crashes per task, a positive integer. At this limit, the task fails with a
+   * `WorkerLostError`; until then it is run again, alone in its worker. With 1, it is not run again. Default 3.
    *
    * If a task that streams its results runs again, the new attempt skips as many results as were already delivered. If
    * the solver does not produce the same results each time, set `maxCrashes: 1` and no `retry`.
    */
   readonly maxCrashes?: number | undefined;
   /**
-   * Keeps the outcome of each task, so that the work goes on where it was after the process was killed. Give
-   * `fileJournal(path)` of `rearguard/journal`. Save results in `processResult`, `mapAsync` or a loop: one that is saved
-   * in `concatMap`, for example, can be lost when the process is killed. Default: nothing is kept.
+   * Records the outcome of each task, so that the job can resume after the process was killed. Pass `fileJournal(path)`
+   * from `rearguard/journal`. Save results in `processResult`, `mapAsync` or a `for await` loop: a result that is being
+   * saved elsewhere, for example in `concatMap`, can be lost when the process is killed. Default: no checkpointing.
    */
   readonly journal?: Journal<NoInfer<T>> | undefined;
 }
 
-/** Options of `workerPool`: where the tasks come from, what solves them, and how. */
+/** Options of `workerPool`: the task source, the worker, and all pool and stream options. */
 export interface WorkerPoolOptions<T, R, P = R> extends PoolOptions, SolveOptions<T, R, P> {
   /**
-   * Where the tasks come from: an iterable, an async iterable, a web or Node stream, an Observable, `fromDemand(…)`,
-   * `fromThread(…)`, or a function that makes one of these for each run.
+   * The task source (not an RxJS scheduler): an iterable, an async iterable, a web or Node stream, an Observable,
+   * `fromDemand(…)`, `fromThread(…)`, or a function that returns one of these for each run.
    */
   readonly scheduler: Scheduler<T>;
   /**
-   * The URL of a worker file; those that call `expose` of threads.js run as they are, and in Node so do plain modules.
-   * Others call `exposeSolver`. For factories, and for solvers without a thread, see `WorkerSource`.
+   * The URL of a worker file, which passes its task handler to `exposeSolver`. Files that call `expose` from threads.js
+   * also work unchanged, as do plain modules in Node. For factories and inline workers, see `WorkerSource`.
    */
   readonly worker: WorkerSource<T, R>;
 }
@@ -508,20 +532,21 @@ export interface WorkerPoolOptions<T, R, P = R> extends PoolOptions, SolveOption
 /**
  * Options of one task.
  *
- * @typeParam T - task.
+ * @typeParam T - the task type.
  */
 export interface TaskOptions<T = unknown> {
   /** Cancels the task when it is aborted: `run` rejects with the reason of the signal. Default: none. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Objects of the task that are moved to the worker instead of being copied. Buffers below 128 KiB are copied all the
-   * same. A task that has moved something has one attempt: see `SolveOptions.transferList`. Default: all is copied.
+   * Objects in the task to transfer to the worker instead of copying them. Buffers smaller than 128 KiB are still
+   * copied. A task that has transferred an object gets only one attempt; see `SolveOptions.transferList`. Default:
+   * everything is copied.
    */
   readonly transferList?: TransferList | undefined;
   /**
-   * Maximum running time of an attempt in milliseconds, above 0. After that it fails with a `TaskTimeoutError`. The
-   * time in the queue does not count. Works like `SolveOptions.timeout`. `Infinity` means no limit.
-   * Default: the `timeout` of the pool.
+   * Timeout for each attempt, a positive number of milliseconds. When it expires, the attempt fails with a
+   * `TaskTimeoutError`. The time in the queue does not count. Works like `SolveOptions.timeout`. `Infinity` means no
+   * limit. Default: the `timeout` of the pool.
    */
   readonly timeout?: number | undefined;
   /**
@@ -531,24 +556,26 @@ export interface TaskOptions<T = unknown> {
    */
   readonly retry?: number | Retry<T> | undefined;
   /**
-   * Number of workers that may be lost while they run the task or one of its child tasks, a whole number from 1. Works
-   * like `SolveOptions.maxCrashes`: with 1, the task is not run again after a loss. Default 3.
+   * Maximum number of worker crashes for the task, and for each of its child tasks: a positive integer. Works like
+   * `SolveOptions.maxCrashes`: with 1, the task is not run again after a crash. Default 3.
    */
   readonly maxCrashes?: number | undefined;
   /**
-   * Calls of one solver with the same key start in order, within the limits of `CreatePoolOptions.perKey`: by default one at
-   * a time. Any value but a function, compared as in a `Map`. Tasks of streams and child tasks do not count. Default: no limit.
+   * Calls of one solver with the same key start in order, within the limits of `CreatePoolOptions.perKey`: by default
+   * one at a time. A key can be any value except a function, and is compared as in a `Map`. Tasks of streams and child
+   * tasks do not count. Default: no limit.
    */
   readonly key?: unknown;
   /**
-   * Of the waiting calls of a solver, those with a higher priority, a finite number, run first. One level is worth one
-   * second of waiting, as with `SolveOptions.priority`. Calls with the same `key` keep their order. Default 0.
+   * Priority of the call, a finite number. Among the queued calls of a solver, higher priorities run first. One level
+   * is worth one second of waiting, as with `SolveOptions.priority`. Calls with the same `key` keep their order.
+   * Default 0.
    */
   readonly priority?: number | undefined;
   /**
-   * Milliseconds from the call within which the task should start, above 0. If it is in the queue after that, it is
-   * dropped, and `run` rejects with a `DOMException` named `TimeoutError`. Running tasks and retries are not affected.
-   * It is checked every 25 ms. Default: no limit.
+   * How long the task may wait before it starts, a positive number of milliseconds. If it is still queued after that,
+   * it is dropped, and `run` rejects with a `DOMException` named `TimeoutError`. Running tasks and retries are not
+   * affected. It is checked every 25 ms. Default: no limit.
    */
   readonly queueTimeout?: number | undefined;
   /**
@@ -562,7 +589,7 @@ export interface TaskOptions<T = unknown> {
 export interface CloseOptions {
   /**
    * What happens to tasks that were accepted but have not started:
-   * - `finish`: they are solved as well.
+   * - `finish`: they run to completion.
    * - `cancel`: they are cancelled. Their calls reject with `PoolClosedError`, and their streams report them to
    *   `onInterrupted`.
    *

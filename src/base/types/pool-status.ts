@@ -1,8 +1,8 @@
 import type { MemberState } from './quorum.js';
 
 /**
- * Phase in the life of a pool: `new` (not started), `running`, `draining` (takes no more tasks), then `stopped` or
- * `failed`. A pool never returns to an earlier phase, but each run of a `workerPool` starts anew.
+ * Lifecycle phase of a pool: `new` (not started), `running`, `draining` (accepts no new tasks), then `stopped` or
+ * `failed`. A pool never returns to an earlier phase, but each run of a `workerPool` starts from the beginning.
  */
 export type Phase = 'new' | 'running' | 'draining' | 'stopped' | 'failed';
 
@@ -15,7 +15,7 @@ export interface WorkerStatus {
   /** Milliseconds that the worker has spent running tasks. */
   readonly busyTime: number;
   /**
-   * Share of time that the worker recently spent running tasks, from 0 to 1. Measured over about three seconds, or
+   * Fraction of time that the worker recently spent running tasks, from 0 to 1. Measured over about three seconds, or
    * longer if few tasks finish.
    */
   readonly utilization: number;
@@ -33,14 +33,14 @@ export interface Percentiles {
 }
 
 /**
- * The state of a pool at one moment, in plain numbers. `pulled + enqueued = queued + inFlight + waitingRetry + done +
- * failed + cancelled` always holds.
+ * A snapshot of a pool's counters and metrics.
+ * `pulled + enqueued = queued + inFlight + waitingRetry + done + failed + cancelled` always holds.
  */
 export interface PoolStatus {
   readonly phase: Phase;
   /**
-   * Whether the pool was told to end: by `close()`, `drain()`, `terminate()`, or a signal that `drainOnSignals`
-   * handles. False if a mission ends because its scheduler has finished.
+   * Whether the pool was asked to shut down by `close()`, `drain()`, `terminate()`, or a signal that `drainOnSignals`
+   * handles. False if a run ends because its scheduler has finished.
    */
   readonly closing: boolean;
   /** Whether the pool is paused and hands no new tasks to workers; see `pause()`. */
@@ -52,7 +52,7 @@ export interface PoolStatus {
   /** Number of child tasks. */
   readonly enqueued: number;
   readonly queued: number;
-  /** Number of tasks that workers have and that are not settled. */
+  /** Number of tasks that were sent to workers and have not settled. */
   readonly inFlight: number;
   /** Number of tasks that wait for the delay of `retry`, or for the time of a `RetryAfterError`. */
   readonly waitingRetry: number;
@@ -68,7 +68,7 @@ export interface PoolStatus {
   readonly dropped: number;
   /** Number of workers that stopped unexpectedly or were terminated because of a task. */
   readonly lostWorkers: number;
-  /** Number of workers that the pool has given up and that still run a native call: see `PoolOptions.stopTimeout`. */
+  /** Number of abandoned workers that are still running a native call; see `PoolOptions.stopTimeout`. */
   readonly lingering: number;
   /**
    * Expected number of tasks in total, including the child tasks found so far. For each stream, this is the number of
@@ -84,20 +84,18 @@ export interface PoolStatus {
   /** Estimated milliseconds until all tasks of `total` are settled at the current `rate`; `undefined` if unknown. */
   readonly remainingTime: number | undefined;
   /**
-   * How long tasks waited until they were handed to a worker. Measured while `status$` has subscribers, and `undefined`
-   * before. Of a large batch, eight tasks are measured.
+   * How long tasks waited until they were sent to a worker. Measured while `status$` has subscribers, and `undefined`
+   * before. Eight tasks are sampled from each large batch.
    */
   readonly waitTime: Percentiles | undefined;
-  /** How long attempts ran. Measured like `waitTime`. Of a batch, only the mean may be known. */
+  /** How long attempts ran. Measured like `waitTime`. For batched tasks, only the mean may be known. */
   readonly runTime: Percentiles | undefined;
   readonly workers: readonly WorkerStatus[];
-  /**
-   * The share of each named solver that was given a call or a stream, by its name. Absent if there is none.
-   */
+  /** The status of each named solver that has received a call or a stream, keyed by name. Absent if there is none. */
   readonly solvers?: Readonly<Record<string, SolverStatus>>;
   /** Mean `utilization` of the workers that have not stopped, from 0 to 1. */
   readonly utilization: number;
-  /** Sums the status up in one line, for logs: `String(status)`. A copy of the status does not have this text. */
+  /** Returns a one-line summary for logs, as in `String(status)`. A copy of the status does not have this method. */
   toString(): string;
 }
 

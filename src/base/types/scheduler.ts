@@ -11,15 +11,16 @@ export interface ReadableStreamLike<T> {
   };
 }
 
-/** A scheduler made by `fromDemand`. */
+/** A scheduler (task source) created by `fromDemand`. */
 export interface DemandScheduler<T> {
-  /** Makes the Observable of tasks from an Observable of requested amounts. */
+  /** Creates the Observable of tasks from an Observable that emits how many tasks the pool requests. */
   readonly fromDemand: (demand$: Observable<number>) => Observable<T>;
 }
 
 /**
- * No value has this type. TypeScript explains a mismatch by the member of a union that shares the most property names
- * with the value, and this one shares all. Without it, a generator of other tasks takes ten lines about iterators.
+ * This type exists only to shorten compiler errors. TypeScript explains a mismatch by the member of a union that shares
+ * the most property names with the value, and this one shares all. Without it, a generator of the wrong task type
+ * produces ten lines about iterators.
  */
 type TasksOfTheWorker<T> = 'a scheduler of the tasks that the worker takes' & { readonly [name: PropertyKey]: T };
 
@@ -44,10 +45,12 @@ export type TaskSource<T> =
   | TasksOfTheWorker<NoInfer<T>>;
 
 /**
- * Where tasks come from: a stream of tasks, or a function that makes a new stream for every run. `from` is the number of
- * the first task that is wanted: always 0, unless the run goes on with a `journal`. `signal` is aborted when the run stops
- * before the end of the stream; pass it to what the stream waits for.
+ * The source of a pool's tasks, unrelated to RxJS schedulers. It is a `TaskSource`, or a function that returns a new
+ * one for each run. `from` is the index of the first task to produce, which is 0 unless the run resumes from a
+ * `journal`. `signal` is aborted if the run stops before the source has ended; pass it to any I/O that the source
+ * awaits.
  *
- * A parameter with a default value, and all after it, get no argument. Only `from` does, in a run that can resume.
+ * No argument is passed for a parameter with a default value, or for those after it. The exception is `from`, which is
+ * always passed in a resumable run.
  */
 export type Scheduler<T> = TaskSource<T> | ((from: number, signal: AbortSignal) => TaskSource<T>);

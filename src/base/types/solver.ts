@@ -10,8 +10,8 @@ export interface ResultGenerator<R> {
 }
 
 /**
- * Gives several results for one task: a generator, an async generator or any other async iterable, or an Observable.
- * The return value of a generator is not a result.
+ * Streaming results of one task: a generator, an async generator or any other async iterable, or an Observable. The
+ * return value of a generator is not a result.
  *
  * Every other value is a single result, including strings, bytes, arrays, maps and sets. A stream that is also
  * writable, such as a socket or a transform stream, is neither, and fails the task.
@@ -21,22 +21,25 @@ export type ResultStream<R> = ResultGenerator<R> | AsyncIterable<R> | Observable
 /** What a solver may return: one result, a `ResultStream` for many results, or a promise of either. */
 export type SolverResult<R> = R | ResultStream<R> | PromiseLike<R | ResultStream<R>>;
 
-/** Describes the current task to its solver, and lets the solver add child tasks. */
+/**
+ * The second argument of a solver (task handler). It describes the current task, signals cancellation, and lets the
+ * solver report progress and add child tasks.
+ */
 export interface TaskContext<T = unknown> {
   /**
-   * Aborted when the solver should give up the task: the task was cancelled, its `timeout` has passed, or the pool is
-   * terminated. `signal.reason` tells the reason.
+   * Aborted when the solver should stop, because the task was cancelled, its `timeout` expired, or the pool was
+   * terminated. `signal.reason` holds the reason.
    */
   readonly signal: AbortSignal;
   /**
-   * Whether the solver should give up the task. It is cheap to read, and up to date even in a loop that never awaits,
-   * because it is read from memory that the worker shares with the pool.
+   * Whether the solver should stop. Poll it for cooperative cancellation of CPU-bound work. It is cheap to read, and up
+   * to date even in a loop that never awaits, because it is read from memory that the worker shares with the pool.
    *
    * Without shared memory, in a browser without cross-origin isolation, it changes only when the solver returns to the
    * event loop. The same is true for `signal` everywhere.
    */
   readonly aborted: boolean;
-  /** Number of this attempt, from 1. */
+  /** The attempt number, starting at 1. */
   readonly attempt: number;
   /** Id of the task, unique in the pool and the same for every attempt. */
   readonly taskId: number;
@@ -45,18 +48,18 @@ export interface TaskContext<T = unknown> {
   /**
    * Adds a child task to the stream of this task. It is queued once this attempt succeeds, and discarded if the attempt
    * fails or its worker is lost. Child tasks are counted before their parent is settled, so the run cannot end without
-   * them. `queueCapacity` does not limit them. The child is copied at once.
+   * them. `queueCapacity` does not limit them. The child is copied immediately.
    *
    * @throws Error: the task is already settled. DOMException: `DataCloneError`, if the child cannot be cloned.
    */
   enqueue(task: T): void;
   /**
-   * Reports progress: any value that can be cloned, which is copied at once. It reaches `onProgress` of the call or the stream, before the outcome
-   * of this attempt. It does nothing once the task is settled or given up.
+   * Reports progress: any cloneable value, which is copied immediately. It reaches `onProgress` of the call or the
+   * stream, before the outcome of this attempt. It does nothing once the task is settled or aborted.
    *
-   * **Backpressure** Up to 10 reports in a row are sent at once, then one every 50 ms, even from a loop that never
-   * awaits. A report that has to wait is replaced by the next one. The last one is always sent. It does not wait for a
-   * computation that follows it, unless it is larger than 4 kB or the page is not cross-origin isolated.
+   * **Backpressure** Up to 10 reports in a row are sent immediately, then one every 50 ms, even from a loop that never
+   * awaits. A report that has to wait is replaced by the next one. The last one is always sent. It is delivered even if
+   * the solver then blocks its thread, unless it is larger than 4 kB or the page is not cross-origin isolated.
    *
    * @throws DOMException: `DataCloneError`, if the value cannot be cloned.
    * @example
@@ -64,21 +67,21 @@ export interface TaskContext<T = unknown> {
    */
   reportProgress(value: unknown): void;
   /**
-   * Asks for a fresh worker, for example because a library is in a bad state. This worker begins no further task, runs
-   * `teardown` and is replaced. The current task goes on, and its outcome counts as usual. `Recycle.onErrors` says what
-   * becomes of the other tasks of the worker.
+   * Requests that this worker be replaced, for example because the state of a library is corrupt. The worker starts no
+   * further tasks, runs `teardown` and stops. The current task continues, and its outcome counts as usual. See
+   * `Recycle.onErrors` for what happens to the worker's other tasks.
    */
   recycleWorker(): void;
 }
 
 /**
- * Solves one task: returns its result, several results, or a promise of them.
+ * A solver, which is the worker's task handler. It returns a result, a stream of results, or a promise of either.
  *
- * **Backpressure** A solver that gives several results is asked for the next one only while the consumer keeps up.
- * Until then the task keeps its place in the worker. An Observable cannot be asked to wait: up to 256 MiB of its results
- * are buffered, then the attempt fails.
+ * **Backpressure** A solver that streams its results is asked for the next one only while the consumer keeps up. Until
+ * then the task keeps its slot in the worker. An Observable cannot be paused: up to 256 MiB of its results are
+ * buffered, then the attempt fails.
  *
- * **Cancellation** When the task is to be given up, its generator is closed with `return()`, or its Observable is
+ * **Cancellation** When the task is aborted, its generator is closed with `return()`, or its Observable is
  * unsubscribed, exactly once.
  */
 export type Solve<T, R> = (task: T, context: TaskContext<T>) => SolverResult<R>;
@@ -97,13 +100,15 @@ export interface SolverHooks {
   teardown?(): unknown;
   /**
    * Receives each message of `Pool.broadcast`, in order. It is called after `setup`, and before any task that was
-   * handed out after the message. A worker that starts later receives all earlier messages before its first task.
+   * dispatched after the message. A worker that starts later receives all earlier messages before its first task.
    *
    * May be async. Tasks wait until it is finished; if one of them waits longer than its `timeout`, the worker is
    * replaced. If the hook fails, the worker is lost. Default: none.
    */
   onBroadcast?(message: unknown): unknown;
-  /** The same as `PoolOptions.serializer`. If only one side has it, the pool fails with an `OptionError`. Default: none. */
+  /**
+   * Must match `PoolOptions.serializer`. If only one side has it, the pool fails with an `OptionError`. Default: none.
+   */
   readonly serializer?: Serializer | undefined;
 }
 

@@ -5,7 +5,9 @@ import type { FailedAttempt } from './outcome.js';
 import type { Producer, Ticket, UpstreamHandle } from './pipeline.js';
 import type { MemberState } from './quorum.js';
 
-/** Tasks whose outcome is known from an earlier run: either any number with one result each, or one task. */
+/**
+ * Outcomes that a journal has restored from an earlier run: a batch of tasks with one result each, or a single task.
+ */
 export interface Restored {
   readonly values: readonly unknown[];
   /** One result of each task, or all results of the only task. None if it has failed. */
@@ -16,7 +18,7 @@ export interface Restored {
   readonly history?: readonly FailedAttempt[] | undefined;
 }
 
-/** Looks at tasks at the moment at which a scheduler hands them over, which may be long before they are delivered. */
+/** Inspects tasks when a scheduler (the task source) produces them, which may be long before they are queued. */
 export interface HandoverWatch {
   handed(task: unknown): void;
   /** Some of the tasks that were handed over will never be sent. */
@@ -42,15 +44,17 @@ export interface SourceSink<T> {
   opening?(source: Pick<Source, 'close'> & Partial<Pick<Source, 'request'>>): void;
 }
 
-/** A scheduler seen through credits: it produces nothing that was not requested. */
+/** A scheduler behind credit-based flow control: each credit allows it to deliver one task. */
 export interface Source {
-  /** Adds `count` credits, a positive whole number. Tasks may arrive before this returns. */
+  /** Adds `count` credits, a positive integer. Tasks may arrive before this returns. */
   request(count: number): void;
-  /** Takes back the credits that are not in use, and returns how many. Absent if the scheduler has been told of them. */
+  /**
+   * Revokes the unused credits and returns their number. Absent if demand has already been signalled to the scheduler.
+   */
   readonly revokeCredits?: (() => number) | undefined;
   /**
-   * Takes nothing new from the scheduler. Returns true if tasks that were asked for or accepted are still to come: they are
-   * delivered for credits, and then the end. Otherwise the source must be closed.
+   * Stops reading from the scheduler. Returns true if requested or accepted tasks are outstanding; they are then
+   * delivered as credits allow, followed by `end`. If it returns false, the caller must close the source.
    */
   drain?(): boolean;
   /**
@@ -64,7 +68,7 @@ export interface Source {
   readonly broker?: Broker | undefined;
   /** Present if the scheduler is an Observable. */
   readonly upstream?: UpstreamHandle | undefined;
-  /** Each request costs a query, so the source should be asked seldom, and for many tasks. */
+  /** Whether each request costs a query, so that requests should be large and infrequent. */
   readonly isPaged?: boolean | undefined;
   /** Number of values that were taken from the scheduler and are never delivered. */
   readonly dropped: number;
@@ -76,7 +80,7 @@ export interface Source {
   /** Resolves when the release begun by `close` is complete, or after `stopTimeout`; `undefined` if it was complete at once. Never rejects. */
   readonly released?: Promise<void> | undefined;
   /**
-   * Reports the state of a scheduler in a thread of its own: at once, then after every change. The last state is
+   * Reports the state of a scheduler in a dedicated thread: at once, then after every change. The last state is
    * `stopped` or `lost`. Absent for all other schedulers, which are busy until they have ended or were closed.
    */
   readonly watch?: ((report: (state: MemberState) => void) => void) | undefined;
@@ -104,25 +108,25 @@ export interface EventLoop {
   yieldToLoop(resume: () => void): () => void;
 }
 
-/** The stage of a pipe that a source feeds. */
+/** The pipeline stage that consumes a source. */
 export interface Stage {
   /** Undefined if its results are not emitted by an Observable. */
   readonly outlet?: Producer | undefined;
-  /** Number of values that it can start at once. So many are not dropped while it has yet to make its first request. */
+  /** Number of values that the stage can process concurrently. This many are kept until it makes its first request. */
   readonly slots?: number;
   /** Number of further values that it can queue. */
   readonly queueCapacity?: number;
-  /** It emits the results of one call of `mapAsync`. */
+  /** Whether the stage emits the results of a single `mapAsync` callback. */
   readonly isCall?: boolean;
   /** Present for a `for await` loop. Receives the error to throw after the last value, if a shutdown cut its input short. */
   readonly interrupted?: ((error: Error) => void) | undefined;
-  /** It takes values that are `Held`, and releases their tickets. */
+  /** Whether the stage accepts `Held` values and releases their acknowledgement tickets. */
   readonly holds?: boolean;
-  /** Values that an earlier stage emits together should be delivered together. */
+  /** Whether values that an upstream stage emits together should be delivered as one batch. */
   readonly takesBatches?: boolean;
   /** Estimates the bytes of a value, if only a part of it counts. Never throws. */
   readonly sizeOf?: ((value: unknown) => number) | undefined;
-  /** Slots of its workers, less its tasks that run or could start. Negative if tasks wait for a worker. */
+  /** Number of worker slots minus the tasks that are running or ready. Negative if tasks are waiting for a worker. */
   readonly freeSlots?: number;
   /** Number of results that wait because the consumer is busy. */
   readonly backlog?: number;
@@ -142,11 +146,11 @@ export interface Stage {
   readonly stopSignal?: AbortSignal;
   /** Receives values that were taken from the scheduler and are never delivered. */
   drop?(values: readonly unknown[]): void;
-  /** The scheduler threw while it was released. Returns false if nobody can be told. */
+  /** Reports an error from the scheduler's cleanup. Returns false if no consumer is left to receive it. */
   releaseFailed?(error: unknown): boolean;
 }
 
-/** What a pool tells the schedulers that it opens: time limits in ms, how tasks are cloned, and its clock. */
+/** The settings with which a pool opens a scheduler: timeouts in milliseconds, serialization and the clock. */
 export interface SourceStartOptions {
   readonly stage?: Stage | undefined;
   /** Times the pulls from an iterable. Default: the real one. */

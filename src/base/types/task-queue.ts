@@ -31,9 +31,9 @@ export interface QueueContext {
 }
 
 /**
- * Holds the tasks that wait to be handed out, in its own order.
+ * Holds the tasks that wait to be dispatched, in its own order.
  *
- * A task that was handed out keeps its place among the buffered results until its own result is taken, even if it comes
+ * A task that was dispatched keeps its place among the buffered results until its own result is taken, even if it comes
  * back. Such a `returned` task needs no new place when it is taken again; all other tasks are fresh and need one.
  */
 export interface TaskQueue {
@@ -43,7 +43,7 @@ export interface TaskQueue {
   readonly ready: number;
   /** Number of waiting tasks that already hold a place among the buffered results. */
   readonly returned: number;
-  /** Its tasks may not wait in a worker. */
+  /** Whether its tasks must start as soon as they are sent, which rules out prefetching. */
   readonly startsAtOnce?: boolean | undefined;
   /** When `advance` may make more tasks ready; undefined if no task waits for a time. */
   readonly wakeAt?: number | undefined;
@@ -54,7 +54,10 @@ export interface TaskQueue {
   push(task: Task): void;
   /** Puts back tasks that had been taken, because they were not started or are due for a retry. */
   putBack(tasks: readonly Task[]): void;
-  /** Takes up to `count` tasks that need at most `fresh` new places among the results. A suspect is taken alone. */
+  /**
+   * Takes up to `count` tasks that need at most `fresh` new places among the results. A task suspected of crashing a
+   * worker is taken alone.
+   */
   take(count: number, fresh: number): Task[];
   /** Holds back the tasks of a key, or with `NO_KEY` those without one, or releases them. */
   setBackoff(key: unknown, isBackingOff: boolean): void;

@@ -8,7 +8,7 @@ export type WorkerId = number;
 export type StreamId = number;
 
 /**
- * Id of a lease, which is a task handed to a worker. Each worker counts from 0 and never reuses an id, so a late answer
+ * Id of a lease, which is a task sent to a worker. Each worker counts from 0 and never reuses an id, so a late answer
  * cannot be mistaken for that of another lease.
  */
 export type LeaseId = number;
@@ -21,7 +21,7 @@ export interface KeyAndPriority {
   readonly priority: number;
 }
 
-/** All that the options say about a task. */
+/** The attributes that a stream's options compute for each task. */
 export interface Marks extends KeyAndPriority {
   /** What `timeout` returns, if it is a function. */
   readonly timeout?: number | undefined;
@@ -51,13 +51,13 @@ export interface Task extends KeyAndPriority {
   readonly value: unknown;
   /** Maximum running time of one attempt in ms; `undefined`: no limit. */
   timeout: number | undefined;
-  /** What is moved with it, so that it can be sent only once; `undefined` if all is copied. */
+  /** The objects to transfer, if any. A task that has some can be sent only once. */
   transferList: TransferList | undefined;
   /** A copy of what `withPayload` has returned for the current attempt. */
   payload: { readonly value: unknown } | undefined;
   /** When the task was pulled or enqueued, in ms of the pool's clock. */
   readonly queuedAt: number;
-  /** When the current attempt was handed to a worker, in ms of the pool's clock. */
+  /** When the current attempt was sent to a worker, in ms of the pool's clock. */
   leasedAt: number;
   /** The worker that had the task last, and the lease there. The task may have come back since. -1: none yet. */
   worker: WorkerId;
@@ -74,6 +74,6 @@ export interface Task extends KeyAndPriority {
   suspect: boolean;
   /** The failed attempts; `undefined` while there are none, as for nearly all tasks. */
   history: readonly FailedAttempt[] | undefined;
-  /** `undefined` until the task is known to give several results. */
+  /** `undefined` until the task is known to stream its results. */
   streamed: StreamingProgress | undefined;
 }

@@ -1,8 +1,8 @@
 import type { Serializer } from '../serialization/serializer.js';
 
 /**
- * Makes the tasks of a scheduler that runs in a thread of its own. `data` is what `fromThread` was given. `signal` is
- * aborted when the run needs no more tasks.
+ * Creates the tasks of a scheduler (task source) that runs in a dedicated thread. `data` is the value passed to
+ * `fromThread`. `signal` is aborted when the run needs no more tasks.
  */
 export type TaskFactory<T, D = unknown> = (data: D, signal: AbortSignal) => Iterable<T> | AsyncIterable<T>;
 
@@ -20,8 +20,8 @@ export type WorkerFactory = () => {
 };
 
 /**
- * What a scheduler thread is started from: the URL of a file that calls `exposeScheduler`, or a function without
- * parameters that makes the worker. `WorkerOf` gives it the types of its tasks and of its data.
+ * The script of a scheduler thread: the URL of a file that calls `exposeScheduler`, or a function without parameters
+ * that creates the worker. `WorkerOf` gives it the types of its tasks and of its data.
  */
 export type SchedulerSource<T = unknown, D = never> = (URL | WorkerFactory) & {
   /**
@@ -34,9 +34,9 @@ export type SchedulerSource<T = unknown, D = never> = (URL | WorkerFactory) & {
 
 /** A scheduler made by `fromThread`. */
 export interface ThreadScheduler<T> {
-  /** What the scheduler is started from. */
+  /** The script or module of the scheduler. */
   readonly fromThread: SchedulerSource | SchedulerModule<T, never>;
-  /** What `tasks` of the scheduler is called with. */
+  /** The argument for the scheduler's `tasks` function. */
   readonly data: unknown;
   /**
    * Exists only as a type.

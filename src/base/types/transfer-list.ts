@@ -1,5 +1,5 @@
 /**
- * Objects that are moved to the other thread instead of being copied, as `postMessage` takes them: `ArrayBuffer`,
- * `MessagePort`, streams and others.
+ * Objects to transfer to another thread instead of copying them, as with `postMessage`. Examples are an `ArrayBuffer`,
+ * a `MessagePort` and a web stream.
  */
 export type TransferList = readonly object[];

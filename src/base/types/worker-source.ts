@@ -5,8 +5,8 @@ import type { SchedulerModule, SchedulerSource, WorkerFactory } from './thread-s
 /**
  * Attaches the types of a worker to its URL or factory. It adds nothing at run time.
  *
- * @typeParam T - task.
- * @typeParam R - result.
+ * @typeParam T - the task type.
+ * @typeParam R - the result type.
  * @typeParam S - the named solvers; see `WorkerSource`.
  */
 export interface WorkerTypes<T, R, S = unknown> {
@@ -15,27 +15,27 @@ export interface WorkerTypes<T, R, S = unknown> {
 }
 
 /**
- * What solves the tasks. One of:
- * - the URL of a worker file: `new URL('./solve.worker.js', import.meta.url)`. The file calls `exposeSolver` or its kin, calls
- *   `expose` of threads.js, or is a plain module (in Node);
- * - a function without parameters that makes a worker, in the form that bundlers understand: `() => new Worker(new
- *   URL('./solve.worker.js', import.meta.url), { type: 'module' })`;
+ * Specifies the worker that runs the tasks. It is one of the following:
+ * - the URL of a worker file: `new URL('./solve.worker.js', import.meta.url)`. The file calls `exposeSolver` or
+ *   `exposeSolvers`, calls `expose` of threads.js, or is a plain module (in Node);
+ * - a function without parameters that creates a worker, in the form that bundlers understand:
+ *   `() => new Worker(new URL('./solve.worker.js', import.meta.url), { type: 'module' })`;
  * - for tests, a solver that runs on the current thread: what `exposeSolver`, `exposeSolvers` or `inlineWorker` returned;
  * - what `namedSolver`, `spreadArgs`, `withPayload` or `remote` returned.
  *
  * `WorkerOf` takes the types from the worker file. Write them yourself for a file that has none: `const worker:
  * WorkerSource<string, number> = new URL(…)`.
  *
- * @typeParam T - task.
- * @typeParam R - result.
+ * @typeParam T - the task type.
+ * @typeParam R - the result type.
  * @typeParam S - the named solvers, such as `{ hash(file: string): string }`.
  */
 export type WorkerSource<T, R, S = unknown> =
   ((URL | WorkerFactory | { readonly solvers: unknown }) & WorkerTypes<T, R, S>) | SolverModule<T, R>;
 
 /**
- * The type of a worker, taken from its file. Give it to the URL or the factory, and everything that uses the worker knows
- * the types of tasks and results:
+ * Infers the type of a worker from its file. Annotate the URL or the factory with it, and the task and result types are
+ * inferred wherever the worker is used:
  *
  * ```ts
  * import type solver from './hash.worker.js';
@@ -68,7 +68,7 @@ export type WorkerOf<M> = unknown extends M
 type OwnSolver = SolverModule<never, unknown> | { readonly solvers: unknown; readonly hooks: unknown };
 type Callable = (...args: never) => unknown;
 
-/** Those exports of a file that are of a kind. In CommonJS, that may be the module itself. */
+/** The exports of a module that match `Kind`. In CommonJS, the module itself may match. */
 type Exported<M, Kind> = Extract<M | { [N in keyof M]: unknown extends M[N] ? never : M[N] }[keyof M], Kind>;
 
 type SolverOf<M, Own = Exported<M, OwnSolver>> = [Own] extends [never]
@@ -79,7 +79,7 @@ type SolverOf<M, Own = Exported<M, OwnSolver>> = [Own] extends [never]
       ? WorkerSource<T, Transferred<R>>
       : never;
 
-/** The default export of a module. One that was compiled to CommonJS has it twice. */
+/** The default export of a module. In a module compiled to CommonJS, it is nested under a second `default`. */
 type Default<M> = M extends { readonly default: infer D } ? Awaited<D> : unknown;
 
 /** The members of a module or of its default export that are functions, or promises of one. */
@@ -99,7 +99,7 @@ type Members<M> = M extends
           : never]: Awaited<M[N]>;
     };
 
-/** The first of these that is a function needs no name. It gets `''`, which no solver may be called. */
+/** The first function in the list becomes the default solver, under the reserved name `''`. */
 type Unnamed<List> = List extends [infer First, ...infer Rest]
   ? First extends Callable
     ? { '': First }
@@ -138,7 +138,7 @@ type PlainWorker<S> = [keyof S] extends [never]
  * What `spreadArgs` returns: a `WorkerSource` in which the task of each function is the tuple of its parameters.
  *
  * @typeParam T - task of the original worker.
- * @typeParam R - result.
+ * @typeParam R - the result type.
  * @typeParam S - the named solvers of the original worker.
  * @opaque
  */

@@ -16,7 +16,7 @@ export interface Offers {
 export class KeyLimits {
   /** Number of waiting tasks that the limits would let start now. */
   ready = 0;
-  /** Keys of which no task may start. Whoever changes this must `update` their groups. */
+  /** Keys whose tasks may not start. After changing this set, call `update` for the affected groups. */
   readonly backingOff: Set<unknown> = new Set();
   private throttled = 0;
   readonly groups: Map<unknown, KeyGroup> = new Map();
@@ -71,7 +71,10 @@ export class KeyLimits {
     this.update(group);
   }
 
-  /** Takes an offered task out of its group. It holds its key until `release`. Without a `sendTime`, it is no attempt. */
+  /**
+   * Takes an offered task out of its group. It holds its key until `release`. Without a `sendTime`, it does not count
+   * against the rate.
+   */
   start(entry: Entry, sendTime: SendTime | undefined): void {
     const { group } = entry;
     this.leave(entry);
@@ -82,7 +85,7 @@ export class KeyLimits {
       group.starts++;
       this.started.push(group);
       this.startedAt.push(sendTime);
-      // A stream can be served without having changed, and so without having caught up with the time.
+      // The queue may not have been advanced in this round, so expire old attempts first.
       this.expire(sendTime.at);
     }
     this.update(group);

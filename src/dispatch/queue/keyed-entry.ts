@@ -1,15 +1,15 @@
 import { Heap } from '../../base/collections/heap.js';
 import type { Task } from '../../base/types/task.js';
 
-/** What a keyed queue knows about a task, from when it is queued until it has its outcome and gives up its key. */
+/** What a keyed queue knows about a task, from when it is queued until it settles and releases its key. */
 export interface Entry {
   readonly task: Task;
   readonly group: KeyGroup;
   /** False once the task has been taken from the queue. */
   isWaiting: boolean;
-  /** It counts against the concurrency of its key. */
+  /** Whether the task counts against the concurrency limit of its key. */
   holdsKey: boolean;
-  /** It was put back and keeps its place among results that are not ordered. */
+  /** Whether the task was requeued, and so still has a slot reserved in an unordered result buffer. */
   isReturned: boolean;
   /** Of tasks that could start, the highest rank goes first, then the lowest turn. */
   rank: number;
@@ -27,17 +27,20 @@ export interface KeyGroup {
   /** Tasks that hold the key, and how many of them wait in this group. */
   holders: number;
   waitingHolders: number;
-  /** Attempts that were handed out in the current period of the rate. */
+  /** Attempts that were dispatched in the current period of the rate. */
   starts: number;
   /** Number of waiting tasks that the limits would let start now. While it is above 0, `first` is offered to workers. */
   ready: number;
-  /** Tasks wait, and the rate is used up. */
+  /** Whether tasks are waiting because the rate limit has been reached. */
   isThrottled: boolean;
 }
 
 export const byRank = (a: Entry, b: Entry): boolean => (a.rank === b.rank ? a.turn < b.turn : a.rank > b.rank);
 
-/** A returned task goes first: it may hold the last place among the results, without which no other can start. */
+/**
+ * A requeued task goes first, because it may hold the last slot in the result buffer, without which no other task can
+ * start.
+ */
 export const byArrival = (a: Entry, b: Entry): boolean =>
   a.isReturned === b.isReturned ? a.task.id < b.task.id : a.isReturned;
 

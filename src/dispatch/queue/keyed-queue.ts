@@ -32,7 +32,7 @@ export class KeyedQueue implements TaskQueue, Offers {
     return this.limits.ready;
   }
 
-  /** Tasks may not wait in a worker: a rate counts from when they are handed out. */
+  /** Prefetching is disabled under a rate limit, because the rate counts tasks when they are sent. */
   get startsAtOnce(): boolean {
     return this.rules.rate !== undefined;
   }
@@ -127,7 +127,8 @@ export class KeyedQueue implements TaskQueue, Offers {
 
   offer(entry: Entry): void {
     const { task, holdsKey } = entry;
-    // To be fair, a task counts as arrived when its key is ready for it: behind the first tasks of all other keys.
+    // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
+    // round-robin.
     const goesLast = this.rules.fair && !holdsKey;
     if (goesLast) entry.turn = this.turns++;
     if (!this.places) entry.rank = task.priority * LEVEL_MS - (goesLast ? this.context.now : task.queuedAt);
@@ -145,14 +146,14 @@ export class KeyedQueue implements TaskQueue, Offers {
     return !first || this.cost(first) > fresh || (again && byRank(again, first)) ? again : first;
   }
 
-  /** Returns how many new places among the results a task needs. */
+  /** Returns how many additional slots in the result buffer a task needs. */
   private cost({ task, isReturned }: Entry): number {
     return this.places ? this.places.cost(task.seq) : Number(!isReturned);
   }
 
   private start(entry: Entry): Task {
     this.size--;
-    // The task leaves with one place. The others belong to the tasks that it overtakes.
+    // The task takes one slot with it. The others are reserved for the tasks that it overtakes.
     this.returned += this.cost(entry) - 1;
     this.places?.take(entry.task.seq);
     // A task that is passed over makes no attempt, so it does not count against a rate.

@@ -1,22 +1,22 @@
 /**
- * The places that tasks hold among ordered results, as the queue sees them: all up to the highest `seq` that was taken.
+ * Tracks the slots reserved in an ordered result buffer: one for every task up to the highest `seq` that was dequeued.
  *
- * An overtaken task keeps a place as well. Otherwise the results of later tasks could fill all places while they wait
- * for it, and it would never get one.
+ * An overtaken task also keeps a slot. Otherwise, later results could fill the buffer while they wait for it, and the
+ * stream would deadlock.
  */
 export class ResultSlots {
   /** The highest `seq` that was taken from the queue. */
   private highest = -1;
-  /** Removed tasks beyond `highest`, in order. They need no place. */
+  /** Removed tasks beyond `highest`, in order. They need no slot. */
   private readonly removed: number[] = [];
 
-  /** Whether the task holds a place already. */
+  /** Whether the task already has a slot. */
   has(seq: number): boolean {
     return seq <= this.highest;
   }
 
   /**
-   * Returns how many more places are held once `seq` is taken: one for the task itself and one for each task that it
+   * Returns how many more slots are reserved once `seq` is taken: one for the task itself and one for each task that it
    * overtakes.
    */
   cost(seq: number): number {

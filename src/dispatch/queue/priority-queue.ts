@@ -19,7 +19,7 @@ export class PriorityQueue implements TaskQueue {
   /** Rank and id of the last task in `line`. */
   private lastRank = 0;
   private lastId = 0;
-  /** New tasks that go before others that came earlier. */
+  /** New tasks that outrank earlier ones. */
   private readonly overtaking = new TaskHeap(byPriority);
   private readonly putBackTasks = new TaskHeap(byPriority);
 

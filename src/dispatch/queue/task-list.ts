@@ -3,10 +3,7 @@ import type { Task } from '../../base/types/task.js';
 /** The array is not compacted while it has fewer unused entries than this. */
 const COMPACT_THRESHOLD = 1024;
 
-/**
- * A first-in, first-out list from which any task can be removed. Adding, taking and removing cost the same for any
- * number of tasks.
- */
+/** A FIFO list from which any task can be removed. All operations take amortized constant time. */
 export class TaskList {
   /** The tasks start at `head`. A removed task leaves undefined, but never at `head` while there are tasks. */
   private tasks: (Task | undefined)[] = [];

@@ -15,8 +15,8 @@ import { PoolEngine } from '../pool-engine.js';
 import { Pool } from './pool.js';
 
 /**
- * Opens a pool that lives as long as the application. Use `Pool.run` for single tasks and `solveWith` for streams
- * of tasks, as many at the same time as you like.
+ * Creates a long-lived worker pool. Use `Pool.run` for single tasks and `solveWith` for streams of tasks. Any number of
+ * calls and streams can share the pool.
  *
  * ```marbles
  * The workers stay until close()
@@ -28,18 +28,19 @@ import { Pool } from './pool.js';
  * results   ---B-A--------(C|)
  * ```
  *
- * A worker file needs no change for this pool. One that calls `expose` of threads.js runs as it is, and in Node so does a
- * plain module that exports functions. With `exposeSolver`, a solver also gets hooks and a `TaskContext`.
+ * The worker file provides the solver, which is its task handler. Files that call `expose` from threads.js work
+ * unchanged, as do plain modules that export functions (in Node). Use `exposeSolver` to get lifecycle hooks and a
+ * `TaskContext`.
  *
- * **Lifetime** The workers start at once. While they are ready and idle, they do not keep the process alive. A program that forgets
- * to call `close` therefore still ends, but its `teardown` hooks do not run.
+ * **Lifetime** The workers start immediately. While they are ready and idle, they do not keep the process alive. A
+ * program that forgets to call `close` therefore still exits, but its `teardown` hooks do not run.
  *
- * @typeParam T - task. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
- * @typeParam R - result.
+ * @typeParam T - the task type. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
+ * @typeParam R - the result type.
  * @typeParam S - the named solvers of the worker.
- * @param worker - what solves the tasks: a URL or a factory; see `WorkerSource`.
+ * @param worker - the URL of the worker file, or a factory; see `WorkerSource`.
  * @param options - options of the pool.
- * @returns the pool. It accepts tasks at once, before its workers are ready.
+ * @returns the pool. It accepts tasks immediately, before its workers are ready.
  * @throws OptionError: an option is unknown or invalid. No worker was started. While no worker can be started, the
  * calls reject with `SpawnError`.
  * @example
@@ -78,7 +79,7 @@ export function createPool<T, R, S = unknown>(
   return reuse.pool?.({ worker: checked, options: config, solver }, open) ?? open();
 }
 
-/** What a pool is opened with. */
+/** The validated arguments of `createPool`. */
 export interface PoolArguments {
   readonly worker: CheckedWorker<never, unknown>;
   readonly options: CheckedPoolOptions;
@@ -86,8 +87,8 @@ export interface PoolArguments {
 }
 
 /**
- * Set while `sharedPool` runs its function: returns the pool that `createPool` then returns. It is a variable, so that
- * pages without shared pools do not load their code.
+ * A hook that `sharedPool` sets while it runs its callback, to make `createPool` return an existing pool. Using a hook
+ * instead of an import keeps `sharedPool` out of bundles that do not use it.
  */
 export const reuse: {
   pool?: (<T, R, S>(poolArguments: PoolArguments, open: () => Pool<T, R, S>) => Pool<T, R, S>) | undefined;

@@ -11,11 +11,12 @@ import type { WaitingTasks } from '../shutdown.js';
 import type { Pool } from './pool.js';
 import type { PoolObservable } from './pool-observable.js';
 
-/** Options of `drainOnSignals`. An option that is `undefined` has its default. */
+/** Options of `drainOnSignals`. Options that are `undefined` use their defaults. */
 export interface DrainOnSignalsOptions {
   /**
-   * Milliseconds that the pool may take to drain, above 0. After that it is terminated. Default 10,000: that period
-   * restarts as long as a downstream stage keeps taking finished results. A value that you set is a hard limit.
+   * Timeout for the graceful shutdown, a positive number of milliseconds. When it expires, the pool is terminated.
+   * Default 10,000. The default timeout restarts as long as a downstream stage keeps consuming finished results. An
+   * explicit value is a hard limit.
    */
   readonly timeout?: number | undefined;
   /**
@@ -23,9 +24,9 @@ export interface DrainOnSignalsOptions {
    */
   readonly signals?: readonly string[] | undefined;
   /**
-   * What happens to tasks that were taken but not started:
+   * What happens to tasks that were accepted but have not started:
    * - `cancel`: they are cancelled, and the streams and calls that they belong to report them.
-   * - `finish`: they are solved as well, as far as `timeout` allows.
+   * - `finish`: they run to completion, as far as `timeout` allows.
    *
    * Default `cancel`.
    */
@@ -33,7 +34,7 @@ export interface DrainOnSignalsOptions {
 }
 
 /**
- * Drains a pool when the process receives a signal to end, so that running tasks can finish.
+ * Shuts a pool down gracefully when the process receives `SIGTERM` or `SIGINT`, so that running tasks can finish.
  *
  * ```marbles
  * A signal: b is finished, c is given up
@@ -45,13 +46,13 @@ export interface DrainOnSignalsOptions {
  * pool$      -------A-----(B|)
  * ```
  *
- * On the first signal, the pool takes no more tasks and cancels those that wait, unless `waiting` is `finish`. Running
- * tasks are finished and their results delivered. If this takes longer than `timeout` milliseconds, the pool is
- * terminated, and workers that do not stop are ended after `stopTimeout`. On a second signal, everything ends at once,
- * without `teardown`. The same signal within 100 ms is taken for an echo and ignored.
+ * On the first signal, the pool stops accepting tasks and cancels the queued ones, unless `waiting` is `finish`.
+ * Running tasks are finished and their results delivered. If this takes longer than `timeout` milliseconds, the pool is
+ * terminated, and workers that do not stop are killed after `stopTimeout`. On a second signal, everything ends
+ * immediately, without `teardown`. The same signal within 100 ms is treated as a duplicate and ignored.
  *
- * **Failures** Ctrl-C and service managers also signal the programs that solvers have started. So in a stream with a
- * `journal`, `deadLetters` or `onOutcome`, a task that fails after the signal is cancelled instead, and the next run
+ * **Failures** Ctrl-C and service managers also signal the subprocesses that solvers have started. So in a stream with
+ * a `journal`, `deadLetters` or `onOutcome`, a task that fails after the signal is cancelled instead, and the next run
  * executes it. Because the signal may arrive after the error, failures of such streams are reported 10 ms late, or 1 s
  * if the error names `SIGINT`, `SIGTERM`, `SIGHUP` or their exit codes.
  *
@@ -76,12 +77,12 @@ export interface DrainOnSignalsOptions {
  * In browsers, which have no signals, this function does nothing. A `TeardownError` is reported only by your own call
  * to `close()`, which has the same outcome.
  *
- * @typeParam T - task.
- * @typeParam R - result.
+ * @typeParam T - the task type.
+ * @typeParam R - the result type.
  * @typeParam S - the solvers, if they have names.
  * @param pool - what `createPool` or `workerPool` returned. For several pools, call this function once for each.
  * @param options - which signals to handle, and how long the drain may take.
- * @returns a function that removes the signal handlers. A drain that has begun continues, without a time limit.
+ * @returns a function that removes the signal handlers. A drain that has begun continues, without a timeout.
  * @throws OptionError: `pool` is not a pool, or an option is unknown or invalid.
  * @example
  * {@includeCode ../../../docs/snippets/guides/shutdown.ts}

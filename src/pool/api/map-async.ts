@@ -13,25 +13,26 @@ import { PausableEmitter } from '../../scheduler/pausable-emitter.js';
 import { EMPTY_SOURCE } from '../../scheduler/source-lifecycle.js';
 import { PausableObservable } from '../streams/pausable-observable.js';
 
-/** Options of `mapAsync`. An option that is `undefined` has its default. */
+/** Options of `mapAsync`. Options that are `undefined` use their defaults. */
 export interface MapAsyncOptions {
-  /** Maximum number of calls that run or whose results wait to be emitted, a whole number from 1. Default 1. */
+  /** Maximum number of calls that run or whose results wait to be emitted, a positive integer. Default 1. */
   readonly concurrency?: number | undefined;
   /** Whether results are emitted in the order of their values. Default false: they are emitted as the calls finish. */
   readonly ordered?: boolean | undefined;
 }
 
-/** What a call of `mapAsync` gets beside its value. */
+/** The second argument of a `mapAsync` callback. */
 export interface MapAsyncContext {
   /** Aborted if the pipeline is cancelled, or another call fails, before this call has finished. */
   readonly signal: AbortSignal;
-  /** Number of the value, from 0. */
+  /** Zero-based index of the value. */
   readonly index: number;
 }
 
 /**
- * Returns an operator that calls an asynchronous function for each value, on this thread. It is the `concatMap` and
- * `mergeMap` that pause their source instead of collecting its values. The name and the idea are from Akka Streams.
+ * Maps each value with an asynchronous function on the current thread, with backpressure. It works like `concatMap` or
+ * `mergeMap`, but pauses upstream instead of buffering its values. It is modelled on the operator of the same name in
+ * Akka Streams.
  *
  * ```marbles
  * mapAsync: concurrency 2, ordered
@@ -46,7 +47,8 @@ export interface MapAsyncContext {
  * `pullFrom(source).pipe(mapAsync(fn))` behaves like a `for await` loop. Downstream stages can pause it in turn. A source
  * that cannot be paused is buffered; to set a limit, write `pullFrom(source$, { overflow })`.
  *
- * **Journal** A result of a pool with a `journal` counts as taken when its call is done, and so are the later stages.
+ * **Journal** If an upstream pool has a `journal`, a result counts as consumed once its call and all downstream stages
+ * have finished with it.
  *
  * **Errors** Unlike `mergeMap`, it finishes the values that it has accepted before it forwards an upstream error. If a
  * call fails, the other calls are aborted, and the error follows the results that were ready to be emitted.
@@ -54,12 +56,12 @@ export interface MapAsyncContext {
  * **Cancellation** Unsubscribing drops the waiting values and aborts the signals of the running calls. So does
  * `terminate()` or the `signal` of an upstream pool.
  *
- * @typeParam T - value.
- * @typeParam R - result.
+ * @typeParam T - the value type.
+ * @typeParam R - the result type.
  * @param project - returns a result, a promise of one, or an Observable or async generator of any number of them. An
  * array or a stream is one result.
  * @returns an operator. The Observable that it returns is a `PausableObservable`, and cold if its source is.
- * @throws OptionError: `project` is no function, or an option is unknown or invalid.
+ * @throws OptionError: `project` is not a function, or an option is unknown or invalid.
  * @example
  * {@includeCode ../../../docs/snippets/guides/whole-pipe.ts}
  */
@@ -87,7 +89,7 @@ function run<T, R>(
 ): void {
   const inContext = captureContext();
   const outlet = new Outlet();
-  /** The calls under way, in the order of their values, each with what aborts it. */
+  /** The active calls in input order, each with a function that aborts it. */
   const calls = new Map<PausableEmitter<R>, () => void>();
   let source: Source | undefined;
   let index = 0;
@@ -109,7 +111,7 @@ function run<T, R>(
     advance();
   };
 
-  /** Lets the calls emit whose turn it is, and completes after the last. */
+  /** Resumes the calls that may emit now, and completes after the last one. */
   const advance = (): void => {
     if (isAdvancing) return;
     isAdvancing = true;
@@ -138,7 +140,7 @@ function run<T, R>(
       error(thrown);
     };
     const call = new PausableEmitter<R>(outlet, { next, error: fail, complete }, inContext);
-    // Node makes the signal, which is costly, only when it is read.
+    // Creating a signal is expensive, but Node defers it until `signal` is read.
     const aborter = new AbortController();
     const context = {
       index: index++,
@@ -147,7 +149,7 @@ function run<T, R>(
       },
     };
     let isSettled = false;
-    /** The only result of the call was emitted, so the call is done even if the subscriber leaves at that. */
+    /** Once its only result is emitted, the call counts as done even if the subscriber unsubscribes in response. */
     let isEmitted = false;
     const settled = (): void => {
       isSettled = true;
@@ -176,7 +178,7 @@ function run<T, R>(
   outlet.connect(subscriber);
   outlet.onResume = () => {
     const waiting = [...calls];
-    // The first may fill the next stage again, so they take turns.
+    // Rotate the calls, because the first one may fill the downstream stage again and starve the rest.
     if (!ordered && waiting[0] && calls.delete(waiting[0][0])) calls.set(...waiting[0]);
     for (const [call] of waiting) call.run();
   };
@@ -202,7 +204,7 @@ function run<T, R>(
   );
 }
 
-/** Makes a source of what a call has returned. */
+/** Converts the return value of a call into a source of results. */
 function resultsOf<R>(returned: unknown, error: (thrown: unknown) => void, settled: () => void): OpenSource<R> {
   if (typeof returned === 'object' && returned && isAnyObservable(returned))
     return fromObservable(toObservable(returned as Observable<R>).pipe(tap({ error })), undefined);

@@ -24,7 +24,7 @@ const EMPTY_QUORUM: Quorum = { members: [], allIdle: true, allStopped: true };
  * pool$      --------BA----(CD)----(E|)
  * ```
  *
- * @typeParam R - what is emitted.
+ * @typeParam R - the emitted type.
  * @example
  * {@includeCode ../../../docs/snippets/guides/drain.ts}
  * {@includeCode ../../../docs/snippets/guides/drain.out}
@@ -84,11 +84,11 @@ export class PoolObservable<R> extends PausableObservable<R> {
   }
 
   /**
-   * Stops handing tasks to the workers until `resume` is called. Idempotent. It also applies to runs that start during
-   * the pause, so it can be called before the first subscription.
+   * Stops dispatching tasks to the workers until `resume` is called. Idempotent. It also applies to runs that start
+   * during the pause, so it can be called before the first subscription.
    *
    * Tasks that workers already have are finished and delivered. The pool still pulls tasks until the queue is full, and
-   * cancellation, time limits and retry delays continue. `status$` shows the pause. `drain` and `terminate` end it if a
+   * cancellation, timeouts and retry delays continue. `status$` shows the pause. `drain` and `terminate` end it if a
    * run is active.
    */
   pause(): void {
@@ -101,10 +101,10 @@ export class PoolObservable<R> extends PausableObservable<R> {
   }
 
   /**
-   * Stops pulling tasks from the scheduler, finishes and delivers those that were asked for or accepted, then completes.
-   * If the scheduler is a pipeline, its head is stopped and every stage finishes. `onInterrupted` tells whether input
-   * was left unread. Tasks that have
-   * not entered the queue after `stopTimeout` go to `PullFromOptions.onDropped`. A paused run is resumed. Does nothing if no run is active.
+   * Starts a graceful shutdown: stops pulling tasks from the scheduler, finishes and delivers those that were requested
+   * or accepted, then completes. If the scheduler is a pipeline, its head is stopped and every stage finishes.
+   * `onInterrupted` tells whether input was left unread. Tasks that have not entered the queue after `stopTimeout` go
+   * to `PullFromOptions.onDropped`. A paused run is resumed. Does nothing if no run is active.
    *
    * ```marbles
    * drain(): what was taken is finished
@@ -122,13 +122,13 @@ export class PoolObservable<R> extends PausableObservable<R> {
   }
 
   /**
-   * Cancels all tasks at once. Workers have `stopTimeout` to abort their tasks and run `teardown`, then they are ended
-   * by force. When all workers have stopped, the Observable errors with `reason`. If every task was already settled and
-   * only the workers had to stop, it ends as it would have without this call.
+   * Cancels all tasks immediately. Workers have `stopTimeout` to abort their tasks and run `teardown`, then they are
+   * forcibly terminated. When all workers have stopped, the Observable errors with `reason`. If every task was already
+   * settled and only the workers had to stop, it ends as it would have without this call.
    *
    * @param reason - default: an `AbortError`.
-   * @returns a promise that resolves when all workers have stopped, or at once if no run is active. Subscribing again
-   * starts a new run.
+   * @returns a promise that resolves when all workers have stopped, or immediately if no run is active. Subscribing
+   *   again starts a new run.
    */
   async terminate(reason: unknown = new DOMException('the pool was terminated', 'AbortError')): Promise<void> {
     await lastValueFrom(this.shared.terminate(reason), { defaultValue: undefined });

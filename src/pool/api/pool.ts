@@ -22,7 +22,7 @@ import { inOwnContext } from '../subscriber-context.js';
 const NO_OPTIONS: CheckedTaskOptions = /* @__PURE__ */ bareObject();
 
 /**
- * A pool that lives as long as the application. Made by `createPool`.
+ * A long-lived worker pool, created by `createPool`.
  *
  * ```marbles
  * The workers stay until close()
@@ -34,8 +34,8 @@ const NO_OPTIONS: CheckedTaskOptions = /* @__PURE__ */ bareObject();
  * results   ---B-A--------(C|)
  * ```
  *
- * @typeParam T - task.
- * @typeParam R - result.
+ * @typeParam T - the task type.
+ * @typeParam R - the result type.
  * @typeParam S - the named solvers, such as `{ hash(file: string): string }`.
  * @example
  * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
@@ -73,7 +73,7 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Whether it takes tasks: it has not failed, and nobody has closed it.
+   * Whether the pool accepts tasks, which it does until it is closed or fails.
    *
    * @internal
    */
@@ -87,7 +87,8 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Selects one of the worker's named solvers: `pool.solver('hash').run(task)`, or `solveWith(pool.solver('hash'))`.
+   * Selects one of the worker's named solvers (task handlers): `pool.solver('hash').run(task)`, or
+   * `solveWith(pool.solver('hash'))`.
    *
    * The calls of each solver wait in a separate queue. Solvers with waiting calls get equal shares of the workers' time.
    * `maxQueue` counts all calls together.
@@ -107,9 +108,10 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Resolves once the workers are up: `size` of them, or `size.min`, have run `setup`. If some keep failing, the others
-   * are enough. With `min: 0` it waits only during an outage. Each
-   * call checks again, so it also waits for the end of an outage, and for the workers that `resize` adds.
+   * Resolves once `size` workers, or `size.min`, have run `setup`. If some workers repeatedly fail to start, it
+   * resolves when the others are ready. With `min: 0`, it waits only while workers are failing to start. Each call
+   * checks the current state, so it can also wait for recovery from startup failures, or for workers that `resize` has
+   * added.
    *
    * It rejects with `SpawnError` if the worker file cannot be loaded, or no worker could be started for 5 s; with
    * `PoolClosedError` once the pool is closing; and with the error of a pool that has failed. It keeps the process
@@ -124,14 +126,14 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
    * Never rejects.
    */
   onIdle(): Promise<void> {
-    // A call may be rejected one microtask late, and its caller must hear of that first.
+    // A call may be rejected one microtask late, and its caller must see the rejection first.
     return lastValueFrom(this.core.idle$).then(() => this.core.parts.calls.delivered());
   }
 
   /**
    * Resolves once `run` would accept a task; at once if `maxQueue` is not set. Await it before each call to keep a loop
-   * from running ahead of the workers, and call `run` right after it: the place is not kept over another `await`.
-   * Callers are served in the order in which they asked. Never rejects.
+   * from running ahead of the workers, and call `run` right after it: the capacity is not reserved across another
+   * `await`. Callers are served in the order in which they asked. Never rejects.
    *
    * @example
    * {@includeCode ../../../docs/snippets/guides/room.ts}
@@ -141,7 +143,7 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Solves one task.
+   * Runs one task on a worker and returns its result.
    *
    * **Backpressure** A call waits until a worker takes its task. The option `maxQueue` limits how many may
    * wait. For a large number of tasks use `solveWith`: it takes them only as fast as the workers solve them.
@@ -149,14 +151,14 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
    * **Cancellation** Through `options.signal`. A waiting task is dropped. For a running task,
    * `context.signal` is aborted and its result is ignored.
    *
-   * @param task - any value that can be cloned. It is cloned when it is handed to a worker, not when `run` is called.
-   * If you change an object while it waits, the worker gets the changed object, so pass a separate object to each call.
-   * @param options - cancellation, transfer, time limit, retries, key, priority and progress.
+   * @param task - any cloneable value. It is cloned when it is sent to a worker, not when `run` is called. If you
+   *   change an object while it waits, the worker gets the changed object, so pass a separate object to each call.
+   * @param options - cancellation, transfer, timeout, retries, key, priority and progress.
    * @returns a promise of the result. It rejects with one of these:
-   * - `TaskError`: the solver threw or gave several results, or the task or its result cannot be cloned.
+   * - `TaskError`: the solver threw or returned a stream of results, or the task or its result cannot be cloned.
    * - `TaskTimeoutError`: the task ran longer than its `timeout`.
    * - `WorkerLostError`: `maxCrashes` workers were lost while they ran the task.
-   * - `SpawnError`: no worker could be started. A later call may find one: see `PoolOptions.startTimeout`.
+   * - `SpawnError`: no worker could be started. A later call may succeed: see `PoolOptions.startTimeout`.
    * - `PoolClosedError`: the pool was closed.
    * - `QueueFullError`: `maxQueue` calls are waiting already.
    * - `OptionError`: an option is unknown or invalid.
@@ -180,12 +182,12 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
 
   /**
    * Sends a message to the `onBroadcast` hook of every worker, for example a configuration, a new dictionary or a flag.
-   * Each worker receives it before all tasks that are handed out after this call.
+   * Each worker receives it before all tasks that are dispatched after this call.
    *
    * Workers that start later receive all earlier messages in order, so every message is kept as long as the pool lives.
    *
-   * @param message - any value that can be cloned. It is cloned at once.
-   * @throws OptionError: the message cannot be cloned. PoolClosedError: the pool takes nothing new.
+   * @param message - any cloneable value. It is cloned immediately.
+   * @throws OptionError: the message cannot be cloned. PoolClosedError: the pool is closing or closed.
    * @example
    * {@includeCode ../../../docs/snippets/guides/broadcast.ts}
    */
@@ -197,11 +199,11 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Changes the option `size`. Missing workers start at once. Of those that are too many, the least busy get no new
-   * tasks, finish the ones they have and run `teardown`. No task is lost or repeated. The limits of `queueCapacity` and
-   * `maxQueue` follow. It works while the pool closes, and does nothing once all tasks are done then.
+   * Changes the `size` option. When the pool grows, the new workers start immediately. When it shrinks, the least busy
+   * workers finish their current tasks, run `teardown` and stop. No task is lost or repeated. The limits derived from
+   * `queueCapacity` and `maxQueue` adjust to the new size. A closing pool can be resized until its last task is done.
    *
-   * @param size - a whole number from 1, or a range `{ min, max }`, whichever the pool had before.
+   * @param size - a positive integer, or a range `{ min, max }`, regardless of which form the pool was created with.
    * @throws OptionError: `size` is invalid.
    * @example
    * {@includeCode ../../../docs/snippets/guides/resize.ts}
@@ -224,11 +226,11 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Stops handing tasks to the workers until `resume` is called. Idempotent.
+   * Stops dispatching tasks to the workers until `resume` is called. Idempotent.
    *
    * Tasks that workers already have are finished and delivered. The pool still pulls tasks until the queue is full, and
-   * cancellation, time limits and retry delays continue. With `size: { min, max }`, idle workers may stop. `status$`
-   * shows the pause; `close` and `terminate` end it.
+   * cancellation, timeouts and retry delays continue. With `size: { min, max }`, idle workers may stop. `status$` shows
+   * the pause; `close` and `terminate` end it.
    *
    * @example
    * {@includeCode ../../../docs/snippets/guides/pause.ts}
@@ -243,17 +245,18 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Takes no new tasks, finishes those that were accepted, then stops all workers after their `teardown`.
+   * Shuts the pool down gracefully: stops accepting tasks, finishes the accepted ones, then runs `teardown` in each
+   * worker and stops it.
    *
    * Each open stream stops the head of its pipeline, finishes the values in flight, and completes. `onInterrupted`
-   * tells whether it was cut short; without it, a `for await` loop over the results fails with `PoolClosedError`. See `PullFromOptions.onDropped`
-   * for tasks that have not entered the queue after `stopTimeout`. A paused pool is
-   * resumed. There is no time limit for running solvers and for consumers; call `terminate` to end the wait. If nothing
-   * moves for longer than `stopTimeout`, one process warning names what it waits for.
+   * tells whether it was cut short; without it, a `for await` loop over the results fails with `PoolClosedError`. See
+   * `PullFromOptions.onDropped` for tasks that have not entered the queue after `stopTimeout`. A paused pool is
+   * resumed. There is no timeout for running solvers and for consumers; call `terminate` to end the wait. If there is
+   * no progress for longer than `stopTimeout`, one process warning reports what the pool is waiting for.
    *
    * @param options - what happens to tasks that have not started.
    * @returns a promise that resolves when every thread has ended. It rejects with `TeardownError` if a worker failed to
-   * tear down, and with `OptionError` for a wrong option. Every call returns the same outcome.
+   *   tear down, and with `OptionError` for an invalid option. Every call returns the same outcome.
    */
   async close(options?: CloseOptions): Promise<void> {
     const { shutdown } = this.core;
@@ -265,9 +268,9 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Cancels all tasks at once. `run` rejects and streams error with `reason`. Workers have `stopTimeout` to abort their
-   * tasks and run `teardown`, then they are ended by force. Schedulers and `processResult` have the same time, so it always
-   * settles, even if they await it.
+   * Cancels all tasks immediately. `run` rejects and streams error with `reason`. Workers have `stopTimeout` to abort
+   * their tasks and run `teardown`, then they are forcibly terminated. Schedulers and `processResult` have the same
+   * timeout, so the returned promise always settles, even if they await it.
    *
    * @param reason - default: an `AbortError`.
    * @returns a promise that resolves when every thread has ended.
@@ -284,7 +287,7 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
   }
 }
 
-/** A rule throws from so deep that the ten frames of its stack would end before the caller. */
+/** Validation throws from so deep in the call stack that its ten recorded frames would not include the caller. */
 function checkCallOptions(options: object): CheckedTaskOptions {
   try {
     return checkTaskOptions(options);

@@ -52,8 +52,8 @@ const overflowRule: Rule<Overflow> = (given = {}, option) =>
   })(given, option);
 
 /**
- * Makes an Observable that takes a value from its source only when the pipe has room for it. Use it in place of `from`
- * at the head of a pipe. The idea is that of `Source.fromIterator` in Akka Streams.
+ * Creates an Observable with backpressure: it reads a value from its source only when downstream has capacity. Use it
+ * instead of `from` at the head of a pipeline. It is modelled on `Source.fromIterator` in Akka Streams.
  *
  * ```marbles
  * A full stage pauses the source, across a filter
@@ -64,23 +64,24 @@ const overflowRule: Rule<Overflow> = (given = {}, option) =>
  * solveWith  ------A--B-----C--D-----E--F--(G|)
  * ```
  *
- * **Backpressure** It pauses while a later stage is full; see `PausableObservable`. Iterables and streams are read one
- * value at a time, without read-ahead. `fromDemand` and `fromThread` are asked for pages of 256. An Observable is paused in turn, if it can be.
+ * **Backpressure** It pauses while a downstream stage is full; see `PausableObservable`. Iterables and streams are read
+ * one value at a time, without read-ahead. `fromDemand` and `fromThread` are asked for pages of 256. An Observable is
+ * paused in turn, if it can be.
  *
  * A `solveWith` that follows directly reads the scheduler itself, as `workerPool` does. So a journal can resume a
  * scheduler of the form `(from) => …`.
  *
- * **Timing** The first value comes in a microtask, so that all subscribers of a `share` get it. After 4 ms of emitting it
- * lets the event loop turn. Both work in the virtual time of RxJS.
+ * **Timing** The first value comes in a microtask, so that all subscribers of a `share` get it. After 4 ms of emitting
+ * it yields to the event loop. Both work in the virtual time of RxJS.
  *
  * **Graceful shutdown** When a pool downstream is drained or closed, it stops reading, emits what the source has already
  * fetched, and completes.
  *
  * **Cancellation** Unsubscribing closes the source: its `return()` or teardown runs once.
  *
- * @typeParam T - what is emitted.
- * @param scheduler - an iterable, an async iterable, a web or Node stream, an Observable, `fromDemand(…)`,
- * `fromThread(…)`, or a function that makes one of these for each subscription.
+ * @typeParam T - the emitted type.
+ * @param scheduler - the task source (not an RxJS scheduler): an iterable, an async iterable, a web or Node stream, an
+ *   Observable, `fromDemand(…)`, `fromThread(…)`, or a function that returns one of these for each subscription.
  * @returns a cold Observable. It errors with what the source throws, after the values that came before, and with a
  * `SourceError` if a source that can be read only once is subscribed to again.
  * @throws OptionError: `scheduler` is none of these, or an option is unknown or invalid.

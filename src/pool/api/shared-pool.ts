@@ -7,7 +7,7 @@ import type { Pool } from './pool.js';
 
 interface SharedPool {
   readonly pool: Pick<Pool<unknown, unknown>, 'isOpen' | 'close' | 'terminate'>;
-  /** What the pool was opened with, in a form that can be compared with that of a reloaded module. */
+  /** The configuration of the pool, in a form that can be compared with that of a reloaded module. */
   readonly origin: unknown;
 }
 
@@ -15,22 +15,22 @@ interface SharedPool {
 const REGISTRY = Symbol.for('rearguard.sharedPools');
 
 /**
- * Returns the pool with this name, and opens it if there is none. Use it in development servers, which run a module
- * again after each change: `createPool` alone would open another pool each time, and nobody would close the old one.
+ * Returns the pool with the given name, creating it if necessary. Use it in development servers with hot module
+ * reloading, where `createPool` alone would leak a pool on every reload.
  *
- * If the options or the worker file have changed since, the pool is replaced: the old one finishes its tasks and closes.
- * Changes in files that the worker file imports are not noticed. A pool that has ended is replaced as well.
+ * If the options or the worker file have changed since, the pool is replaced: the old one finishes its tasks and
+ * closes. Changes in files that the worker file imports are not detected. A pool that has ended is replaced as well.
  *
- * @typeParam T - task.
- * @typeParam R - result.
+ * @typeParam T - the task type.
+ * @typeParam R - the result type.
  * @typeParam S - the named solvers of the pool.
  * @param name - name of the pool, unique in the process. Two places that use the same name share the pool, and should
- * open it in the same way.
- * @param open - opens the pool with `createPool` and returns it. It is called each time, but workers are started only for
- * a new pool.
+ *   configure it in the same way.
+ * @param open - creates the pool with `createPool` and returns it. It is called each time, but workers are started only
+ *   for a new pool.
  * @returns the pool. Do not close it unless you are done with it everywhere.
- * @throws OptionError: `name` is no text, `open` does not return what `createPool` returned in it, or an option of the pool
- * is invalid.
+ * @throws OptionError: `name` is not a valid name, `open` does not call `createPool` and return that pool, or a pool
+ *   option is invalid.
  * @example
  * {@includeCode ../../../docs/snippets/guides/shared-pool.ts}
  */
@@ -71,7 +71,7 @@ function registry(): Map<string, SharedPool> {
   return home[REGISTRY];
 }
 
-/** A function is compared by its text, because a reloaded module makes a new one. */
+/** Functions are compared by their source text, because reloading a module creates new ones. */
 function originOf({ worker, options: given, solver }: PoolArguments): unknown {
   const serializer = given.serializer && [given.serializer.encode, given.serializer.decode].map(String);
   const { timeout, retry } = given.taskDefaults ?? {};

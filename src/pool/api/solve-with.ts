@@ -13,7 +13,8 @@ import type { PoolObservable } from './pool-observable.js';
 import { workerPoolFactory } from './worker-pool.js';
 
 /**
- * Returns an operator that solves the tasks of an Observable: `source$.pipe(solveWith(pool))`.
+ * Returns an operator that runs each source value as a task on a worker and emits the results:
+ * `source$.pipe(solveWith(pool))`.
  *
  * ```marbles
  * solveWith: each value is solved by a worker
@@ -24,35 +25,37 @@ import { workerPoolFactory } from './worker-pool.js';
  * solveWith  ----BA-----C-(D|)
  * ```
  *
- * With an open pool, concurrent streams get equal shares of the workers' time. Begin the pipe with `pullFrom(tasks)` to
- * use any other scheduler. With a worker, each subscription starts a crew of its own, which stops
- * before the result completes or errors. Only then does it take `PoolOptions`, such as `size`. For its status and
- * controls, use `workerPool({ scheduler: source$, worker })` instead.
- * Inside `mergeMap` or `switchMap` that would start workers for every value, and causes a warning: use an open pool.
+ * If you pass a pool, concurrent streams get equal shares of its workers' time. If you pass a worker, each subscription
+ * starts a dedicated pool, which stops before the Observable completes or errors. Only this form accepts `PoolOptions`
+ * such as `size`. Inside `mergeMap` or `switchMap`, it would start workers for every value and cause a warning, so pass
+ * a pool there. To access the status and controls of a dedicated pool, use `workerPool({ scheduler: source$, worker })`
+ * instead. To read tasks from an iterable or a stream, start the pipeline with `pullFrom(tasks)`.
  *
- * A worker file needs no change for this pool. One that calls `expose` of threads.js runs as it is, and in Node so does a
- * plain module that exports functions. With `exposeSolver`, a solver also gets hooks and a `TaskContext`.
+ * The worker file provides the solver, which is its task handler. Files that call `expose` from threads.js work
+ * unchanged, as do plain modules that export functions (in Node). Use `exposeSolver` to get lifecycle hooks and a
+ * `TaskContext`.
  *
- * **Backpressure** When its queue is full, it pauses the stages before it, across ordinary operators: `pullFrom`,
- * `mapAsync` and other pools. Later stages can pause it in turn. A source that cannot be paused, such as
+ * **Backpressure** When its queue is full, it pauses the upstream stages, across ordinary operators: `pullFrom`,
+ * `mapAsync` and other pools. Downstream stages can pause it in turn. A source that cannot be paused, such as
  * `from(array)`, is buffered unless `pullFrom(source$, { overflow })` sets a limit.
  *
  * **Graceful shutdown** Closing or draining the pool stops the head of the pipeline. Every stage finishes its values and
  * completes. `onInterrupted` tells whether the input was cut short.
  *
- * **Cancellation** Unsubscribing unsubscribes from the source and aborts its tasks. An open pool stays open.
+ * **Cancellation** Unsubscribing unsubscribes from the source and aborts its tasks. A pool that you passed in stays
+ * open.
  *
- * @typeParam T - task. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
- * @typeParam R - result.
- * @typeParam P - what is emitted: what `processResult` returns, or the result without it.
- * @param worker - an open pool, or what solves the tasks; see `WorkerSource`.
- * @param options - the `SolveOptions` of the stream. With a worker, also the `PoolOptions` of its crew.
+ * @typeParam T - the task type. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
+ * @typeParam R - the result type.
+ * @typeParam P - the emitted type: what `processResult` returns, or the result without it.
+ * @param worker - a pool from `createPool`, or a worker; see `WorkerSource`.
+ * @param options - the `SolveOptions` of the stream. With a worker, also the `PoolOptions` of its dedicated pool.
  * @returns an operator. The Observable that it returns is cold: each subscriber subscribes to the source and gets its
  * own results. They come in the order in which the tasks finish, unless `ordered` is set. It completes when the source has
  * completed and every result is delivered. It errors like `workerPool`, and with `PoolClosedError` if the pool is
  * already closed.
- * @throws OptionError: an option is unknown or invalid. Thrown when `solveWith` is called with an open pool, and when the
- * operator is applied, by `pipe`, with a worker.
+ * @throws OptionError: an option is unknown or invalid. With a pool, `solveWith` itself throws. With a worker, the
+ *   error is thrown when `pipe` applies the operator.
  * @example
  * The file `words.worker.ts`:
  * {@includeCode ../../../docs/snippets/guides/words.worker.ts}

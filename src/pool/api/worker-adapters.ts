@@ -6,8 +6,8 @@ import { AdaptedWorker, unwrapWorker } from '../../workers/adapted-worker.js';
 import { Pool } from './pool.js';
 
 /**
- * Selects one solver of a worker that has several: `solveWith(namedSolver(worker, 'hash'))`. To run several solvers on
- * the same threads, use `Pool.solver`.
+ * Selects one solver (task handler) of a worker that has several: `solveWith(namedSolver(worker, 'hash'))`. To run
+ * several solvers on the same threads, use `Pool.solver`.
  *
  * @typeParam S - the named solvers of the worker.
  * @typeParam N - the name.
@@ -33,7 +33,7 @@ export function namedSolver<S, N extends SolverName<S>>(
  * It applies to all functions of the worker. To select one, write `namedSolver(spreadArgs(worker), 'add')`.
  *
  * @typeParam T - task of the original worker.
- * @typeParam R - result.
+ * @typeParam R - the result type.
  * @typeParam S - the named solvers of the worker.
  * @param worker - a plain module, or a file that calls `expose` of threads.js. A pool fails to start if the file calls
  * `exposeSolver`, whose second parameter is the `TaskContext`.
@@ -54,7 +54,7 @@ export function spreadArgs<T, R, S = unknown>(worker: WorkerSource<T, R, S>): Sp
  *
  * @typeParam M - the whole task, such as a message. `pipe` infers it; for `workerPool`, annotate the parameter of `payload`.
  * @typeParam T - what the solver receives.
- * @typeParam R - result.
+ * @typeParam R - the result type.
  * @param worker - a worker, or for `solveWith` also a pool.
  * @param payload - returns the part to send, synchronously. It is called once per attempt, just before the task is sent.
  * Its value is copied immediately, so it may reuse a buffer. If it throws, that task fails without a retry.

@@ -7,8 +7,8 @@ import { defineStream } from '../streams/definition.js';
 import { PoolObservable } from './pool-observable.js';
 
 /**
- * Solves the tasks of a scheduler on a crew of workers and returns an Observable of the results. The crew stops when all
- * tasks are settled.
+ * Runs tasks on a pool of workers and returns an Observable of the results. The tasks come from the `scheduler`, which
+ * is the task source, not an RxJS scheduler. The workers stop when all tasks have settled.
  *
  * ```marbles
  * Results come as they finish
@@ -19,34 +19,36 @@ import { PoolObservable } from './pool-observable.js';
  * pool$      ----BA-----(CD|)
  * ```
  *
- * A worker file needs no change for this pool. One that calls `expose` of threads.js runs as it is, and in Node so does a
- * plain module that exports functions. With `exposeSolver`, a solver also gets hooks and a `TaskContext`.
+ * The worker file provides the solver, which is its task handler. Files that call `expose` from threads.js work
+ * unchanged, as do plain modules that export functions (in Node). Use `exposeSolver` to get lifecycle hooks and a
+ * `TaskContext`.
  *
- * **Backpressure** At most `queueCapacity + size × concurrencyPerWorker` tasks of the scheduler are pulled and unsettled at any
- * time. An Observable is paused if it comes from this package; otherwise it is buffered: see `pullFrom`. Results that wait
- * for a later stage of the pipe or for `processResult` count against `queueCapacity`, so a slow
+ * **Backpressure** At most `queueCapacity + size × concurrencyPerWorker` tasks of the scheduler are pulled and
+ * unsettled at any time. An Observable is paused if it comes from this package; otherwise it is buffered: see
+ * `pullFrom`. Results that wait for a downstream stage or for `processResult` count against `queueCapacity`, so a slow
  * consumer slows down the workers.
  *
  * **Cancellation** When the last subscriber unsubscribes, or `signal` is aborted, the scheduler is closed, waiting
- * tasks are dropped and running ones are aborted. The workers run `teardown` and stop, by force after `stopTimeout`.
+ * tasks are dropped and running ones are aborted. The workers run `teardown` and stop, or are terminated after
+ * `stopTimeout`.
  *
  * **Guarantees** Every pulled task ends as exactly one of done, failed or cancelled. The scheduler's `return()` runs
  * exactly once. When the Observable completes or errors, no thread, timer or listener is left.
  *
- * @typeParam T - task. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
- * @typeParam R - result.
- * @typeParam P - what is emitted: what `processResult` returns, or the result without it.
+ * @typeParam T - the task type. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
+ * @typeParam R - the result type.
+ * @typeParam P - the emitted type: what `processResult` returns, or the result without it.
  * @param options - the scheduler, the worker, and all options of `PoolOptions` and `SolveOptions`.
- * @returns an Observable whose subscribers share one run. The first subscriber starts the crew, later ones receive the
- * results from then on, and the crew stops when the last one unsubscribes.
+ * @returns an Observable whose subscribers share one run. The first subscriber starts the workers, later ones receive
+ *   the results from then on, and the workers stop when the last one unsubscribes.
  *
  * It completes when the scheduler has finished, every task is settled and its results are delivered, and every worker
  * has torn down and stopped. Subscribing again then starts a new run, or errors with `SourceError` if the scheduler can
  * be read only once.
  *
  * It errors after all workers have stopped, with one of these:
- * - the `TaskError` of the first failed task, unless `deadLetters` is given; this may be a `TaskTimeoutError` or a
- *   `WorkerLostError`;
+ * - the `TaskError` of the first failed task, unless `deadLetters` or `onOutcome` is given; this may be a
+ *   `TaskTimeoutError` or a `WorkerLostError`;
  * - `SpawnError`: no worker could be started;
  * - `SourceError` or `OverflowError`: the scheduler failed. The results of all tasks that were pulled before are
  *   emitted first;

@@ -171,7 +171,8 @@ export const schedulerRule =
 /**
  * Returns why a worker cannot solve tasks with this solver name, or undefined if it can.
  *
- * @param names - the names of its solvers; empty if it has only one, without a name. `''` stands for such a one among others
+ * @param names - the names of the worker's solvers. It is empty if there is only a default solver; alongside named
+ *   solvers, the default one is listed as `''`.
  */
 export function solverNameError(solver: string | undefined, names: readonly string[]): OptionError | undefined {
   if (names.includes(solver ?? '') || (solver === undefined && names.length === 0)) return undefined;

@@ -14,7 +14,7 @@ import {
   type Rules,
 } from '../../platform/option-rules.js';
 
-/** The options that a stream has for its tasks, and an open pool for its calls. */
+/** The per-key options, which apply to the tasks of a stream or to the `run()` calls of a pool. */
 export interface KeyOptions {
   readonly perKey?: PerKey | undefined;
 }
@@ -50,7 +50,7 @@ export function keyRulesOf(options: KeyOptions): KeyRules {
 
 type StreamOptions = KeyOptions & { readonly [K in 'key' | 'ordered']?: unknown };
 
-/** @throws OptionError: an option of a stream lacks the one that it refines, or contradicts another */
+/** @throws OptionError: `perKey` is set without `key`, or `perKey.fair` is combined with `ordered`. */
 export function checkKeyOptions({ key, perKey, ordered }: StreamOptions): void {
   if (perKey && !key) throw invalidOption('key', key, 'a function that returns the key of a task when perKey is set');
   if (asGiven(perKey).fair && ordered) throw invalidOption('perKey.fair', true, 'omitted when ordered is set');

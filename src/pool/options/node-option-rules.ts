@@ -48,18 +48,18 @@ const words = need<readonly string[]>(
   (given: unknown) => Array.isArray(given) && given.every((each) => typeof each === 'string'),
 );
 
-/** Refuses a valid option that workers cannot have in this runtime. */
+/** Rejects an otherwise valid option that the current runtime does not support. */
 const ifSupported =
   <V>(rule: Rule<V>): Rule<V> =>
   (given, option) => {
     const value = rule(given, option);
     const why = whyUnsupported(option as Parameters<typeof whyUnsupported>[0], value);
-    // The environment may contain secrets, and an uncaught error is printed with all that it has.
+    // The environment may contain secrets, and an uncaught error is printed with all of its properties.
     if (why) throw new OptionError(option, option === 'env' ? undefined : given, why);
     return value;
   };
 
-/** The rules for these options. Their other form, for browsers, is `no-node-option-rules.ts`. */
+/** The rules for these options. The browser build uses `no-node-option-rules.ts`. */
 export const nodeRules: Rules<CheckedNodeOptions> = {
   isolation: or(ifSupported(oneOf('thread', 'process')), 'thread'),
   resourceLimits: or(
@@ -68,7 +68,7 @@ export const nodeRules: Rules<CheckedNodeOptions> = {
         maxOldGenerationSizeMb: megabytes,
         maxYoungGenerationSizeMb: megabytes,
         codeRangeSizeMb: megabytes,
-        // With less, Node ends the whole process.
+        // A stack that is too small makes Node crash the whole process.
         stackSizeMb: stack,
       }),
     ),

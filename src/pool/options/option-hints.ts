@@ -99,7 +99,7 @@ const functionsWith = (name: string): string =>
     .flatMap(([functions, rules]) => (Object.hasOwn(rules, name) ? [functions] : []))
     .join(', and of ');
 
-/** Knows the options that belong to another function, and the names that other pools and queues use. */
+/** Suggests a fix for an option that belongs to another function, or that uses the name from another library. */
 export const optionHint: Hint = (name, allowed, near) => {
   if (!GROUP_MARKERS.some((each) => allowed.includes(each))) return undefined;
   // In piscina and tinypool, the `name` of a task chooses the function.
@@ -107,7 +107,8 @@ export const optionHint: Hint = (name, allowed, near) => {
   const functions = functionsWith(name);
   if (functions) return `it is an option of ${functions}`;
   const key = name.toLowerCase();
-  // A known name of another pool says more than similar letters: `taskTimeout` is not `startTimeout`. But `workers` is `worker` where that is allowed.
+  // A known alias takes precedence over a similar spelling: `taskTimeout` does not mean `startTimeout`. However,
+  // `workers` means `worker` where that option exists.
   if (near && (!ALIASES.has(key) || key.startsWith(near.toLowerCase()))) return undefined;
   const advice = ADVICE.get(key);
   if (advice) return advice;

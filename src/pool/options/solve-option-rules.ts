@@ -71,7 +71,7 @@ const observer = <V>(given: unknown, option: string): NextObserver<V> => {
   throw invalidOption(option, given, 'a function, or an observer with a next function');
 };
 
-/** A time, or a function that returns one. The function is wrapped, so that what it returns is checked too. */
+/** Accepts a timeout, or a function that returns one. The function is wrapped to validate its return value too. */
 const timeoutRule =
   <T>(): Rule<NonNullable<SolveOptions<T, unknown>['timeout']>> =>
   (given, option) =>
@@ -80,7 +80,7 @@ const timeoutRule =
       : millisecondsOrInfinity(given, option);
 
 /**
- * Refuses options that are valid alone but not together.
+ * Rejects options that are valid alone but not together.
  *
  * @throws OptionError: `ordered` with `priority`. Tasks with a high priority would finish first, then wait for all
  * earlier tasks and fill the result buffer.

@@ -48,7 +48,7 @@ export function defineStream(
 
 function checkOverflow(overflow: Overflow | undefined, { ordered, onOutcome, priority }: StreamOptions): void {
   const strategy = overflow?.strategy;
-  // An offset would be committed behind a message that was dropped.
+  // An offset would be committed past a message that was dropped.
   if (ordered && onOutcome && isDropping(overflow))
     throw invalidOption('overflow.strategy', strategy, 'error or buffer when onOutcome is combined with ordered');
   // The pool then has no queue in which tasks could overtake each other.

@@ -5,8 +5,8 @@ import { fromObservable } from '../../scheduler/adapters/from-observable.js';
 import { ResultIterator } from './result-iterator.js';
 
 /**
- * An Observable that later stages of its pipe can pause: `solveWith`, `mapAsync`, a pool that has the pipe as its
- * scheduler, or a loop with `for await`. Ordinary operators may stand between them.
+ * An Observable with backpressure. Downstream stages can pause it: `solveWith`, `mapAsync`, a pool that uses the
+ * pipeline as its scheduler (task source), or a `for await` loop. Ordinary RxJS operators may come between them.
  *
  * ```marbles
  * A full stage pauses the source, across a filter
@@ -21,7 +21,7 @@ import { ResultIterator } from './result-iterator.js';
  * or before `concatMap` and `mergeMap`, it pauses only for a large backlog, and each pause has a timeout, so that it
  * cannot deadlock. A plain subscriber never pauses it. Completion and errors follow the results that it holds.
  *
- * @typeParam T - what is emitted.
+ * @typeParam T - the emitted type.
  * @example
  * {@includeCode ../../../docs/snippets/guides/iterate-pipe.ts}
  */
@@ -69,7 +69,7 @@ export class PausableObservable<T> extends Observable<T> implements AsyncIterabl
   }
 }
 
-/** Returns an iterator that subscribes to an Observable, and pauses its pipe while the loop is behind. */
+/** Returns an iterator that subscribes to an Observable, and pauses upstream while the consumer is busy. */
 const iterate = <T>(values$: Observable<T>): AsyncIterableIterator<T> =>
   new ResultIterator<T>((consumer, ended) => {
     const requested: unknown[] = [];

@@ -17,7 +17,7 @@ import type { Destination, Ending, Stream } from './stream.js';
 export type StreamPoolOptions = StreamDefinition['poolOptions'] &
   Pick<CheckedPoolOptions, 'stopTimeout' | 'taskDefaults'>;
 
-/** The results of `solveWith` on an open pool. Each subscription or iteration is one `Stream`. */
+/** The results of `solveWith` on a pool from `createPool`. Each subscription or iteration is one `Stream`. */
 export class ResultStreams {
   readonly downstream: Downstream = new Downstream();
   private readonly enclosing = new EnclosingPipelines();

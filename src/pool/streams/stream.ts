@@ -282,7 +282,10 @@ export class Stream implements SinkEvents, Stage, Supplier {
     return `the consumer, deadLetters, onOutcome or processResult of stream ${this.id} to take its results`;
   }
 
-  /** A value that the overflow strategy drops must not be delivered again, so such a stream takes no tickets. */
+  /**
+   * A value that the overflow strategy drops must not be delivered again, so such a stream takes no acknowledgement
+   * tickets.
+   */
   get holds(): boolean {
     return !isDropping(this.definition.overflow);
   }
@@ -557,7 +560,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
     }
     if (onInterrupted || (this.interruption?.request.isWanted && error.cancelled === 0)) return undefined;
     if (!this.outlet) return { error, isOrderly: true };
-    // An Observable completes, so that downstream operators flush. A loop at the end of the pipe throws afterwards.
+    // An Observable completes, so that downstream operators flush. A loop at the end of the pipeline throws afterwards.
     const loops = loopsDownstreamOf(this.outlet);
     for (const loop of loops) loop.interrupted?.(error);
     if (loops.length === 0) warn(interruptionWarning(error));
