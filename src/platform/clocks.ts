@@ -15,7 +15,7 @@ export const wallClock: SchedulerLike = timerScheduler(now, (work, ms) => {
 /** Starts a timer of `asyncScheduler`, which may be cancelled in the frame in which it is due. */
 export function rxjsTimer(work: () => void, ms: number, keepsProcessAlive = true): Subscription {
   const dueAt = asyncScheduler.now() + ms;
-  // A timer that is due fires for nothing: the virtual time of RxJS can break if it is unsubscribed.
+  // A timer that is already due is left to fire as a no-op, because unsubscribing can break RxJS virtual time.
   const own = new Subscription(() => asyncScheduler.now() === dueAt || timer.unsubscribe());
   const start = (): Subscription => asyncScheduler.schedule(() => own.closed || work(), ms);
   const timer = isInFakeAsync() ? start() : outsideZone(start);
@@ -26,5 +26,5 @@ export function rxjsTimer(work: () => void, ms: number, keepsProcessAlive = true
 /** The clock of inline pools and of the status: `asyncScheduler`, which tests can make virtual. */
 export const rxjsClock: SchedulerLike = timerScheduler(() => asyncScheduler.now(), rxjsTimer);
 
-/** The clock for every timeout that is held against a worker or another party. */
+/** The clock for timeouts on workers and other peers. It excludes the time during which this thread was blocked. */
 export const fairClock: FairClock = new FairClock(wallClock, afterPendingEvents);

@@ -1,4 +1,4 @@
-/** The defaults of the time limits for workers and schedulers, in ms. */
+/** The default timeouts for workers and schedulers, in ms. */
 export const DEFAULT_TIMEOUTS = { startTimeout: 30_000, stopTimeout: 5_000 };
 
 /** The default `gracePeriod` after a timeout, in ms. */

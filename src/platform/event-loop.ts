@@ -14,8 +14,8 @@ export const eventLoop: EventLoop = {
 };
 
 /**
- * The event loop of a clock that tests may make virtual. No real turn comes while virtual time runs, so a timer of the
- * clock resumes, too. The first of the two counts.
+ * The event loop of a clock that tests may make virtual. The real event loop does not run during virtual time, so work
+ * resumes on a real turn or on a timer of the clock, whichever comes first.
  */
 export const eventLoopOf = (clock: SchedulerLike): EventLoop => ({
   now: () => clock.now(),

@@ -18,8 +18,9 @@ interface Stall {
 }
 
 /**
- * A clock for timeouts that are held against another party, such as a worker. Its timers count only the time in which this thread could receive messages. They pause while the thread is
- * blocked (by a long synchronous call, a debugger or a suspended machine). When a timer expires, messages that have already arrived are handled first, and they may still cancel it.
+ * A clock for timeouts on a peer, such as a worker. Its timers count only the time in which this thread could receive
+ * messages. They pause while the thread is blocked (by a long synchronous call, a debugger or a suspended machine).
+ * When a timer expires, messages that have already arrived are handled first, and they may still cancel it.
  */
 export class FairClock implements SchedulerLike {
   private stalls: Stall[] = [];
@@ -57,7 +58,7 @@ export class FairClock implements SchedulerLike {
       const startedAt = this.now();
       timer = this.clock.schedule(() => {
         left -= this.countedMs(startedAt, ms);
-        // A smaller rest is a rounding error.
+        // A smaller remainder is a rounding error.
         if (left > 1e-6) return next();
         this.afterPending(() => {
           if (subscription.closed) return;
@@ -71,7 +72,7 @@ export class FairClock implements SchedulerLike {
     return subscription;
   }
 
-  /** Milliseconds of an expired slice that count. */
+  /** Returns how many milliseconds of an expired slice count towards the timeout. */
   private countedMs(startedAt: number, ms: number): number {
     const now = this.now();
     const late = now - startedAt - ms;

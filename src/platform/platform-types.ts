@@ -10,11 +10,11 @@ import type { TransferList } from '../base/types/transfer-list.js';
 export type WorkerSource =
   { readonly kind: 'url'; readonly url: URL } | { readonly kind: 'factory'; readonly create: () => unknown };
 
-/** What all workers of a pool have in common, although the process may change it between their starts. */
+/** The process state that all workers of a pool start with, even if the process changes it later. */
 export interface Origin {
   /** The working directory in which the pool was opened. Undefined if it cannot be read. */
   readonly folder: string | undefined;
-  /** What the process had when the first worker started. */
+  /** A snapshot of the process state from when the first worker started. */
   first: { readonly env: Record<string, string | undefined>; readonly execArgv: readonly string[] } | undefined;
 }
 
@@ -26,9 +26,9 @@ export interface ThreadOptions {
   readonly execArgv?: readonly string[] | undefined;
   /** The `workerData` of `node:worker_threads` in the worker. */
   readonly workerData?: unknown;
-  /** Default: what the process has now. */
+  /** Default: the current state of the process. */
   readonly origin?: Origin | undefined;
-  /** The worker that the thread is; undefined for the thread of a scheduler. */
+  /** The id of the worker, or undefined for a scheduler thread. */
   readonly worker?: WorkerId;
 }
 
@@ -40,7 +40,10 @@ export interface Killed {
 
 /** Events of a thread that its link handles. */
 export interface ThreadEvents {
-  /** With `hasMore`, the frame has natives, and so has the next, which follows in this turn of the event loop. */
+  /**
+   * `hasMore` means that this frame carries natively cloned values, and that another such frame follows in this turn of
+   * the event loop.
+   */
   message(data: unknown, hasMore?: boolean): void;
   /** A message of the thread could not be deserialized. */
   unreadable(error: unknown): void;
@@ -49,7 +52,7 @@ export interface ThreadEvents {
   /**
    * The thread has ended. It is the last event.
    *
-   * @param running - the leases that it had begun and not ended, if it has told them
+   * @param running - the leases (dispatched tasks) that were running, if the thread reported them
    * @param killed - set if it was a process and a signal ended it
    */
   exit(code: number | undefined, running?: readonly LeaseId[], killed?: Killed): void;
@@ -58,7 +61,7 @@ export interface ThreadEvents {
 /** A common interface for threads of `node:worker_threads` and Web Workers. */
 export interface RawThread {
   post(data: unknown, transfer?: TransferList): void;
-  /** Ends the thread by force. `exit` follows. */
+  /** Terminates the thread. `exit` follows. */
   terminate(): Promise<void>;
   /** Set if the thread cannot have native add-ons, so that it need not be asked to exit first. */
   readonly isSafeToTerminate?: true;
@@ -71,7 +74,7 @@ export interface RawThread {
 export interface LateStart {
   /** Number of times that the thread was given `startTimeout`. */
   readonly times: number;
-  /** Is appended to the error message. */
+  /** Text to append to the error message. */
   readonly hint: string;
 }
 
@@ -83,20 +86,22 @@ export interface LoadHints {
   forCleanExit(file: string, call: string): string;
 }
 
-/** The end of one thread that was told to end and has not done so in time. */
+/** Manages the termination of a thread that was asked to exit and did not do so in time. */
 export interface ThreadEnding {
   /** Must be called when the thread reports that only a native call keeps it alive. */
   inNativeCall(): void;
   /**
-   * Ends the thread by force, unless a native call is under way: then ending the thread could abort the whole
-   * process. `letGo` is called as soon as nobody has to wait for the thread any more.
+   * Terminates the thread, unless it is in a native call, where that could abort the whole process. `letGo` is called
+   * once the pool no longer needs to wait for the thread.
    */
   begin(thread: RawThread, letGo: () => void): void;
   /** Must be called when the thread has ended. */
   over(): void;
 }
 
-/** Threads that the pool has let go in the middle of a native call. They get nothing more, and end by themselves when the call returns. */
+/**
+ * Threads that the pool has abandoned during a native call. They receive no more tasks, and exit when the call returns.
+ */
 export interface LingeringThreads {
   /** Number of threads that linger now. */
   readonly count: number;
@@ -118,7 +123,7 @@ export interface LingeringThreads {
 /** Starts one worker process, which exchanges frames through pipes instead of threads.js. */
 export interface WorkerCarrier {
   startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread;
-  /** The link's side of the file that stands for shared memory. */
+  /** The pool's side of the file that replaces shared memory. */
   readonly leaseFile: LinkLeaseFile;
 }
 
@@ -133,7 +138,10 @@ export interface LinkLeaseFile extends SharedMemory {
   running(): RunningLease[];
 }
 
-/** Stops all work of a thread that is about to close. The returned function sends the answers that are ready, and returns the leases that still run. */
+/**
+ * Stops all work of a thread that is about to close. The returned function sends the finished outcomes, and returns the
+ * leases that still run.
+ */
 export type StopWork = () => () => readonly LeaseId[];
 
 /** The thread's end of the channel to the main thread. */
@@ -143,9 +151,9 @@ export interface WorkerWire {
   listen(receive: (frame: unknown) => void): void;
   /** Lets the thread end after its last frame. If user code keeps it alive, it exits after a short time. */
   leave(): void;
-  /** Does the same for a thread that was not stopped in order. Its exit code is that of a terminated thread. */
+  /** Like `leave`, for a thread that was not shut down gracefully. Its exit code is that of a terminated thread. */
   exit(): void;
-  /** Adds the file that stands for shared memory to what the worker was told. Only in processes. */
+  /** Adds the file that replaces shared memory to the worker's settings. Only worker processes have this. */
   withLeaseFile?(welcome: WorkerInit): WorkerInit;
   /** Sets what is done before the thread closes itself or ends with an uncaught error. Only in browsers. */
   readonly beforeClose?: (stop: StopWork) => void;
@@ -162,7 +170,7 @@ export interface Control {
   schedule(wire: WorkerWire, data: unknown, reportsCloneLoss: boolean): void;
 }
 
-/** Makes an observer that publishes the events of the pool with this name to the whole process. */
+/** Creates an observer that publishes the events of the pool with this name to the whole process. */
 export type OpenChannels = (pool: string, inContext: (work: () => void) => void) => Observer;
 
 /** The signals of a process. */
@@ -175,7 +183,7 @@ export interface Signals {
   exitCode(code: number): void;
 }
 
-/** Tells of the workers that a function of the user makes. */
+/** Reports the workers that a user function creates. */
 export interface WorkerNotices {
   /** Runs that function. */
   during<R>(work: () => R): R;

@@ -9,10 +9,11 @@ export interface TransferPort {
 type WarnOnce = (code: string, message: () => string) => void;
 
 /**
- * Posts a frame and moves the objects of its transfer list. A buffer that cannot be moved here is copied instead, with a warning. Which buffers these are
- * differs between runtimes and versions: those of results of `zlib`, and of WebAssembly memory.
+ * Posts a frame and transfers the objects of its transfer list. A buffer that cannot be transferred is copied instead,
+ * with a warning. Which buffers these are differs between runtimes and versions: examples are `zlib` results and
+ * WebAssembly memory.
  *
- * @throws DOMException: `DataCloneError`, if the frame cannot be cloned, or if a buffer was moved before.
+ * @throws DOMException: `DataCloneError`, if the frame cannot be cloned, or if a buffer was already transferred.
  */
 export function postWithTransfer(
   port: TransferPort,
@@ -35,7 +36,9 @@ export function postWithTransfer(
     warnOnce(
       'REARGUARD_COPIED',
       () =>
-        `A buffer of ${copied.byteLength} bytes is copied, or the part that views cover, because it cannot be moved here: its memory has other users, as that of WebAssembly has. Take it off the transfer list.`,
+        `A buffer of ${copied.byteLength} bytes (or the part that its views cover) is copied, because it cannot ` +
+        'be transferred: its memory is owned elsewhere, for example by WebAssembly. Take it off the transfer ' +
+        'list.',
     );
   }
 }
@@ -49,7 +52,9 @@ export function postWithTransfer(
 function assertTransferable(transfer: TransferList): void {
   const at = transfer.findIndex((item) => isGone(item) || ArrayBuffer.isView(item));
   if (at < 0) return;
-  const what = ArrayBuffer.isView(transfer[at]) ? 'is a view: give its .buffer' : 'was moved before and is detached';
+  const what = ArrayBuffer.isView(transfer[at])
+    ? 'is a view: pass its .buffer'
+    : 'was already transferred and is detached';
   throw new DOMException(`item ${at} of the transfer list ${what}`, 'DataCloneError');
 }
 
@@ -63,7 +68,10 @@ const UNREADABLE = {
   },
 };
 
-/** Whether a buffer can be moved, found out without moving it: the transfer list is checked before the value is read. */
+/**
+ * Tests whether a buffer is transferable without detaching it. This relies on the transfer list being validated before
+ * the value is read.
+ */
 function canTransfer(item: object): boolean {
   if (!(item instanceof ArrayBuffer)) return true;
   if (!keepsBuffers()) return false;

@@ -3,14 +3,14 @@ import type { LeaseId } from '../base/types/task.js';
 
 /** A message of a thread about its own state. Browsers do not report that a worker has closed or what it threw, and Node alters the thrown value. */
 export type Notice =
-  /** The thread had an uncaught error. `isFatal`: it exits because of it, and nobody else reports that. */
+  /** The thread had an uncaught error. `isFatal` means that it exits because of it, and nothing else reports that. */
   | {
       readonly type: 'died';
       readonly error: EncodedError;
       readonly isFatal?: boolean;
       readonly running?: readonly LeaseId[] | undefined;
     }
-  /** The thread closes itself. `running` are the leases that it had begun and not ended. */
+  /** The thread closes itself. `running` are the leases (dispatched tasks) that were still running. */
   | { readonly type: 'closed'; readonly running?: readonly LeaseId[] | undefined }
   /** The file has loaded and has something pending, but the loader has found no solver in it. */
   | { readonly type: 'no-solver'; readonly file: string }

@@ -55,7 +55,7 @@ function fromFunction<T>(
       },
     });
     try {
-      // In `rows(pageSize = 100)` the parameter means something else.
+      // A parameter with a default, as in `rows(pageSize = 100)`, is not meant to receive the start index.
       const position = from === undefined && make.length === 0 ? [] : [from ?? 0];
       given = Reflect.apply(
         make,
@@ -77,7 +77,7 @@ function fromFunction<T>(
   };
 }
 
-/** A run that can resume makes its tasks again, so none of them is lost. */
+/** A resumable run produces its tasks again, so they are not reported as dropped. */
 function withoutDrops(sourceOptions: Partial<SourceStartOptions> = {}): Partial<SourceStartOptions> {
   const { stage: own } = sourceOptions;
   const stage = own && {
@@ -111,7 +111,7 @@ function opener<T>(given: unknown, overflow: Overflow | undefined): OpenSource<T
 /** The kinds of schedulers, apart from a function that makes one. */
 type SchedulerKind = 'observable' | 'adapted' | 'readable stream' | 'node readable' | 'async iterable' | 'iterable';
 
-/** The kinds in words, for error messages. */
+/** The accepted kinds, for error messages. */
 const WANTED = 'an iterable, an async iterable, a web or Node stream, an Observable, fromDemand(…) or fromThread(…)';
 
 /** Determines the kind of a scheduler without reading from it; `undefined` if the value is not a scheduler. */
@@ -136,7 +136,7 @@ function describeGiven(given: unknown): string {
   if (!DEVELOPMENT) return describeValue(given);
   if (given === null || given === undefined) return String(given);
   if (typeof given === 'string')
-    return 'a string, which would be a task for each letter: split it, or put it in an array';
+    return 'a string, which would produce one task per character: split it, or put it in an array';
   if (typeof given === 'function') return 'a function: call it';
   if (typeof given !== 'object') return `a ${typeof given}`;
   try {
@@ -146,10 +146,10 @@ function describeGiven(given: unknown): string {
     if (has(given, 'next'))
       return 'an iterator that is not iterable: give it a [Symbol.iterator] or [Symbol.asyncIterator] method that returns it';
     if (has(given, 'subscribe'))
-      return 'an object with a subscribe method that does not say it is an Observable, with Symbol.observable: make one, new Observable((subscriber) => …)';
+      return 'an object with a subscribe method but no Symbol.observable: wrap it in new Observable((subscriber) => …)';
     if (has(given, 'pipe') && has(given, 'on'))
-      return 'a Node stream that cannot be iterated over: give new Readable({ objectMode: true }).wrap(stream)';
-    if (has(given, 'tasks')) return 'what exposeScheduler returned: give it to fromThread';
+      return 'a Node stream that cannot be iterated over: pass new Readable({ objectMode: true }).wrap(stream)';
+    if (has(given, 'tasks')) return 'what exposeScheduler returned: pass it to fromThread';
     const className: unknown = Object.getPrototypeOf(given)?.constructor?.name;
     return typeof className === 'string' && className !== 'Object' ? `an instance of ${className}` : 'a plain object';
   } catch {

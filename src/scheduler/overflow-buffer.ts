@@ -11,7 +11,7 @@ import type { Upstream } from '../pipeline/upstream.js';
 
 /** The default limit of a strategy that is given without one. Without a strategy, this size causes a warning. */
 const LARGE_BYTES = 256 * MIB;
-/** A backlog that has grown by so many values since the subscription causes a warning. */
+/** A backlog that has grown by this many values since the subscription causes a warning. */
 const LARGE_GROWTH = 10_000;
 
 type Ending = { readonly kind: 'end' } | { readonly kind: 'fail'; readonly error: unknown };
@@ -43,8 +43,8 @@ export interface Pusher {
 }
 
 /**
- * Passes on one pushed value per credit, and holds back the others. It pauses the stages that feed it; values that come
- * all the same are subject to the overflow policy.
+ * Buffers a push source, and delivers one value per credit (a value that the consumer has requested). It pauses
+ * upstream stages, and applies the overflow policy to values that still arrive.
  *
  * An end or an error of the source is passed on after all values that came before it.
  */
@@ -68,10 +68,10 @@ export class OverflowBuffer<T> implements InputBuffer {
   /** Estimated size of the values that have no credit. */
   private bytes = 0;
   private delivering = false;
-  /** Values with credits wait for the rest of the batch that an earlier stage is emitting. */
+  /** Values with credits wait for the rest of the batch that an upstream stage is emitting. */
   private isCollecting = false;
   private ending: Ending | undefined;
-  /** The end is that of a drain, not that of the source. */
+  /** Whether the buffer was ended by a drain, rather than by the source. */
   private isCut = false;
   private closed = false;
 
@@ -180,7 +180,7 @@ export class OverflowBuffer<T> implements InputBuffer {
 
   private endWith(ending: Ending): void {
     this.ending ??= ending;
-    // Before the end is passed on: a journal must be free by then.
+    // This must precede the end notification, because an upstream journal has to be unlocked by then.
     this.inlet.settle(this.ending.kind === 'end', 'error' in this.ending ? this.ending : undefined);
     this.flush();
     this.inlet.release();
@@ -225,7 +225,7 @@ export class OverflowBuffer<T> implements InputBuffer {
     if (bare.length > 0) this.pusher.stage?.drop?.(bare);
   }
 
-  /** Subtracts the mean size of so many values, which have left or got credits. */
+  /** Subtracts the mean size of `count` values, which have left or got credits. */
   private forgetBytes(count: number): void {
     const ahead = -this.missing;
     this.bytes = count < ahead ? (this.bytes * (ahead - count)) / ahead : 0;
@@ -238,9 +238,10 @@ export class OverflowBuffer<T> implements InputBuffer {
     const ahead = isCount ? `${this.limit.toLocaleString('en-US')} tasks (overflow.limit)` : `${size} (overflow.bytes)`;
     const error = new OverflowError(
       isCount ? this.limit : this.maxBytes,
-      `the source does not wait, and is ahead by ${ahead}: raise it, choose another overflow.strategy, or ${advice}`,
+      `the source cannot be paused, and is ahead by ${ahead}: raise the limit, choose another ` +
+        `overflow.strategy, or ${advice}`,
     );
-    // To work through so many values first could take hours.
+    // Processing a backlog of this size before reporting the error could take hours.
     const left = isCount ? [] : this.takeAll();
     this.ending = { kind: 'fail', error };
     this.pusher.stop();

@@ -21,7 +21,10 @@ const ALL = 2 ** 30;
 /** The emitter has time slices of its own, so an iterator need not read the clock for each value. */
 const UNTIMED: EventLoop = { now: () => 0, yieldToLoop: (resume) => eventLoop.yieldToLoop(resume) };
 
-/** Emits the values of a source while an outlet is not paused. It takes a value only when it can emit it. */
+/**
+ * Emits the values of a source while its outlet (the downstream side) is not paused. It pulls a value only when it can
+ * emit it.
+ */
 export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
   readonly outlet: Outlet;
   readonly holds = true;
@@ -97,7 +100,10 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
     this.run();
   }
 
-  /** Emits what it holds, even in a pause, because an error is about to end the stream. Returns whether that was all. */
+  /**
+   * Emits the buffered values even while paused, because an error is about to end the stream. Returns whether no values
+   * remain.
+   */
   flush(): boolean {
     const { source, outlet, observer } = this;
     const held = this.values.takeUpTo(Infinity).concat(source instanceof OverflowBuffer ? source.takeAll() : []);
@@ -188,7 +194,7 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
       if (values.size > 0) {
         emitHeld(values.take(), outlet, this.observer);
         outlet.emitted();
-        // An endless source must not keep timers and workers from being heard.
+        // An infinite source must not starve timers and worker messages.
         if (!(source instanceof OverflowBuffer) && this.slice.count()) this.requestLater(page);
       } else if (this.stopping) {
         // As with `break` in a loop, the source is closed only when the consumer is ready for another value.

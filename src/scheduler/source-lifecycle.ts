@@ -10,7 +10,7 @@ import type { InContext } from '../results/result-sink.js';
 /** A source that was never started. */
 export const EMPTY_SOURCE: Source = { request() {}, close() {}, dropped: 0 };
 
-/** Registered, because a scheduler may come from another copy of the package than the pool. */
+/** A global symbol, because a scheduler may come from another copy of the package than the pool. */
 export const ADAPTER: unique symbol = Symbol.for('rearguard.adapter');
 
 export type Adapter<T> = (overflow: Overflow | undefined) => OpenSource<T>;
@@ -33,7 +33,7 @@ const taken = new WeakSet<object>();
  */
 export function readOnce<S>(reader: object, open: () => S): S {
   if (taken.has(reader)) {
-    throw new SourceError('this scheduler can be read only once: pass a function that makes a new one');
+    throw new SourceError('this scheduler can be read only once: pass a function that creates a new one');
   }
   const opened = open();
   taken.add(reader);

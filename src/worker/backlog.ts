@@ -2,7 +2,7 @@ import { discard } from '#codec';
 import type { TasksFrame } from '../base/protocol/worker-frames.js';
 import type { LeaseId } from '../base/types/task.js';
 
-/** A batch of tasks that the worker has received, and how far it has got with it. */
+/** A batch of tasks that the worker has received, and its position in it. Each task is identified by a lease id. */
 export interface Batch {
   readonly frame: TasksFrame;
   /** Position of the next task to begin. */
@@ -46,7 +46,7 @@ export class Backlog {
     return leasesOf(batch);
   }
 
-  /** Gives back up to `count` tasks, the last ones first. */
+  /** Removes up to `count` tasks to return to the pool, the last ones first. */
   giveBack(count: number): LeaseId[] {
     const leases: LeaseId[] = [];
     for (const batch of [...this.batches].reverse()) {

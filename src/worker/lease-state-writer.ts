@@ -11,7 +11,7 @@ import {
 import type { LeaseId } from '../base/types/task.js';
 
 /**
- * Records that a lease runs in a place.
+ * Records in shared memory that a lease (a dispatched task) is running in a place (a concurrency slot of the worker).
  *
  * @param at - start time by the pool's clock
  */
@@ -43,12 +43,12 @@ export function resumeTimer(block: LeaseBlock | undefined, place: number, ms: nu
   Atomics.store(block, place * CELLS + WAITS, 0);
 }
 
-/** Whether the link has marked the lease in a place as aborted. */
+/** Whether the pool has marked the lease in a place as aborted. */
 export function isAborted(block: LeaseBlock | undefined, place: number, lease: LeaseId): boolean {
   return block !== undefined && Atomics.load(block, place * CELLS + ABORTED) === tagOf(lease);
 }
 
-/** The credit that the link has marked for the lease in a place, or 0. */
+/** Returns how many streamed results the pool has allowed for the lease in a place, or 0. */
 export function creditOf(block: LeaseBlock | undefined, place: number, lease: LeaseId): number {
   const at = place * CELLS;
   return block && Atomics.load(block, at + CREDITED) === tagOf(lease) ? Atomics.load(block, at + CREDIT) : 0;

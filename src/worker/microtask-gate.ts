@@ -1,6 +1,6 @@
 /**
  * Keeps the next task from beginning until the microtasks have run, as they would between two messages. The result of
- * an async solver is only seen in a microtask, and a task that began before could write over it.
+ * an async solver is only seen in a microtask, and a task that started earlier could mutate it before it is serialized.
  */
 export class MicrotaskGate {
   isClosed = false;
@@ -24,7 +24,7 @@ export class MicrotaskGate {
     this.waiting.add(work);
   }
 
-  /** Inline workers share a gate. To wake all of them for each task would take the square of their number. */
+  /** Inline workers share a gate. Waking all of them for each task would take quadratic time. */
   private wakeNext(): void {
     const [work] = this.waiting;
     if (this.isClosed || !work) return;

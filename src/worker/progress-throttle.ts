@@ -4,7 +4,7 @@ import type { LeaseId } from '../base/types/task.js';
 import type { ThreadEnv } from './thread-env.js';
 
 const INTERVAL_MS = 50;
-/** Reports that may follow each other at once. */
+/** Number of reports that may be sent in a burst. */
 const BURST = 10;
 
 function startTimeout(work: () => void, ms: number): () => void {
@@ -12,7 +12,10 @@ function startTimeout(work: () => void, ms: number): () => void {
   return () => clearTimeout(timer);
 }
 
-/** Limits how often one attempt sends its progress, like a token bucket. Of the reports that wait, the latest wins. */
+/**
+ * Limits how often one attempt sends its progress, like a token bucket. While throttled, only the latest report is
+ * kept.
+ */
 export class ProgressThrottle {
   private pending: { readonly value: unknown; readonly version: number | undefined } | undefined;
   private nextAt = Number.NEGATIVE_INFINITY;

@@ -4,8 +4,9 @@ import { describeValue } from '../base/errors/describe-value.js';
 const MAX_DELAY_MS = 2 ** 31 - 1;
 
 /**
- * Throw this in a solver to run the task again after `delay`, for example when a service answers with 429 and
- * `Retry-After`. It costs no attempt and needs no `retry`. The idea is the `RateLimitError` of BullMQ.
+ * Throw this in a solver to retry the task after `delay`, for example when a service responds with 429 and
+ * `Retry-After`. It does not count as an attempt, and works without the `retry` option. It is modelled on BullMQ's
+ * `RateLimitError`.
  *
  * ```marbles
  * a asks for a rest of 6, and b waits too
@@ -15,15 +16,15 @@ const MAX_DELAY_MS = 2 ** 31 - 1;
  * pool$      -------------A-(B|)
  * ```
  *
- * Meanwhile the `key` of the task rests: none of its tasks starts, and their order is kept. If the task has no key, its
- * stream rests, or all `run()` calls of its solver that have no key. Tasks that wait in workers are taken back, and those
- * that run go on. The rest holds within one pool, even if the task is cancelled.
+ * During the delay, no task with the same `key` starts, and their order is preserved. If the task has no key, the delay
+ * applies to its stream, or to all `run()` calls of its solver that have no key. Tasks queued in workers are recalled,
+ * and running tasks continue. The delay applies to this pool only, and remains in effect if the task is cancelled.
  *
- * The task counts in `PoolStatus.waitingRetry`, and the channel `rearguard:task:retry` reports it. A task that cannot run
- * again, because it has moved something, fails with this error as its `cause`.
+ * The task counts in `PoolStatus.waitingRetry`, and the channel `rearguard:task:retry` reports it. A task that cannot
+ * run again, because its data was transferred, fails with this error as its `cause`.
  *
- * **Cancellation** A task may ask any number of times, and `close()` waits for it. To set a limit, give a `signal` such as
- * `AbortSignal.timeout(60_000)`, or close with `waiting: 'cancel'`.
+ * **Cancellation** A task may throw this any number of times, and `close()` waits for it. To set a limit, pass a
+ * `signal` such as `AbortSignal.timeout(60_000)`, or close with `waiting: 'cancel'`.
  *
  * @example
  * {@includeCode ../../docs/snippets/recipes/fetch.worker.ts}

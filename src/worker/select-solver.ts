@@ -3,7 +3,7 @@ import type { SolverHooks, SolverModule } from '../base/types/solver.js';
 import type { RunningTask } from './task-context.js';
 
 /**
- * Joins named solvers to one solver, which passes each task to the solver that its frame names.
+ * Combines named solvers into one solver, which passes each task to the solver that its frame names.
  *
  * @param call - the public function that was given the solvers, for errors
  * @throws TypeError: there is no solver, one is not a function, or a name cannot be used
@@ -14,7 +14,7 @@ export function selectSolver<S extends Solvers>(
   hooks: SolverHooks,
 ): SolversModule<S> & SolverModule<unknown, unknown> {
   const byName = new Map(solvers && typeof solvers === 'object' ? Object.entries(solvers) : []);
-  if (byName.size === 0) throw new TypeError(`${call}: give an object with at least one solver, such as { hash }`);
+  if (byName.size === 0) throw new TypeError(`${call}: pass an object with at least one solver, such as { hash }`);
   for (const [name, solve] of byName) {
     if (typeof solve !== 'function') throw new TypeError(`${call}: "${name}" must be a function, not ${typeof solve}`);
     if (name === '') throw new TypeError(`${call}: a solver cannot have the name "${name}"`);

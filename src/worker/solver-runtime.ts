@@ -18,9 +18,9 @@ const isTasks = (frame: Ordered): frame is TasksFrame => frame.type === 'tasks';
 /**
  * The worker's side of the protocol: `setup → ready → (tasks → outcomes | broadcast)* → stop → teardown → stopped`.
  *
- * Guarantees: Every lease gets exactly one answer, as long as no hook fails. A task begins only after the hooks for all
- * earlier broadcasts have ended. `teardown` runs once if `setup` succeeded and a stop arrives. Nothing is sent after
- * `stopped` or `failed`.
+ * Guarantees: Every lease (a dispatched task) gets exactly one response, as long as no hook fails. A task begins only
+ * after the hooks for all earlier broadcasts have ended. `teardown` runs once if `setup` succeeded and a stop arrives.
+ * Nothing is sent after `stopped` or `failed`.
  */
 export class SolverRuntime {
   private phase: 'starting' | 'working' | 'stopping' | 'closing' | 'left' = 'starting';
@@ -29,7 +29,7 @@ export class SolverRuntime {
   private hookPending = true;
   private held: Ordered[] = [];
   private readonly runner: TaskRunner;
-  /** It cannot read the values of the pool, which ends when it hears that. */
+  /** Whether the worker's serializer differs from the pool's. The pool fails when this is reported. */
   private hasWrongSerializer = false;
   private readonly module: SolverModule<unknown, unknown>;
   private readonly init: WorkerInit;
@@ -80,8 +80,8 @@ export class SolverRuntime {
   }
 
   /**
-   * Called when code of the user closes the thread, or when an error was not caught. No task begins from now on, but
-   * those that run may still answer until the returned function is called: see `StopWork`.
+   * Called when user code closes the thread, or when an error was not caught. No task begins from now on, but running
+   * tasks may still finish until the returned function is called: see `StopWork`.
    */
   close(): () => LeaseId[] {
     if (this.phase !== 'left') this.phase = 'closing';

@@ -42,7 +42,7 @@ export class RunningTask implements TaskContext {
   constructor(frame: TasksFrame, at: number, worker: TaskWorker, place: number, startedAt: number) {
     this.lease = frame.first + at;
     this.place = place;
-    // V8 would give a field that has only ever held numbers a box of its own, in each task and for each reading.
+    // V8 would allocate a heap number per task and per read for a field that has only ever held numbers.
     this.startedAt = undefined as never;
     this.startedAt = startedAt;
     this.children = undefined;
@@ -122,7 +122,7 @@ export class RunningTask implements TaskContext {
   private addChild(task: unknown): void {
     const copy = snapshot(`child[${this.children?.length ?? 0}]`, task, this.worker, this.worker.serializer);
     if (this.settled)
-      throw new Error(`enqueue() came after task ${this.taskId} was settled: its children would be lost`);
+      throw new Error(`enqueue() was called after task ${this.taskId} was settled: its children would be lost`);
     this.children ??= [];
     this.children.push(copy);
   }
@@ -133,7 +133,7 @@ export class RunningTask implements TaskContext {
     this.controller?.abort(reason);
   }
 
-  /** Sends the last report. Nothing is taken from the solver afterwards. */
+  /** Sends the last progress report. No reports or child tasks are accepted afterwards. */
   settle(): void {
     this.settled = true;
     this.progress?.flush();

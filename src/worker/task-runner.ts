@@ -17,12 +17,18 @@ import { RunningTask, type TaskWorker } from './task-context.js';
 import type { ThreadEnv } from './thread-env.js';
 import { ErrorSnapshot, WorkerHealth } from './worker-health.js';
 
-/** Longest time that a control frame waits for tasks, unless one task holds the thread longer. */
+/** Maximum time that tasks run before the worker yields to handle control frames, unless one task takes longer. */
 const TURN_MS = 5;
-/** The same for an answer that waits for the rest of its batch, if it may be held. Otherwise `TURN_MS`. */
+/**
+ * Maximum time that an outcome is buffered for the rest of its batch if `holdsAnswers` is set. Otherwise `TURN_MS`
+ * applies.
+ */
 const FLUSH_MS = 20;
 
-/** Runs tasks in order of arrival, at most `concurrency` at a time, and puts their outcomes into the outbox. */
+/**
+ * Runs tasks in order of arrival, at most `concurrency` at a time, and puts their outcomes into the outbox. A _lease_
+ * identifies a dispatched task, a _place_ is a concurrency slot, and a _frame_ is a message to or from the pool.
+ */
 export class TaskRunner {
   private readonly backlog = new Backlog();
   /** The running tasks, by their place in the lease block. */
@@ -35,18 +41,21 @@ export class TaskRunner {
   private readonly aborted = new Map<LeaseId, unknown>();
   /** While `yielding` to the event loop, no task starts, because the frames that have arrived may abort it. */
   private state: 'idle' | 'working' | 'yielding' = 'idle';
-  /** When frames were last let in. */
+  /** When the runner last yielded to the event loop. */
   private turnAt = 0;
-  /** No answer has waited since before this time. */
+  /** No buffered outcome is older than this time. */
   private flushedAt = 0;
   private isResumeScheduled = false;
-  /** Number of `paused` frames that have no answer yet. */
+  /** Number of `paused` frames that the pool has not acknowledged yet. */
   private pauses = 0;
   /** Milliseconds to add to the time of this thread to get the time of the pool. */
   private readonly toPoolClock: number;
   private readonly solve: Solve<unknown, unknown>;
   private readonly isForeign: boolean;
-  /** The link can take answers that wait, and the pool does not take the silence for a blocked thread. */
+  /**
+   * Whether outcomes may be buffered for longer, because the pool can collect them itself and will not mistake the
+   * silence for a blocked thread.
+   */
   private readonly holdsAnswers: boolean;
   private readonly worker: TaskWorker;
   private readonly env: ThreadEnv;
@@ -123,29 +132,32 @@ export class TaskRunner {
     for (const lease of this.backlog.leases(held)) this.aborted.set(lease, reason);
   }
 
-  /** Gives back up to `count` tasks that were not begun. */
+  /** Returns up to `count` unstarted tasks to the pool. */
   giveBack(count: number): void {
     this.returned(this.backlog.giveBack(count));
   }
 
-  /** Goes on after the pool has heard of a `RetryAfterError`, and has taken back the tasks that must rest. */
+  /** Resumes after the pool has handled a `RetryAfterError` and recalled the tasks that must back off. */
   endPause(): void {
     if (this.pauses > 0) this.pauses--;
     this.pump();
   }
 
-  /** The leases of the tasks that were begun and have not ended. */
+  /** The leases of the running tasks. */
   get running(): LeaseId[] {
     return this.runningTasks.map(({ lease }) => lease);
   }
 
-  /** Sends the buffered answers and drops the waiting tasks. A task begun now would be blamed for the end of the worker. */
+  /**
+   * Sends the buffered outcomes and drops the waiting tasks. A task started now would be blamed for the end of the
+   * worker.
+   */
   halt(): void {
     this.backlog.clear();
     this.outbox.buffer?.flush();
   }
 
-  /** Raises the credit of a task that gives several results. */
+  /** Raises the number of results that a streaming task may send. */
   allow(lease: LeaseId, until: number): void {
     const task = this.find(lease);
     if (task) this.emitters.get(task)?.allow(until);
@@ -178,7 +190,7 @@ export class TaskRunner {
     this.env.post({ type: 'returned', leases });
   }
 
-  /** Begins waiting tasks while there is a free place, and sends buffered answers from time to time. */
+  /** Starts waiting tasks while there is a free place, and sends buffered outcomes from time to time. */
   private pump(now = this.env.now()): void {
     const { backlog, outbox } = this;
     const { gate } = this.env;
@@ -193,21 +205,21 @@ export class TaskRunner {
         return this.resumeLater();
       }
       time = this.runNext(batch, time);
-      // The answers of a batch do not wait for the next batch.
+      // The outcomes of a batch do not wait for the next batch.
       if (backlog.first && backlog.first !== batch) time = this.flushedAt = outbox.buffer?.flush() ?? time;
     }
     if (this.runningCount > 0) this.resumeLater();
     else this.becomeIdle();
   }
 
-  /** Sends the last answers and becomes idle: no task waits or runs. */
+  /** Sends the remaining outcomes once no task is queued or running. */
   private becomeIdle(): void {
     this.state = 'idle';
     this.outbox.buffer?.send();
     this.onIdle();
   }
 
-  /** Lets waiting frames in, then continues. Tasks that end in the meantime share one message. */
+  /** Yields to handle incoming frames, then continues. Tasks that end in the meantime share one message. */
   private resumeLater(): void {
     if (this.isResumeScheduled) return;
     this.isResumeScheduled = true;
@@ -220,7 +232,9 @@ export class TaskRunner {
     });
   }
 
-  /** Sends the answers, unless the next task can begin at once and they may wait for it. Returns the time. */
+  /**
+   * Sends the buffered outcomes, unless the next task can start immediately and they are not due yet. Returns the time.
+   */
   private flushIfDue(time: number): number {
     if (this.holdsAnswers && this.runningCount === 0 && time - this.flushedAt <= FLUSH_MS) {
       this.outbox.buffer?.publish();
@@ -236,10 +250,11 @@ export class TaskRunner {
     const { backlog, places, worker } = this;
     const task = new RunningTask(frame, at, worker, this.runningCount === 0 ? 0 : places.indexOf(undefined), startedAt);
     const { lease } = task;
-    // In a process, the claim also saves these two.
+    // In a worker process, claiming the task also writes these two updates to the lease file.
     this.outbox.buffer?.publish();
     markStarted(worker.block, task.place, lease, startedAt + this.toPoolClock);
-    // A moved task cannot go back. Its claim would make the link forget the tasks that an unhealthy worker gives back.
+    // A transferred task cannot be returned to the pool. Claiming it would make the pool lose track of the tasks that
+    // an unhealthy worker returns.
     if (
       !(frame.isTransferred && worker.health.needsRecycling) &&
       this.claims?.claim(lease) === false &&
@@ -277,7 +292,7 @@ export class TaskRunner {
     throw reason;
   }
 
-  /** Settles a task that has waited, and goes on. */
+  /** Settles an asynchronous task, and starts the next ones. */
   private settleAndPump(settle: () => void): void {
     settle();
     if (this.runningCount > 0) {
@@ -287,7 +302,7 @@ export class TaskRunner {
     this.pump();
   }
 
-  /** For an entry that is added while other code may run before the next task. */
+  /** Makes a new outbox entry visible to the pool, because other code may run before the next task does so. */
   private publish(): void {
     this.outbox.buffer?.publish();
     this.worker.leaseFile?.save();
@@ -297,7 +312,7 @@ export class TaskRunner {
   private succeed(task: RunningTask, result: unknown, isInRow: boolean): number {
     const kind = sourceKindOf(result);
     if (kind) return this.stream(task, result as object, kind);
-    // An earlier attempt gave several results, and this one was among them.
+    // An earlier attempt streamed its results, and has already delivered this one.
     if (task.skip > 0) return this.end(task);
     task.settle();
     try {
@@ -336,7 +351,10 @@ export class TaskRunner {
     return time;
   }
 
-  /** Frees the place of a task, but only after its outcome is written: to copy it may end the worker. Returns `time`. */
+  /**
+   * Frees the place of a task, but only after its outcome is written, because serializing it may crash the worker.
+   * Returns `time`.
+   */
   private leave(task: RunningTask, time: number): number {
     this.places[task.place] = undefined;
     this.runningCount--;

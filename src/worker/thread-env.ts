@@ -13,11 +13,11 @@ export interface ThreadEnv {
   readonly clockOrigin: number;
   /** Milliseconds, with fractions. */
   now(): number;
-  /** What this worker uses; undefined if the platform does not report it. */
+  /** The memory usage of this worker; undefined if the platform does not report it. */
   memory(): MemoryUse | undefined;
   /** Runs `work` after all frames that have already arrived. */
   later(work: () => void): void;
-  /** Starts a timer in the time of `now`, and returns what cancels it. Default: `setTimeout`. */
+  /** Starts a timer on the clock of `now`, and returns a function that cancels it. Default: `setTimeout`. */
   readonly startTimer?: ((work: () => void, ms: number) => () => void) | undefined;
   /** Closes the port after the last frame, so that the thread can end. */
   leave(): void;

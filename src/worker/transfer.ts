@@ -6,12 +6,15 @@ import type { CloneRules } from '../base/serialization/value-format.js';
 import type { TransferList } from '../base/types/transfer-list.js';
 
 /**
- * Marks a result, or a task of `exposeScheduler`, so that parts of it move to the main thread instead of being copied.
+ * Marks a result, or a task of `exposeScheduler`, so that parts of it are transferred to the main thread instead of
+ * being copied.
  *
  * @param value - the result or the task.
- * @param list - the objects to transfer: array buffers, ports or streams. Do not use them afterwards. Moving is a wish: buffers
- * below 128 KiB are copied, and so are views that cover less than half of their buffer, and everything that leaves a process.
- * @returns a wrapper around `value`. The solver must return it, or the scheduler yield it, directly. It has the type of `value`, so the result type does not change.
+ * @param list - the objects to transfer: array buffers, ports or streams. Do not use them afterwards. Transfer is
+ *   best-effort: buffers below 128 KiB are copied, and so are views that cover less than half of their buffer, and
+ *   everything that is sent to another process.
+ * @returns a wrapper around `value`. The solver must return it, or the scheduler yield it, directly. It has the type of
+ *   `value`, so the result type does not change.
  * @example
  * {@includeCode ../../docs/snippets/guides/invert.worker.ts}
  */
@@ -23,7 +26,7 @@ export function transfer<T>(value: T, list: TransferList): T {
 const encoded = ({ value, list }: Wrapped): Wrapped =>
   Object.assign(withTransfer(value, list) as Wrapped, { isEncoded: true as const });
 
-/** Like `snapshot`, for a result that may be wrapped by `transfer`. What it moves is taken now. */
+/** Like `snapshot`, for a result that may be wrapped by `transfer`. Its transfer list is transferred immediately. */
 export function snapshotResult(
   root: CloneRoot,
   result: unknown,
@@ -35,7 +38,7 @@ export function snapshotResult(
   try {
     if (transferred) return encoded(snapshotWithTransfer(root, value, rules, transferred));
   } catch {
-    // What cannot be moved is copied. What cannot be copied either is named by that.
+    // If the transfer fails, fall back to copying, which reports any value that cannot be cloned.
   }
   return encoded(snapshotWithTransfer(root, value, rules));
 }

@@ -5,12 +5,12 @@ import type { EncodedError, EncodedPart } from '../base/protocol/worker-frames.j
 import type { CloneRules } from '../base/serialization/value-format.js';
 import type { LeaseId } from '../base/types/task.js';
 
-/** A thrown value as it is now, without the parts that cannot be cloned. */
+/** A copy of a thrown value, without the parts that cannot be cloned. */
 export class ErrorSnapshot {
   readonly #brand = true;
   readonly encoded: EncodedError;
 
-  /** Unlike `instanceof`, this throws for no proxy. */
+  /** Unlike `instanceof`, this never throws for a proxy. */
   static is(thrown: unknown): thrown is ErrorSnapshot {
     return #brand in Object(thrown);
   }

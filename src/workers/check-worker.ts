@@ -13,7 +13,7 @@ import type { InlineLinks } from './link/inline/inline-link.js';
 /** The checked `worker` option. */
 export type CheckedWorker<T = unknown, R = unknown> =
   | { readonly kind: 'url'; readonly url: URL }
-  /** `create` makes one worker. Its return value is not checked here. */
+  /** `create` creates one worker. Its return value is not checked here. */
   | { readonly kind: 'factory'; readonly create: () => unknown }
   | ExternalWorker
   /** Runs on this thread. */
@@ -48,16 +48,16 @@ export const isClass = (given: object): boolean =>
 
 /** The correct form to suggest if a worker class was given. */
 export const suggestFactory = ({ name }: { readonly name: string }): string =>
-  `a function that makes a worker: () => new ${name || 'Worker'}(…), not the class itself`;
+  `a function that creates a worker: () => new ${name || 'Worker'}(…), not the class itself`;
 
-/** Returns the given URL, or `undefined` if it is none. Throws if no worker can be started from it. */
+/** Returns the given URL, or `undefined` if it is not a URL. Throws if no worker can be started from it. */
 export function checkWorkerUrl(option: string, given: unknown, allowedProtocols: readonly string[]): URL | undefined {
   const { href, protocol } = given as Record<string, unknown>;
   // Not `instanceof URL`, because jsdom and other realms have their own URL class.
   if (typeof href !== 'string' || typeof protocol !== 'string') return undefined;
   // A URL in a build of webpack may have the property `type`: see `UrlOfBundle`.
   if (allowedProtocols.includes(protocol)) return Object.assign(new URL(href), given);
-  // Bundlers that do not know the file of a URL as a worker file put a path in its place.
+  // A bundler that does not recognize a worker file replaces its URL with a path.
   const why = protocol ? `not ${protocol}` : 'not a path: use rearguard/plugin';
   throw invalidOption(option, href, `a URL with ${allowedProtocols.join(' or ')} (${why})`);
 }
@@ -76,7 +76,7 @@ const FUNCTION_WITH_PARAMETERS =
 export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly string[]): CheckedWorker<T, R> {
   return reading('worker', worker, () => {
     if (worker === undefined || worker === null)
-      throw new OptionError('worker', worker, `worker is missing: give ${WORKER_FORMS}`);
+      throw new OptionError('worker', worker, `worker is missing: pass ${WORKER_FORMS}`);
     if (typeof worker === 'function') {
       if (isClass(worker)) throw invalidOption('worker', worker, suggestFactory(worker));
       if (worker.length > 0) throw new OptionError('worker', worker, FUNCTION_WITH_PARAMETERS);
@@ -116,7 +116,7 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
     if ('quorum$' in Object(worker))
       throw new OptionError('worker', worker, 'worker must be a worker, not a pool: use solveWith(pool)');
     if (typeof postMessage === 'function')
-      throw invalidOption('worker', worker, 'a function that makes workers: () => new Worker(…)');
+      throw invalidOption('worker', worker, 'a function that creates workers: () => new Worker(…)');
     const name = exportedSolver(worker);
     throw invalidOption(
       'worker',

@@ -13,7 +13,7 @@ import {
 import { describeThrown } from '../base/errors/describe-thrown.js';
 import type { Loss } from './link/link.js';
 
-/** What a lost worker passes on to its replacement. */
+/** A position in the pool. It holds the state that a lost worker passes on to its replacement. */
 export interface Slot {
   /** Number of consecutive workers that failed by themselves. A crash during a task counts against the task instead. */
   failures: number;

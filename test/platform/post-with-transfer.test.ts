@@ -43,7 +43,7 @@ it.each([
   expect([...value.other]).toEqual([1, 2]);
   expect(other.byteLength).toBe(0);
   if (bytes.byteLength > 0)
-    expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: A buffer of \d+ bytes is copied/)]);
+    expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: A buffer of \d+ bytes .* is copied/)]);
 });
 
 /** A port that refuses to move `fixed`, as newer versions of Node do with small Buffers. */
@@ -73,7 +73,7 @@ it('copies a buffer that the runtime refuses to move, and warns with its size', 
   postWithTransfer(refusing(fixed.buffer), [0, values], [other.buffer, fixed.buffer], warnOnce);
   expect(receiveMessageOnPort(port2)?.message).toEqual([0, [{ list: [new Uint8Array([1, 2]), { fixed }] }]]);
   expect([other.byteLength, fixed.byteLength]).toEqual([0, 1]);
-  expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: A buffer of 1 bytes is copied/)]);
+  expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: A buffer of 1 bytes .* is copied/)]);
 });
 
 it('refuses what cannot be cloned, and keeps the buffers', () => {
@@ -86,12 +86,12 @@ it('refuses what cannot be cloned, and keeps the buffers', () => {
 it('refuses a buffer that was moved before', () => {
   const bytes = new Uint8Array([1]);
   send([bytes], [bytes.buffer]);
-  expect(() => send([bytes], [bytes.buffer])).toThrow('item 0 of the transfer list was moved before');
+  expect(() => send([bytes], [bytes.buffer])).toThrow('item 0 of the transfer list was already transferred');
 });
 
 it('says what to give instead of a view', () => {
   const bytes = new Uint8Array([1]);
-  expect(() => send([bytes], [bytes])).toThrow('item 0 of the transfer list is a view: give its .buffer');
+  expect(() => send([bytes], [bytes])).toThrow('item 0 of the transfer list is a view: pass its .buffer');
 });
 
 it('shares memory that is shared', () => {

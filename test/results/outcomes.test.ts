@@ -370,7 +370,7 @@ describe('a journal', () => {
       option === 'onOutcome' ? { worker: echo, onOutcome: String } : { worker: withPayload(echo, Number) };
     const scheduler = (from: number) => [from];
     expect(() => workerPool({ ...options, scheduler, journal: fileJournal('unused') })).toThrow(
-      new RegExp(`^a journal beside ${option} .* give the option id`),
+      new RegExp(`^a journal used with ${option} .* set the id option`),
     );
   });
 

@@ -126,7 +126,7 @@ describe('fromIterable', () => {
     const first = record(fromIterable(iterator, new ManualEnv()));
     const second = record(fromIterable(iterator, new ManualEnv()));
     expect(second.error).toBeInstanceOf(SourceError);
-    expect(String(second.error)).toContain('can be read only once: pass a function that makes a new one');
+    expect(String(second.error)).toContain('can be read only once: pass a function that creates a new one');
     first.request(9);
     expect(first.values).toEqual([1, 2]);
   });

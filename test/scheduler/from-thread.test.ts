@@ -169,9 +169,9 @@ describe('what fromThread is given', () => {
     [class TasksWorker {}, 'not the class itself'],
     [undefined, 'fromThread.worker must be a URL such as'],
     [new URL('https://example.com/tasks.worker.js'), 'a URL with file: or data: (not https:)'],
-    [(path: string) => [path], 'a function without parameters that makes a worker'],
+    [(path: string) => [path], 'a function without parameters that creates a worker'],
     [exposeSolver((n: number) => n), 'what exposeScheduler returned, not exposeSolver'],
-    [{ postMessage() {} }, 'a function that makes the worker: () => new Worker(…)'],
+    [{ postMessage() {} }, 'a function that creates the worker: () => new Worker(…)'],
   ])('is refused at the call: %s', (given, message) => {
     const error = refused(() => fromThread<number>(given as URL));
     expect(error.option).toBe('fromThread.worker');
@@ -185,7 +185,7 @@ describe('what fromThread is given', () => {
 
   it('is missed where a scheduler is wanted', () => {
     expect(refused(() => sourceOf(exposeScheduler(() => [1]) as never)).message).toContain(
-      'got what exposeScheduler returned: give it to fromThread',
+      'got what exposeScheduler returned: pass it to fromThread',
     );
   });
 });

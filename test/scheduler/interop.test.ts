@@ -137,12 +137,12 @@ describe('refuses, and says what to do,', () => {
     [
       'a store that calls whoever subscribes',
       { subscribe: () => () => undefined },
-      'an object with a subscribe method that does not say it is an Observable',
+      'an object with a subscribe method but no Symbol.observable',
     ],
     [
       'a stream that cannot be iterated over',
       Object.assign(new EventEmitter(), { pipe: () => undefined }),
-      'a Node stream that cannot be iterated over: give new Readable({ objectMode: true }).wrap(stream)',
+      'a Node stream that cannot be iterated over: pass new Readable({ objectMode: true }).wrap(stream)',
     ],
     ['a thenable', thenable(() => undefined), 'a promise: await it'],
     [

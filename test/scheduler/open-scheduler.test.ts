@@ -114,7 +114,7 @@ describe('sourceOf refuses', () => {
     ['undefined', undefined, 'got undefined'],
     ['null', null, 'got null'],
     ['a number', 5, 'got a number'],
-    ['a string', 'abc', 'got a string, which would be a task for each letter: split it, or put it in an array'],
+    ['a string', 'abc', 'got a string, which would produce one task per character: split it, or put it in an array'],
     ['a symbol', Symbol('s'), 'got a symbol'],
     ['a promise', Promise.resolve([1]), 'got a promise: await it, or use an async generator'],
     ['a plain object', {}, 'got a plain object'],
@@ -259,7 +259,7 @@ describe('sourceOf', () => {
       const second = record(again.open);
       expect(second.error).toBeInstanceOf(SourceError);
       expect((second.error as Error).message).toBe(
-        'this scheduler can be read only once: pass a function that makes a new one',
+        'this scheduler can be read only once: pass a function that creates a new one',
       );
     }
     expect(run.values).toEqual([1, 2]);

@@ -113,7 +113,7 @@ describe('what gives several results', () => {
     await play(worker);
     expect(said(worker)).toEqual(['0!']);
     expect(failure(worker).message).toBe(
-      'the solver returned a Generator, which gives several results, but this task can have only one: return an array instead. Several results are not supported with remote(), with a journal plus withPayload or onOutcome, or with onOutcome but no processResult. In place of run() on a local pool, use solveWith()',
+      'the solver returned a Generator, which streams results, but this task can have only one: return an array instead. Streaming results are not supported with remote(), with a journal plus withPayload or onOutcome, or with onOutcome but no processResult. In place of run() on a local pool, use solveWith()',
     );
     expect(log.lines).toEqual([]);
   });
@@ -121,15 +121,10 @@ describe('what gives several results', () => {
 
 describe('a stream', () => {
   it.each<[string, () => object, number, string]>([
-    ['socket', () => new Socket(), 1, 'a Socket, a stream that is written to as well'],
-    [
-      'transform, where one is wanted',
-      () => new PassThrough(),
-      0,
-      'a PassThrough, a stream that is written to as well',
-    ],
-    ['of rows, where one is wanted', () => Readable.from(['a']), 0, 'a Readable, which gives several results'],
-    ['of the web, where one is wanted', () => new ReadableStream(), 0, 'a ReadableStream, which gives several results'],
+    ['socket', () => new Socket(), 1, 'a Socket, which is a duplex stream'],
+    ['transform, where one is wanted', () => new PassThrough(), 0, 'a PassThrough, which is a duplex stream'],
+    ['of rows, where one is wanted', () => Readable.from(['a']), 0, 'a Readable, which streams results'],
+    ['of the web, where one is wanted', () => new ReadableStream(), 0, 'a ReadableStream, which streams results'],
   ])('%s, is refused by its name, and closed', async (_, make, credit, words) => {
     const stream = make();
     const closed = isWeb(stream) ? isClosed(stream) : once(stream as Readable, 'close');

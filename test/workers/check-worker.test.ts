@@ -9,7 +9,7 @@ import { inlineLinks } from '../../src/workers/link/inline/inline-link.js';
 const node = ['file:', 'data:'];
 const browser = ['http:', 'https:', 'blob:', 'data:'];
 const WANTED =
-  "a URL such as new URL('./solve.worker.js', import.meta.url), a function that makes a worker, or an inlineWorker";
+  "a URL such as new URL('./solve.worker.js', import.meta.url), a function that creates a worker, or an inlineWorker";
 
 const messageOf = (worker: unknown, protocols = node): string => {
   try {
@@ -97,8 +97,8 @@ describe('a worker', () => {
 
 describe('refused as a worker, with advice:', () => {
   test.each<[string, unknown, string]>([
-    ['nothing', undefined, `worker is missing: give ${WANTED}`],
-    ['null', null, `worker is missing: give ${WANTED}`],
+    ['nothing', undefined, `worker is missing: pass ${WANTED}`],
+    ['null', null, `worker is missing: pass ${WANTED}`],
     [
       'a path',
       './solve.worker.js',
@@ -117,7 +117,7 @@ describe('refused as a worker, with advice:', () => {
     [
       'a class of workers',
       Worker,
-      'worker must be a function that makes a worker: () => new Worker(…), not the class itself: got a function',
+      'worker must be a function that creates a worker: () => new Worker(…), not the class itself: got a function',
     ],
     [
       'a class of workers without parameters',
@@ -126,7 +126,7 @@ describe('refused as a worker, with advice:', () => {
           super(new URL('file:///primes.js'));
         }
       },
-      'worker must be a function that makes a worker: () => new PrimesWorker(…), not the class itself: got a function',
+      'worker must be a function that creates a worker: () => new PrimesWorker(…), not the class itself: got a function',
     ],
     [
       'a module as a whole',
@@ -139,7 +139,7 @@ describe('refused as a worker, with advice:', () => {
     [
       'a worker that runs already',
       { postMessage() {} },
-      'worker must be a function that makes workers: () => new Worker(…): got { postMessage: a function }',
+      'worker must be a function that creates workers: () => new Worker(…): got { postMessage: a function }',
     ],
     ['hooks that are none', { solve: () => 1, hooks: 1 }, 'worker.hooks must be an object: got 1'],
     ['a wrong hook', { solve: () => 1, hooks: { setup: 1 } }, 'worker.hooks.setup must be a function: got 1'],

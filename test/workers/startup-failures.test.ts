@@ -21,7 +21,7 @@ it.each([
 it('asks for a check of the syntax, as Node does not say which file it was', async () => {
   const { failure } = await mission(tasks, { worker: fixture('syntax-error.worker.mjs') });
   expect((failure?.error as Error | undefined)?.message).toContain(
-    `while it loaded ${fixture('syntax-error.worker.mjs').href}, or a file that it imports: \`node --check\` shows the line`,
+    `while loading ${fixture('syntax-error.worker.mjs').href}, or a file that it imports: \`node --check\` shows the line`,
   );
 });
 
@@ -36,9 +36,7 @@ it('asks whether the file calls exposeSolver when it ends without it', async () 
 
 it('asks the same of the worker that a function has made, and of a scheduler', async () => {
   const { failure } = await mission(tasks, { worker: () => new Worker(forgotten) });
-  expect((failure?.error as Error | undefined)?.message).toContain(
-    'does the file of the worker that the function made call exposeSolver?',
-  );
+  expect((failure?.error as Error | undefined)?.message).toContain('does the worker script call exposeSolver?');
   const { failure: ofScheduler } = await mission(fromThread<Deed>(forgotten));
   expect((ofScheduler?.error as Error | undefined)?.message).toContain(`does ${forgotten.href} call exposeScheduler?`);
 });
@@ -100,5 +98,5 @@ it.each([1, 2])('ends when the factory returns the same worker again, with size 
   const warm = new Worker(anyWorker);
   const { failure } = await mission(tasks, { worker: () => warm, size, startTimeout: 2_000 });
   expect(failure?.error).toBeInstanceOf(SpawnError);
-  expect((failure?.error as Error | undefined)?.message).toContain('must make a new worker each time');
+  expect((failure?.error as Error | undefined)?.message).toContain('must create a new worker each time');
 });

@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import type { Rate } from '../../base/types/pool-options.js';
 
-/** The command line is wrong. */
+/** The command-line arguments are invalid. */
 export class UsageError extends Error {}
 
-/** Turns the text after the flag `name` into its value. @throws UsageError */
+/** Parses the text after the flag `name` into its value. @throws UsageError */
 export type Read<V> = (text: string, name: string) => V;
 
 const invalidFlag = (name: string, wanted: string, text: string): UsageError =>
@@ -44,15 +44,15 @@ export function packageVersion(): string {
 /** Milliseconds in each unit of time. */
 const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
-/** `10s`, `1.5m`. A number without a unit is in seconds, as in `timeout` and `sleep`. */
+/** Parses a duration such as `10s` or `1.5m`. A number without a unit is in seconds, as in `timeout` and `sleep`. */
 export function duration(text: string, name: string): number {
   const [, amount, unit = 's'] = /^(\d+(?:\.\d+)?)(ms|s|m|h)?$/.exec(text) ?? [];
   const ms = Number(amount) * (UNITS[unit] as number);
   if (ms > 0) return ms;
-  throw invalidFlag(name, 'a time above 0, such as 500ms, 10s or 5m', text);
+  throw invalidFlag(name, 'a positive duration, such as 500ms, 10s or 5m', text);
 }
 
-/** `100/s`, `20/m`. */
+/** Parses a rate such as `100/s` or `20/m`. */
 export function rateOf(text: string, name: string): Rate {
   const [, limit, unit] = /^(\d+)\/(s|m|h)$/.exec(text) ?? [];
   if (unit !== undefined && Number(limit) > 0) return { limit: Number(limit), interval: UNITS[unit] as number };
@@ -65,7 +65,7 @@ export interface ListenAddress {
   readonly port: number;
 }
 
-/** `:8080`, `8080`, `0.0.0.0:8080`, `[::]:8080`. Without an address, only this machine can connect. */
+/** Parses `:8080`, `8080`, `0.0.0.0:8080` or `[::]:8080`. Without an address, only this machine can connect. */
 export function listenAddress(text: string, name: string): ListenAddress {
   const [, v6, host, port] = /^(?:(?:\[([^\]]+)\]|([\w.-]+))?:)?(\d+)$/.exec(text) ?? [];
   if (Number(port) <= 65_535) return { address: v6 ?? host ?? '127.0.0.1', port: Number(port) };

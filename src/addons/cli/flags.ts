@@ -2,15 +2,15 @@ import { parseArgs } from 'node:util';
 import { closestName } from '../../platform/node/closest-name.js';
 import { type Read, UsageError } from './command-line.js';
 
-/** An option of a command: how it is read, and its line in the help. */
+/** A command-line flag: its parser and its help text. */
 export interface Flag<V> {
   /** Undefined if it takes no value. */
   readonly read: Read<V> | undefined;
-  /** What the help calls its value, such as `FILE`. */
+  /** The placeholder for its value in the help, such as `FILE`. */
   readonly value: string;
-  /** Undefined if it has no line of its own. A default in brackets at the end goes to the right edge. */
+  /** Undefined if the flag is not listed separately. A trailing default in parentheses is right-aligned. */
   readonly help: string | undefined;
-  /** Its name of one character. */
+  /** The single-character alias. */
   readonly short?: string;
 }
 
@@ -27,7 +27,7 @@ export const toggle = (help?: string): Flag<boolean> => ({ read: undefined, valu
 
 const LINE_LENGTH = 79;
 
-/** Returns the lines of the help for these flags. Their texts begin after `indent` characters. */
+/** Returns the lines of the help for these flags. The descriptions begin after `indent` characters. */
 export function helpOf(flags: Readonly<Record<string, Flag<unknown>>>, indent = 20): string {
   const lines = Object.entries(flags).flatMap(([name, { value, help, short }]) => {
     if (help === undefined) return [];
@@ -39,8 +39,8 @@ export function helpOf(flags: Readonly<Record<string, Flag<unknown>>>, indent = 
 }
 
 /**
- * Separates flags from other arguments. A value is read, and perhaps refused, only when it is used. So a command can
- * first answer `--help`, or say that a flag is out of place.
+ * Separates flags from positional arguments. Values are parsed and validated on first access, so a command can first
+ * handle `--help` or report a flag that does not apply.
  *
  * @throws UsageError: a flag is unknown, or lacks its value.
  */

@@ -2,7 +2,7 @@ import { describeThrown } from '../../base/errors/describe-thrown.js';
 import { OptionError, RearguardError } from '../../base/errors/error-classes.js';
 import { UsageError } from './command-line.js';
 
-/** Tells why a command has failed. Returns its exit code: 2 for wrong usage, otherwise 1. */
+/** Prints the error of a command, and returns the exit code: 2 for a usage error, otherwise 1. */
 export function printFailure(command: string, error: unknown): number {
   const isUsage = error instanceof UsageError || error instanceof OptionError;
   const text = isUsage || error instanceof RearguardError ? error.message : describeThrown(error);

@@ -4,12 +4,12 @@ import { packageVersion } from './command-line.js';
 
 const HELP = `rearguard COMMAND
 
-  run WORKER [FILE…]  solves tasks, one a line, from files or standard input
-  journal FILE        tells what a journal of run holds
+  run WORKER [FILE…]  solves tasks, one per line, from files or standard input
+  journal FILE        summarizes a journal written by run
   queue add NAME      fills a queue on NATS; also status, dead, retry, discard
-  server              starts a nats-server for a first try
+  server              starts a local nats-server for development
 
-rearguard COMMAND --help tells more, rearguard --version prints the version.`;
+Use rearguard COMMAND --help for options, or rearguard --version.`;
 
 /** Each command loads only what it needs. */
 const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<void>>> = {

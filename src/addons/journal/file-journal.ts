@@ -189,23 +189,24 @@ function createSession(stream: StreamInfo, control: StreamControl, settings: Jou
 function checkStream({ scheduler, overflow, options }: StreamInfo, { id }: JournalSettings): void {
   const { transferList, onOutcome, payload } = options;
   if (transferList) {
-    const why = 'a task that was moved to its worker cannot be written down with its outcome. Leave one of them out';
+    const why = 'a transferred task cannot be stored with its outcome. Remove one of the two options';
     throw new OptionError('transferList', transferList, `transferList cannot be combined with a journal: ${why}`);
   }
   if (id) return;
   if (onOutcome ?? payload) {
-    const message = `a journal beside ${onOutcome ? 'onOutcome' : 'withPayload'} must know a message that comes again`;
+    const message = `a journal used with ${onOutcome ? 'onOutcome' : 'withPayload'} must recognize redelivered messages`;
     throw new OptionError(
       'id',
       id,
-      `${message}: give the option id, which names it: fileJournal(path, { id: (message) => message.id })`,
+      `${message}: set the id option: fileJournal(path, { id: (message) => message.id })`,
     );
   }
   const advice =
-    'give the option id, which names a task: fileJournal(path, { id: (task) => task.path }). Or make scheduler a function (from) => … that makes the tasks from that number on';
-  // Functions that ignore the number are the reason to look at the length.
+    'set the id option: fileJournal(path, { id: (task) => task.path }). Or make scheduler a function (from) ' +
+    '=> … that produces the tasks starting at that index';
+  // A function without parameters would ignore the start index, so its arity is checked.
   if (typeof scheduler !== 'function' || scheduler.length === 0) {
-    throw new OptionError('id', id, `a journal must know which task is which: ${advice}`);
+    throw new OptionError('id', id, `a journal must be able to identify tasks: ${advice}`);
   }
   if (overflow?.strategy?.startsWith('drop')) {
     const message = 'a journal cannot count tasks if overflow drops some of them';

@@ -21,16 +21,21 @@ export interface Job {
   readonly sample?: string | undefined;
 }
 
-/** What a bundler puts before the extension: 8 letters and digits of Rollup, Vite or esbuild, or hexadecimal of webpack. */
+/**
+ * Matches a bundler's hash before the extension: 8 characters for Rollup, Vite and esbuild, or hexadecimal for webpack.
+ */
 const HASH = /[.-]([\w-]{8}|[\da-f]{9,})(?=\.[cm]?js$)/;
-/** Words and dates do not look like this: two capitals, a capital and a digit, or hexadecimal with both kinds of digit. */
+/**
+ * Distinguishes a hash from a word or a date. A hash has two capitals, a capital and a digit, or hexadecimal with both
+ * kinds of digit.
+ */
 const RANDOM = /[A-Z].*[A-Z\d]|\d.*[A-Z]|^(?=.*\d)(?=.*[a-f])[\da-f]+$/;
 
 /**
  * Returns the job of a stream.
  *
- * @param path - the journal as the user calls it
- * @param real - where it is
+ * @param path - the journal's path as given
+ * @param real - its resolved path
  */
 export function jobOf({ poolOptions, options }: StreamInfo, text: string, path: string, real: string): Job {
   const { worker } = poolOptions;
@@ -42,7 +47,7 @@ export function jobOf({ poolOptions, options }: StreamInfo, text: string, path: 
   };
   if (url?.protocol === 'file:')
     return { ...fileOf(fileURLToPath(url), dirname(resolve(path)), dirname(real)), ...rest };
-  // Nothing tells a function that was mended from another one.
+  // An edited function cannot be distinguished from a different one, so all functions share a name.
   let name = worker.kind === 'external' ? worker.name : 'a function';
   if (url) name = `the code ${createHash('sha256').update(url.href).digest('hex').slice(0, 8)}`;
   return { worker: name, aliases: [name], ...rest };
@@ -51,14 +56,14 @@ export function jobOf({ poolOptions, options }: StreamInfo, text: string, path: 
 export const isSameJob = (one: Job, other: Job): boolean =>
   one.text === other.text && one.solver === other.solver && one.aliases.some((each) => other.aliases.includes(each));
 
-/** Returns a job in words, such as `resize.worker.js, solver "small", --id sku`. */
+/** Describes a job, such as `resize.worker.js, solver "small", --id sku`. */
 export const jobName = ({ worker, solver, text }: Job): string =>
   [worker, solver !== undefined && `solver ${JSON.stringify(solver)}`, text].filter(Boolean).join(', ');
 
 /**
- * A worker file is the same if one of its paths is: the whole path, that from the journal, or that in its package. So
- * the journal may move, the project, or both. The path as it was given counts too, because a link to a folder may lead
- * to each new release.
+ * Identifies a worker file by its absolute path, its path relative to the journal, and its path within its package. Any
+ * match is enough, so the journal and the project can both be moved. The unresolved path also counts, because a
+ * symbolic link may point to each new release.
  */
 function fileOf(given: string, folder: string, realFolder: string): Pick<Job, 'worker' | 'aliases'> {
   const real = attempt(() => realpathSync(given)) ?? given;
@@ -88,8 +93,8 @@ function attempt<V>(read: () => V): V | undefined {
   }
 }
 
-export const OTHER_SERIALIZER = 'this journal was written with another option serializer: give the same';
+export const OTHER_SERIALIZER = 'this journal was written with a different serializer: use the original one';
 
-/** Whether a serializer reads what a job has stored. What was stored without one can be read with any. */
+/** Whether a serializer can decode a job's values. Values stored without a serializer are always readable. */
 export const canReadJob = (serializer: Serializer | undefined, job: Job | undefined): boolean =>
   !job?.sample || canRead(serializer, fromText(JSON.parse(job.sample)) as Sample, 'pool');

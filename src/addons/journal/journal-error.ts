@@ -1,8 +1,8 @@
 import { RearguardError } from '../../base/errors/error-classes.js';
 
 /**
- * A journal cannot be read or written: another process uses it, it is damaged, the disk is full, or an outcome cannot be
- * stored. The message says which, and names the file. `cause` is the original error, if there is one.
+ * A journal cannot be read or written: another process is using it, it is corrupt, the disk is full, or an outcome
+ * cannot be stored. The message says which, and names the file. `cause` is the original error, if there is one.
  *
  * @example
  * {@includeCode ../../../docs/snippets/guides/journal-error.ts}

@@ -24,7 +24,7 @@ export interface JournalSettings {
   readonly syncInterval: number | 'always';
 }
 
-/** What the source of a run needs to hear from its sink and its consumer. */
+/** The events that the source of a run receives from its sink and its consumer. */
 export interface RunListener {
   settled(how: 'stored' | 'cancelled'): void;
   consumed(): void;
@@ -177,14 +177,15 @@ export class JournalRun {
   private checkJob(previous: Meta['job'], job: Meta['job']): void {
     if (!this.settings.force && !isSameJob(previous, job)) {
       throw this.error(
-        `this is the journal of another job: of [${jobName(previous)}], not of [${jobName(job)}]. Give each job its own journal, or set force (--force) to count its outcomes for this job`,
+        `this journal belongs to another job: [${jobName(previous)}], not [${jobName(job)}]. Give each job its ` +
+          'own journal, or set force (--force) to reuse its outcomes for this job',
       );
     }
     if (this.journal.lastRow('outcomes') < 0) return;
     if (!canReadJob(this.serializer, previous)) throw this.error(`${OTHER_SERIALIZER}, or a new journal`);
     if (previous.tasks === job.tasks) return;
     const [was, is] = previous.tasks === 'id' ? ['the option id', 'without it'] : ['no option id', 'with it'];
-    throw this.error(`this journal was begun with ${was} and cannot go on ${is}: its tasks would not be found`);
+    throw this.error(`this journal was created with ${was} and cannot be resumed ${is}: its tasks would not be found`);
   }
 
   private watchCrashes(startedAt: number, retried: number): void {

@@ -18,7 +18,9 @@ const MIN_STEPS = 32;
 
 const SILENCE_MS = 10_000;
 const SILENCE_WARNING =
-  'the journal has passed over tasks that were done, and the scheduler has sent nothing since. If they are messages of a broker, it waits for their acknowledgement: acknowledge in onOutcome, which hears of these tasks too';
+  'the journal has skipped completed tasks, and the scheduler has sent nothing since. If they are messages ' +
+  'of a broker, it waits for their acknowledgement: acknowledge in onOutcome, which is also called for ' +
+  'these tasks';
 
 /**
  * Work in small steps. It yields `'wait'` if it cannot continue until the pool, the scheduler or the consumer acts, and a

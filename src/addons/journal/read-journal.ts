@@ -17,23 +17,26 @@ import { decodeHistory, decodeResults, decodeValue } from './values/outcome-code
 /** Reading yields to the event loop after this many rows. */
 const ROWS_PER_TURN = 512;
 
-/** The outcome of one task, as a journal has it. */
+/** The stored outcome of one task. */
 export interface JournalRecord {
-  /** Number of the task in pull order, from 0, if the journal knows tasks by number. */
+  /** Zero-based position of the task in the scheduler, if the journal identifies tasks by position. */
   readonly number: number | undefined;
-  /** Name of the task, if the journal knows tasks by `id`. */
+  /** The id of the task, if the journal identifies tasks by `id`. */
   readonly id: string | undefined;
-  /** Number of the child task among all child tasks of the journal, from 0, if it is one. It has no `number` and no `id`. */
+  /** For a child task, its zero-based position among all child tasks. Child tasks have no `number` or `id`. */
   readonly child: number | undefined;
   readonly status: 'done' | 'failed';
   readonly task: unknown;
-  /** What the solver returned: one result, or several if it gave several. Empty if the task failed. */
+  /** What the solver returned: one result, or all streamed results. Empty if the task failed. */
   readonly results: readonly unknown[];
   /** Number of attempts that have ended. */
   readonly attempts: number;
   /** Id of the worker that ran the last attempt, unique in its run. */
   readonly workerId: number;
-  /** Running time of the last attempt in milliseconds. Of a batch of short tasks, the mean. Undefined if the task gave several results. */
+  /**
+   * Run time of the last attempt in milliseconds, averaged over the batch for short tasks. Undefined if the task
+   * streamed its results.
+   */
   readonly runTime: number | undefined;
   /** When the outcome was written, in milliseconds since the epoch. */
   readonly at: number;
@@ -41,11 +44,14 @@ export interface JournalRecord {
   readonly history: readonly FailedAttempt[];
 }
 
-/** What a journal holds, in numbers. */
+/** Summary statistics of a journal. */
 export interface JournalSummary {
-  /** The job in words: its worker, its solver and the option `job`, as in `resize.worker.js, solver "small", May`. */
+  /**
+   * A description of the job: its worker, its solver and the option `job`, as in
+   * `resize.worker.js, solver "small", May`.
+   */
   readonly job: string;
-  /** How tasks are known: by their `number` in pull order, or by their `id`. */
+  /** How tasks are identified: by their `number` in pull order, or by their `id`. */
   readonly tasks: 'number' | 'id';
   /** When the first run began, in milliseconds since the epoch. */
   readonly startedAt: number;
@@ -63,21 +69,21 @@ export interface JournalSummary {
   readonly busyTime: number;
 }
 
-/** A journal that is read. Iterate over it for its records, in the order in which they were written. */
+/** The contents of a journal. Iterate over it for its records, in the order in which they were written. */
 export interface JournalContent extends AsyncIterable<JournalRecord> {
-  /** Reads the whole file and sums it up. Rejects with `JournalError`. */
+  /** Reads the whole file and summarizes it. Rejects with `JournalError`. */
   summary(): Promise<JournalSummary>;
 }
 
 /**
- * Reads a journal: its records, and what they add up to. A run may write to it meanwhile; what comes later is not read.
- * The memory it takes does not grow with the file.
+ * Reads the records of a journal, or a summary of them. It is safe to read while a run is writing, but records added
+ * later are not included. Memory use does not depend on the size of the file.
  *
  * @param path - the file that was given to `fileJournal`.
- * @param options - `serializer`: that of the pool, if it had one. Without it, a record that needs it rejects with a
- * `RearguardError`. With another one, the records reject with a `JournalError`.
+ * @param options - `serializer`: the pool's serializer, if it had one. Reading a serialized record rejects with a
+ *   `RearguardError` if this is omitted, and with a `JournalError` if it is a different serializer.
  * @returns the records, as an async iterable that can be read any number of times, and `summary()`. Both reject with
- * `JournalError` if the file cannot be read, is not a journal, or is corrupt.
+ *   `JournalError` if the file cannot be read, is not a journal, or is corrupt.
  * @example
  * {@includeCode ../../../docs/snippets/guides/read-journal.ts}
  */

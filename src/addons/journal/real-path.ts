@@ -3,10 +3,10 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { JournalError } from './journal-error.js';
 
 /**
- * Returns where a journal really is, so that two names of one file have one lock. Symbolic links are followed, also to a
+ * Resolves the path of a journal, so that all paths to one file share one lock. Symbolic links are followed, also to a
  * file that does not exist yet.
  *
- * @throws JournalError: there is no folder for it, or it is no file
+ * @throws JournalError: its directory does not exist, or it is not a regular file
  */
 export function realPath(path: string): string {
   let real: string;
@@ -17,7 +17,7 @@ export function realPath(path: string): string {
   }
   const folder = dirname(real);
   if (!isThere(folder)) {
-    throw new JournalError(path, `the journal ${path} cannot be made: make the folder ${folder} first`);
+    throw new JournalError(path, `the journal ${path} cannot be created: create the folder ${folder} first`);
   }
   if (isThere(real) && !statSync(real).isFile()) {
     throw new JournalError(
@@ -36,10 +36,10 @@ function follow(path: string): string {
   return join(isThere(folder) ? realpathSync(folder) : folder, basename(path));
 }
 
-/** @throws Error: the path cannot be looked at */
+/** @throws Error: the path cannot be accessed */
 const isThere = (path: string): boolean => statSync(path, { throwIfNoEntry: false }) !== undefined;
 
-/** Returns where a symbolic link leads; undefined if there is none. */
+/** Returns the target of a symbolic link, or undefined if the path is not one. */
 function targetOf(path: string): string | undefined {
   try {
     return readlinkSync(path);

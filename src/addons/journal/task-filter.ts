@@ -89,7 +89,9 @@ export class TaskFilter {
     if (isRepeated) {
       if (settings.duplicateIds === 'skip') return true;
       throw this.run.error(
-        `two tasks have the id ${JSON.stringify(key.value)}: give each task its own, or set duplicateIds (--duplicate-ids) to "skip". Messages of a broker may come twice if you acknowledge them in onOutcome`,
+        `two tasks have the id ${JSON.stringify(key.value)}: make the ids unique, or set duplicateIds ` +
+          '(--duplicate-ids) to "skip". Redelivered broker messages are allowed if you acknowledge them in ' +
+          'onOutcome',
       );
     }
     if (seq === undefined) return false;

@@ -34,7 +34,7 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
     /certificate|self[- ]signed|ERR_(O?SSL|TLS)_/i,
     'TLS has failed; check tls.caFile, tls.certFile, tls.keyFile and the name of the server',
   ],
-  [/Authorization|Authentication/i, 'the server refuses the credentials'],
+  [/Authorization|Authentication/i, 'the server rejected the credentials'],
   [/InvalidArgument|Invalid URL/, 'the option connection is not valid'],
 ];
 
@@ -110,7 +110,8 @@ export function warnOfOutages(nc: Pick<NatsConnection, 'flush' | 'getServer'>): 
     if (unanswered > 0) silentConnections.add(nc);
     if (unanswered++ === SILENT_SECONDS)
       warn(
-        `waiting for the NATS server at ${server}, which has not answered for ${SILENT_SECONDS} s: check that it runs and can be reached. Work goes on when it is back`,
+        `waiting for the NATS server at ${server}, which has not answered for ${SILENT_SECONDS} s: check that it ` +
+          'runs and can be reached. Work resumes when it is back',
       );
     nc.flush().then(answered, () => undefined);
   }, 1000).unref();

@@ -1,7 +1,8 @@
 import { RearguardError } from '../../base/errors/error-classes.js';
 
 /**
- * No NATS server could be reached or used: the address is wrong, the credentials were refused, JetStream is off, a permission is missing, or a stream no longer works. `cause` is the error of the NATS client.
+ * No NATS server could be reached or used: the address is wrong, the credentials were rejected, JetStream is disabled,
+ * a permission is missing, or a stream no longer works. `cause` is the error of the NATS client.
  *
  * @example
  * {@includeCode ../../../docs/snippets/guides/connection-error.ts}

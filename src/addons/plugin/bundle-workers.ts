@@ -8,8 +8,8 @@ import { markWorkerUrls, recognizeWorkerUrls } from './webpack-hooks.js';
 /** Options of `bundleWorkers`. An option that is `undefined` has its default. */
 export interface BundleWorkersOptions {
   /**
-   * Which files are worker files too, by their absolute path. Files that contain `rearguard/worker` always are, so this is only
-   * needed for a worker file that gets `exposeSolver` from another file. Default: no others.
+   * Matches the absolute paths of additional worker files. Files that contain `rearguard/worker` are detected
+   * automatically, so this is needed only if a worker imports `exposeSolver` indirectly. Default: none.
    */
   readonly include?: RegExp | undefined;
 }
@@ -17,22 +17,22 @@ export interface BundleWorkersOptions {
 /** Options of `bundleWorkers.esbuild`. An option that is `undefined` has its default. */
 export interface EsbuildWorkersOptions extends BundleWorkersOptions {
   /**
-   * Only for esbuild: puts the workers into the program itself, so that the build is one file. For single executables, and for functions in the cloud that
-   * are uploaded as one file. The worker file must not use `await` outside of functions. Default: false.
+   * Embeds the workers in the main bundle, so that the build is a single file. Use it for single executables and
+   * serverless functions. The worker file must not use top-level `await`. Default: false.
    */
   readonly inline?: boolean | undefined;
 }
 
-/** A plugin of webpack or Rspack. */
+/** A webpack or Rspack plugin. */
 export interface CompilerPlugin {
-  /** Is called by the bundler. */
+  /** Called by the bundler. */
   apply(compiler: object): void;
 }
 
-/** A plugin of esbuild. */
+/** An esbuild plugin. */
 export interface EsbuildPlugin {
   readonly name: string;
-  /** Is called by esbuild. */
+  /** Called by esbuild. */
   setup(build: object): void;
 }
 
@@ -53,10 +53,11 @@ export interface BundlerPlugins {
 }
 
 /**
- * Bundles each worker file into a file of its own, wherever the code has its address as `new URL('./x.worker.js', import.meta.url)`. In
- * the build, this URL is the address of the new file. So one line of code works on servers and in pages, in development and in production.
+ * A bundler plugin that emits a separate bundle for each worker file referenced as
+ * `new URL('./x.worker.js', import.meta.url)`, and rewrites the URL to point to it. The same code then works on servers
+ * and in browsers, in development and in production.
  *
- * Without it, most bundlers leave the worker file out of a build for servers, and the pool fails there with a `SpawnError`.
+ * Without it, most bundlers leave the worker file out of a server build, and the pool fails there with a `SpawnError`.
  *
  * Write the path and `import.meta.url` into the expression itself, not into variables. The path must begin with a dot.
  *

@@ -7,8 +7,8 @@ export interface WatchContext {
 }
 
 /**
- * For dev servers: Node runs the worker file itself, from its source. After an edit of it, the module that opens the pool runs again,
- * and `sharedPool` notices the edit.
+ * In a dev server, Node runs the worker from its source file. Editing that file reloads the module that creates the
+ * pool, and `sharedPool` detects the change.
  */
 export const replaceByFileUrls = (
   context: WatchContext,

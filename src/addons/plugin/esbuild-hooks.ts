@@ -45,13 +45,16 @@ const URLS = 'worker-url';
 /** The bundled workers. */
 const BUNDLES = 'bundled-worker';
 
-/** esbuild gives the path of a file that a module imports. So the module imports the URL, and the module of the URL the bundled worker. */
+/**
+ * esbuild exposes an output path only through an import. Each URL is therefore replaced by an import of a virtual
+ * module, which in turn imports the bundled worker.
+ */
 export const importBundles = (code: string, module: string, include: RegExp | undefined): ChangedCode | undefined =>
   replaceWorkerUrls(code, module, include, ({ path }, name) => {
     return { text: `${name}()`, statement: `import ${name} from ${JSON.stringify(path + SUFFIX)};` };
   });
 
-/** Bundles each imported worker in a build of its own, with the same options. */
+/** Bundles each imported worker in a separate build, with the same options. */
 export function bundleImported(build: PluginBuild, inline: boolean): void {
   const { initialOptions } = build;
   const isForNode = initialOptions.platform === 'node';
@@ -61,7 +64,7 @@ export function bundleImported(build: PluginBuild, inline: boolean): void {
     outdir = dirname(initialOptions.outfile ?? ''),
     assetNames = '[name]-[hash]',
   } = initialOptions;
-  /** Where the paths in the code of a worker begin. */
+  /** The base directory for paths in a worker's code. */
   const folder = resolve(absWorkingDir, outdir, inline ? '' : dirname(assetNames));
   /** Files that workers import, such as WebAssembly, and the workers that they start themselves. */
   const assets = new Map<string, OutputFile>();
@@ -106,9 +109,9 @@ export function bundleImported(build: PluginBuild, inline: boolean): void {
     }
     const watchFiles = Object.keys(metafile.inputs);
     if (!inline) return { contents: code, loader: 'file', watchFiles };
-    // Otherwise each line of a stack trace contains the URL, and that is all of the code.
+    // Otherwise each line of a stack trace contains the URL, which holds the entire source.
     const contents = `${code}\n//# sourceURL=${encodeURI(basename(file))}\n`;
-    // Node 20 ignores what is behind the first question mark of a `data:` URL, and base64 has none.
+    // Node 20 ignores everything after the first question mark of a `data:` URL, and base64 has none.
     return { contents, loader: 'base64', watchFiles };
   });
 
@@ -124,8 +127,9 @@ export function bundleImported(build: PluginBuild, inline: boolean): void {
 }
 
 /**
- * Options for a worker that becomes a `data:` URL. Such a module can only import what is part of Node. So the worker is CommonJS, in a
- * function like the one of Node. It finds other packages as the program does, whose address is a parameter of the URL.
+ * Options for a worker that becomes a `data:` URL. Such a module can only import Node's built-in modules, so the worker
+ * is built as CommonJS and wrapped in a module function. It resolves other packages relative to the main bundle, whose
+ * location is a parameter of the URL.
  */
 const asDataModule = ({ define }: BuildOptions): BuildOptions => ({
   format: 'cjs',

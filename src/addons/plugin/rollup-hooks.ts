@@ -29,12 +29,12 @@ export interface RollupHooks {
 }
 
 /**
- * The name of a module that exports the address of a worker. Other plugins leave modules alone whose name begins like this.
- * Nitro, the server of Nuxt, replaces `import.meta` in all others.
+ * The prefix of virtual modules that export a worker's URL. Other plugins skip ids that start with NUL, which matters
+ * because Nitro (Nuxt's server) replaces `import.meta` in all other modules.
  */
 const ADDRESS = '\0bundled-worker:';
 
-/** Hooks for Rollup and Rolldown that make a chunk of each worker file. */
+/** Hooks for Rollup and Rolldown that emit a chunk for each worker file. */
 export function rollupHooks(include: RegExp | undefined): RollupHooks {
   let isNitroDev = false;
   return {
@@ -45,7 +45,7 @@ export function rollupHooks(include: RegExp | undefined): RollupHooks {
     load: (id) =>
       id.startsWith(ADDRESS) ? `export default import.meta.ROLLUP_FILE_URL_${id.slice(ADDRESS.length)};` : undefined,
     transform(code, id) {
-      // It puts everything into one file. Each worker would start the server again, and the server its workers.
+      // Nitro's dev build is a single file, so each worker would start the server again, recursively.
       if (isNitroDev) return replaceByFileUrls(this, code, id, include);
       return replaceWorkerUrls(code, id, include, ({ file }, name) => {
         const reference = this.emitFile({ type: 'chunk', id: file });
@@ -58,10 +58,10 @@ export function rollupHooks(include: RegExp | undefined): RollupHooks {
     renderStart({ inlineDynamicImports, codeSplitting }) {
       if (!inlineDynamicImports && codeSplitting !== false) return;
       if ([...this.getModuleIds()].some((id) => id.startsWith(ADDRESS)))
-        this.error('Workers need files of their own: turn inlineDynamicImports off, and code splitting on');
+        this.error('Workers must be emitted as separate files: disable inlineDynamicImports and enable code splitting');
     },
     resolveFileUrl: {
-      // Before Vite, whose address would begin at the root of the site.
+      // Run before Vite's own hook, which would produce a URL relative to the site root.
       order: 'pre',
       handler({ moduleId, relativePath, format }) {
         if (!moduleId.startsWith(ADDRESS)) return undefined;

@@ -12,7 +12,7 @@ interface ViteHooks extends Omit<RollupHooks, 'transform'> {
   ): ChangedCode | undefined;
 }
 
-/** Vite makes files of workers for pages, but not for servers. */
+/** Hooks for Vite, which emits worker files for browser builds but not for server builds. */
 export function viteHooks(include: RegExp | undefined): ViteHooks {
   const { transform, ...hooks } = rollupHooks(include);
   let isBuild = false;
@@ -28,7 +28,7 @@ export function viteHooks(include: RegExp | undefined): ViteHooks {
   };
 }
 
-/** Vite itself finds only `new Worker(new URL(…))`. It offers an import for the rest. */
+/** Vite only detects `new Worker(new URL(…))`. Other URLs are rewritten to its worker import syntax. */
 const importFromVite = (code: string, module: string, include: RegExp | undefined): ChangedCode | undefined =>
   replaceWorkerUrls(code, module, include, ({ path, isInWorker }, name) => {
     if (isInWorker) return undefined;

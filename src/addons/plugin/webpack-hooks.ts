@@ -6,8 +6,9 @@ interface Compiler {
 }
 
 /**
- * webpack and Rspack make a chunk of a worker file only where code starts a worker with its URL, and what counts as a start can be configured.
- * Here it is a call that returns the URL. They also set `type` to `undefined` if the chunk is no ES module, and then the URL tells the pool.
+ * webpack and Rspack emit a worker chunk only where a URL is passed to a worker constructor, but that syntax is
+ * configurable. This call is registered as one, and simply returns the URL. The bundler also sets `type` to `undefined`
+ * if the chunk is not an ES module, which the pool then reads from the URL.
  */
 const START = 'Object.assign';
 

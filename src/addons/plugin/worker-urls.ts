@@ -17,14 +17,14 @@ export interface WorkerUrl {
 /** Code that takes the place of a `WorkerUrl`. */
 export interface Replacement {
   readonly text: string;
-  /** Is added at the end of the module. */
+  /** A statement to append to the module. */
   readonly statement?: string;
 }
 
 /** The code of a module after a change. */
 export interface ChangedCode {
   readonly code: string;
-  /** The source map of before stays valid, because every line stays where it was. */
+  /** The existing source map stays valid, because no line moves. */
   readonly map: null;
 }
 
@@ -33,7 +33,7 @@ const URLS = /\bnew\s+URL\s*\(\s*(['"`])(\.[^'"`$]+\.[cm]?[jt]sx?)\1\s*,\s*impor
 /**
  * Replaces the URLs of worker files in the code of a module.
  *
- * @param replace - is given a name that the module can import something by.
+ * @param replace - receives an identifier that it can use for an import.
  * @returns undefined if nothing was replaced.
  */
 export function replaceWorkerUrls(

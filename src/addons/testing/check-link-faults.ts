@@ -26,7 +26,7 @@ const fault: Rule<LinkFault> = (given, option) => {
   if (read.do === 'delay' && read.duration === undefined)
     throw invalidOption(`${option}.duration`, read.duration, 'a number of milliseconds with do: "delay"');
   if (read.do !== 'delay' && read.duration !== undefined)
-    throw invalidOption(`${option}.duration`, read.duration, `left out with do: "${read.do}"`);
+    throw invalidOption(`${option}.duration`, read.duration, `omitted with do: "${read.do}"`);
   return read;
 };
 

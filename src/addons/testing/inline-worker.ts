@@ -12,7 +12,8 @@ export interface InlineWorkerOptions {
 }
 
 /**
- * Makes a worker that runs on the current thread, for tests. Give it to `workerPool` or `createPool` in place of a URL.
+ * Creates a worker that runs on the current thread, for tests. Pass it to `workerPool` or `createPool` in place of a
+ * URL.
  *
  * ```marbles
  * faults: worker 1 crashes, and a runs again
@@ -23,20 +24,20 @@ export interface InlineWorkerOptions {
  * pool$      -------------(A|)
  * ```
  *
- * Tasks and results are cloned and travel in the same messages as with a thread, so a value that cannot be cloned fails
+ * Tasks and results are cloned and sent in the same messages as with a thread, so a value that cannot be cloned fails
  * here as well. A solver that blocks also blocks the test.
  *
- * With `faults`, messages between the pool and its workers are lost, delayed or duplicated, or a worker is lost, in the
- * same way in every run. The solvers of a lost worker cannot be stopped as a thread can. What they wait for continues,
- * but no solver is called any more, and their results are ignored.
+ * With `faults`, messages between the pool and its workers are lost, delayed or duplicated, or a worker is lost,
+ * deterministically. Unlike a thread, a lost inline worker cannot be terminated: its pending operations continue, but
+ * their results are ignored and no further tasks start.
  *
  * @typeParam S - the type of `solve`.
- * @param solve - solves one task. Or several such functions by their names, as in `exposeSolvers`.
+ * @param solve - the solver (the task handler), or an object of named solvers, as in `exposeSolvers`.
  * @param hooks - `setup`, `onBroadcast` and `teardown`, as in `exposeSolver`.
  * @param options - faults to inject.
- * @returns the worker, to be given as the `worker` of a pool.
- * @throws OptionError: a hook or an option is unknown or invalid, such as a fault of an unknown kind. TypeError: there is
- * no named solver, one is not a function, or a name cannot be used.
+ * @returns the worker, to be passed as the `worker` of a pool.
+ * @throws OptionError: a hook or an option is unknown or invalid, such as a fault of an unknown kind. TypeError: there
+ *   is no named solver, one is not a function, or a name cannot be used.
  * @example
  * {@includeCode ../../../docs/snippets/guides/testing.ts}
  */

@@ -14,11 +14,11 @@ export const PoolEventType = {
 export type PoolEventType = keyof typeof PoolEventType;
 
 /**
- * What `Pool.events` emits. `taskID` counts from 1. `workerID` is from 1 to `size`: a new worker takes the number of the
- * lost one. It is 0 if a task has failed because no worker could be started. `taskQueueDrained` comes whenever a task
- * has ended and no other waits.
+ * What `Pool.events` emits. `taskID` counts from 1. `workerID` is from 1 to `size`: a new worker takes the number of
+ * the lost one. It is 0 if a task has failed because no worker could be started. `taskQueueDrained` is emitted whenever
+ * a task finishes and the queue is empty.
  *
- * @typeParam W - the thread, as `spawn` gives it.
+ * @typeParam W - the thread, as `spawn` returns it.
  */
 export type PoolEvent<W> =
   | { type: 'initialized'; size: number }
@@ -34,11 +34,11 @@ export type PoolEvent<W> =
 
 /** Options of `Pool`. */
 export interface PoolOptions {
-  /** Number of workers, above 0. A fraction is rounded up. Default: the number of processors that the program may use. */
+  /** Number of workers, above 0. A fraction is rounded up. Default: the number of available cores. */
   size?: number | undefined;
-  /** Number of tasks that one worker has at a time, above 0, or `Infinity`. Default 1. */
+  /** Number of concurrent tasks per worker, a positive number or `Infinity`. Default 1. */
   concurrency?: number | undefined;
-  /** Number of tasks that may wait beyond `size × concurrency`, from 0. Then `queue` throws. Default `Infinity`. */
+  /** Number of tasks that may wait beyond `size × concurrency` before `queue` throws. Default `Infinity`. */
   maxQueuedJobs?: number | undefined;
   /** Names the pool in the message of a `WorkerLostError`. Default: none. */
   name?: string | undefined;
@@ -47,7 +47,7 @@ export interface PoolOptions {
 /**
  * What `Pool.queue` returns. Await it for the result.
  *
- * @typeParam W - the thread, as `spawn` gives it.
+ * @typeParam W - the thread, as `spawn` returns it.
  * @typeParam R - result.
  */
 export interface QueuedTask<W, R> {
@@ -56,10 +56,10 @@ export interface QueuedTask<W, R> {
   /** The function that was queued. */
   run: (thread: W) => PromiseLike<R> | R;
   /**
-   * Takes the task out of the queue. It then rejects with an `AbortError`, which `completed` and `settled` do not count.
-   * Does nothing once the task is among the `size × concurrency` that the workers have.
+   * Removes the task from the queue. It then rejects with an `AbortError`, which `completed` and `settled` do not
+   * count. Does nothing once the task is among the `size × concurrency` that are assigned to workers.
    */
   cancel(): void;
-  /** As that of a promise. A task that fails causes no unhandled rejection unless this was called. */
+  /** Works like `Promise.then`. A failed task causes no unhandled rejection unless this was called. */
   then: Promise<R>['then'];
 }

@@ -5,33 +5,33 @@ import { type PoolEvent, PoolEventType, type PoolOptions, type QueuedTask } from
 import { ThreadPool } from './thread-pool.js';
 
 /**
- * Runs functions that call a worker of threads.js, a limited number at a time.
+ * A pool that runs functions which call threads.js workers, with limited concurrency.
  *
- * A worker is lost when it exits, runs out of memory, has an uncaught error or is terminated. Another takes its place,
- * and the tasks that have not begun. A function that has begun is never run again, because it may have had effects.
- * Browsers do not tell when a worker closes itself.
+ * A worker is lost when it exits, runs out of memory, has an uncaught error or is terminated. It is replaced, and tasks
+ * that have not started are unaffected. A function that has started is never retried, because it may have had side
+ * effects. Browsers do not report when a worker closes itself.
  *
- * @typeParam W - the thread, as `spawn` gives it.
+ * @typeParam W - the thread, as `spawn` returns it.
  */
 export interface Pool<W> {
   /**
    * Queues a function. It is called with a thread, and keeps that thread until its promise has settled.
    *
-   * If the worker is lost, its open and later calls fail with `WorkerLostError`. The function has one second to settle,
-   * then its task fails with that error.
+   * If the worker is lost, its pending and later calls fail with `WorkerLostError`. The function has one second to
+   * settle, then its task fails with that error.
    *
    * @param task - calls the thread any number of times.
    * @returns the task. It rejects with what the function throws, with `WorkerLostError`, with `SpawnError` if lost
-   * workers cannot be replaced, and with `PoolClosedError` after `terminate(true)`.
-   * @throws QueueFullError: `maxQueuedJobs` tasks wait. PoolClosedError: `terminate` was called. If no worker could
-   * ever be started, the reason for that.
+   *   workers cannot be replaced, and with `PoolClosedError` after `terminate(true)`.
+   * @throws QueueFullError: `maxQueuedJobs` tasks are already queued. PoolClosedError: `terminate` was called. If no
+   *   worker could ever be started, the reason for that.
    */
   queue<R>(task: (thread: W) => PromiseLike<R> | R): QueuedTask<W, R>;
   /**
    * Resolves when no task is left. Rejects as soon as a task fails.
    *
-   * @param allowResolvingImmediately - resolve at once if there is no task. Default false: wait until tasks have come and
-   * gone, or the pool is terminated.
+   * @param allowResolvingImmediately - resolve immediately if there is no task. Default false: wait until tasks have
+   *   been queued and have finished, or the pool is terminated.
    */
   // biome-ignore lint/suspicious/noExplicitAny: as in threads.js, so that programs compile unchanged
   completed(allowResolvingImmediately?: boolean): Promise<any>;
@@ -43,12 +43,12 @@ export interface Pool<W> {
    */
   settled(allowResolvingImmediately?: boolean): Promise<Error[]>;
   /**
-   * Returns the events from now on, as an Observable of threads.js. It completes after `terminated`, and errors if no
-   * worker could ever be started.
+   * Returns a threads.js Observable of future events. It completes after `terminated`, and errors if no worker could
+   * ever be started.
    */
   events(): Observable<PoolEvent<W>>;
   /**
-   * Takes no new tasks, finishes all that were queued, and ends the workers.
+   * Stops accepting tasks, finishes the queued ones, and terminates the workers.
    *
    * @param force - do not wait: all tasks reject with `PoolClosedError`. Default false.
    * @returns a promise that settles when the workers have ended. It rejects if a task has failed meanwhile.
@@ -56,7 +56,7 @@ export interface Pool<W> {
   terminate(force?: boolean): Promise<void>;
 }
 
-/** Other names for the types of events, as threads.js has them. */
+/** Aliases of the event types, for compatibility with threads.js. */
 export declare namespace Pool {
   /** See `PoolEvent`. */
   // biome-ignore lint/suspicious/noExplicitAny: as in threads.js, so that programs compile unchanged
@@ -68,17 +68,18 @@ export declare namespace Pool {
 /** The type of the function `Pool`. */
 export interface PoolConstructor {
   /**
-   * Makes a pool and starts its workers. They keep the process alive until `terminate` is called.
+   * Creates a pool and starts its workers. They keep the process alive until `terminate` is called.
    *
-   * A start that fails is tried again. If no worker has ever been ready and each has failed three times, or has once
-   * reached the `timeout` of `spawn`, the pool fails with what was thrown, or else with a `SpawnError`.
+   * Failed starts are retried. If no worker has ever been ready and each has failed three times, or has once reached
+   * the `timeout` of `spawn`, the pool fails with what was thrown, or else with a `SpawnError`.
    *
-   * @param spawnWorker - makes a new thread each time: `() => spawn(new Worker('./worker'))`.
+   * @param spawnWorker - creates a new thread each time: `() => spawn(new Worker('./worker'))`.
    * @param sizeOrOptions - the number of workers, or options.
-   * @throws OptionError: an option is unknown or invalid. What `spawnWorker` throws, if it does so at once for all workers.
+   * @throws OptionError: an option is unknown or invalid. What `spawnWorker` throws, if it does so synchronously for
+   *   all workers.
    */
   <W>(spawnWorker: () => PromiseLike<W>, sizeOrOptions?: number | PoolOptions): Pool<W>;
-  /** The same with `new`. */
+  /** Creates a pool, exactly like a call without `new`. */
   new <W>(spawnWorker: () => PromiseLike<W>, sizeOrOptions?: number | PoolOptions): Pool<W>;
   /** The types of events. */
   readonly EventType: typeof PoolEventType;
@@ -100,13 +101,13 @@ function createPool<W>(spawnWorker: () => PromiseLike<W>, given?: number | PoolO
         1,
       ),
       maxQueuedJobs: or(
-        number('a number from 0', (value) => value >= 0),
+        number('a non-negative number', (value) => value >= 0),
         Number.POSITIVE_INFINITY,
       ),
       name: or(text),
     },
   );
-  // threads.js takes fractions, and programs pass `cpus().length / 2`.
+  // threads.js accepts fractions, and programs pass `cpus().length / 2`.
   return new ThreadPool(spawnWorker, {
     size: Math.ceil(size),
     concurrency: Math.ceil(concurrency),
@@ -116,7 +117,7 @@ function createPool<W>(spawnWorker: () => PromiseLike<W>, given?: number | PoolO
 }
 
 /**
- * Makes a pool with the interface of threads.js, with or without `new`.
+ * Creates a pool that is compatible with the threads.js `Pool`. It can be called with or without `new`.
  *
  * ```marbles
  * Each function keeps one worker

@@ -9,10 +9,12 @@ dropThreadsJsListeners(earlierListeners);
 
 /**
  * Registers a serializer on the main thread, as `registerSerializer` of threads.js does: for `spawn`, and for all pools
- * whose worker calls `expose`. In a page or a bundle, those pools know only the serializers that were registered here.
+ * whose worker calls `expose`. In a browser or a bundle, those pools know only the serializers that were registered
+ * here.
  *
- * @param serializer - `serialize` gets each argument, `deserialize` each result and each thrown value that is no `Error`.
- * Values inside of these are not passed to it. The worker registers its half with `threads/worker`.
+ * @param serializer - `serialize` receives each argument, and `deserialize` receives each result and each thrown value
+ *   that is not an `Error`. Nested values are not passed to it. The worker must also register it, with
+ *   `threads/worker`.
  * @example
  * The file `serializer.worker.js`:
  * {@includeCode ../../../docs/snippets/guides/serializer.worker.js}

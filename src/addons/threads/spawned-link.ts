@@ -13,24 +13,24 @@ function privateOf(thread: unknown, name: string): unknown {
 }
 
 /**
- * The link to a worker that the user's function spawns. Its tasks are functions that run on this thread, so no frame
- * travels: the supervisor only counts them.
+ * The link to a worker that the user's function spawns. Its tasks are functions that run on this thread, so no messages
+ * pass through the link. The supervisor only counts them.
  */
 export class SpawnedLink<W> implements Link {
   readonly id: number;
   phase: 'starting' | 'ready' | 'gone' = 'starting';
   /** Set once it is ready. */
   thread!: W;
-  /** Set if the user's function has thrown before it returned. */
+  /** Set if the user's function threw synchronously. */
   thrown: { readonly error: unknown } | undefined;
-  /** What the calls of the worker fail with, once it is gone. */
+  /** The error with which calls reject after the worker has exited. */
   error: Error | undefined;
   /** Resolves when the worker is gone and that is reported. */
   gone: Promise<void> | undefined;
   /** The running tasks, the oldest first, each with the id of the last call before it. */
   readonly tasks: Map<object, number> = new Map();
   private worker: WatchedWorker | undefined;
-  /** The workers that the user's function has made so far. */
+  /** The workers that the user's function has created so far. */
   private made: WatchedWorker[] = [];
   private readonly name: string;
   private readonly events: LinkEvents;
@@ -75,7 +75,7 @@ export class SpawnedLink<W> implements Link {
   }
 
   terminate(): Promise<void> {
-    // The subscribers of an Observable may have no handler for errors: they did not need one for `terminate`.
+    // Subscribers may have no error handler, because `terminate` in threads.js does not error their Observables.
     const fails = this.tasks.size > 0 || this.phase === 'starting' ? 'promises' : 'none';
     if (this.phase !== 'gone')
       this.gone = this.end(new PoolClosedError('the pool was terminated'), fails).then(() => this.events.exited());
@@ -92,9 +92,11 @@ export class SpawnedLink<W> implements Link {
     return undefined;
   }
 
-  /** A worker that cannot load its file would end the whole process in Node, and let a page wait for a timeout. */
+  /**
+   * Watches a new worker. An unhandled load error would crash the process in Node, and cause a timeout in a browser.
+   */
   private notice(raw: RawWorker): void {
-    // Other workers, such as that of a loader, are not those of threads.js.
+    // Ignore workers that threads.js did not create, such as a module loader's.
     if (typeof raw.addEventListener !== 'function') return;
     const worker = watch(raw);
     this.made.push(worker);
@@ -104,7 +106,7 @@ export class SpawnedLink<W> implements Link {
 
   private spawned(thread: W): void {
     const raw = privateOf(thread, 'thread.worker') as RawWorker | undefined;
-    // The function may return an object of its own that holds the thread.
+    // The function may return a custom object that wraps the thread.
     const worker = raw ? watch(raw) : this.made.at(-1);
     if (!worker)
       return this.failToStart(invalidOption('the result of spawnWorker', thread, 'what spawn() resolves with'));
@@ -131,7 +133,7 @@ export class SpawnedLink<W> implements Link {
   private lose(loss: Loss): void {
     if (this.error) return void this.end(this.error, 'none');
     const atStart = this.phase === 'starting';
-    // The supervisor is told at once: a thread in a native call may take long to end.
+    // Notify the supervisor immediately, because a thread in a native call may take a long time to exit.
     this.gone = this.end(this.errorOf(loss), 'all');
     this.events.lost(atStart ? { ...loss, atStart, atLoad: true } : loss);
   }

@@ -14,7 +14,7 @@ import { SpawnedLink } from './spawned-link.js';
 /** Time in which a function may still settle its task after its worker was lost. */
 const GRACE_MS = 1_000;
 
-/** What `spawn` says after its timeout. Further tries of all workers would take as long again. */
+/** The timeout message of `spawn`. Retrying after it would take just as long again. */
 const NO_INIT = 'Timeout: Did not receive an init message';
 
 interface Settings {
@@ -47,10 +47,10 @@ const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
 const ignore = (): void => undefined;
 
 /**
- * The interface of threads.js in front of a supervisor, which starts and replaces the workers.
+ * Implements the threads.js `Pool` interface on top of a supervisor, which starts and replaces the workers.
  *
- * The dispatch of the other pools is not used: it sends tasks ahead and repeats them, and these tasks are functions
- * that stay on this thread and run once.
+ * The regular dispatcher is not used, because it prefetches and retries tasks, whereas these tasks are functions that
+ * stay on this thread and run once.
  */
 export class ThreadPool<W> {
   private nextId = 1;
@@ -67,11 +67,11 @@ export class ThreadPool<W> {
   private readonly backlog = new ArrayQueue<Job<W>>();
   /** The jobs of the backlog that can be cancelled. */
   private readonly waiting = new Set<Job<W>>();
-  /** The other jobs: each has one of the `size × concurrency` places, and begins as soon as a worker is ready. */
+  /** The jobs that hold one of the `size × concurrency` slots, and start as soon as a worker is ready. */
   private readonly due = new ArrayQueue<Job<W>>();
   private placesTaken = 0;
   private readonly waiters = new Set<Waiter>();
-  /** The workers by their numbers, from 1 at index 0. */
+  /** The workers, indexed by `workerID - 1`. */
   private readonly links: SpawnedLink<W>[] = [];
   /** Lost workers that are not gone yet. */
   private readonly leaving = new Set<unknown>();
@@ -110,7 +110,7 @@ export class ThreadPool<W> {
     this.supervisor.breaker.outage$.subscribe((outage) => outage && this.failBacklog(outage.loss));
     this.supervisor.breaker.fatal$.subscribe((loss) => this.fail(loss.cause ?? noWorkersError(loss)));
     this.supervisor.start();
-    // threads.js throws here if the file is missing, and programs fall back on that.
+    // threads.js throws here if the file is missing, and programs rely on that.
     if (!this.links.every(({ thrown }) => thrown)) return;
     this.supervisor.stop();
     throw this.links[0]?.thrown?.error;
@@ -118,7 +118,7 @@ export class ThreadPool<W> {
 
   queue<R>(run: (thread: W) => PromiseLike<R> | R): QueuedTask<W, R> {
     const { maxQueuedJobs } = this.settings;
-    // Programs may look for the words of threads.js.
+    // The message matches that of threads.js, because programs may test for it.
     if (this.isClosing) throw new PoolClosedError('Cannot schedule pool tasks after terminate() has been called.');
     if (this.failure) throw this.failure.error;
     callable()(run, 'task');
@@ -166,7 +166,7 @@ export class ThreadPool<W> {
   async terminate(force = false): Promise<void> {
     this.isClosing = true;
     const errors = force || this.jobs.size === 0 ? [] : await this.settled().catch((error) => [error]);
-    // If the pool has ended by force meanwhile, its errors were asked for.
+    // Errors caused by a forced termination are expected.
     const hasFailed = errors.length > 0 && !this.ended;
     if (!this.ended) this.end();
     await this.ended;
@@ -194,7 +194,7 @@ export class ThreadPool<W> {
     this.advance();
   }
 
-  /** Gives free places to waiting jobs. They begin later, so that `queue` returns first. */
+  /** Assigns free slots to waiting jobs. They start asynchronously, so that `queue` returns first. */
   private advance(): void {
     while (this.backlog.size > 0 && this.hasPlace) {
       const job = this.backlog.take();
@@ -264,7 +264,7 @@ export class ThreadPool<W> {
     this.tellIfIdle();
   }
 
-  /** The places of a lost worker are free at once: its functions may queue their work again, and await that. */
+  /** Frees the slots of a lost worker immediately, because its functions may queue new tasks and await them. */
   private lost(id: number, { cause }: Loss): void {
     const { tasks, error, gone } = this.links.find((link) => link.id === id) as SpawnedLink<W>;
     this.leaving.add(gone);

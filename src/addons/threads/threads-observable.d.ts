@@ -1,4 +1,4 @@
-// threads.js has types only for `require`. This is what they say.
+// threads.js has types only for `require`. These declarations mirror them.
 declare module 'threads/observable' {
   export { Observable } from 'observable-fns';
 }

@@ -24,17 +24,17 @@ interface Message {
   readonly exposed?: unknown;
 }
 
-/** A call of the worker, until its caller has heard its last answer. */
+/** A call to the worker. It is tracked until the caller has received the last response. */
 interface Call {
-  /** Whether the caller listens. */
+  /** Whether the caller has added its listener. */
   isHeard: boolean;
   isOver: boolean;
   isObservable: boolean;
-  /** The answers that came before the caller listened. */
+  /** Responses that arrived before the caller added its listener. */
   readonly missed: Message[];
 }
 
-/** `spawn` waits for the message `init` like a caller for an answer. The ids of real calls count from 1. */
+/** The pseudo call id under which `spawn` waits for the `init` message. Real ids start at 1. */
 export const INIT = 0;
 
 /** The reason of the loss if the user has ended the worker. */
@@ -44,7 +44,7 @@ const newCall = (): Call => ({ isHeard: false, isOver: false, isObservable: fals
 
 const watched = new WeakMap<RawWorker, WatchedWorker>();
 
-/** Returns the one watcher of a worker. */
+/** Returns the watcher of a worker, creating it on first use. */
 export function watch(worker: RawWorker): WatchedWorker {
   const watcher = watched.get(worker) ?? new WatchedWorker(worker);
   watched.set(worker, watcher);
@@ -52,7 +52,7 @@ export function watch(worker: RawWorker): WatchedWorker {
 }
 
 /**
- * Stands between threads.js and one of its workers. It sees the end of the worker, and answers the open calls then.
+ * Intercepts the messages between threads.js and a worker, so that pending calls can be rejected when the worker exits.
  *
  * threads.js sends a call at once, but listens for the answer only when the call is awaited. In Node, the answer waits
  * in the port as long as nobody listens. This class always listens, so it keeps such answers itself.
@@ -61,7 +61,7 @@ export class WatchedWorker {
   loss: Loss | undefined;
   /** Id of the latest call. */
   lastCall: number = INIT;
-  /** Told of the loss. They must call `end`. */
+  /** Listeners for the loss of the worker. They must call `end`. */
   readonly onLoss: Set<(loss: Loss) => void> = new Set();
   private ending: { readonly error: Error; readonly gone: Promise<unknown> } | undefined;
   private keepAlive: ReturnType<typeof setInterval> | undefined;
@@ -90,7 +90,7 @@ export class WatchedWorker {
         this.lose(failureOf(new Error(event.message ?? 'the worker file could not be loaded')));
       });
     }
-    // A listener with options is none of threads.js.
+    // threads.js never passes options, so such a listener belongs to the application.
     worker.addEventListener = (type, listener, options) =>
       type === 'message' && options === undefined ? this.listen(listener) : add(type, listener, options);
     worker.removeEventListener = (type, listener, options) => {
@@ -110,7 +110,7 @@ export class WatchedWorker {
   /**
    * Ends the worker. Later calls fail with `error`.
    *
-   * @param fails - which of the open calls fail with it too. The others stay silent, as they do in threads.js.
+   * @param fails - which of the pending calls fail with it too. The others never settle, as they do in threads.js.
    * @returns a promise that resolves when the worker is gone.
    */
   end(error: Error, fails: 'all' | 'promises' | 'none'): Promise<unknown> {
@@ -126,7 +126,7 @@ export class WatchedWorker {
     return this.ending.gone;
   }
 
-  /** Drops the answers that nobody has asked for, of the calls up to this id. */
+  /** Discards the unclaimed responses of all calls up to this id. */
   forget(upTo: number): void {
     for (const [uid = INIT, call] of this.calls) {
       if (uid > upTo) return;
@@ -171,7 +171,7 @@ export class WatchedWorker {
     else if (call.isOver) this.calls.delete(uid);
   }
 
-  /** The listener of a call reads the `type` of its own answers only. That is how it is recognised. */
+  /** Offers a response to a listener. A threads.js listener reads `type` only for its own call, which identifies it. */
   private offer(listener: Listener, data: Message | undefined, call: Call | undefined): void {
     if (!this.listeners.has(listener)) return;
     if (!call || call.isHeard) return listener({ data } as never);
@@ -209,7 +209,7 @@ export class WatchedWorker {
   }
 }
 
-/** Makes an error of what threads.js sends for one. */
+/** Restores an error that threads.js has serialized. */
 function revived(sent: unknown): unknown {
   const { __error_marker: marker, name, message, stack } = (sent ?? {}) as Record<string, string | undefined>;
   return marker ? Object.assign(new Error(message), { name, stack }) : sent;

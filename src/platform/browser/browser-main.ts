@@ -21,7 +21,7 @@ declare const navigator: { readonly hardwareConcurrency?: number };
 /** The URL protocols that a worker file may have. */
 export const workerProtocols: readonly string[] = ['http:', 'https:', 'blob:', 'data:', 'file:'];
 
-/** Default number of workers: the number of processors that the browser reports, or else 4. */
+/** Default number of workers: the number of cores that the browser reports, or else 4. */
 export const defaultSize = (): number => navigator.hardwareConcurrency ?? 4;
 
 /** Whether the bundler has resolved the package with the `development` condition. */
@@ -78,7 +78,7 @@ export const paceMessages = (events: ThreadEvents): ThreadEvents => ({
   message: (data) => pageSlicer.receive(() => events.message(data)),
   unreadable: (error) => pageSlicer.receive(() => events.unreadable(error)),
   error(error) {
-    // The first cause of a failure counts, so this one cannot wait.
+    // Only the first cause of a failure is reported, so this event must not be deferred.
     pageSlicer.flushMessages();
     events.error(error);
   },
@@ -91,7 +91,7 @@ export const copyLargeBuffers = (_frame: unknown): undefined => undefined;
 /** Browsers run no native calls in workers, so a worker can always be ended by force. */
 export const lingeringThreads: typeof lingeringThreadsInNode | undefined = undefined;
 
-/** A page cannot look up its modules. */
+/** Browsers have no module cache in which to look up threads.js. */
 export const loadedSerializers: typeof loadedSerializersInNode | undefined = undefined;
 
 /** A page cannot tell whether a debugger is open. */
@@ -100,7 +100,7 @@ export const debugging: typeof debuggingInNode | undefined = undefined;
 /** Browsers have no processes. */
 export const carriers: typeof carriersInNode | undefined = undefined;
 
-/** Workers of a page inherit nothing. */
+/** Web Workers inherit no working directory, environment or flags. */
 export const noteOrigin: typeof noteOriginInNode | undefined = undefined;
 
 /** Browsers have no diagnostics channels. */
@@ -121,11 +121,11 @@ export const expectUncaught =
 /** Suggests no names, so that pages do not load code that only helps with typing errors. */
 export const closestName: typeof nearestInNode = () => undefined;
 
-/** Refuses no option: those that browsers do not have are ignored, so that one program can run everywhere. */
+/** Accepts every option. Those that browsers do not support are ignored, so that one program can run everywhere. */
 export const whyUnsupported: typeof whyUnsupportedInNode = () => undefined;
 
 /** Does nothing: browsers do not limit the memory of a worker. */
 export const warnOfLowerLimit: typeof warnOfLowerLimitInNode = () => undefined;
 
-/** Says nothing: development servers give a changed worker file another URL. */
+/** Returns undefined, because development servers give a changed worker file another URL. */
 export const fileVersion = (_url: URL): number | undefined => undefined;

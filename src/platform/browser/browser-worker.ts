@@ -31,7 +31,10 @@ declare const self: {
 };
 declare const DedicatedWorkerGlobalScope: unknown;
 
-/** Whether this thread is a dedicated worker, so a pool may have started it. The pool says so later. */
+/**
+ * Whether this thread is a dedicated worker, so a pool may have started it. The pool confirms that later with a
+ * message.
+ */
 export const mayBePoolThread = (): boolean => typeof DedicatedWorkerGlobalScope !== 'undefined';
 
 /** Runs `work` once a pool says that it has started this worker. In other workers, `work` never runs. */
@@ -78,15 +81,15 @@ function openWakePort(): BrowserPort {
 
 const notify = (rearguard: Notice): void => self.postMessage({ rearguard });
 let stopWork: StopWork | undefined;
-/** The native function, which sends no notice. */
+/** The native `close`, which does not notify the pool. */
 let close = (): void => self.close();
 
-/** Closes this thread and says so, because browsers do not report it. Answers that are ready are sent before. */
+/** Sends the finished outcomes, notifies the pool and closes this thread. Browsers have no exit event for workers. */
 function end(notice: Notice & { type: 'closed' | 'died' }, finish = stopWork?.()): void {
   notify({ ...notice, running: finish?.() });
   close();
 }
-/** A browser would let this thread go on, in a state that nobody expects. */
+/** After an uncaught error, a browser would keep this thread running in an unknown state. */
 const die = (error: unknown): void => end({ type: 'died', error: encodeError(error) });
 
 export function expose(control: Control): void {

@@ -1,4 +1,4 @@
-// threads.js is CommonJS and cannot be tree-shaken. In a module of its own, it is bundled only if a page starts workers.
+// threads.js is CommonJS and cannot be tree-shaken. In a separate module, it is bundled only if a page starts workers.
 
 // @ts-expect-error: threads.js has types only for `require`.
 import { registerSerializer, spawn, Thread, Transfer } from 'threads';

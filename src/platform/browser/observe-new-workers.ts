@@ -7,8 +7,8 @@ interface Listening {
 declare const Worker: { readonly prototype: Listening } | undefined;
 
 /**
- * Tells of the workers that a function makes and listens to, before their first event. Browsers have no hook for that,
- * so `addEventListener` of workers is replaced until the function returns. What it does after an `await` is not seen.
+ * Reports the workers that a function creates and listens to, before their first event. Browsers have no hook for that,
+ * so `addEventListener` of workers is replaced until the function returns. Workers created after an `await` are missed.
  */
 export function noticeWorkers(noticed: (worker: object) => void): WorkerNotices {
   return {

@@ -23,7 +23,10 @@ interface WebWorker {
 }
 declare const Worker: new (url: URL, options: object) => WebWorker;
 
-/** How `bundleWorkers` marks the URL of a file that webpack or Rspack made: `type` is `undefined` if the file is no ES module. */
+/**
+ * How `bundleWorkers` marks the URL of a file that webpack or Rspack emitted: `type` is `undefined` if the file is not
+ * an ES module.
+ */
 interface UrlOfBundle extends URL {
   readonly type?: 'module' | undefined;
 }
@@ -115,6 +118,6 @@ function sendHello(worker: WebWorker, until: AbortSignal): void {
 /** Describes an error that the worker could not report itself. There is no message if the script could not be fetched. */
 function describeErrorEvent({ message, filename, lineno }: WorkerEvent): string {
   if (!message)
-    return 'the worker file could not be loaded: missing, of another origin, no JavaScript, or forbidden by the CSP';
+    return 'the worker file could not be loaded: missing, cross-origin, not JavaScript, or blocked by the CSP';
   return filename ? `${message} (${filename}:${lineno})` : message;
 }

@@ -1,6 +1,9 @@
 import type { CompileRecord, MakeRecord } from '../../base/serialization/reader-cache.js';
 
-/** An object literal is made several times as fast as an object whose keys are assigned, and it is smaller. */
+/**
+ * Generates a function that builds an object literal, which is several times faster than assigning keys, and uses less
+ * memory.
+ */
 export const compileRecord: CompileRecord = (keys) => {
   // Only string literals get into the code. In a literal, `__proto__` would set the prototype.
   if (keys.some((key) => typeof key !== 'string' || key === '__proto__')) return undefined;
@@ -8,7 +11,7 @@ export const compileRecord: CompileRecord = (keys) => {
   try {
     return new Function('stack', 'from', `return { ${fields} };`) as MakeRecord;
   } catch {
-    // The process may not generate code.
+    // Code generation is disallowed in this process.
     return undefined;
   }
 };

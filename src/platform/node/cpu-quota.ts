@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** Reads a file of the control group; undefined if it does not exist. */
+/** Reads a cgroup file; undefined if it does not exist. */
 function readControl(file: string): string | undefined {
   try {
     return readFileSync(file, 'utf8');
@@ -10,8 +10,8 @@ function readControl(file: string): string | undefined {
 }
 
 /**
- * Number of processors that the quota of the container amounts to, rounded up; undefined if there is no limit.
- * Node only counts the processors that it may run on, and ignores the quota.
+ * Returns the container's CPU quota in cores, rounded up, or undefined if there is none. Node counts only the cores
+ * that it may run on, and ignores the quota.
  */
 export function cpuQuota(read: (file: string) => string | undefined = readControl): number | undefined {
   const [quota, period] = read('/sys/fs/cgroup/cpu.max')?.trim().split(' ') ?? [

@@ -33,7 +33,7 @@ export function channels(pool: string, inContext: (work: () => void) => void): O
       inContext(() => {
         for (const task of tasks) {
           const attempt = task.attempts + 1;
-          // The task was handed out before and came back without being begun.
+          // The task was dispatched before, and was recalled without having started.
           if (publishedStarts.get(task) === attempt) continue;
           publishedStarts.set(task, attempt);
           start.publish({ ...describeTask(task), workerId, attempt, waitTime: at - task.queuedAt });

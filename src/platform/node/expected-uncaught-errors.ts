@@ -21,10 +21,12 @@ const DEPTH = 8;
 const LINGER_MS = 1000;
 
 /**
- * Makes a function that registers errors which are expected because the process was told to end. If such an error, or one that it caused, is not caught, it does not end the process with code 1. Instead,
- * it is written to stderr as a line. All other errors behave as usual.
+ * Creates a function that registers errors which are expected because the process received a termination signal. If
+ * such an error, or one that it caused, is not caught, it does not end the process with code 1. Instead, it is written
+ * to stderr as a line. All other errors behave as usual.
  *
- * The function returns another function, to call when the error can no longer occur. All errors share one listener, from the first registration until one second after the last release.
+ * The function returns another function, to call when the error can no longer occur. All errors share one listener,
+ * from the first registration until one second after the last release.
  */
 export function expectedUncaughtErrors(uncaught: UncaughtErrors): (error: object) => () => void {
   const expected = new WeakSet<object>();

@@ -4,7 +4,7 @@ import type { LingeringThreads, ThreadEnding } from '../platform-types.js';
 import { warnOnce } from './process-warnings.js';
 
 export interface LingeringConfig {
-  /** Milliseconds that a thread may linger. Then it is ended by force. */
+  /** Milliseconds that a stopped thread may remain in a native call before it is terminated. */
   readonly timeout: number;
   /** Number of threads that may linger at the same time. */
   readonly max: number;
@@ -20,7 +20,10 @@ interface PoolOfThreads {
 /** Terminating a thread during a native call can abort the process, so the call gets at least this long to return. */
 const MIN_LINGER_MS = 30_000;
 
-/** Creates the lingering threads of a pool with these options. Undefined for processes, which can be ended at any time. */
+/**
+ * Creates the tracker for threads that were asked to stop during a native call. Returns undefined for worker processes,
+ * which can safely be killed at any time.
+ */
 export function lingeringThreads(
   { isolation, stopTimeout, size }: PoolOfThreads,
   clock: SchedulerLike,
@@ -29,7 +32,10 @@ export function lingeringThreads(
   return new NodeLingeringThreads({ timeout: Math.max(MIN_LINGER_MS, stopTimeout), max: size.max, clock });
 }
 
-/** Milliseconds in which a thread that is ended by force is gone, if no native call holds it up. Also the time between two looks for room. */
+/**
+ * Milliseconds within which a terminated thread exits, unless it is in a native call. This is also the polling interval
+ * while too many threads linger.
+ */
 const FORCE_MS = 100;
 
 /** Milliseconds after which a warning names a thread that still runs. */
@@ -73,7 +79,7 @@ export class NodeLingeringThreads implements LingeringThreads {
         const release = (): void => {
           if (!this.mayLetGo(worker)) return void own.add(clock.schedule(release, FORCE_MS));
           this.lingering.add(worker);
-          // The end of the process would end the thread by force.
+          // If the process exited now, it would terminate the thread during its native call.
           thread.keepProcessAlive(true);
           letGo();
         };
@@ -89,4 +95,6 @@ export class NodeLingeringThreads implements LingeringThreads {
 }
 
 const stillRuns = (worker: WorkerId, timeout: number): string =>
-  `worker ${worker} was told to end, but a native call still runs in it. It ends when the call returns. After ${timeout} ms it is terminated, which can abort the process. To wait longer, raise stopTimeout above that`;
+  `worker ${worker} was asked to stop, but is still in a native call. It ends when the call returns. After ` +
+  `${timeout} ms it is terminated, which can abort the process. To wait longer, raise stopTimeout above ` +
+  'that';

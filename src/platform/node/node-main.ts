@@ -11,7 +11,7 @@ import { expectedUncaughtErrors } from './expected-uncaught-errors.js';
 /** The URL protocols that a worker file may have. */
 export const workerProtocols: readonly string[] = ['file:', 'data:'];
 
-/** Default number of workers: the number of processors that this process may use, including the limit of a container. */
+/** Default number of workers: the number of cores that this process may use, including the limit of a container. */
 export const defaultSize = (): number => Math.min(availableParallelism(), cpuQuota() ?? Number.POSITIVE_INFINITY);
 
 /** Captures the current async context. The returned function runs callbacks in it. `AsyncLocalStorage.snapshot()` does the same, but costs 2.7 kB and 26 µs per call. */
@@ -60,7 +60,10 @@ export const timeSlicer: TimeSlicer | undefined = undefined;
 /** Publishes the events of a pool on `node:diagnostics_channel`. */
 export const channels: OpenChannels | undefined = openChannels;
 
-/** Registers an error that may stay uncaught because the process was told to end: see `expectedUncaughtErrors`. */
+/**
+ * Registers an error that may stay uncaught because the process received a termination signal: see
+ * `expectedUncaughtErrors`.
+ */
 export const expectUncaught: (error: object) => () => void = expectedUncaughtErrors({
   listen(heard) {
     process.on('uncaughtException', heard);

@@ -68,10 +68,10 @@ export { clockOrigin, now } from './worker-clock.js';
 
 const MIB = 2 ** 20;
 
-/** Most workers are never asked, and start sooner without this module. */
+/** Loaded lazily to speed up startup, because most workers never measure their heap. */
 const getHeapStatistics = () => process.getBuiltinModule('node:v8').getHeapStatistics();
 
-/** What this worker uses. The heap is that of this thread alone. */
+/** Returns the memory usage of this worker. The heap figure covers only this thread. */
 export function memory(): MemoryUse | undefined {
   const heapMb = getHeapStatistics().used_heap_size / MIB;
   return isMainThread ? { heapMb, rssMb: process.memoryUsage.rss() / MIB } : { heapMb };
@@ -162,7 +162,8 @@ function reportFatalErrors(post: (notice: Envelope) => void): void {
   process.on('uncaughtExceptionMonitor', (error) => {
     const isWrapped = (error as NodeJS.ErrnoException | undefined)?.code === 'ERR_UNHANDLED_REJECTION';
     const thrown = isWrapped ? rejected : error;
-    // Node does not get over sending an error with a cycle, and the thread would never end. A process would print its error, which the pool reports.
+    // Node hangs when it sends an error with a circular reference, so the thread would never end. A process would print
+    // its error, which the pool already reports.
     const isFatal = process.listenerCount('uncaughtException') === 0 && (isMainThread || hasCauseCycle(thrown));
     post({ rearguard: { type: 'died', error: encodeError(thrown), isFatal } });
     if (isFatal) process.exit(1);
@@ -176,14 +177,15 @@ function throwUnreadable(cause: unknown): never {
 
 export { afterInitialOutput, forwardOutput } from './thread-output.js';
 
-/** Time between two looks at what keeps a thread alive, in ms. */
+/** Interval between checks of what keeps the thread alive, in ms. */
 const LOOK_MS = 20;
 
 /**
  * Ends this thread, but not during a native call, because that would abort the whole process with many add-ons.
  *
- * Node lists the timers and connections that keep a thread alive, but no native calls. So a thread that lives without any of the first is in the
- * middle of a native call. It reports that, so that the pool need not wait. A process can simply exit.
+ * Node lists the timers and connections that keep a thread alive, but no native calls. So a thread that stays alive
+ * without any listed resource is in the middle of a native call. It reports that, so that the pool need not wait. A
+ * process can simply exit.
  */
 function endWithoutNativeCalls(input: { unref(): void }, post: (notice: Envelope) => void, exitCode: number): void {
   const { bun, deno } = process.versions;

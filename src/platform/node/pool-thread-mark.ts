@@ -4,7 +4,10 @@ export const MARK = 'rearguard';
 /** `process` has this property in a worker whose file is loaded, and which its pool has connected. */
 export const HAS_STARTED: symbol = /* @__PURE__ */ Symbol.for('rearguard.begun');
 
-/** Maximum time that a new thread waits for its mark to be signed. It is longer than a thread takes to start. */
+/**
+ * Maximum time that a new thread waits for its id to be written into its mark. It is longer than a thread takes to
+ * start.
+ */
 const MAX_WAIT_MS = 5_000;
 
 /** Shared memory with the id of a thread that a pool started; 0 until the id is known. Threads started by that thread inherit the mark, but the id does not match theirs. */
@@ -21,7 +24,7 @@ export function sign(mark: ThreadMark, threadId: number): void {
 /** Whether the mark that a thread found shows that a pool started it. */
 export function isStartedByPool(found: unknown, threadId: number): boolean {
   if (!(found instanceof Int32Array)) return false;
-  // The new thread may get here before the mark is signed.
+  // The new thread may get here before its parent has written the id.
   Atomics.wait(found, 0, 0, MAX_WAIT_MS);
   return found[0] === threadId;
 }

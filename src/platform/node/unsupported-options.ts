@@ -18,7 +18,7 @@ const WITHOUT_PERMISSIONS =
 const NO_PROGRAM =
   "isolation: 'process' does not work in a single executable, which would start itself again: use threads, or run the program with node";
 
-/** What an executable with a program inside sets in its process. */
+/** The properties that single-executable packagers set on `process`. */
 interface Packed {
   /** Set by `@yao-pkg/pkg`. */
   readonly pkg?: unknown;
@@ -37,7 +37,7 @@ export function isSingleExecutable(): boolean {
 /** Node 20 only knows the second. */
 const PERMISSION_FLAGS = ['--permission', '--experimental-permission'];
 
-/** Says why workers cannot have this value of an option in this process; undefined if they can. */
+/** Returns the reason why this runtime does not support an option value, or undefined if it does. */
 export function whyUnsupported(option: Option, value: unknown): string | undefined {
   if (option === 'isolation') return value === 'process' && isSingleExecutable() ? NO_PROGRAM : undefined;
   const { bun, deno } = process.versions;

@@ -5,7 +5,7 @@ import type { OpenCarrier, WorkerSource } from '../platform-types.js';
 import { openProcess } from './process/start-process.js';
 
 /**
- * Returns how the workers of a pool are carried, if not by threads.
+ * Returns the function that starts worker processes, or undefined if the pool uses threads.
  *
  * @throws OptionError: processes cannot run this worker, or an option needs them.
  */

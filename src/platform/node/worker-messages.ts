@@ -4,17 +4,18 @@ import { copyOfBytes } from '../../base/serialization/value-writer.js';
 import type { TransferList } from '../../base/types/transfer-list.js';
 import type { ThreadEvents } from '../platform-types.js';
 
-/** One of so many messages waits until its port has no more. */
+/** One in this many messages is deferred until its port is drained. */
 const MESSAGES_PER_TURN = 4;
 
 /**
  * Lets the event loop turn between the messages of a thread. All events keep their order.
  *
  * Node delivers up to 1,000 messages of a port in one turn, including those that arrive meanwhile. A worker that is
- * faster than this thread would keep timers, sockets and other workers waiting that long. So now and then a message
- * waits, with those behind it. The worker then gets no new tasks, and the turn ends.
+ * faster than this thread would keep timers, sockets and other workers waiting that long. A message is therefore
+ * deferred periodically, along with all later ones. The worker then gets no new tasks, and the turn ends.
  *
- * A message with natives always waits. It was sent in the middle of a batch, so those behind it can be handled with it.
+ * A message that carries natively cloned values is always deferred. It was sent in the middle of a batch, so the
+ * following messages can be handled together with it.
  */
 export function paceMessages(events: ThreadEvents): ThreadEvents {
   if (process.versions.bun || process.versions.deno) return events;
@@ -57,7 +58,7 @@ export function paceMessages(events: ThreadEvents): ThreadEvents {
   };
 }
 
-/** Smaller buffers are cloned as fast as they are moved. */
+/** Smaller buffers are cloned as fast as they are transferred. */
 const LARGE_BYTES = 4 * 2 ** 20;
 
 const isLarge = (native: unknown): native is ArrayBuffer =>
@@ -67,7 +68,7 @@ const isLarge = (native: unknown): native is ArrayBuffer =>
  * Replaces the large buffers of a packed frame with copies, and returns these as its transfer list. Cloning would copy
  * each buffer twice: into the message and out of it.
  *
- * Workers must not use this: once a thread has moved a buffer, V8 runs its loops over typed arrays more slowly.
+ * Workers must not use this: once a thread has transferred a buffer, V8 runs its loops over typed arrays more slowly.
  */
 export function copyLargeBuffers(frame: unknown): TransferList | undefined {
   if (!Array.isArray(frame) || !frame.some(isLarge)) return undefined;

@@ -92,7 +92,8 @@ const STUCK =
   'A worker was terminated, but still runs. Some versions of V8 cannot interrupt certain loops: start node with --no-turboshaft-loop-unrolling.';
 
 const NOT_NEW =
-  'the worker factory must make a new worker each time, such as () => new Worker(url): it returned one that was used before';
+  'the worker factory must create a new worker each time, such as () => new Worker(url): it returned one ' +
+  'that was used before';
 
 /** Starts a thread with a mark, by which the thread knows that a pool started it. Threads that it starts itself are not marked: see `ThreadMark`. */
 function startMarked(start: () => Worker): Worker {

@@ -8,13 +8,13 @@ import { warnOfStuckScheduler } from '../../platform/scheduler-timeout-warning.j
 import { failedSource, readOnce, reportReleaseError } from '../source-lifecycle.js';
 
 /**
- * Pulls values from an async iterable, one at a time, while there are credits.
+ * Pulls values from an async iterable, one at a time, while there are credits (values that the consumer has requested).
  *
  * **Backpressure**: at most one `next()` is pending, and none without a credit.
  *
- * **Cancellation**: as in `for await`, `return()` is called once no `next()` is pending, unless the iterator has finished
- * or failed. A drain still delivers the value of that `next()`; after `close()` it counts as dropped, and its error is
- * ignored. The wait for both ends after `stopTimeout`, with a warning.
+ * **Cancellation**: as in `for await`, `return()` is called once no `next()` is pending, unless the iterator has
+ * finished or failed. A drain still delivers the value of that `next()`; after `close()` it counts as dropped, and its
+ * error is ignored. The wait for both ends after `stopTimeout`, with a warning.
  */
 export function fromAsyncIterable<T>(iterable: AsyncIterable<T>): OpenSource<T> {
   return fromReading(() => ({ iterator: iteratorFrom(iterable[Symbol.asyncIterator]()) }));
@@ -23,11 +23,13 @@ export function fromAsyncIterable<T>(iterable: AsyncIterable<T>): OpenSource<T> 
 /** An iterator that is being read. */
 export interface Reading<T> {
   readonly iterator: AsyncIterator<T>;
-  /** For a stream, which reads ahead: it fetches nothing new, and the iterator ends after what it has or is fetching. */
+  /** Stops a stream from reading ahead. The iterator ends after the values that are buffered or being fetched. */
   readonly drain?: (() => void) | undefined;
 }
 
-/** Like `fromAsyncIterable`. `open` gets a function for the values that a stream has taken and nobody will read. */
+/**
+ * Like `fromAsyncIterable`. `open` receives a callback for values that a stream has buffered but will never deliver.
+ */
 export function fromReading<T>(open: (drop: (values: T[]) => void) => Reading<T>): OpenSource<T> {
   return (sink, sourceOptions = {}) => {
     try {
@@ -40,7 +42,7 @@ export function fromReading<T>(open: (drop: (values: T[]) => void) => Reading<T>
   };
 }
 
-/** A stream that is closed when the time of its drain is over gets so many ms for that. */
+/** Extra time that a stream gets to close after its drain has timed out, in ms. */
 const CLOSING_MS = 100;
 
 class AsyncIteratorSource<T> implements Source {
@@ -53,7 +55,7 @@ class AsyncIteratorSource<T> implements Source {
   private readonly clock: SchedulerLike;
   private readonly stopTimeout: number;
   private readonly canInterrupt: boolean;
-  /** `draining`: the value that is being read is the last. */
+  /** While `draining`, the pending read is the last one. */
   private phase: 'open' | 'draining' | 'closed' = 'open';
   private pending = false;
   private credits = 0;
@@ -118,7 +120,7 @@ class AsyncIteratorSource<T> implements Source {
     const what = this.pending ? 'answered its last read' : 'finished its return() or finally';
     warnOfStuckScheduler(what, this.stopTimeout, 'from');
     this.endWait?.();
-    // Some iterators end a read only by that. A generator queues it behind the read.
+    // Some iterators settle a pending read only when `return()` is called. A generator queues the call instead.
     if (this.pending && !this.canInterrupt) void this.release();
   }
 

@@ -9,7 +9,8 @@ import { withAdapter } from '../source-lifecycle.js';
 import { isAnyObservable, openPushed, toObservable } from './from-observable.js';
 
 /**
- * Makes a scheduler from an Observable that produces only as many tasks as are requested.
+ * Creates a scheduler (a task source, not an RxJS scheduler) from an Observable that emits only as many tasks as the
+ * pool requests.
  *
  * ```marbles
  * fromDemand: no more than was asked for
@@ -20,23 +21,24 @@ import { isAnyObservable, openPushed, toObservable } from './from-observable.js'
  * pool$     --------A---B------C---D---(E|)
  * ```
  *
- * **Backpressure** `demand$` emits how many more tasks the pool has room for. It asks in pages, like `min_demand` of
- * GenStage: when the queue is half empty, or has no task that could start. Tasks beyond the demand wait, and are
- * subject to `PullFromOptions.overflow`. Demand is kept while `demand$` has no subscriber. A new subscriber also gets the
- * demand that the previous one did not answer, so a `retry` starts with everything that is still missing.
+ * **Backpressure** `demand$` emits how many more tasks the pool has capacity for. Tasks are requested in pages, like
+ * `min_demand` of GenStage: when the queue is half empty, or has no task that could start. Tasks beyond the demand are
+ * buffered, and are subject to `PullFromOptions.overflow`. Demand is kept while `demand$` has no subscriber. A new
+ * subscriber also gets the demand that the previous one did not fulfil, so a `retry` starts with everything that is
+ * still missing.
  *
- * With `onOutcome` or `withPayload` and no `queueCapacity`, a page holds about half a second of work, and the next one is
- * requested only when it has arrived. So answer each request, and do not wait for demand to add up to a fixed size.
+ * With `onOutcome` or `withPayload` and no `queueCapacity`, a page holds about half a second of work, and the next one
+ * is requested only when it has arrived. Fulfil each request, and do not wait for demand to add up to a fixed size.
  *
  * **Cancellation** When the run stops, the Observable is unsubscribed once, then `demand$` completes. A drain completes
- * `demand$` first, and finishes the tasks that were asked for and come within `stopTimeout`.
+ * `demand$` first, and finishes the tasks that were already requested and arrive within `stopTimeout`.
  *
- * **Errors** If `project` throws, returns something other than an Observable, or its Observable errors, the run ends
+ * **Errors** If `project` throws, returns something other than an Observable, or its Observable errors, the run errors
  * with a `SourceError`, after the tasks that were sent before are finished. Its `cause` is the original error.
  *
  * @typeParam T - task.
- * @param project - called once when a run begins; the Observable that it returns is subscribed to at once. `demand$`
- * emits positive whole numbers. Each is an increment, not a total. It supports one subscriber at a time.
+ * @param project - called once when a run begins; the Observable that it returns is subscribed to immediately.
+ *   `demand$` emits positive integers. Each is an increment, not a total. It supports one subscriber at a time.
  * @returns a scheduler that can be used for several runs: each run calls `project` again.
  * @example
  * {@includeCode ../../../docs/snippets/guides/demand.ts}
@@ -89,7 +91,7 @@ function checked<T>(projected: Observable<T>): Observable<T> {
   throw new SourceError('the function given to fromDemand must return an Observable');
 }
 
-/** From so many unanswered values on, less demand than that waits for more, until none has come for so many ms. */
+/** With at least `PAGE` values outstanding, a smaller request is deferred until no value has arrived for a while. */
 const PAGE = 32;
 const QUIET_MS = 10;
 
@@ -136,18 +138,18 @@ class Demand {
     this.isEmitting = false;
   }
 
-  /** Whether nothing more is asked for, and all that was has come. */
+  /** Whether draining has begun and all requested values have arrived. */
   get isDrained(): boolean {
     return this.isDraining && this.unanswered === 0;
   }
 
-  /** Asks for no more. The Observable usually completes once it has answered what it was asked for. */
+  /** Stops requesting values. The Observable usually completes once it has met the outstanding demand. */
   drain(): void {
     this.isDraining = true;
     if (this.unanswered > 0) this.complete();
   }
 
-  /** A value came, requested or not. */
+  /** Records the arrival of a value, whether or not it was requested. */
   answered(): void {
     this.unanswered = Math.max(0, this.unanswered - 1);
     if (!this.isDrained) return;

@@ -6,7 +6,7 @@ import { TimeSlice } from '../../platform/time-slice.js';
 import { failedSource, readOnce, reportReleaseError } from '../source-lifecycle.js';
 
 /**
- * Pulls exactly as many values from an iterable as there are credits.
+ * Pulls exactly as many values from an iterable as the consumer has requested. Each requested value is one _credit_.
  *
  * **Backpressure**: `next()` is called synchronously, once per credit, and values are delivered in arrays. A slow
  * iterator delivers what it has after about 4 ms and continues in a later macrotask.
@@ -55,7 +55,7 @@ class IteratorSource<T> implements Source {
   private readonly stage: Stage | undefined;
   private readonly isOwn: boolean;
   private readonly turn: TimeSlice;
-  /** `spent`: the iterator has finished or thrown, and the sink does not know it yet. */
+  /** `spent` means that the iterator has finished or thrown, and the sink does not know it yet. */
   private phase: 'open' | 'spent' | 'closed' = 'open';
   private credits = 0;
   private pulling = false;
@@ -67,7 +67,7 @@ class IteratorSource<T> implements Source {
   private thrown: unknown;
   private cancelYield: (() => void) | undefined;
 
-  /** `isOwn`: a built-in iterator of an array, set or map that no other code uses. */
+  /** `isOwn` is true for a built-in iterator of an array, set or map that no other code uses. */
   constructor(iterator: Iterator<T>, sink: SourceSink<T>, env: EventLoop, stage?: Stage, isOwn = false) {
     this.iterator = iterator;
     this.sink = sink;
@@ -95,7 +95,7 @@ class IteratorSource<T> implements Source {
     this.phase = 'closed';
     this.cancelYield?.();
     this.cancelYield = undefined;
-    // A running generator refuses return(). `fill` calls it once next() has returned.
+    // Calling return() on a running generator throws, so `fill` calls it once next() has returned.
     if (phase === 'open' && !this.insideNext) this.release();
   }
 
@@ -110,7 +110,7 @@ class IteratorSource<T> implements Source {
 
   private pullForOneSlice(): void {
     this.pulling = true;
-    // An array, set or map is never slow. If a stall of the machine ended the slice, a close that follows would cut it short.
+    // Built-in collections are never slow. If a system stall ended the slice, a subsequent close would truncate them.
     this.turn.begin(this.isOwn ? this.credits : 0);
     this.largest = SMALL_TASK_BYTES;
     let stop: Stop = 'no credit';
@@ -148,7 +148,7 @@ class IteratorSource<T> implements Source {
     this.sink.next(tasks);
   }
 
-  /** Pulls values in groups. After each it looks at the clock, and at the size of the last value. */
+  /** Pulls values in groups. After each it checks the clock and the size of the last value. */
   private fill(): Stop {
     const { tasks, turn } = this;
     this.insideNext = true;
@@ -161,7 +161,7 @@ class IteratorSource<T> implements Source {
         if (turn.count(count)) return 'turn over';
         const bytes = estimateBytes(tasks.at(-1));
         if (bytes <= this.largest) continue;
-        // The pool may want fewer such tasks than it has asked for.
+        // The pool may reduce its request once it sees how large the tasks are.
         this.largest = bytes;
         return 'larger task';
       }
@@ -175,7 +175,7 @@ class IteratorSource<T> implements Source {
 
   private pullGroup(next: Iterator<T>['next'], count: number): Stop | undefined {
     const { iterator, tasks } = this;
-    // An array, set or map changes none of its tasks.
+    // Unlike a generator, a built-in collection cannot mutate a task after yielding it.
     const handovers = this.isOwn ? undefined : this.sink.handovers;
     for (let left = count; left > 0; left--) {
       const step = next.call(iterator);

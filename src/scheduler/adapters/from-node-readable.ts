@@ -120,7 +120,7 @@ function keepChunksApart<T>(stream: NodeReadable<T>): void {
  * Keeps a stream from fetching more. Node has no call for that: each `read()` refills the buffer, and `push()` discards
  * its chunk after `destroy()`. So this replaces the two methods by which a stream talks to its source.
  *
- * @returns whether the last fetch has been answered. `changed` is called when that may have happened.
+ * @returns whether the last fetch has completed. `changed` is called when that may have happened.
  */
 function stopFetching<T>(stream: NodeReadable<T>, drop: (values: T[]) => void, changed: () => void): () => boolean {
   const { _read, push } = stream;
@@ -131,7 +131,7 @@ function stopFetching<T>(stream: NodeReadable<T>, drop: (values: T[]) => void, c
   if (isTransform) stream.on('drain', () => (hasWrites = false));
   const isWriting = (): boolean => (hasWrites &&= stream.writableLength !== 0);
   stream._read = (size) => {
-    // Node asks again only after it has got an answer.
+    // Node calls `_read` again only after the previous call has pushed something.
     isAnswered = true;
     if (isWriting()) _read.call(stream, size);
     queueMicrotask(changed);
@@ -149,7 +149,7 @@ function takeBuffer<T>(stream: NodeReadable<T>, drop: (values: T[]) => void): T[
   stopFetching(stream, drop, ignore);
   const chunks: T[] = [];
   for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) chunks.push(chunk);
-  // With an empty buffer it might emit `end`, as if all had been solved.
+  // With an empty buffer, the stream might emit `end` as if it had been fully consumed.
   if (chunks.length > 0) stream.unshift(chunks[0] as T);
   return chunks;
 }

@@ -6,10 +6,10 @@ import { OverflowBuffer, type Pusher } from '../overflow-buffer.js';
 import { reportReleaseError } from '../source-lifecycle.js';
 
 /**
- * Subscribes to an Observable at once and holds its values until there are credits for them.
+ * Subscribes to an Observable immediately, and buffers its values until they are requested.
  *
- * **Backpressure**: the stages that feed it are paused, and the overflow policy limits the values that come all the
- * same. A completion or an error is passed on after the waiting values.
+ * **Backpressure**: upstream stages are paused, and the overflow policy limits the values that still arrive. A
+ * completion or an error is passed on after the waiting values.
  *
  * **Cancellation**: `close()` unsubscribes once. An overflow unsubscribes at once.
  */

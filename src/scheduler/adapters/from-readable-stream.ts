@@ -8,9 +8,9 @@ import { fromReading, type Reading } from './from-async-iterable.js';
 type Reader<T> = ReturnType<ReadableStreamLike<T>['getReader']>;
 type Read<T> = ReturnType<Reader<T>['read']>;
 
-/** A reader cannot see how long the queue is, so a drain makes so many reads at once. */
+/** A reader cannot see the length of the stream's queue, so a drain issues this many reads at once. */
 const READS = 4096;
-/** A read that the queue can answer has settled after so many microtasks. */
+/** A read that is served from the queue settles within this many microtasks. */
 const MICROTASKS = 8;
 
 /**

@@ -34,8 +34,8 @@ export type StartScheduler = (
 ) => SchedulerThread;
 
 /**
- * Runs a scheduler in a thread of its own. Use it for a scheduler that takes much computing time and would block your
- * thread.
+ * Runs a scheduler (a task source, not an RxJS scheduler) in a dedicated thread. Use it when producing tasks is
+ * CPU-bound and would block the main thread.
  *
  * ```marbles
  * The thread makes a task when there is room
@@ -45,15 +45,15 @@ export type StartScheduler = (
  * pool$       ------A--B--C--D--(E|)
  * ```
  *
- * **Backpressure** The scheduler is asked for no more tasks than there is room for, like an iterable on your thread.
+ * **Backpressure** The pool requests tasks only when it has capacity, as it does from an iterable on the main thread.
  * Tasks are cloned and sent in batches.
  *
  * **Cancellation** When the run needs no more tasks, the signal of `tasks` is aborted. The iterator's `return()` is
  * called once and awaited, then the thread ends. If this takes longer than the pool's `stopTimeout`, the thread is
- * terminated, with a warning. A drain finishes the tasks that the thread has taken; otherwise they go to `PullFromOptions.onDropped`.
- * The run ends only after the thread has ended.
+ * terminated, with a warning. A drain finishes the tasks that the thread has taken; otherwise they go to
+ * `PullFromOptions.onDropped`. The run ends only after the thread has ended.
  *
- * **Errors** The run ends with a `SourceError` that has the original error as its `cause`, after the tasks that were
+ * **Errors** The run errors with a `SourceError` that has the original error as its `cause`, after the tasks that were
  * received before are finished. This happens if
  * - `tasks` or its iterator throws,
  * - a task cannot be cloned, or the serializer throws,
@@ -63,13 +63,13 @@ export type StartScheduler = (
  * @typeParam T - task. Like `D`, it is inferred: give the worker its types with `WorkerOf`.
  * @typeParam D - data.
  * @param worker - the URL of a file that calls `exposeScheduler`: `new URL('./tasks.worker.js', import.meta.url)`. With
- * bundlers, or if the thread needs options of its own, a function without parameters that starts it: `() => new
- * Worker(new URL('./tasks.worker.js', import.meta.url), { type: 'module' })`. For tests, what `exposeScheduler` returned:
- * it runs on the current thread, and tasks and data are cloned all the same.
- * @param data - the argument for `tasks`; any value that can be cloned. No serializer gets it.
+ *   bundlers, or if the thread needs custom options, a function without parameters that starts it:
+ *   `() => new Worker(new URL('./tasks.worker.js', import.meta.url), { type: 'module' })`. For tests, what
+ *   `exposeScheduler` returned: it runs on the current thread, and tasks and data are still cloned.
+ * @param data - the argument for `tasks`; any value that can be cloned. It does not pass through the serializer.
  * @returns a scheduler that can be used for several runs: each run starts a new thread. In the quorum it is `starting`
- * until the thread is ready, `busy` while it owes tasks, `idle` while no tasks are requested, `stopping` until its
- * thread has ended, then `stopped`. If the thread dies, it is `lost`.
+ *   until the thread is ready, `busy` while requested tasks are outstanding, `idle` while no tasks are requested,
+ *   `stopping` until its thread has ended, then `stopped`. If the thread dies, it is `lost`.
  * @throws OptionError: `worker` is none of the above, or `data` cannot be cloned.
  * @example
  * {@includeCode ../../../docs/snippets/guides/notes.ts}
@@ -114,7 +114,7 @@ export function openThread<T>(
 /** What the scheduler of `fromThread` is started from. */
 export type CheckedThread =
   | { readonly kind: 'url'; readonly url: URL }
-  /** `create` makes the worker. Its return value is not checked here. */
+  /** `create` creates the worker. Its return value is not checked here. */
   | { readonly kind: 'factory'; readonly create: () => unknown }
   /** Runs on this thread. */
   | {
@@ -125,7 +125,8 @@ export type CheckedThread =
 
 const OPTION = 'fromThread.worker';
 const WANTED =
-  "a URL such as new URL('./tasks.worker.js', import.meta.url), a function without parameters that makes a worker, or what exposeScheduler returned";
+  "a URL such as new URL('./tasks.worker.js', import.meta.url), a function without parameters that creates " +
+  'a worker, or what exposeScheduler returned';
 
 /**
  * Determines what `fromThread` was given to start.
@@ -150,13 +151,13 @@ function checkThread(worker: unknown, allowedProtocols: readonly string[]): Chec
     throw invalidOption(
       OPTION,
       worker,
-      typeof postMessage === 'function' ? 'a function that makes the worker: () => new Worker(…)' : WANTED,
+      typeof postMessage === 'function' ? 'a function that creates the worker: () => new Worker(…)' : WANTED,
     );
   });
 }
 
 /**
- * A scheduler in a thread of its own as a source: credits are sent to the thread as requests, and tasks come back in
+ * Adapts a scheduler in a dedicated thread to a source. Requests are forwarded to the thread, and tasks come back in
  * batches.
  *
  * The sink is told when the scheduler has ended or its thread is lost. The thread itself may end later, which `watch`
@@ -172,7 +173,7 @@ class ThreadSource<T> implements Source {
   private readonly sink: SourceSink<T>;
   private readonly thread: SchedulerThread;
   private phase: 'starting' | 'ready' | 'leaving' | 'stopped' | 'lost' = 'starting';
-  /** Credits for which no task has come yet. */
+  /** Number of tasks that were requested and have not arrived yet. */
   private owed = 0;
   private reported: MemberState = 'starting';
   private report: ((state: MemberState) => void) | undefined;
@@ -198,7 +199,7 @@ class ThreadSource<T> implements Source {
     this.reportChange();
   }
 
-  /** The thread sends what it has taken before it reports its release. */
+  /** The thread sends the tasks that it has already pulled before it reports that it has closed. */
   drain(): boolean {
     const hasMore = this.isOpen && this.owed > 0;
     if (hasMore) this.close();

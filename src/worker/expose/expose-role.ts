@@ -7,8 +7,8 @@ import { isCalledByEntry } from './called-by-entry-file.js';
 const CALLS: Record<keyof Control, string> = { connect: 'exposeSolver', schedule: 'exposeScheduler' };
 
 const ADVICE: Record<keyof Control, string> = {
-  connect: 'call exposeSolver in it, or give it to fromThread',
-  schedule: 'call exposeScheduler in it, or give it to a pool as its worker',
+  connect: 'call exposeSolver in it, or pass it to fromThread',
+  schedule: 'call exposeScheduler in it, or pass it to a pool as its worker',
 };
 
 interface Role<K extends keyof Control> {

@@ -11,9 +11,9 @@ import { SchedulerRuntime } from '../scheduler/scheduler-runtime.js';
 import { exposeRole, requireFunction } from './expose-role.js';
 
 /**
- * Makes this file a scheduler that runs in its own thread. Every run that gets `fromThread(…)` with this file starts a thread for it and takes its tasks from
- * `tasks`. Call this function at the top level of the file, before the first `await`. The file may also call `exposeSolver`: each thread then takes one of the two roles.
- * If the file imports another file that calls this function, the call of the file that the thread was started with counts, as with `exposeSolver`.
+ * Exposes a scheduler (a task source, not an RxJS scheduler) that runs in a dedicated thread. Each run that uses
+ * `fromThread(…)` with this file starts a thread and pulls its tasks from `tasks`. Call this function at the top level
+ * of the file, before the first `await`.
  *
  * ```marbles
  * The thread makes a task when there is room
@@ -23,23 +23,31 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * pool$       ------A--B--C--D--(E|)
  * ```
  *
- * **Backpressure** The pool asks the iterator for exactly as many tasks as it has room for. The tasks travel in batches.
+ * The file may also call `exposeSolver`, in which case each thread takes one of the two roles. If an imported file also
+ * calls `exposeScheduler`, the call in the thread's entry file takes precedence.
  *
- * **Cancellation** When the run needs no more tasks, the signal that `tasks` gets after the data is aborted. Pass it to what the scheduler waits for.
- * The iterator's `return()` (the `finally` of a generator) is called once and awaited. Then the thread ends.
- * The scheduler notices the end between two tasks, after at most a few milliseconds of uninterrupted work. It cannot notice it inside `next()`.
+ * **Backpressure** The pool pulls only as many tasks as it has capacity for. Tasks are sent in batches.
+ *
+ * **Cancellation** When the run needs no more tasks, the signal passed as the second argument of `tasks` is aborted.
+ * Forward it to any operation that the scheduler awaits. The iterator's `return()` (the `finally` of a generator) is
+ * called once and awaited. Then the thread ends. Cancellation is detected between tasks, at least every few
+ * milliseconds. It cannot interrupt a call to `next()`.
  *
  * @typeParam T - the task: any value that can be cloned, or a value given to `transfer`.
  * @typeParam D - the data that `tasks` receives.
- * @param tasks - makes the tasks. It is called once for each run, in a new thread, with a copy of the `data` of `fromThread`. If it or its iterator throws, the run ends with a `SourceError`
- * after all tasks sent before are finished.
- * @param options - `serializer` is that of the pool, if it has one. If they disagree, the run ends with an `OptionError`.
- * @returns the scheduler as a value. Export it, so that `WorkerOf<typeof import('./tasks.worker.js')>` can infer the types, and so that a test can pass it to
- * `fromThread` instead of the URL, to run it without a thread.
+ * @param tasks - produces the tasks. It is called once for each run, in a new thread, with a copy of the `data` of
+ *   `fromThread`. If it or its iterator throws, the run ends with a `SourceError` after all tasks sent before are
+ *   finished.
+ * @param options - `serializer` must match the pool's serializer, if it has one. Otherwise the run errors with an
+ *   `OptionError`.
+ * @returns the scheduler as a value. Export it, so that `WorkerOf<typeof import('./tasks.worker.js')>` can infer the
+ *   types, and so that a test can pass it to `fromThread` instead of the URL, to run it without a thread.
  *
- * @throws TypeError: `tasks` is not a function, or `options` has something other than a serializer. Error: it was called too late, as with `exposeSolver`.
+ * @throws TypeError: `tasks` is not a function, or `options` has something other than a serializer. Error: it was
+ *   called too late, as with `exposeSolver`.
  *
- * On the main thread, and in a thread that no run started (of a test runner, for example), this function only returns the scheduler.
+ * On the main thread, and in a thread that no run started (of a test runner, for example), this function only returns
+ * the scheduler.
  *
  * @example
  * {@includeCode ../../../docs/snippets/guides/notes.worker.ts}

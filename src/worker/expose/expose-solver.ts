@@ -21,8 +21,9 @@ import { SolverRuntime } from '../solver-runtime.js';
 import { exposeRole, requireFunction } from './expose-role.js';
 
 /**
- * Makes this file a worker: every pool that starts it sends its tasks to `solve`. Call this function at the top level of the worker file,
- * before the first `await`. Asynchronous preparation belongs in `setup`.
+ * Exposes `solve` as the solver (the task handler) of this worker file. Every pool that starts the file sends its tasks
+ * to it. Call this function at the top level of the file, before the first `await`, and put asynchronous initialization
+ * in `setup`.
  *
  * ```marbles
  * The life of a worker
@@ -34,19 +35,24 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * pool$      ---------A--B--|
  * ```
  *
- * A worker file may import another worker file and use its solver: `double.solve(n)`. The call of the file that the pool was given then counts,
- * not the calls of imported files. If one file contains several calls (a bundle, for example), the last one counts.
+ * A worker file may import another worker file and use its solver: `double.solve(n)`. The call in the file that was
+ * passed to the pool takes precedence over calls in imported files. If one file contains several calls, as a bundle
+ * may, the last one is used.
  *
- * @param solve - solves one task: `(task, context) => result`. It may be async, and it may give several results: see `ResultStream`. If it throws, the task fails, not the worker.
- * @param hooks - `setup(data)` runs before the first task, with the pool's `workerData`. `onBroadcast(message)` runs for each message that the pool broadcasts.
- * `teardown()` runs whenever the worker stops in an orderly way. All hooks may be async. `serializer` is that of the pool, if it has one.
- * @returns the solver as a value. Export it, so that `WorkerOf<typeof import('./solve.worker.js')>` can infer the types of task and
- * result, and so that a test can run it without a thread.
+ * @param solve - solves one task: `(task, context) => result`. It may be async, and it may stream multiple results: see
+ *   `ResultStream`. If it throws, the task fails, not the worker.
+ * @param hooks - `setup(data)` runs before the first task, with the pool's `workerData`. `onBroadcast(message)` runs
+ *   for each message that the pool broadcasts. `teardown()` runs whenever the worker shuts down gracefully. All hooks
+ *   may be async. `serializer` must match the pool's serializer, if it has one.
+ * @returns the solver as a value. Export it, so that `WorkerOf<typeof import('./solve.worker.js')>` can infer the types
+ *   of task and result, and so that a test can run it without a thread.
  *
- * @throws TypeError: `solve` is not a function, or a hook is unknown. Error: the file awaited something first, and its thread has already begun with the solver of an imported file.
- * If a pool started the file, the pool then fails with `SpawnError`.
+ * @throws TypeError: `solve` is not a function, or a hook is unknown. Error: the file awaited something first, and its
+ *   thread has already begun with the solver of an imported file. If a pool started the file, the pool then fails with
+ *   `SpawnError`.
  *
- * On the main thread, and in a thread that no pool started (of a test runner, for example), this function only returns the solver.
+ * On the main thread, and in a thread that no pool started (of a test runner, for example), this function only returns
+ * the solver.
  *
  * @example
  * {@includeCode ../../../docs/snippets/guides/words.worker.ts}

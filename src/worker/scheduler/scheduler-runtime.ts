@@ -54,7 +54,7 @@ export class SchedulerRuntime {
     let sample: Sample;
     try {
       sample = sampleOf(this.env.serializer, 'worker');
-      // In `rows(table, pageSize = 100)` the second parameter means something else.
+      // A parameter with a default, as in `rows(table, pageSize = 100)`, is not meant to receive the signal.
       const signal = this.make.length > 1 ? this.stopper.signal : undefined;
       this.puller = this.open(this.make(this.data as never, signal as AbortSignal));
     } catch (thrown) {

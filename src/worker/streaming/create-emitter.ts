@@ -50,12 +50,15 @@ function assertCanStream(task: RunningTask, source: Source, kind: SourceKind): v
   // A duplex stream, such as a socket or an image of `sharp`, ends when its writer ends it, not with the task.
   if (kind === 'async iterable' && typeof source.write === 'function' && typeof source.pipe === 'function') {
     throw new TypeError(
-      `the solver returned ${describe(source)}, a stream that is written to as well: return what comes out of it, as one value, or from a generator that reads it`,
+      `the solver returned ${describe(source)}, which is a duplex stream: return its output as one value, or ` +
+        'yield it from a generator',
     );
   }
   if (task.frame.credit === 0) {
     throw new TypeError(
-      `the solver returned ${describe(source)}, which gives several results, but this task can have only one: return an array instead. Several results are not supported with remote(), with a journal plus withPayload or onOutcome, or with onOutcome but no processResult. In place of run() on a local pool, use solveWith()`,
+      `the solver returned ${describe(source)}, which streams results, but this task can have only one: return ` +
+        'an array instead. Streaming results are not supported with remote(), with a journal plus withPayload or ' +
+        'onOutcome, or with onOutcome but no processResult. In place of run() on a local pool, use solveWith()',
     );
   }
 }

@@ -33,7 +33,7 @@ export class IteratorEmitter extends ResultEmitter {
     this.start();
   }
 
-  /** The task keeps its place in the worker until an async iterator has closed. */
+  /** The task keeps its slot in the worker until an async iterator has closed. */
   protected closeSource(onClosed: () => void): void {
     const { iterator, task } = this;
     callMaybeAsync<unknown>(

@@ -127,7 +127,8 @@ export class ObservableEmitter extends ResultEmitter implements ObservableReceiv
     if (this.overdraftBytes + this.bufferedBytes >= MAX_UNCREDITED_BYTES) {
       return this.abort(
         new Error(
-          `the Observable of a task is ${MAX_UNCREDITED_BYTES / MIB} MiB of results ahead of their consumer, and cannot wait: return a generator, or emit less`,
+          `the Observable of a task is ${MAX_UNCREDITED_BYTES / MIB} MiB of results ahead of their consumer, and ` +
+            'cannot be paused: return a generator, or emit less',
         ),
       );
     }

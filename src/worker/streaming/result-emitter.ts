@@ -2,7 +2,7 @@ import { pauseTimer, resumeTimer } from '../lease-state-writer.js';
 import type { RunningTask } from '../task-context.js';
 import { discardResult } from '../transfer.js';
 
-/** Streams the results of one task to the pool, and keeps account of its credit. */
+/** Streams the results of one task to the pool, and tracks its credit (the number of results that the pool allows). */
 export abstract class ResultEmitter {
   /** While the task is `waiting` for credit, its timeout does not run. */
   protected state: 'running' | 'waiting' | 'ended' = 'running';

@@ -18,7 +18,7 @@ export interface Loss {
   readonly atStart: boolean;
   /** It was lost before its file had loaded, so `setup` is not the reason. */
   readonly atLoad?: true;
-  /** The worker was terminated because of a task that had its outcome already: none of its other tasks is to blame. */
+  /** The worker was terminated because of a task that had already settled, so none of its other tasks is to blame. */
   readonly forced: boolean;
   /** A new worker would fail as well, because the pool was given something that is not a worker. */
   readonly isPermanent?: true;
@@ -32,11 +32,14 @@ export interface LinkEvents {
   frame(frame: UpFrame): void;
   /** The worker was lost. All frames that it had sent were reported before. Nothing follows. */
   lost(loss: Loss): void;
-  /** The worker has stopped as told and its thread is gone. Nothing follows. */
+  /** The worker has stopped as requested, and its thread has exited. This is the last event. */
   exited(): void;
 }
 
-/** The main-thread end of one worker. */
+/**
+ * The main thread's connection to one worker. A _frame_ is a message on it, and a _lease_ identifies a task that was
+ * dispatched over it.
+ */
 export interface Link {
   readonly id: WorkerId;
   /**
@@ -47,20 +50,25 @@ export interface Link {
    */
   send(frame: DownFrame, transfer?: TransferList): number;
   /**
-   * Asks the worker to exit, then ends it by force. Resolves when it is gone. `exited` follows, not `lost`. Idempotent.
+   * Asks the worker to exit, then terminates it. Resolves when it is gone. `exited` follows, not `lost`. Idempotent.
    */
   terminate(): Promise<void>;
   /** Sets whether the worker keeps the process alive. At first it does. */
   keepProcessAlive(keepsProcessAlive: boolean): void;
   /**
-   * Takes back up to `count` tasks that the worker has not begun, the last ones first. Returns their leases, or
-   * undefined if the worker has to be asked. In that case a `returned` frame follows, unless the worker is lost. In the
-   * other case one follows when the worker finds them gone. It has the tasks that it was just about to begin, if any.
+   * Recalls up to `count` unstarted tasks, the last ones first, and returns their leases. When the worker notices, it
+   * sends a `returned` frame with any tasks that it was just about to start.
+   *
+   * Returns undefined if the worker has to be asked instead. A `returned` frame then follows, unless the worker is
+   * lost.
    */
   revokeUnstarted(count: number): Revoked | undefined;
-  /** Reports the answers that have waited in the worker since the call before. Absent where none can wait or be seen. */
+  /**
+   * Reports the outcomes that have been buffered in the worker since the previous call. Absent if the worker buffers
+   * none, or if they cannot be read from this thread.
+   */
   collect?: (() => void) | undefined;
-  /** Returns the leases that the worker has begun and not ended, or undefined if they are unknown. */
+  /** Returns the leases that the worker is running, or undefined if they are unknown. */
   running(): readonly RunningLease[] | undefined;
 }
 

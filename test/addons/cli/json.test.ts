@@ -69,8 +69,8 @@ describe('a result', () => {
     expect(jsonLine([part, part])).toBe('[[1],[1]]');
     expect(() => jsonLine([new Blob([])])).toThrow('it contains a Blob');
     part.push(part);
-    expect(() => jsonLine(part)).toThrow('it contains itself');
-    expect(taskLine(part)).toBe('"a task that is no JSON: it contains itself"');
+    expect(() => jsonLine(part)).toThrow('it contains a circular reference');
+    expect(taskLine(part)).toBe('"a task that is not serializable as JSON: it contains a circular reference"');
   });
 
   it('has a limit of depth that does not depend on the stack', () => {

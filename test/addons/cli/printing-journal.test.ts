@@ -80,6 +80,9 @@ it.each([
   const circle: unknown[] = [];
   circle.push(circle);
   const { run, path } = printingJob((task) => give(task === 0 ? circle : task));
-  expect(await run(2)).toEqual({ printed: [1], failed: [expect.stringContaining('the result is no JSON')] });
+  expect(await run(2)).toEqual({
+    printed: [1],
+    failed: [expect.stringContaining('the result is not serializable as JSON')],
+  });
   expect(await readJournal(path).summary()).toMatchObject({ done: 1, failed: 1 });
 });

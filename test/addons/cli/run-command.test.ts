@@ -58,7 +58,7 @@ describe('rearguard run', () => {
   it('counts a task as failed if its result has no form in JSON', async () => {
     const { code, stdout, stderr } = await runCommand(['run', returnsTask], ndjson({ wants: 'circle' }, 1));
     expect({ code, stdout }).toEqual({ code: 1, stdout: ndjson(1) });
-    expect(stderr).toContain('{"wants":"circle"}: Error: the result is no JSON');
+    expect(stderr).toContain('{"wants":"circle"}: Error: the result is not serializable as JSON');
   });
 
   it('prints tasks with their outcomes, for jq', async () => {
@@ -387,7 +387,7 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
     await solve([echo(1)], '--journal', journal);
     const { code, stdout, stderr } = await solve([echo(2)], '--journal', journal);
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
-    expect(stderr).toContain('has the outcomes of an earlier run: add --resume to go on with it, or remove it');
+    expect(stderr).toContain('has the outcomes of an earlier run: add --resume to continue it, or remove it');
   });
 
   it('gives lines of text back as they were', async () => {

@@ -124,13 +124,15 @@ describe('the results of a run with a journal', () => {
     const run = 'rearguard run "$ECHO" tasks --size 1 --isolation process --journal j --resume; echo $?';
     const { stdout, stderr } = await shell(`${run}; ${run}`, { tasks: '{"wants":"circle"}\n2\n' });
     expect(stdout).toBe('2\n1\n1\n');
-    expect(stderr).toMatch(/the result is no JSON: it contains itself.*1 task failed in earlier runs/s);
+    expect(stderr).toMatch(
+      /the result is not serializable as JSON: it contains a circular reference.*1 task failed in earlier runs/s,
+    );
   });
 
   it.each([
     ['--output f', '--output needs --journal FILE'],
     ['--output f --journal j --resume', 'it is not empty, and the journal j is new'],
-    ['--output /dev/null --journal j', 'it is no regular file'],
+    ['--output /dev/null --journal j', 'it is not a regular file'],
   ])('are not written with %s', async (args, message) => {
     const { stderr, read, names } = await shell(`rearguard run "$ECHO" --isolation process ${args}`, { f: 'mine' });
     expect(stderr).toContain(message);

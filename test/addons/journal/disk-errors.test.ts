@@ -119,8 +119,8 @@ describe('a file that is no journal for this job is left as it is:', () => {
   });
 
   it.each([
-    ['another job', { journal: { job: 'other' } }, 'of [a function], not of [a function, other]'],
-    ['another identity', { id: String }, 'was begun with no option id and cannot go on with it'],
+    ['another job', { journal: { job: 'other' } }, '[a function], not [a function, other]'],
+    ['another identity', { id: String }, 'was created with no option id and cannot be resumed with it'],
   ])('%s', async (_, options, message) => {
     const { run, path } = job({ scheduler: numbered(2) });
     await run();
@@ -139,7 +139,7 @@ it('a file that is read and is no journal is an error that asks for one', async 
 
 describe('a path that cannot be a journal is an error that says what to do:', () => {
   it.each<[string, string, (path: string) => void, string]>([
-    ['a folder that does not exist', 'no/such.journal', () => undefined, 'make the folder '],
+    ['a folder that does not exist', 'no/such.journal', () => undefined, 'create the folder '],
     ['a folder', 'here', (path) => mkdirSync(path), 'because it is a folder or a device: give the path of a file'],
     ['a device', 'full', (path) => symlinkSync('/dev/full', path), 'because it is a folder or a device'],
     ['a link to itself', 'loop', (path) => symlinkSync(path, path), 'cannot be found: ELOOP'],

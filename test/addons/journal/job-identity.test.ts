@@ -83,7 +83,7 @@ describe('a worker file', () => {
     await using pool = createPool(solver(join(home, 'b/upload.mjs'), 'uploaded'), { size: 1 });
     const refused = lastValueFrom(solveOn(pool, [1, 2], kept('b')));
     await expect(refused).rejects.toThrow(JournalError);
-    await expect(refused).rejects.toThrow(/of \[resize.mjs\], not of \[upload.mjs\].* force \(--force\)/);
+    await expect(refused).rejects.toThrow(/\[resize.mjs\], not \[upload.mjs\].* force \(--force\)/);
     expect(readFileSync(join(home, 'b/job.journal'))).toEqual(before);
   });
 });
@@ -94,7 +94,7 @@ it('force keeps the outcomes, and gives the journal to the new job for good', as
   expect((await run({ scheduler: numbered(2), journal: { job: 'June', force: true } })).ran).toEqual([1]);
   expect((await run({ scheduler: numbered(3), journal: { job: 'June' } })).ran).toEqual([2]);
   const { error } = await run({ scheduler: numbered(4), journal: { job: 'May' } });
-  expect(String(error)).toContain('of [a function, June], not of [a function, May]');
+  expect(String(error)).toContain('[a function, June], not [a function, May]');
   expect((await readJournal(path).summary()).job).toBe('a function, June');
 });
 
@@ -107,7 +107,7 @@ it('the command refuses another --id, goes on with --force, and tells the job', 
   cpSync(join(home, 'j'), join(home, 'copy'));
   const [refused, told] = await Promise.all([run('--id', 'b'), runCommand(['journal', 'copy'], '', home)]);
   expect(refused).toMatchObject({ code: 1, stdout: '' });
-  expect(refused.stderr).toContain('of [w.mjs, --id a], not of [w.mjs, --id b]');
+  expect(refused.stderr).toContain('[w.mjs, --id a], not [w.mjs, --id b]');
   expect(told.stdout).toContain('\njob: w.mjs, --id a\n');
   expect(await run('--id', 'b', '--force')).toMatchObject({ code: 0, stdout: '"done"\n' });
 });

@@ -265,7 +265,7 @@ describe('a stream that could not go on is refused at once:', () => {
   const journal = fileJournal('never made');
   const worker = inlineWorker((task: number) => task);
   it.each<[string, object, RegExp]>([
-    ['an array without id', { scheduler: [1] }, /must know which task is which: give the option id/],
+    ['an array without id', { scheduler: [1] }, /must be able to identify tasks: set the id option/],
     ['a function that ignores where to begin', { scheduler: () => [1] }, /make scheduler a function \(from\)/],
     ['moved tasks', { scheduler: [1], transferList: () => [] }, /transferList cannot be combined/],
     [
@@ -392,7 +392,7 @@ describe('what the consumer has taken is written down', () => {
 it('two tasks with one id end the run with an error that names it', async () => {
   const { run } = job({ scheduler: ['a', 'b', 'a', 'c'], id: String });
   const { error, results } = await run();
-  expect(String(error)).toMatch(/^JournalError: two tasks have the id "a": give each task its own/);
+  expect(String(error)).toMatch(/^JournalError: two tasks have the id "a": make the ids unique/);
   expect(results).toEqual(['a!', 'b!']);
 });
 

@@ -75,7 +75,7 @@ describe('the display', () => {
     vi.advanceTimersByTime(80);
     expect(to.text().trimEnd().split('\n')).toEqual([
       '━━━━━━━━━━━━━───────────────────  41 %  3s left  1,234 of 3,000 files  617/s  80ms',
-      '█▁  2 workers: 1 busy, 1 idle  16 in flight, 250 queued  a task takes 0.31ms, 1 in 100 4.2ms',
+      '█▁  2 workers: 1 busy, 1 idle  16 in flight, 250 queued  run time p50 0.31ms, p99 4.2ms',
       '✖ 4 failed',
       'a line of mine',
     ]);
@@ -250,8 +250,8 @@ describe('elsewhere', () => {
 });
 
 it.each([
-  [{ unit: 5 }, 'unit must be a word, or an array of two: one and many: got 5'],
-  [{ screen: {} }, 'screen must be something with a write function: got {}'],
+  [{ unit: 5 }, 'unit must be a string, or an array of the singular and the plural: got 5'],
+  [{ screen: {} }, 'screen must be an object with a write method: got {}'],
   [{ clean: true }, 'unknown option "clean": did you mean "clear"?'],
 ])('refuses %o', (options, message) => {
   const status$ = new BehaviorSubject(INITIAL_STATUS);

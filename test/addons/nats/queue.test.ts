@@ -403,7 +403,7 @@ it('from a shell, makes dead letters of a task without its key and of a result t
   }
   expect(printed.sort()).toEqual([
     '2 added again\n',
-    expect.stringMatching(/^{"task":{"user":"bob"}.*the result is no JSON/),
+    expect.stringMatching(/^{"task":{"user":"bob"}.*the result is not serializable as JSON/),
     expect.stringMatching(/^{"task":{}.*has no field user/),
     '{"waiting":2,"active":0,"dead":0}\n',
   ]);

@@ -45,7 +45,7 @@ test.each<[string, unknown, string]>([
   [
     'a time without a delay',
     { faults: [{ frame: 1, direction: 'to-worker', do: 'lose', duration: 5 }] },
-    'faults[0].duration must be left out with do: "lose": got 5',
+    'faults[0].duration must be omitted with do: "lose": got 5',
   ],
   [
     'a worker before the first',

@@ -384,7 +384,7 @@ describe('a start that fails', () => {
 it.each([
   [0, 'size must be a finite number above 0: got 0'],
   [{ concurrency: '2' }, 'concurrency must be a positive number: got "2"'],
-  [{ maxQueuedJobs: -1 }, 'maxQueuedJobs must be a number from 0: got -1'],
+  [{ maxQueuedJobs: -1 }, 'maxQueuedJobs must be a non-negative number: got -1'],
   [{ sizes: 2 }, 'did you mean "size"?'],
 ])('refuses the options %j', (options, message) => {
   const make = () => Pool(real, options as PoolOptions);

@@ -138,7 +138,7 @@ it('the command says what to do with a worker that names one', async () => {
     join(ROOT, 'LICENSE'),
     '--lines',
   ]);
-  expect(await ended).toMatchObject({ code: 2, stderr: expect.stringContaining('leave it out of the worker file') });
+  expect(await ended).toMatchObject({ code: 2, stderr: expect.stringContaining('remove it from the worker file') });
 });
 
 it('works for a plain module, without code generation', async () => {
@@ -297,10 +297,10 @@ describe('a journal', () => {
     };
     expect(await read({ serializer })).toEqual([10, 11, 12, 13, 13]);
     await expect(read()).rejects.toThrow('use readJournal(path, { serializer })');
-    await expect(read({ serializer: json })).rejects.toThrow('another option serializer');
+    await expect(read({ serializer: json })).rejects.toThrow('a different serializer');
     for (const other of [json, undefined]) {
       const worker = inlineWorker((task: Echo) => task, { serializer: other });
-      await expect(all(run(path, { worker, serializer: other }))).rejects.toThrow('another option serializer');
+      await expect(all(run(path, { worker, serializer: other }))).rejects.toThrow('a different serializer');
     }
   });
 

@@ -65,7 +65,7 @@ export async function buildAlone(
 
 /** Which half of `#platform` some code has. */
 export function platformOf(code: string): string {
-  const halves = { browser: 'forbidden by the CSP', Node: 'availableParallelism' };
+  const halves = { browser: 'blocked by the CSP', Node: 'availableParallelism' };
   return Object.entries(halves)
     .filter(([, name]) => code.includes(name))
     .map(([half]) => half)

@@ -127,7 +127,7 @@ it('bundleWorkers puts workers into the file of a page and of a program', async 
 it('bundleWorkers rejects a build into one file, where every worker would run the whole program', async () => {
   const app = copyExample(home, 'with-plugin/rollup');
   const built = run('rollup', ['--config', '--inlineDynamicImports'], app);
-  await expect(built).rejects.toThrow('Workers need files of their own');
+  await expect(built).rejects.toThrow('Workers must be emitted as separate files');
 });
 
 describe('the dev server of Vite', () => {

@@ -155,7 +155,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
       const publish = (value: unknown) => value === 'listening' && void run('publish', 0);
       expect(await all(solve('news').pipe(tap(publish), take(2)))).toEqual(['listening', 0]);
       await waitFor(async () => expect(await run('subscriptions')).toBe(0));
-      await expect(run('news')).rejects.toThrow('an Observable, which gives several results');
+      await expect(run('news')).rejects.toThrow('an Observable, which streams results');
       await waitFor(async () => expect(await run('subscriptions')).toBe(0));
       expect(await run('who')).toBe(who);
     });
@@ -203,7 +203,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
 
     it('says why its file cannot be loaded', async () => {
       const pool = open('broken.worker.mjs');
-      await expect(pool.waitUntilReady()).rejects.toThrow(/no configuration.* while it loaded/);
+      await expect(pool.waitUntilReady()).rejects.toThrow(/no configuration.* while loading/);
       await pool.terminate();
     });
   });

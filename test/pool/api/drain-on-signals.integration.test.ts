@@ -79,7 +79,7 @@ describe('a process that is told to end', () => {
       lines: [
         ...BEGIN,
         'draining',
-        'AbortError SIGINT came while the pool was draining because of SIGTERM',
+        'AbortError SIGINT was received while the pool was draining because of SIGTERM',
         'settled cancelled',
         'handlers 0 0',
       ],

@@ -71,7 +71,7 @@ describe('drainOnSignals', () => {
     send('SIGINT');
     expect(log.slice(1)).toEqual([
       'drain',
-      'terminate: AbortError: SIGINT came while the pool was draining because of SIGTERM',
+      'terminate: AbortError: SIGINT was received while the pool was draining because of SIGTERM',
     ]);
   });
 
@@ -83,7 +83,9 @@ describe('drainOnSignals', () => {
     expect(log.slice(1)).toEqual(['drain']);
     pass(1);
     send('SIGINT');
-    expect(log.slice(2)).toEqual(['terminate: AbortError: SIGINT came while the pool was draining because of SIGINT']);
+    expect(log.slice(2)).toEqual([
+      'terminate: AbortError: SIGINT was received while the pool was draining because of SIGINT',
+    ]);
   });
 
   it('terminates when the time is over, not before', () => {

@@ -36,7 +36,7 @@ describe('a journal', () => {
       );
     await expect(run('c' as 'a')).rejects.toThrow('solver must be one of a, b');
     expect([await run('a'), await run('a')]).toEqual([[1], []]);
-    await expect(run('b')).rejects.toThrow('of [a function, solver "a"], not of [a function, solver "b"]');
+    await expect(run('b')).rejects.toThrow('[a function, solver "a"], not [a function, solver "b"]');
   });
 });
 

@@ -69,7 +69,7 @@ it('exit handlers run when a worker is given up that was not ready in time', asy
   });
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect(withoutExtensions(failure?.error)).toContain(
-    'was not ready within 4000 ms (startTimeout): its setup has not ended',
+    'was not ready within 4000 ms (startTimeout): its setup has not finished',
   );
   expect(exits(onExit)).toBe(3);
 });

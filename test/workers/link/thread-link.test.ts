@@ -146,7 +146,7 @@ describe('the start of a thread', () => {
     expect(fake.terminations).toBe(1);
     fake.exits(1);
     expect(fake.losses).toMatchObject([{ atStart: true, forced: false, exitCode: 1 }]);
-    expect(fake.losses[0]?.reason).toBe('was not ready within 30000 ms (startTimeout): its setup has not ended');
+    expect(fake.losses[0]?.reason).toBe('was not ready within 30000 ms (startTimeout): its setup has not finished');
   });
 
   it.each([
@@ -161,7 +161,7 @@ describe('the start of a thread', () => {
     fake.pass(ms + 30_000);
     expect(fake.posted).toEqual([{ type: 'exit' }]);
     fake.exits(1);
-    expect(fake.losses[0]?.reason).toBe(`was not ready within ${limit}: its setup has not ended`);
+    expect(fake.losses[0]?.reason).toBe(`was not ready within ${limit}: its setup has not finished`);
   });
 
   it('is ended after ten times its limit if the thread pool never answers', () => {

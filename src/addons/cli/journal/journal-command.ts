@@ -11,13 +11,13 @@ import { printFailure } from '../print-failure.js';
 import { jsonLine, plainLine, taskLine } from '../run/json-line.js';
 
 const FLAGS = {
-  results: toggle('print all results, one a line'),
-  failed: toggle('print the tasks that failed, one a line, for another run'),
+  results: toggle('print all results, one per line'),
+  failed: toggle('print the failed tasks, one per line, as input for another run'),
   lines: toggle('print text without quotes, as rearguard run --lines does'),
   help: toggle(),
 };
 
-const HELP = `rearguard journal FILE  tells what a journal of rearguard run holds
+const HELP = `rearguard journal FILE  summarizes a journal written by rearguard run
 
 ${helpOf(FLAGS, 13)}`;
 
@@ -26,7 +26,7 @@ type Line = string | Uint8Array;
 const MOST_NAMED = 10;
 const CHUNK = 64 * 1024;
 
-/** `rearguard journal`: tells what a journal holds. */
+/** `rearguard journal`: prints the summary, the results or the failed tasks of a journal. */
 export async function journalCommand(args: readonly string[]): Promise<void> {
   try {
     const { given, others } = parseCommandLine(args, FLAGS, true);
@@ -34,18 +34,18 @@ export async function journalCommand(args: readonly string[]): Promise<void> {
     const textOf = given.lines ? plainLine : jsonLine;
     if (given.help) await print([HELP]);
     else if (file === undefined || others.length > 1) throw new UsageError('one FILE is needed: a journal');
-    else if (given.results && given.failed) throw new UsageError('--results and --failed exclude each other');
+    else if (given.results && given.failed) throw new UsageError('--results and --failed cannot be used together');
     else if (given.results) await print(results(readJournal(file), textOf));
     else if (given.failed) await print(failedTasks(readJournal(file), textOf));
     else await print(await summary(file));
   } catch (error) {
-    // Nobody reads the rest.
+    // The reader has closed the pipe, as `head` does.
     if ((error as NodeJS.ErrnoException).code === 'EPIPE') return;
     process.exitCode = printFailure('rearguard journal', error);
   }
 }
 
-/** Writes lines, as fast as they are read. */
+/** Writes lines, respecting the backpressure of stdout. */
 async function print(lines: Iterable<Line> | AsyncIterable<Line>): Promise<void> {
   await pipeline(
     async function* () {
@@ -75,12 +75,14 @@ async function* failedTasks(journal: JournalContent, textOf: (task: unknown) => 
   for await (const { status, task } of journal) if (status === 'failed') yield* lineOf(task, task, textOf);
 }
 
-/** A value that has no form in JSON is named, and does not hide those after it. */
+/** Formats a value for output. One that is not serializable is reported on stderr, so that later values still print. */
 function lineOf(value: unknown, task: unknown, textOf: (value: unknown) => Line): Line[] {
   try {
     return [textOf(value)];
   } catch (error) {
-    process.stderr.write(`rearguard journal: ${taskLine(task).slice(0, 100)}: no JSON: ${(error as Error).message}\n`);
+    process.stderr.write(
+      `rearguard journal: ${taskLine(task).slice(0, 100)}: not serializable as JSON: ${(error as Error).message}\n`,
+    );
     process.exitCode = 1;
     return [];
   }

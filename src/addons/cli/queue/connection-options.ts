@@ -20,8 +20,8 @@ export function connectionOptions(list: string, given: ConnectionFlags, env: Nod
   } = given;
   const tls = { ...(caFile && { caFile }), ...(certFile && { certFile }), ...(keyFile && { keyFile }) };
   const servers = list.split(',').map((server) => server.trim());
-  // As from a variable that is not set. The client would take its default.
-  if (servers.includes('')) throw new UsageError('the address of a NATS server is empty: give nats://HOST:PORT');
+  // An empty address usually comes from an unset shell variable. The client would silently use its default.
+  if (servers.includes('')) throw new UsageError('the address of a NATS server is empty: use nats://HOST:PORT');
   return {
     servers,
     ...(creds && { authenticator: credsAuthenticator(readCredentials(creds)) }),

@@ -12,14 +12,14 @@ import { CONNECTION_FLAGS } from './connection-flags.js';
 const FLAGS = {
   nats: flag(asText, 'URL', 'the server (default nats://127.0.0.1:4222)'),
   lines: toggle('add: plain lines instead of JSON'),
-  replicas: flag(positiveInteger, 'N', 'copies in a cluster, if the queue is new (default 1)'),
+  replicas: flag(positiveInteger, 'N', 'number of replicas for a new queue (default 1)'),
   ...CONNECTION_FLAGS,
   help: toggle(),
 };
 
 const HELP = `rearguard queue add NAME [FILE…]  adds each line of FILE or of standard input
 rearguard queue status NAME       counts waiting, active and dead tasks
-rearguard queue dead NAME         prints the dead letters, one a line
+rearguard queue dead NAME         prints the dead letters, one per line
 rearguard queue retry NAME        moves the dead letters back into the queue
 rearguard queue discard NAME      deletes the dead letters
 ${helpOf(FLAGS, 22)}
@@ -65,18 +65,20 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   discard: eachLetter('remove', 'deleted'),
 };
 
-/** `rearguard queue`: fills a queue and looks into it. Sets the exit code of the process. */
+/** `rearguard queue`: adds tasks to a queue, or inspects it. Sets the exit code of the process. */
 export async function queueCommand(args: readonly string[]): Promise<void> {
   try {
     const { given, others } = parseCommandLine(args, FLAGS, true);
     if (given.help) return await print(HELP);
     const [verb = '', name, ...files] = others;
     const action = Object.hasOwn(ACTIONS, verb) ? ACTIONS[verb] : undefined;
-    if (!action) throw new UsageError(`give one of ${Object.keys(ACTIONS).join(', ')}: got ${JSON.stringify(verb)}`);
+    if (!action)
+      throw new UsageError(`the action must be one of ${Object.keys(ACTIONS).join(', ')}: got ${JSON.stringify(verb)}`);
     if (name === undefined) throw new UsageError('NAME is missing: the name of the queue');
-    if (verb !== 'add' && files.length > 0) throw new UsageError(`${verb} takes only a NAME: got also ${files[0]}`);
+    if (verb !== 'add' && files.length > 0)
+      throw new UsageError(`${verb} takes only a NAME: unexpected argument ${files[0]}`);
     const { nats = 'nats://127.0.0.1:4222', lines = false, replicas } = given;
-    // Only now is the client of NATS needed.
+    // The NATS client is optional, so it is loaded only after the arguments are validated.
     const { connectionOptions } = await import('./connection-options.js');
     const { createNatsQueue } = await import('../../nats/queue/create-nats-queue.js');
     const utf8 = new TextDecoder('utf-8', { fatal: true });
@@ -85,7 +87,7 @@ export async function queueCommand(args: readonly string[]): Promise<void> {
       decode: (body: Uint8Array) => parseJson(utf8.decode(body)),
     };
     const queue = createNatsQueue({ connection: connectionOptions(nats, given, process.env), name, replicas, codec });
-    // As after `| head`.
+    // The reader may close the pipe early, as `head` does.
     process.stdout.on('error', () => process.exit(141));
     await action(queue, files, lines).finally(() => queue.close());
   } catch (error) {

@@ -5,7 +5,7 @@ import type { RunArguments } from './run-arguments.js';
 import { hasContent } from './run-files.js';
 import type { RunScreen } from './run-screen.js';
 
-/** The tasks that a resumed run passes over. */
+/** The tasks that a resumed run skips. */
 export interface Earlier {
   readonly done: number;
   readonly failed: number;

@@ -11,7 +11,7 @@ import type { RunScreen } from './run-screen.js';
 import { statOf } from './stat.js';
 import type { BrokenLine } from './task-reader.js';
 
-/** Failures that are named on stderr. The others are only counted there. */
+/** Maximum number of failures that are printed on stderr. Further ones are only counted. */
 const MOST_NAMED = 10;
 const MOST_TEXT = 100;
 
@@ -20,11 +20,11 @@ const short = (text: string): string => (text.length > MOST_TEXT ? `${text.slice
 const letter = (task: string, error: Error, attempts: number): string =>
   `{"task":${task},"error":${JSON.stringify({ ...plainError(error), at: errorPlace(error) })},"attempts":${attempts}}`;
 
-/** Tells of each task that has failed and of each broken line: on stderr, in the dead letter file, among the outcomes. */
+/** Reports failed tasks and invalid input lines on stderr, in the dead letter file and in the printed outcomes. */
 export class Failures {
   count = 0;
   private readonly screen: RunScreen;
-  /** How to see all failures. */
+  /** A hint that tells the user how to see all failures. */
   private readonly allAre: string;
   private readonly withOutcomes: boolean;
   private readonly file: DeadFile | undefined;
@@ -47,12 +47,12 @@ export class Failures {
     }
   }
 
-  /** The first input has come. A run that is refused before that leaves the file as it is. */
+  /** Called when the first input arrives. A run that fails before then leaves the dead letter file untouched. */
   begin(): void {
     this.file?.begin?.();
   }
 
-  /** The promise resolves once the failure is told. */
+  /** Reports a failed task. Resolves once the report is written. */
   task({
     task,
     error,
@@ -62,7 +62,7 @@ export class Failures {
     return this.add(text, error, letter(text, error, attempts));
   }
 
-  /** The task was solved, but its result cannot be written. The promise resolves once that is told. */
+  /** Reports a task whose result cannot be printed. Resolves once the report is written. */
   unwritable(task: unknown, cause: Error): Promise<void> | undefined {
     return this.task({ task, error: noJsonError(cause), attempts: 1 });
   }
@@ -71,13 +71,16 @@ export class Failures {
     this.add(at, error, jsonLine({ at, input, error: plainError(error) }));
   }
 
-  /** Keeps tasks that were read and not solved, because the run was interrupted. With a journal, the next run solves them. */
+  /**
+   * Records tasks that were read and not solved, because the run was interrupted. With a journal, the next run solves
+   * them.
+   */
   cancelledTasks(tasks: readonly unknown[], error: Error): void {
     if (this.file === undefined || this.journal) return;
     for (const task of tasks) this.keep(letter(taskLine(task), error, 0));
   }
 
-  /** The run is complete. */
+  /** Called when the run has completed. */
   finish(): void {
     this.file?.finish?.();
   }
@@ -107,14 +110,14 @@ export class Failures {
 
 /** The file of `--dead`. */
 interface DeadFile extends OutputFile {
-  /** Removes what an earlier run has written, unless this run goes on with it. */
+  /** Removes what an earlier run has written, unless this run resumes it. */
   begin?(): void;
 }
 
 function openDeadFile(path: string, given: RunArguments): DeadFile {
   const { journal, output } = given;
   const goesOn = journal !== undefined && !journal.retryFailed && hasContent(journal.file);
-  // A pipe, such as >(gzip > dead.gz), holds nothing old.
+  // A pipe, such as >(gzip > dead.gz), has no previous content to clear.
   const isFile = statOf(path)?.isFile() ?? true;
   // For `--output`, the journal delivers all failures again.
   if (isFile && goesOn && output !== undefined) return new ReplayedFile(path, () => undefined);
@@ -145,8 +148,9 @@ function openDeadFile(path: string, given: RunArguments): DeadFile {
 }
 
 /**
- * Puts an empty file in the place of one that may still be read, as in `jq .task dead | rearguard run --dead dead`. The
- * reader keeps the old one. Returns undefined if the folder does not allow that.
+ * Replaces a file with a new, empty one, because it may still be being read, as in
+ * `jq .task dead | rearguard run --dead dead`. The reader keeps the old one. Returns undefined if the folder does not
+ * allow that.
  */
 function replaced(path: string): number | undefined {
   try {

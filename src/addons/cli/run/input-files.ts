@@ -8,7 +8,7 @@ import { UsageError } from '../command-line.js';
 import { openStdin } from './redirect-stdio.js';
 import { statOf } from './stat.js';
 
-/** Standard input, by its usual name. */
+/** The conventional file name for standard input. */
 export const STDIN = '-';
 
 const CHUNK = 256 * 1024;
@@ -40,7 +40,7 @@ export function checkWorkerFile(worker: URL): void {
 
 export function openInput(file: string): Readable {
   if (file === STDIN) return openStdin();
-  // A file stream reads in the thread pool, and a read that waits there for a pipe would keep the process from ending.
+  // File streams read in the libuv thread pool, where a blocked read on a pipe would keep the process from exiting.
   if (statOf(file)?.isFIFO()) return new Socket({ fd: openSync(file, 'r'), writable: false });
   return createReadStream(file, { highWaterMark: CHUNK });
 }

@@ -3,13 +3,13 @@ import { types } from 'node:util';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { originalError } from '../../../base/errors/original-error.js';
 
-/** Deeper values take the slow way, because a circle has no end. */
+/** Values nested more deeply take the slow path, which detects circular references. */
 const PLAIN_DEPTH = 32;
-/** Without a limit, it would depend on the stack whether a value can be printed. */
+/** A fixed limit, so that whether a value can be printed does not depend on the available stack. */
 const MOST_DEPTH = 2_000;
 
 /**
- * A value as one line of JSON. What `JSON.stringify` would drop or garble is written in the closest form:
+ * Serializes a value as one line of JSON. What `JSON.stringify` would drop or garble is written in the closest form:
  * - a bigint as a number with all its digits; `NaN` and the infinities as strings
  * - bytes (`Buffer`, `Uint8Array`, `ArrayBuffer`, `DataView`) as a string in Base64; other typed arrays as arrays
  * - a map as its entries, a set as its values, an error with its name and message, a regular expression as its text
@@ -25,18 +25,19 @@ export const checkLine = (value: unknown): void =>
   void (isPlain(value, PLAIN_DEPTH) || bytesOf(value) || jsonLine(value));
 
 /** The error of a task whose result has made `jsonLine` throw. */
-export const noJsonError = (cause: Error): Error => new Error(`the result is no JSON: ${cause.message.split('\n')[0]}`);
+export const noJsonError = (cause: Error): Error =>
+  new Error(`the result is not serializable as JSON: ${cause.message.split('\n')[0]}`);
 
-/** Text and bytes as they are, and any other value as one line of JSON. */
+/** Returns strings and bytes unchanged, and any other value as one line of JSON. */
 export const plainLine = (value: unknown): string | Uint8Array =>
   typeof value === 'string' ? value : (bytesOf(value) ?? jsonLine(value));
 
-/** Like `jsonLine`, for a task that has to be named in any case. A child task can be any value. */
+/** Like `jsonLine`, but returns a placeholder instead of throwing, because a child task can be any value. */
 export function taskLine(task: unknown): string {
   try {
     return jsonLine(task);
   } catch (error) {
-    return JSON.stringify(`a task that is no JSON: ${(error as Error).message}`);
+    return JSON.stringify(`a task that is not serializable as JSON: ${(error as Error).message}`);
   }
 }
 
@@ -57,12 +58,12 @@ function isPlain(value: unknown, depth: number): boolean {
   return true;
 }
 
-/** `around` has the objects that contain this value. */
+/** `around` holds the ancestors of this value, to detect circular references. */
 function textOf(value: unknown, around: Set<unknown>): string | undefined {
   if (typeof value === 'bigint') return String(value);
   if (typeof value === 'number' && !Number.isFinite(value)) return `"${value}"`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
-  if (around.has(value)) throw new TypeError('it contains itself');
+  if (around.has(value)) throw new TypeError('it contains a circular reference');
   if (around.size === MOST_DEPTH) throw new RangeError(`it is nested more than ${MOST_DEPTH} levels deep`);
   const form = closestForm(value);
   if (typeof form !== 'object') return textOf(form, around);
@@ -100,7 +101,7 @@ function bytesOf(value: unknown): Buffer | undefined {
   return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
 }
 
-/** An error as a plain object. For a task that its solver has failed, it is what the solver threw. */
+/** Converts an error to a plain object. If a solver threw, its original error is used. */
 export function plainError(error: Error): { readonly name: string; readonly message: string } {
   const thrown = originalError(error);
   if (thrown instanceof Error) return { name: thrown.name, message: thrown.message };

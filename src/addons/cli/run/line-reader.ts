@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream';
 const LINE_FEED = 0x0a;
 const BYTE_ORDER_MARK = '\u{feff}';
 
-/** A line that is not valid UTF-8. `text` shows it as well as possible. */
+/** A line that is not valid UTF-8. `text` is a lossy decoding of it. */
 export class UndecodableLine {
   readonly text: string;
   constructor(text: string) {
@@ -15,9 +15,9 @@ export class UndecodableLine {
 /** A line without its line break. */
 export type Line = string | UndecodableLine;
 
-/** Reads a stream and yields its lines, many at a time. The last one needs no line break. */
+/** Reads a stream and yields its lines in batches. The last one needs no line break. */
 export async function* readLines(stream: Readable): AsyncGenerator<readonly Line[], void, void> {
-  /** The beginning of a line whose end has not come yet. */
+  /** The chunks of the current, incomplete line. */
   let pieces: Buffer[] = [];
   let isFirst = true;
   const linesOf = (bytes: Buffer): Line[] => {
@@ -54,7 +54,7 @@ function decode(bytes: Buffer): Line[] {
   return lines;
 }
 
-/** Splits text at its line breaks, which may be those of Windows. */
+/** Splits text at LF or CRLF. */
 const split = (text: string): string[] =>
   text.includes('\r')
     ? text.split('\n').map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line))

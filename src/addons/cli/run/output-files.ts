@@ -1,19 +1,22 @@
 import { Buffer } from 'node:buffer';
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync, rmSync, statSync, writeSync } from 'node:fs';
 
-/** A file that a run writes piece by piece. It is not changed before the first piece, when the run has its journal locked. */
+/**
+ * A file that a run writes incrementally. It is not modified before the first write, by which time the run holds the
+ * journal's lock.
+ */
 export interface OutputFile {
   /** @throws Error: the piece cannot be written. No part of it stays in the file. */
   write(piece: string | Uint8Array): void;
-  /** The run is complete. */
+  /** Called when the run has completed. */
   finish?(): void;
   close(): void;
 }
 
-/** Where a run that has a journal notes the piece that it is appending. */
+/** A side file in which a run with a journal records each piece of output before appending it. */
 export interface Note {
   readonly path: string;
-  /** Whether an earlier run of the same job may have left one. */
+  /** Whether an earlier run of the same job may have left a note. */
   readonly isResumed: boolean;
 }
 
@@ -24,15 +27,16 @@ const LINE_FEED = 0x0a;
 /**
  * Appends to a file that may also hold what others wrote, as after `>>`.
  *
- * A kill can tear a piece. So each piece is first copied to a note, as in a write-ahead log. The next run cuts the end
- * of the file only if that is the beginning of the noted piece, in its place. The journal then delivers the piece again.
+ * A kill can leave a piece partially written. So each piece is first copied to a note, as in a write-ahead log. The
+ * next run truncates the file only if it ends with a prefix of the noted piece at the noted offset. The journal then
+ * delivers the piece again.
  */
 export class AppendedFile implements OutputFile {
   private readonly fd: number;
   private readonly note: Note | undefined;
   private noteFd: number | undefined;
 
-  /** @param fd - stays open */
+  /** @param fd - is not closed by this class */
   constructor(fd: number, note: Note | undefined) {
     this.fd = fd;
     this.note = note;
@@ -60,7 +64,7 @@ export class AppendedFile implements OutputFile {
 
   private mend({ path, isResumed }: Note): void {
     let { size } = fstatSync(this.fd);
-    // The shell has opened it only for writing.
+    // The shell opened the descriptor write-only, so the file must be reopened to read it.
     const own = (at: number, length: number) => readIfPossible(`/dev/fd/${this.fd}`, at, length);
     const head = isResumed ? readIfPossible(path, 0, NOTE_HEAD) : undefined;
     if (head?.length === NOTE_HEAD) {
@@ -72,29 +76,29 @@ export class AppendedFile implements OutputFile {
         size = offset;
       }
     }
-    // The unfinished line of somebody else must not swallow the first one of this run.
+    // Terminate another writer's incomplete line, so that it does not merge with the first line of this run.
     if (size > 0 && (own(size - 1, 1)?.[0] ?? LINE_FEED) !== LINE_FEED) append(this.fd, bytesOf('\n'), size);
   }
 }
 
 /**
- * A file that holds exactly the pieces of this run, which begins with those of earlier runs. What the file has already is
- * compared instead of written, so it stays as it is unless it differs.
+ * A file that holds exactly the output of this run, starting with the results replayed from earlier runs. Existing
+ * content is compared with the output, and is rewritten only from the first difference.
  */
 export class ReplayedFile implements OutputFile {
   private readonly path: string;
   private readonly fd: number;
   private readonly tell: (message: string) => void;
-  /** Number of bytes that are right. */
+  /** Number of bytes verified or written so far. */
   private offset = 0;
   private isComparing = true;
 
   /**
-   * @param tell - hears that something in the file was replaced
-   * @throws Error: it cannot be opened, or is no regular file
+   * @param tell - called with a message when existing content is replaced
+   * @throws Error: it cannot be opened, or is not a regular file
    */
   constructor(path: string, tell: (message: string) => void) {
-    if (statSync(path, { throwIfNoEntry: false })?.isFile() === false) throw new Error('it is no regular file');
+    if (statSync(path, { throwIfNoEntry: false })?.isFile() === false) throw new Error('it is not a regular file');
     this.path = path;
     this.fd = openSync(path, 'a+');
     this.tell = tell;
@@ -114,7 +118,7 @@ export class ReplayedFile implements OutputFile {
     this.offset += bytes.length - same;
   }
 
-  /** @throws Error: somebody else has changed the file meanwhile */
+  /** @throws Error: another process modified the file during the run */
   finish(): void {
     if (this.isComparing) this.stopComparing();
     const now = statSync(this.path, { throwIfNoEntry: false });
@@ -134,13 +138,13 @@ export class ReplayedFile implements OutputFile {
   }
 }
 
-/** Appends all bytes to a file of this size, or none. */
+/** Appends to a file of the given size. A partial write is rolled back. */
 function append(fd: number, bytes: Uint8Array, size: number): void {
   let written = 0;
   try {
     while (written < bytes.length) written += writeSync(fd, bytes, written);
   } catch (error) {
-    // With another size, somebody else has written as well.
+    // If the size differs, another process has also written, and truncating would destroy its data.
     if (written > 0 && fstatSync(fd).size === size + written) ftruncateSync(fd, size);
     throw error;
   }

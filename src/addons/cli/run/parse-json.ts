@@ -1,15 +1,19 @@
-/** Copying a task to a worker and writing it down are recursive, and fail at a few thousand levels. */
+/** Cloning a task and storing it in a journal are recursive, and fail at a few thousand levels. */
 const MOST_DEPTH = 1_000;
 
-/** A double keeps all numbers with up to 15 digits and an exponent of up to two. This finds the others, and some text. */
+/**
+ * A double preserves all numbers with up to 15 digits and an exponent of up to two. This matches all other numbers,
+ * with some false positives inside strings.
+ */
 const LONG_NUMBER = /(?:^|[:,[])\s*(-?(?:[\d.]{16}|[\d.]+[eE][+-]?\d{3})[\d.eE+-]*)/g;
 const TOKEN = /\\.|"|-?\d[\d.eE+-]*/g;
 
 /**
- * Like `JSON.parse`, but no number changes its value. An integer beyond `Number.MAX_SAFE_INTEGER` becomes a bigint.
+ * Like `JSON.parse`, but without loss of numeric precision. An integer beyond `Number.MAX_SAFE_INTEGER` becomes a
+ * bigint.
  *
- * @throws SyntaxError: the text is no JSON.
- * @throws RangeError: it is nested too deeply, or has another number that a double does not keep.
+ * @throws SyntaxError: the text is not valid JSON.
+ * @throws RangeError: it is nested too deeply, or has another number that a double cannot represent.
  */
 export function parseJson(text: string): unknown {
   const value: unknown = JSON.parse(text);
@@ -17,7 +21,8 @@ export function parseJson(text: string): unknown {
     throw new RangeError(`the task is nested more than ${MOST_DEPTH} levels deep`);
   }
   if (!mayChange(text)) return value;
-  // In Node 20, a reviver does not get the source text. So such integers pass as strings that no input has.
+  // In Node 20, a reviver does not get the source text, so large integers are passed to it as strings with a unique
+  // marker.
   let mark: string | undefined;
   let isInString = false;
   const marked = text.replace(TOKEN, (token) => {
@@ -40,7 +45,7 @@ export function parseJson(text: string): unknown {
   );
 }
 
-/** A quick look. Most long numbers are fractions that were printed from a double. */
+/** A fast check for numbers that may lose precision. Most long numbers were printed from a double, and are safe. */
 function mayChange(text: string): boolean {
   LONG_NUMBER.lastIndex = 0;
   for (let found = LONG_NUMBER.exec(text); found; found = LONG_NUMBER.exec(text)) {

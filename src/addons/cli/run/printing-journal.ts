@@ -28,7 +28,7 @@ const printingSink =
     let sink = make(target, options, events);
     if (output !== undefined) {
       sink = groupByTask(sink, events);
-      // Results that wait for their turn must go on counting against the capacity.
+      // Results that are buffered for ordering must still count against the capacity.
       if (options.ordered) sink = new OrderedSink(sink, events, true);
     }
     sink.check = ({ value: task }, result) => {
@@ -42,8 +42,8 @@ const printingSink =
   };
 
 /**
- * Passes on the results of a task together when it is done, and none if it fails: as a journal gives them again. Until
- * then they count as taken, because the task could not end otherwise.
+ * Emits the streamed results of a task together when it succeeds, and none if it fails, which matches how a journal
+ * replays them. Buffered results count as consumed, or backpressure would keep the task from finishing.
  */
 function groupByTask(inner: ResultSink, events: SinkEvents): ResultSink {
   const held = new Map<Task, { readonly worker: WorkerId; readonly values: unknown[] }>();

@@ -1,6 +1,6 @@
-// Threads share the file descriptors of their process, and Node cannot move one (it has no `dup2`). So a run with
-// threads goes on in a second process. There, descriptor 0 is empty and 1 is standard error. Tasks and results have other
-// numbers, which no program inherits and no logger knows.
+// Threads share the file descriptors of their process, and Node cannot redirect one (it has no `dup2`). So a run with
+// threads continues in a child process. There, descriptor 0 is empty and 1 is standard error. Tasks and results use
+// other descriptors, which subprocesses do not inherit and loggers do not write to.
 import { createReadStream, existsSync, writeFileSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { setImmediate } from 'node:timers';
@@ -8,7 +8,7 @@ import { UsageError } from '../command-line.js';
 import type { RunArguments } from './run-arguments.js';
 import { statOf } from './stat.js';
 
-/** Tells the second process the descriptors of its input, its output and its lifeline. */
+/** Passes three descriptors to the child process: its input, its output and the lifeline (a pipe to the parent). */
 const VARIABLE = 'REARGUARD_RUN_FDS';
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** An argument that names a descriptor, as `<(sort tasks)` does. */
@@ -30,8 +30,8 @@ export function openStdin(): Readable {
  * Keeps standard input and output away from worker threads, and from the programs that they start.
  *
  * @param args - the arguments after `run`
- * @returns the run that this process has to do. If a second process does it: undefined, once that has ended. This one
- * then ends in the same way.
+ * @returns the run to execute in this process. If a child process executes it instead, undefined once the child has
+ *   exited; this process then exits with the same status.
  * @throws UsageError: threads are asked for in Bun or Deno.
  */
 export async function withOwnStdio(given: RunArguments, args: readonly string[]): Promise<RunArguments | undefined> {
@@ -50,7 +50,7 @@ export async function withOwnStdio(given: RunArguments, args: readonly string[])
   delete process.env[VARIABLE];
   const [input, output, lifeline] = fds.split(',').map(Number) as [number, number, number];
   inputFd = input;
-  // On one terminal the two are the same, and Node's own stream follows the size of the window.
+  // If both are the same terminal, use Node's own stream, which tracks the window size.
   if (!process.stderr.isTTY || statOf(output)?.rdev !== statOf(2)?.rdev) {
     const value = Object.defineProperty(writerOf(output), 'fd', { value: output, writable: true });
     Object.defineProperty(process, 'stdout', { get: () => value });
@@ -65,7 +65,7 @@ async function runInChild(args: readonly string[]): Promise<void> {
     const [, , path = '', fd] = DESCRIPTOR.exec(arg) ?? [];
     if (Number(fd) > 2 && existsSync(path)) stdio[Number(fd)] = Number(fd);
   }
-  // The lowest numbers: Node hides only those below 16 from the programs that it starts.
+  // Use the lowest free descriptors, because Node hides only those below 16 from subprocesses.
   const [input, output, lifeline] = ([0, 1, 'pipe'] as const).map((source) => {
     let fd = 3;
     while (stdio[fd] !== undefined) fd++;
@@ -77,7 +77,7 @@ async function runInChild(args: readonly string[]): Promise<void> {
     if (path === '/dev/stdin' || fd === '0') return `${option}/dev/fd/${input}`;
     return path === '/dev/stdout' || fd === '1' ? `${option}/dev/fd/${output}` : arg;
   });
-  // The debugger's port is for the process that has the workers.
+  // Release the inspector port for the child process, which runs the workers.
   if (`${process.execArgv} ${process.env.NODE_OPTIONS}`.includes('--inspect')) builtin('node:inspector').close?.();
   const child = builtin('node:child_process').spawn(
     process.execPath,
@@ -98,15 +98,18 @@ async function runInChild(args: readonly string[]): Promise<void> {
   if (signal) process.kill(process.pid, signal);
 }
 
-/** Gives this process each signal of its parent once, and kills it when the parent is killed. */
+/** Delivers each signal of the parent to this process exactly once, and kills this process if the parent is killed. */
 function followParent(lifeline: Readable & { unref?(): void }): void {
   const onTold = SIGNALS.map((signal) => {
-    /** Signals that came here and that the parent has not told of yet. One to the group, such as Ctrl-C, reaches both. */
+    /**
+     * Counts signals that were received directly and not yet forwarded by the parent. A signal to the process group,
+     * such as Ctrl-C, reaches both.
+     */
     let ahead = 0;
     const count = (): void => {
       ahead++;
       if (process.listenerCount(signal) > 1) return;
-      // Nobody handles it, so it has its usual effect.
+      // There is no other listener, so raise the signal again for its default action.
       process.off(signal, count).kill(process.pid, signal);
     };
     process.prependListener(signal, count);
@@ -136,7 +139,7 @@ function writerOf(fd: number): Writable {
   if (isPipe(fd)) return new (builtin('node:net').Socket)({ fd, readable: false, writable: true });
   const { isatty, WriteStream } = builtin('node:tty');
   if (isatty(fd)) return new WriteStream(fd);
-  // At once, as Node does it: an error must not come after the end of the run.
+  // Write synchronously, as Node does, so that an error cannot arrive after the run has ended.
   return new (builtin('node:stream').Writable)({
     write(bytes: Uint8Array, _, written) {
       try {

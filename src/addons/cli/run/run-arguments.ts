@@ -14,30 +14,30 @@ import { flag, type Given, helpOf, parseCommandLine, toggle } from '../flags.js'
 import { CONNECTION_FLAGS, type ConnectionFlags } from '../queue/connection-flags.js';
 
 const FLAGS = {
-  size: { ...flag(positiveInteger, 'N', 'number of workers (default: number of processors)'), short: 'j' },
+  size: { ...flag(positiveInteger, 'N', 'number of workers (default: number of cores)'), short: 'j' },
   lines: toggle('tasks and text results are plain lines instead of JSON'),
   outcomes: toggle('print each task with its outcome (--dead FILE: failed tasks)'),
   ordered: { ...toggle('print the results in the order of the tasks'), short: 'k' },
   dead: flag(asText),
   solver: flag(asText, 'NAME', 'a named solver (--spread arguments)'),
-  'concurrency-per-worker': flag(positiveInteger, 'N', 'tasks at a time (--recycle N, --isolation process)'),
+  'concurrency-per-worker': flag(positiveInteger, 'N', 'tasks per worker (--recycle N, --isolation process)'),
   isolation: flag(oneOf('thread', 'process')),
   recycle: flag((text, name) => ({ maxTasks: positiveInteger(text, name) })),
   spread: toggle(),
   retry: flag(nonNegativeInteger, 'N', 'retries of a task that fails (default 0)'),
-  timeout: flag(duration, 'TIME', 'longest time of an attempt: 500ms, 10s, 5m'),
-  rate: flag(rateOf, 'N/UNIT', 'begin at most so many attempts: 100/s, 20/m'),
+  timeout: flag(duration, 'TIME', 'timeout per attempt: 500ms, 10s, 5m'),
+  rate: flag(rateOf, 'N/UNIT', 'rate limit for attempts: 100/s, 20/m'),
   key: flag(asText, 'FIELD', 'one task at a time for each value (--priority FIELD)'),
   priority: flag(asText),
-  journal: flag(asText, 'FILE', 'lets a killed run go on (--output FILE: each result once)'),
-  resume: toggle('go on (--retry-failed: redo failures; --force: another job)'),
+  journal: flag(asText, 'FILE', 'checkpoint file (--output FILE: each result once)'),
+  resume: toggle('resume (--retry-failed: rerun failures; --force: other job)'),
   'retry-failed': toggle(),
   force: toggle(),
   output: flag(asText),
-  id: flag(asText, 'FIELD', 'names a task in the journal (--duplicate-ids error, skip)'),
+  id: flag(asText, 'FIELD', 'task id in the journal (--duplicate-ids error, skip)'),
   'duplicate-ids': flag(oneOf('error', 'skip')),
   progress: flag(oneOf('auto', 'always', 'never'), 'WHEN', 'auto, always, never'),
-  report: flag(asText, 'FILE', 'write a page about the run (--trace FILE: for Perfetto)'),
+  report: flag(asText, 'FILE', 'write an HTML report (--trace FILE: for Perfetto)'),
   trace: flag(asText),
   nats: flag(asText),
   queue: flag(asText),
@@ -55,7 +55,7 @@ export const RUN_HELP: string = `rearguard run WORKER [FILE…]  solves each lin
 rearguard run WORKER --nats URL --queue NAME [--until-empty]  consumes a queue
 rearguard run WORKER --nats URL --serve NAME [--replicas N]   serves remote()
 ${helpOf(FLAGS)}
-Exit code: 0 all done, 1 some tasks failed, 2 wrong usage, 130 interrupted.`;
+Exit code: 0 all done, 1 some tasks failed, 2 usage error, 130 interrupted.`;
 
 /** A name on a NATS server, and how to reach it. */
 export interface NatsAddress {
@@ -69,7 +69,7 @@ export interface QueueAddress extends NatsAddress {
   readonly untilEmpty: boolean;
 }
 
-/** What `rearguard run` has to do. */
+/** The parsed arguments of `rearguard run`. */
 export interface RunArguments {
   /** The worker file. */
   readonly worker: URL;
@@ -84,7 +84,7 @@ export interface RunArguments {
   readonly outcomes: boolean;
   readonly key: string | undefined;
   readonly priority: string | undefined;
-  /** The field that names a task in the journal. */
+  /** The field that identifies a task in the journal. */
   readonly id: string | undefined;
   readonly journal: ({ readonly file: string; readonly resume: boolean } & FileJournalOptions) | undefined;
   /** The file that holds each result once, instead of standard output. Only with a journal. */
@@ -101,9 +101,9 @@ export interface RunArguments {
 }
 
 /**
- * Converts the command line. Returns undefined for `--help`.
+ * Parses the command line. Returns undefined for `--help`.
  *
- * @throws UsageError: an argument is missing, unknown or wrong.
+ * @throws UsageError: an argument is missing, unknown or invalid.
  */
 export function readRunArguments(args: readonly string[]): RunArguments | undefined {
   const { given, others } = parseCommandLine(args, { ...FLAGS, ...CONNECTION_FLAGS }, true);

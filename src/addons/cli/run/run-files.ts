@@ -8,7 +8,7 @@ import { stdinFd } from './redirect-stdio.js';
 import type { RunArguments } from './run-arguments.js';
 import { statOf } from './stat.js';
 
-/** A file of a run, and what a message calls it. */
+/** A file that a run uses, and its name in error messages. */
 interface Use {
   readonly name: string;
   readonly file: string | number;
@@ -18,7 +18,7 @@ interface Use {
 const ADVICE = { tasks: 'the tasks come from this file', worker: 'this is the worker file' };
 
 /**
- * Checks that no file that the run writes has a second use, under whatever name.
+ * Checks that no output file is also used for something else, even through a different path.
  *
  * @throws UsageError
  */
@@ -45,23 +45,26 @@ export function checkDistinct({ files, worker, journal, output, dead, report, tr
     const other = uses[identities.indexOf(identity)] as Use;
     if (at < firstWritten || identity === undefined || other === uses[at]) continue;
     const isRead = other.kind === 'tasks' || other.kind === 'worker';
-    // Several may write to one pipe. After `2>&1`, the two streams share their place in the file.
+    // Several writers may share a pipe. After `2>&1`, stdout and stderr also share their file offset.
     if (!isRead && (identity.startsWith('pipe') || kind === 'stream')) continue;
     const why = isRead ? ADVICE[other.kind] : 'one would overwrite the other';
     throw new UsageError(`${name} and ${other.name} are the same file: ${why}. Write to another one`);
   }
 }
 
-/** The same text for all names of a file, also if it does not exist yet. Undefined for terminals and other devices. */
+/**
+ * Returns a key that is equal for all paths to a file, even if it does not exist yet. Undefined for terminals and other
+ * devices.
+ */
 function identityOf(file: string | number): string | undefined {
   try {
     const stats: BigIntStats | undefined = statOf(file);
     if (!stats) return `new ${futurePath(file as string)}`;
-    // Some file systems have no numbers for their files.
+    // Some file systems have no inode numbers.
     if (stats.ino === 0n || !(stats.isFile() || stats.isFIFO())) return undefined;
     return `${stats.isFile() ? 'file' : 'pipe'} ${stats.dev} ${stats.ino}`;
   } catch {
-    // The one who opens it says what is wrong.
+    // The error is reported later, when the file is opened.
     return undefined;
   }
 }
@@ -73,19 +76,19 @@ function futurePath(path: string): string {
   return isLink ? futurePath(resolve(directory, readlinkSync(path))) : join(directory, basename(path));
 }
 
-/** Whether there is a file with something in it. */
+/** Whether the file exists and is not empty. */
 export const hasContent = (file: string): boolean => (statOf(file)?.size ?? 0) > 0;
 
 export const noteOf = ({ journal }: RunArguments, what: 'results' | 'dead'): Note | undefined =>
   journal && { path: `${journal.file}.writing-${what}`, isResumed: hasContent(journal.file) };
 
-/** Once a run is complete, what a killed one has noted is of no use. */
+/** Deletes the side files used to repair partial writes, which are not needed once a run has completed. */
 export function removeNotes({ journal }: RunArguments): void {
   for (const what of journal ? ['results', 'dead'] : []) rmSync(`${journal?.file}.writing-${what}`, { force: true });
 }
 
 /**
- * Opens the file of the results: that of `--output`, or standard output. Returns undefined if that is no file.
+ * Opens the results file, which is `--output` or stdout. Returns undefined if stdout is not a regular file.
  *
  * @throws UsageError
  */

@@ -11,7 +11,7 @@ type Options = WorkerPoolOptions<unknown, unknown, void>;
 
 const dataOf = (message: unknown): unknown => (message as QueueMessage<unknown>).data;
 
-/** Opens the queue of `rearguard run --queue`. `consume` turns options that take tasks into those of its consumer. */
+/** Opens the queue of `rearguard run --queue`. `consume` adapts pool options to consume from it. */
 export function queueOfRun(
   { servers, name, login, replicas, untilEmpty }: QueueAddress,
   given: RunArguments,

@@ -6,8 +6,8 @@ import type { OutputFile } from './output-files.js';
 import { TextOutput, type WriteText, writerOf } from './text-output.js';
 
 /**
- * What the command writes: results to stdout, everything else to stderr. If both are the same terminal, both appear
- * above the progress display.
+ * Writes results to stdout and everything else to stderr. If both are the same terminal, both appear above the progress
+ * display.
  */
 export class RunScreen {
   /** The command's own streams. Those of `process` are redirected for the workers. */
@@ -48,7 +48,7 @@ export class RunScreen {
     });
   }
 
-  /** Ends the progress. What is written from now on comes below it. */
+  /** Stops the progress display. Later output appears below it. */
   end(): void {
     this.restoreOutput();
     this.progress?.end();
@@ -60,7 +60,7 @@ export class RunScreen {
     return (text, written) => {
       if (!this.progress || !stream.isTTY) return write(text, written);
       this.progress.log(String(text).replace(/\n$/, ''));
-      // Comes after the text.
+      // Writes are ordered, so this callback runs after the text has been written.
       write('', written);
     };
   }

@@ -19,11 +19,11 @@ import { titleOf } from './run-title.js';
 import { taskIdentity } from './task-identity.js';
 import { fieldOf, TaskReader } from './task-reader.js';
 
-/** Exit code of programs that SIGPIPE has ended: nobody reads what they write. */
+/** The conventional exit code for SIGPIPE, used when the reader has closed stdout. */
 const OUTPUT_CLOSED = 141;
-/** Time for a clean end, in ms, when nobody wants the results any more. */
+/** Time allowed for cleanup after the run has ended early, in ms. */
 const FAREWELL_MS = 1_000;
-/** Results that are being written at the same time. */
+/** Maximum number of results being written concurrently. */
 const MOST_PROCESSING = 1_024;
 
 /** Solves the tasks. Sets the exit code, except where it throws. */
@@ -38,7 +38,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
   const failures = new Failures(screen, given);
   const closed = new AbortController();
   screen.stdout.on('error', (error) => closed.abort(error));
-  // Without stderr there is nobody to tell.
+  // If stderr fails, there is nowhere to report it.
   screen.stderr.on('error', () => undefined);
   const earlier = tellEarlier(given, screen);
 
@@ -47,7 +47,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
     return given.lines ? plainLine(result) : jsonLine(result);
   };
   const waitForDrain = (): Promise<void> | undefined => screen.results.waitForDrain() ?? screen.messages.waitForDrain();
-  // A journal and a queue take a task as done when its result is, so they wait until it is printed.
+  // Journals and queues acknowledge a task once its result is processed, so processing must include the write.
   const awaitsPrint = (given.journal ?? given.queue) !== undefined;
   const queue = given.queue && (await import('./run-on-queue.js')).queueOfRun(given.queue, given, failures);
   const all: WorkerPoolOptions<unknown, unknown, void> = {
@@ -75,16 +75,16 @@ export async function runTasks(given: RunArguments): Promise<void> {
         return failures.unwritable(task, error as Error);
       }
       const written = screen.results.line(text);
-      // To wait for each result costs a fifth of the speed of tiny tasks.
+      // Awaiting each write would reduce the throughput of tiny tasks by a fifth.
       return awaitsPrint ? written : waitForDrain();
     },
-    // Many results are written together.
+    // Concurrent processing lets many results share one write.
     processConcurrency: awaitsPrint ? MOST_PROCESSING : 1,
   };
   const pool$ = workerPool(queue?.consume(all) ?? all);
   drainOnSignals(pool$, { timeout: MAX_DELAY_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
   await writeAbout(pool$, given, earlier);
-  // With --output, what earlier runs have done is delivered again.
+  // With --output, the results of earlier runs are replayed instead of skipped.
   const skipped = given.output === undefined ? earlier : undefined;
   screen.watch(pool$, screen.showsProgress && !queue ? leftOf(countLines(files), skipped) : undefined);
   const hint = screen.announceInterrupt(pool$);
@@ -128,14 +128,14 @@ function journalOptions(given: RunArguments): Pick<SolveOptions<unknown, unknown
   if (!journal) return {};
   const { file, resume, ...options } = journal;
   if (!resume && hasContent(file)) {
-    throw new UsageError(`${file} has the outcomes of an earlier run: add --resume to go on with it, or remove it`);
+    throw new UsageError(`${file} has the outcomes of an earlier run: add --resume to continue it, or remove it`);
   }
-  // The file of the results is checked against all that the journal has.
+  // The output file is verified against all results in the journal.
   if (output !== undefined) Object.assign(options, { replay: 'results' });
   return { journal: printingJournal(fileJournal(file, { ...options, id: taskIdentity(id) }), given) };
 }
 
-/** Whether tasks have failed before a resumed run, which has not solved them again. */
+/** Whether earlier runs left failed tasks that this run has not retried. */
 function hasOldFailures(screen: RunScreen, earlier: Earlier | undefined): boolean {
   const failed = earlier?.failed ?? 0;
   if (failed === 0) return false;
@@ -144,11 +144,11 @@ function hasOldFailures(screen: RunScreen, earlier: Earlier | undefined): boolea
   return true;
 }
 
-/** Objects and arrays are the same key if they hold the same. */
+/** Objects and arrays are compared by content when they are used as keys. */
 const keyOf = (value: unknown): unknown =>
   typeof value === 'object' || typeof value === 'bigint' ? jsonLine(value) : value;
 
-/** Handles the end by a signal, or because nobody reads the results. Throws all other errors. */
+/** Handles a run that was ended by a signal or by a closed stdout. Rethrows all other errors. */
 function onEarlyEnd(error: unknown, status: PoolStatus, screen: RunScreen, failures: Failures): void {
   const isUnread = error === screen.results.failure && (error as NodeJS.ErrnoException).code === 'EPIPE';
   if (isUnread) process.exitCode ??= OUTPUT_CLOSED;
@@ -162,9 +162,10 @@ function onEarlyEnd(error: unknown, status: PoolStatus, screen: RunScreen, failu
     screen.messages.line(`rearguard run: ${done} done, ${failed} failed, ${cancelled} read but not done`);
   } else if (error instanceof OptionError && error.option === 'serializer') {
     throw new UsageError(
-      'the worker names a serializer, and this command has none: leave it out of the worker file, or call workerPool({ serializer }) in a program',
+      'the worker uses a serializer, which this command does not support: remove it from the worker file, or ' +
+        'call workerPool({ serializer }) in a program',
     );
   } else throw error;
-  // Results that nobody reads, or a worker that does not stop, must not hold the process.
+  // Unread output or an unresponsive worker must not keep the process alive.
   if (!(error instanceof PoolClosedError)) setTimeout(() => process.exit(), FAREWELL_MS).unref();
 }

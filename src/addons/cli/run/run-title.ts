@@ -3,7 +3,7 @@ import { shortPath } from '../../monitor/report/error-location.js';
 import { STDIN } from './input-files.js';
 import type { RunArguments } from './run-arguments.js';
 
-/** Names the job and its input, for a report. A report is passed around, so it has no address of a server and no login. */
+/** Names the job and its input, for a report. Reports get shared, so server addresses and credentials are omitted. */
 export function titleOf({ worker, files, queue, solver }: RunArguments): { job: string; input: string } {
   const name = shortPath(fileURLToPath(worker));
   return {

@@ -4,9 +4,9 @@ import { openInput, STDIN } from './input-files.js';
 import { type Line, readLines, UndecodableLine } from './line-reader.js';
 import { parseJson } from './parse-json.js';
 
-/** A line of the input that is no task. */
+/** An input line that is not a valid task. */
 export interface BrokenLine {
-  /** `tasks.ndjson:12` */
+  /** The file and line number, such as `tasks.ndjson:12`. */
   readonly at: string;
   readonly input: string;
   readonly error: Error;
@@ -20,20 +20,20 @@ export interface TaskFormat {
   readonly id: string | undefined;
 }
 
-/** What the reader tells and asks while it reads. */
+/** The callbacks of a `TaskReader`. */
 export interface ReaderEvents {
-  /** Called once, when the first input or its end has come. */
+  /** Called once, on the first input or at the end of an empty input. */
   started(): void;
   broken(line: BrokenLine): void;
-  /** Returns a promise if the reader has to wait, because what reads the results is slower. */
+  /** Returns a promise while the output applies backpressure. */
   waitForDrain(): Promise<void> | undefined;
 }
 
 /**
- * Reads tasks from files. An async iterator of its own: that of a generator could not be closed while it waits for
- * input.
+ * Reads tasks from files. It implements the async iterator by hand, because a generator could not be closed while it
+ * waits for input.
  *
- * A broken line is reported, and reading goes on. But if the first line is broken, the input has another format, and
+ * An invalid line is reported and skipped. If the first line is invalid, the input probably has the wrong format, and
  * reading fails with a `UsageError`.
  */
 export class TaskReader implements AsyncIterableIterator<unknown> {
@@ -95,7 +95,7 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
       const error = thrown as Error;
       const file = this.files[this.fileIndex] as string;
       const at = `${file === STDIN ? 'stdin' : file}:${this.lineNumber}`;
-      // A task beyond a limit has the right format.
+      // A RangeError means that the line is valid JSON but exceeds a limit, so the format is right.
       if (!this.hasTask && !(error instanceof RangeError))
         throw new UsageError(`${at}: ${error.message}${this.hint(error)}`);
       this.events.broken({ at, input: line instanceof UndecodableLine ? line.text : line, error });
@@ -107,7 +107,7 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
     return error instanceof SyntaxError ? '. Each line must be a JSON value; for plain text, use --lines' : '';
   }
 
-  /** Reads on, from the next file if this one is at its end. Returns false at the end of all. */
+  /** Reads the next block of lines, moving to the next file if necessary. Returns false after the last file. */
   private async readBlock(): Promise<boolean> {
     while (this.fileIndex < this.files.length) {
       const step = await this.blocks?.next();
@@ -127,19 +127,19 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
   }
 }
 
-/** @throws if the line is no JSON, or lacks a field */
+/** @throws if the line is not valid JSON, or lacks a field */
 export function parseTask(line: string, { key, priority, id }: TaskFormat): unknown {
   const task: unknown = parseJson(line);
   for (const field of [key, id]) {
     if (field !== undefined && fieldOf(task, field) === undefined) throw new Error(`the task has no field ${field}`);
   }
   if (priority !== undefined && !['number', 'bigint'].includes(typeof fieldOf(task, priority))) {
-    throw new Error(`the task has no number in its field ${priority}`);
+    throw new Error(`the field ${priority} of the task must be a number`);
   }
   return task;
 }
 
-/** The value of `user.id`: of a field with this name, or of the field `id` in the field `user`. */
+/** Looks up a field. `user.id` matches a field with that exact name, or else `id` inside `user`. */
 export function fieldOf(task: unknown, field: string): unknown {
   if (typeof task !== 'object' || task === null) return undefined;
   if (Object.hasOwn(task, field)) return Reflect.get(task, field);

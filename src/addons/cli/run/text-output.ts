@@ -5,16 +5,16 @@ import { statOf } from './stat.js';
 
 const CHUNK = 64 * 1024;
 
-/** Passes text on. Calls `written` once the operating system has it, or with the error. */
+/** Writes text. Calls `written` once the operating system has it, or with the error. */
 export type WriteText = (text: string | Buffer, written: (error?: Error | null) => void) => void;
 
-/** Writes lines to a stream, many at a time, and tells when the reader of the stream is slower. */
+/** Writes lines to a stream in batches, and exposes the stream's backpressure. */
 export class TextOutput {
   /** Why a line could not be written. */
   failure: Error | undefined;
   private readonly stream: Writable;
   private readonly write: WriteText;
-  /** What waits to be written: `bytes`, then `text`. */
+  /** The pending output consists of `bytes` followed by `text`. */
   private bytes: Uint8Array[] = [];
   private text = '';
   private length = 0;
@@ -28,7 +28,7 @@ export class TextOutput {
     this.write = write;
   }
 
-  /** Returns a promise that resolves once the operating system has the line. It may be left alone. */
+  /** Returns a promise that resolves once the operating system has the line. It need not be awaited. */
   line(line: string | Uint8Array): Promise<void> {
     if (this.length === 0) {
       queueMicrotask(() => this.flush());
@@ -52,7 +52,7 @@ export class TextOutput {
     return written;
   }
 
-  /** Returns a promise if the stream holds more than it should. It resolves when there is room, or nobody to read. */
+  /** Returns a promise if the stream's buffer is full. It resolves when the stream drains or closes. */
   waitForDrain(): Promise<void> | undefined {
     if (!this.stream.writableNeedDrain || this.stream.destroyed) return undefined;
     this.drained ??= new Promise<void>((resolve) => {
@@ -66,7 +66,7 @@ export class TextOutput {
     return this.drained;
   }
 
-  /** Writes what waits. */
+  /** Writes the pending output. */
   private flush(): void {
     const { bytes, text, length, settle } = this;
     if (length === 0) return;
@@ -77,7 +77,10 @@ export class TextOutput {
   }
 }
 
-/** Writes to a stream as a whole, also to one like `process.stdout` that is a file. With `file`, the stream only gets the errors. */
+/**
+ * Returns a writer that detects partial writes, even if the stream is backed by a file. With `file`, the text goes
+ * there, and the stream only receives errors.
+ */
 export function writerOf(stream: Writable & { readonly fd?: number }, file?: OutputFile): WriteText {
   const { fd } = stream;
   // On a disk that is nearly full, the stream writes a part of the text and reports no error.
@@ -85,7 +88,7 @@ export function writerOf(stream: Writable & { readonly fd?: number }, file?: Out
   if (!target) return (text, written) => void stream.write(text, written);
   let failure: Error | undefined;
   return (text, written) => {
-    // What comes after a gap would be out of order.
+    // Writing after a failed write would leave a gap in the output.
     if (failure) return written(failure);
     try {
       target.write(text);

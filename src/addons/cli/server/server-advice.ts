@@ -2,7 +2,9 @@ import { readFileSync } from 'node:fs';
 
 const RELEASES = 'https://github.com/nats-io/nats-server/releases';
 
-/** Returns how to put a nats-server into the folder `cache`. `system` is the text of /etc/os-release. */
+/**
+ * Returns instructions for installing a nats-server into the folder `cache`. `system` is the text of /etc/os-release.
+ */
 export function howToGetServer(cache: string, system: string = osRelease()): string {
   const release = `download the newest archive for this system from ${RELEASES}, and put its program into ${cache}`;
   // The packages of most distributions are too old, so no package manager is advised.

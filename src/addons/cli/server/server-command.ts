@@ -13,18 +13,18 @@ import { findServer, type ServerProgram } from './find-server.js';
 const LOOPBACK = /^(127(\.\d+){3}|localhost|::1)$/;
 
 const FLAGS = {
-  listen: flag(listenAddress, '[ADDRESS]:PORT', 'port 0 is any free one (default 127.0.0.1:4222)'),
-  dir: flag(asText, 'FOLDER', 'keeps the queues there (default: a temporary folder)'),
+  listen: flag(listenAddress, '[ADDRESS]:PORT', 'port 0 picks a free port (default 127.0.0.1:4222)'),
+  dir: flag(asText, 'FOLDER', 'storage directory (default: a temporary folder)'),
   help: toggle(),
 };
 
-const HELP = `rearguard server  starts a nats-server with JetStream, for a first try
+const HELP = `rearguard server  starts a nats-server with JetStream, for development
 ${helpOf(FLAGS, 27)}
-It takes NATS_SERVER_BIN, or nats-server from the PATH or ~/.cache/rearguard.
-The server asks for no password, so it listens on this machine only.
-Exit code: 0 stopped by a signal, 1 no server or it failed, 2 wrong usage.`;
+It uses NATS_SERVER_BIN, or nats-server from the PATH or ~/.cache/rearguard.
+The server has no authentication, so it listens on this machine only.
+Exit code: 0 stopped by a signal, 1 no server or it failed, 2 usage error.`;
 
-/** `rearguard server`: runs a nats-server until a signal comes, and sets the exit code of the process. */
+/** `rearguard server`: runs a nats-server until a signal arrives, and sets the exit code of the process. */
 export async function serverCommand(args: readonly string[]): Promise<void> {
   let temporary: string | undefined;
   try {
@@ -33,7 +33,8 @@ export async function serverCommand(args: readonly string[]): Promise<void> {
     const at = given.listen ?? { address: '127.0.0.1', port: 4222 };
     if (!LOOPBACK.test(at.address)) {
       throw new UsageError(
-        `--listen must be 127.0.0.1, localhost or [::1], because this server asks for no password: got ${at.address}. For other machines, run nats-server with the users of "A server" in the guide "Many machines"`,
+        '--listen must be 127.0.0.1, localhost or [::1], because this server has no authentication: got ' +
+          `${at.address}. To accept remote connections, run nats-server yourself with authentication`,
       );
     }
     const program = findServer(process.env);

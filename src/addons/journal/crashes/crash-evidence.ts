@@ -10,53 +10,56 @@
  * Kills from outside soon hit a wait, however long the task is. Only kills that wait for the task look like its own.
  */
 
-/** A trial notes this often that the process is alive, in ms. */
+/** Interval of the heartbeat that records that the process is alive during a trial, in ms. */
 export const BEAT_MS = 5;
 const SHORTEST_WAIT_MS = 1_000;
 /**
- * A suspect is guilty once its trials are this unlikely to have been ended from outside. Each false alarm asks for more
- * proof, so that the chances of any number of suspects add up to little.
+ * A suspect is guilty once its trials are this unlikely to have been ended by an external kill. Each false alarm
+ * tightens the threshold, so that the total error rate stays small for any number of suspects.
  */
 const FALSE_POSITIVE_RATE = 1e-4;
-/** After a false alarm, up to so many runs are left alone, so that a job that is killed often keeps its speed. */
+/** Maximum number of runs that skip crash detection after a false alarm, so that a frequently killed job stays fast. */
 const MOST_CALM = 8;
 
-/** A task that ran alone when its process ended. */
+/**
+ * A task that was running alone when the process died. It is tested in _trials_: runs in which it starts alone after a
+ * delay, to see whether the crash follows the task.
+ */
 export interface Suspect {
   readonly name: string;
-  /** How often that has happened. */
+  /** Number of times that the process died while it was running. */
   readonly ends: number;
   /** How long the task ran in its last trial, and how long that trial lasted with its wait, in ms. 0 before the first. */
   readonly runTime: number;
   readonly lifeMs: number;
-  /** The chance that kills from outside would have fitted all its trials as well. */
+  /** The probability that external kills would explain all of its trials. */
   readonly chance: number;
 }
 
-/** What a run notes for the next one. */
+/** The crash detection state that a run saves for the next one. */
 export interface Evidence {
   /** The tasks that kill the process, and how often each did. They are kept for runs that retry failed tasks. */
   readonly guilty: Readonly<Record<string, number>>;
-  /** Number of suspects that were dropped. */
+  /** Number of suspects that turned out to be innocent. */
   readonly alarms: number;
-  /** Number of runs that are not watched. */
+  /** Number of upcoming runs that skip crash detection. */
   readonly calm: number;
-  /** Number of watched tasks that are under way, and number of tasks that are still to be run with care. */
+  /** Number of watched tasks in flight, and number of tasks still to run at reduced concurrency. */
   readonly open: number;
   readonly careful: number;
-  /** When the first watched task was handed out, in ms since the epoch. */
+  /** When the first watched task was dispatched, in ms since the epoch. */
   readonly beganAt?: number | undefined;
   readonly suspect?: Suspect | undefined;
   /** The name of the task that runs alone. */
   readonly alone?: string | undefined;
-  /** When the wait of a trial began, and when the last task was handed out, in ms of the clock of the beats. */
+  /** When the wait of a trial began, and when the last task was dispatched, in ms on the heartbeat clock. */
   readonly trialAt?: number | undefined;
   readonly leasedAt?: number | undefined;
 }
 
 export const NO_EVIDENCE: Evidence = { guilty: {}, alarms: 0, calm: 0, open: 0, careful: 0 };
 
-/** Returns what a run begins with, from what the last one had noted and from its last beat. */
+/** Computes the initial state of a run from the saved state and the last heartbeat of the crashed run. */
 export function afterCrash(last: Evidence, beatAt: number): Evidence {
   const { alone, trialAt, leasedAt = 0, guilty, alarms, calm, open, careful, beganAt } = last;
   if (calm > 0) return { ...NO_EVIDENCE, guilty, alarms, calm: calm - 1 };
@@ -70,18 +73,18 @@ export function afterCrash(last: Evidence, beatAt: number): Evidence {
     return { ...next, alarms: alarms + (suspect ? 1 : 0), suspect: fresh };
   }
   const ends = suspect.ends + 1;
-  // Without beats, nobody knows when the process ended.
+  // Without heartbeats, the time of the crash is unknown.
   if (trialAt === undefined || !(beatAt > trialAt)) return { ...next, suspect: { ...suspect, ends } };
   const runTime = Math.max(0, beatAt - leasedAt);
   const lifeMs = leasedAt + runTime - trialAt;
-  // The share of this life in which a kill would have been as close to the running time of the last trial.
+  // The probability that a kill at a random time would match the previous trial's run time this closely.
   const fit = Math.min(1, (2 * Math.abs(runTime - suspect.runTime) + BEAT_MS) / lifeMs);
   const chance = suspect.chance * fit;
   if (chance <= FALSE_POSITIVE_RATE / (1 + alarms) ** 2) return { ...next, guilty: { ...guilty, [alone]: ends } };
   return { ...next, suspect: { name: alone, ends, runTime, lifeMs, chance } };
 }
 
-/** The suspect has not killed the process: something else has. */
+/** Clears the suspect, because something else killed the process. */
 export const falseAlarm = ({ guilty, alarms }: Evidence): Evidence => ({
   ...NO_EVIDENCE,
   guilty,

@@ -2,31 +2,31 @@ import { closeSync, fstatSync, openSync, readFileSync, rmSync, writeSync } from 
 import { Worker } from 'node:worker_threads';
 import { afterCrash, BEAT_MS, type Evidence, NO_EVIDENCE } from './crash-evidence.js';
 
-/** The first line of the file is the time of the last beat, and has this length. The second is the evidence. */
+/** The first line of the file is the time of the last heartbeat, and has this length. The second is the evidence. */
 const BEAT_LENGTH = 16;
 
-/** Runs in a thread of its own, because a task may block the main thread. */
+/** The heartbeat script. It runs in a dedicated thread, because a task may block the main thread. */
 const BEATS = `import { openSync, writeSync } from 'node:fs';
 import { workerData } from 'node:worker_threads';
 const file = openSync(workerData, 'r+');
 setInterval(() => writeSync(file, String(process.hrtime.bigint() / 1000000n).padStart(${BEAT_LENGTH}), 0), ${BEAT_MS});`;
 
-/** The clock of the beats, in ms. */
+/** The heartbeat clock, in ms. */
 export const beatTime = (): number => Number(process.hrtime.bigint() / 1_000_000n);
 
 /**
- * The file that lies beside a journal during a run. A run that finds it knows that the last one has died. It is written
- * in place and never synced, and its errors are ignored: without it, a job only takes more runs.
+ * A marker file that exists next to the journal during a run. If it exists at startup, the previous run crashed. It is
+ * written in place and never synced, and its errors are ignored: without it, a job only takes more runs.
  */
 export class CrashFile {
   readonly path: string;
-  /** What the last run has left; undefined if it ended well. */
+  /** The state saved by the previous run, or undefined if that run exited cleanly. */
   readonly found: Evidence | undefined;
   private readonly journal: number;
   private file: number | undefined;
   private beats: Worker | undefined;
 
-  /** `journal` tells this journal from an earlier one at the same path. */
+  /** `journal` distinguishes this journal from an earlier one at the same path. */
   constructor(real: string, journal: number) {
     this.path = `${real}.running`;
     this.journal = journal;
@@ -38,7 +38,7 @@ export class CrashFile {
       this.found = last.journal === journal ? afterCrash(last, Number(beat)) : undefined;
     } catch {}
     try {
-      // A new file, which a run that has lost its lock cannot write to.
+      // Create a new file, so that a run that has lost its lock cannot write to it.
       rmSync(this.path, { force: true });
       this.file = openSync(this.path, 'wx', 0o600);
       writeSync(this.file, `${'0'.padStart(BEAT_LENGTH)}\n`);

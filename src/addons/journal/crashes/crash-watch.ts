@@ -5,17 +5,17 @@ import type { DispatchGate, StreamControl } from '../../../pool/extension.js';
 import { BEAT_MS, type Evidence, falseAlarm, waitOf } from './crash-evidence.js';
 import { beatTime, type CrashFile } from './crash-file.js';
 
-/** Tasks are watched if they are handed out in this time, in ms, or before any is over. */
+/** Tasks are watched if they are dispatched within this many ms, or before any task has settled. */
 const WATCH_MS = 1_000;
-/** Each crash makes the number of tasks at a time smaller by this factor. One at a time is too slow for a large pool. */
+/** Each crash divides the concurrency by this factor. Going straight to 1 would be too slow for a large pool. */
 const NARROWING = 16;
 
 /** What the watch needs of the run that it belongs to. */
 export interface WatchRun {
   readonly control: StreamControl;
-  /** Number of failed tasks that this run solves again. They may come before those that were under way. */
+  /** Number of failed tasks that this run retries. They may come before those that were in flight at the crash. */
   readonly retried: number;
-  /** Returns a name by which the next run knows the task. */
+  /** Returns a name that identifies the task across runs. */
   nameOf(task: Task): string;
   problem(message: string): Error;
 }
@@ -23,26 +23,30 @@ export interface WatchRun {
 interface Batch {
   readonly isHeld: () => boolean;
   readonly tasks: readonly Task[];
-  /** When it was handed out, in ms of the pool's clock. */
+  /** When it was dispatched, in ms of the pool's clock. */
   readonly at: number;
 }
 
 /**
- * The dispatch gate of a run after a crash: see `crash-evidence.ts`. It notes tasks before they are sent, holds others back,
- * and fails a task that is guilty. It leaves the pool when the first tasks are over.
+ * Controls dispatch after a crash, to find the task that killed the process (see `crash-evidence.ts`). It records tasks
+ * before they are sent, limits their concurrency, and fails a task that is proven to be the cause. It detaches once the
+ * first tasks have settled.
  */
 export class CrashWatch implements DispatchGate {
   private readonly run: WatchRun;
   private readonly file: CrashFile;
   private evidence: Evidence;
-  /** Number of tasks that were under way at the crash. */
+  /** Number of tasks that were in flight at the crash. */
   private readonly openAtCrash: number;
-  /** A task that runs this long has outlived the last run. It holds back no others, which it may be waiting for. */
+  /**
+   * A task that runs this long has outlived the last run. It stops blocking other tasks, because it may be waiting for
+   * them.
+   */
   private readonly maxWaitMs: number;
   private batches: Batch[] = [];
   private guilty: Task | undefined;
   private hasStarted = false;
-  /** Number of watched batches that are over. */
+  /** Number of watched batches that have settled. */
   private settled = 0;
   private isChanged = false;
   private now = 0;
@@ -68,7 +72,8 @@ export class CrashWatch implements DispatchGate {
     const name = this.run.nameOf(task);
     const { guilty, careful } = this.evidence;
     const error = this.run.problem(
-      `${name} kills the whole process: that ended ${guilty[name]} times while this task ran alone, however late the task began. To run it again, use retryFailed (--retry-failed)`,
+      `${name} kills the whole process: it crashed ${guilty[name]} times while only this task was running, even` +
+        ' when the task was delayed. To run it again, use retryFailed (--retry-failed)',
     );
     if (!fail(task, error)) return;
     this.settled++;
@@ -108,7 +113,8 @@ export class CrashWatch implements DispatchGate {
     const { length } = this.batches;
     this.batches = this.batches.filter((batch) => this.keeps(batch));
     if (this.evidence.careful <= 0 && this.evidence.suspect) this.acquit();
-    // A task counts as running until its outcome is stored, which comes after this round. A huge result can kill too.
+    // A task counts as running until its outcome is stored, which comes after this round. A huge result can also crash
+    // the process.
     if (this.batches.length < length) control.wake();
     if (this.isOver && length === 0) this.leave();
     if (queued === 0) return undefined;
@@ -129,7 +135,7 @@ export class CrashWatch implements DispatchGate {
     this.isChanged = false;
   }
 
-  /** Number of tasks that may run at a time, while they are run with care. */
+  /** The reduced concurrency that applies during crash detection. */
   private get width(): number {
     if (this.evidence.suspect) return 1;
     const most = this.settled < this.openAtCrash + this.run.retried ? this.openAtCrash : this.slots;

@@ -28,7 +28,7 @@ export interface FailureAttempt extends Omit<Failure, 'task' | 'history' | 'atte
 
 type ErrorFields = Omit<Failure, 'task' | 'history' | 'attempts'>;
 
-/** Unlike `structuredClone`, this keeps a `Buffer`, and refuses what could not be stored. */
+/** Unlike `structuredClone`, this keeps a `Buffer`, and throws for what could not be stored. */
 const copy = (value: unknown): unknown => snapshot('error', value, { remote: 'a journal' });
 
 function encodeTaskError(error: Error): ErrorFields {

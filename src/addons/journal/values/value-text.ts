@@ -9,15 +9,15 @@ import { SeenObjects } from '../../../base/serialization/seen-objects.js';
 import { decodeWith, encodeWith, type Serializer } from '../../../base/serialization/serializer.js';
 import { hasNoNames } from '../../../base/serialization/value-format.js';
 
-/** The only property of an object that stands for a value which JSON cannot hold. */
+/** The key of a wrapper object for a value that JSON cannot represent. */
 const PACKED = '$packed';
 type PackedText = readonly [bytes?: string, natives?: string];
 
-/** The same for what the serializers of threads.js have made: of a value, or of the arguments at some positions of a task. */
+/** The key of a wrapper for the output of threads.js serializers, for a whole value or for some arguments of a task. */
 const SERIALIZED = '$serialized';
 type SerializedText = readonly [value: unknown, positions?: readonly number[]];
 
-/** The same for what the option `serializer` has made. */
+/** The key of a wrapper for the output of the `serializer` option. */
 const ENCODED = '$encoded';
 
 let serializers: Serializers | undefined;
@@ -29,9 +29,8 @@ const MAX_DEPTH = 24;
 const LONG_ARRAY = 256;
 
 /**
- * Writes a value as JSON. What JSON would change, such as dates, maps, bytes and an object that is held twice, is packed
- * as it is for a worker, and becomes `{"$packed": […]}` in base64. So whatever has travelled comes back equal. A
- * serializer encodes it first.
+ * Writes a value as JSON. Values that JSON would alter, such as dates, maps, bytes and shared references, use the
+ * binary format of worker messages, and are stored in base64 as `{"$packed": […]}`. A serializer encodes it first.
  *
  * @throws DOMException: `DataCloneError`, if a part of it exists only in this process. Or what a getter throws.
  */
@@ -50,7 +49,7 @@ function packedText(value: unknown): string {
   return `{"${PACKED}":["${base64(bytes as Uint8Array)}","${base64(serialize(natives))}"]}`;
 }
 
-/** Only an instance of a class of the user is given to the serializers: packing would make a plain object of it. */
+/** Only instances of user classes go through the serializers, because packing would turn them into plain objects. */
 function serialized(value: unknown): unknown {
   const maker = typeof value === 'object' ? value?.constructor : undefined;
   if (typeof maker !== 'function' || maker.name in globalThis) return value;
@@ -101,13 +100,13 @@ const isPacked = (value: unknown): value is { readonly [PACKED]: PackedText } =>
 const isSerialized = (value: unknown): value is { readonly [SERIALIZED]: SerializedText } => hasOnly(SERIALIZED, value);
 const isEncoded = (value: unknown): value is { readonly [ENCODED]: unknown } => hasOnly(ENCODED, value);
 
-/** Whether JSON gives the same value back. */
+/** Whether the value survives a JSON round trip. */
 function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {
   if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0);
   if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean';
   if (value === null) return true;
   if (depth === 0 || typeof (value as { toJSON?: unknown }).toJSON === 'function') return false;
-  // The root need not be noted: what holds it again is met twice.
+  // The root need not be recorded, because a cycle through it also visits another object twice.
   if (seen?.meet(value) !== undefined) return false;
   let met = seen;
   if (Array.isArray(value)) {
@@ -116,7 +115,7 @@ function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {
       if (typeof member === 'object') met ??= new SeenObjects();
       if (!fitsJson(member, depth - 1, met)) return false;
     }
-    // A match of a regular expression has names beside its elements.
+    // An array can have named properties, as a regular expression match does.
     return value.length < LONG_ARRAY ? Object.keys(value).length === value.length : hasNoNames(value);
   }
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;

@@ -8,7 +8,7 @@ import { checkAll, need, or, type Rule, type Rules } from '../../../platform/opt
 import { meters } from './metrics.js';
 import { Spans } from './spans.js';
 
-/** What can be instrumented: what `createPool` or `workerPool` returned. */
+/** A pool that can be instrumented, as returned by `createPool` or `workerPool`. */
 export interface Instrumentable {
   readonly status$: Observable<PoolStatus>;
 }
@@ -35,7 +35,7 @@ export interface InstrumentOptions {
  * `instrument` before that. If the worker file uses `traced`, spans that solvers create are children of the task's
  * span.
  *
- * This takes time for every task, so do not use it for millions of tasks per second.
+ * Instrumentation adds overhead to every task, so it is not suitable for millions of tasks per second.
  *
  * @param pool - what `createPool` or `workerPool` returned.
  * @param options - what to report, and where.

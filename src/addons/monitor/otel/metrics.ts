@@ -12,32 +12,27 @@ export function meters(meter: Meter, pool: string, status: () => PoolStatus): { 
     name ? { ...attributes, 'rearguard.solver.name': name } : attributes;
   const outcomes = meter.createCounter('rearguard.task.outcomes', {
     unit: '{task}',
-    description: 'Tasks that have their outcome, by rearguard.outcome: done, failed, cancelled.',
+    description: 'Settled tasks, by rearguard.outcome: done, failed, cancelled.',
   });
   const retries = meter.createCounter('rearguard.task.retries', {
     unit: '{attempt}',
-    description: 'Attempts that failed and are followed by another.',
+    description: 'Failed attempts that are retried.',
   });
   const losses = meter.createCounter('rearguard.worker.losses', {
     unit: '{worker}',
-    description: 'Workers that went away unasked, or were ended by force.',
+    description: 'Workers that exited unexpectedly or were forcibly terminated.',
   });
   const runDurations = meter.createHistogram('rearguard.task.duration', {
     unit: 's',
-    description: 'How long attempts ran, measured in the worker; of a batch the mean.',
+    description: 'Run time of attempts, measured in the worker and averaged over each batch.',
   });
   const queueDurations = meter.createHistogram('rearguard.task.queue.duration', {
     unit: 's',
     description: 'How long tasks waited until they were handed to a worker.',
   });
   const gauges = [
-    [
-      'rearguard.task.queued',
-      '{task}',
-      'Tasks that wait for a worker.',
-      (s: SolverStatus) => s.queued + s.waitingRetry,
-    ],
-    ['rearguard.task.active', '{task}', 'Tasks in the hands of workers.', (s: SolverStatus) => s.inFlight],
+    ['rearguard.task.queued', '{task}', 'Tasks waiting for a worker.', (s: SolverStatus) => s.queued + s.waitingRetry],
+    ['rearguard.task.active', '{task}', 'Tasks dispatched to workers.', (s: SolverStatus) => s.inFlight],
   ] as const;
   const callbacks = gauges.map(([name, unit, description, read]) => {
     const gauge = meter.createObservableUpDownCounter(name, { unit, description });

@@ -12,9 +12,7 @@ interface Open {
   tasks: number;
 }
 
-/**
- * Creates spans that last from when tasks are handed to a worker until their answer: one per attempt or one per batch.
- */
+/** Creates spans that last from dispatch until the outcome arrives: one per attempt or one per batch. */
 export class Spans implements Observer {
   /** Contexts in which streams were opened, and in which unsettled calls were made. */
   private readonly streams = new Map<StreamId, Context>();
@@ -51,7 +49,7 @@ export class Spans implements Observer {
     }
     for (const task of tasks) {
       const before = this.open.get(task);
-      // The task came back before it was started, so this is still the same attempt.
+      // The task was recalled before it was started, so this is still the same attempt.
       if (before?.attempt === task.attempts) {
         before.span.setAttribute('rearguard.worker.id', worker);
         continue;

@@ -5,8 +5,8 @@ import { asyncIteratorOf, isAsyncIterable } from '../../../base/interop/iterator
 import type { Solve, SolverResult, TaskContext } from '../../../base/types/solver.js';
 
 /**
- * Runs a solver in the trace of the code that gave the task: spans that the solver creates are children of the task's
- * span.
+ * Runs a solver in the trace of the code that submitted the task: spans that the solver creates are children of the
+ * task's span.
  *
  * Use it in the worker file, and register an OpenTelemetry SDK there as well. On the main thread, call `instrument` for
  * the pool; without it, the solver runs unchanged. A generator, an async iterable or an Observable that the solver
@@ -14,8 +14,8 @@ import type { Solve, SolverResult, TaskContext } from '../../../base/types/solve
  *
  * @typeParam T - task.
  * @typeParam R - result.
- * @param solve - the solver that you would give to `exposeSolver`.
- * @returns a solver to give to `exposeSolver` instead.
+ * @param solve - the solver that you would pass to `exposeSolver`.
+ * @returns a solver to pass to `exposeSolver` instead.
  * @example
  * {@includeCode ../../../../docs/snippets/guides/traced.worker.ts}
  */

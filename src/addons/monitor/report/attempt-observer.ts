@@ -17,28 +17,28 @@ export interface Attempt {
   readonly failure?: FailedAttempt;
 }
 
-/** What happens in a run, in the order in which the pool learns of it. */
+/** The events of a run, in the order in which the pool observes them. */
 export interface RunEvents {
   attempt(attempt: Attempt): void;
-  /** Tasks are done without an attempt in this run: a journal had their results, or a task with the same id. */
+  /** Tasks succeeded without running, because their results came from a journal or from a task with the same id. */
   reused?(count: number): void;
   /** A task has failed without an attempt in this run: a journal had its error, or found that it kills the process. */
   failedWithoutAttempt?(task: Task, failure: FailedAttempt, at: number): void;
-  /** A worker was lost. `from`: since when it was busy with tasks that have no attempt here, as they run again; `at` if it was idle. */
+  /** A worker was lost. `from` is when it started on the interrupted tasks, or equals `at` if it was idle. */
   lost(lane: number, from: number, at: number, reason: string): void;
   cancelled(count: number): void;
-  /** The run is over: nothing more comes. */
+  /** The run has ended. This is the last event. */
   over(phase: Phase, at: number): void;
 }
 
-/** Two attempts that overlap by less were one after the other: their results only arrived late. */
+/** Attempts that overlap by less than this are treated as sequential, because results arrive with some latency. */
 const JITTER_MS = 5;
 
-/** Whether a worker of this run has made the outcome. A stored failure names a worker of an earlier run. */
+/** Whether a worker of this run produced the outcome. A stored failure names a worker of an earlier run. */
 const isAttempted = (worker: WorkerId, task: Task | undefined): boolean => worker !== 0 && task?.leasedAt !== 0;
 
 /**
- * Finds out when each attempt has run, and calls `begin` for each run. The pool knows only how long an attempt took and
+ * Estimates when each attempt ran, and calls `begin` for each run. The pool knows only how long an attempt took and
  * when its batch of results arrived.
  */
 export class AttemptObserver implements Observer {
@@ -46,9 +46,9 @@ export class AttemptObserver implements Observer {
   private readonly begin: () => RunEvents;
   private events: RunEvents | undefined;
   private lanes = new Lanes();
-  /** When the last attempt of each lane has ended. */
+  /** The end time of the last attempt in each lane (a worker's row in the timeline). */
   private ends: number[] = [];
-  /** For each lane, the number of tasks that its worker has, and since when it has had some. */
+  /** For each lane, the number of tasks in flight, and when its worker became busy. */
   private inHand: { count: number; since: number }[] = [];
   private beganAt = 0;
 
@@ -80,7 +80,7 @@ export class AttemptObserver implements Observer {
     let total = 0;
     for (let i = 0; i < tasks.length; i++) total += time(i);
     const end = this.now();
-    // Attempts that took longer together than there was time have run at the same time.
+    // If the run times add up to more than the elapsed time, the attempts ran concurrently.
     const areParallel = total > at - (tasks[0] as Task).leasedAt + JITTER_MS;
     const earliest = this.ends[lane] ?? 0;
     let from = Math.max(0, end - total);

@@ -2,19 +2,22 @@ import { isAbsolute, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { TaskError } from '../../../base/errors/error-classes.js';
 
-/** `at name (FILE:3:14)` or `at FILE:3:14`, where FILE is a path or a file URL. Not so the frames of Node and of `eval`. */
+/**
+ * Matches `at name (FILE:3:14)` or `at FILE:3:14`, where FILE is a path or a file URL. Frames of Node and `eval` do not
+ * match.
+ */
 const FRAME = /^\s+at (?:async )?(?:(?!eval )[^(]* \()?((?:file:\/\/|\/|[a-z]:\\|\\\\).*?)(:\d+:\d+)\)?$/i;
-/** Causes may form a circle. */
+/** Limits the search, because a chain of causes may be circular. */
 const MOST_CAUSES = 8;
 
 /**
- * Tells where the error of a failed task was made, as `FILE:LINE:COLUMN`: the innermost call in the user's code, or else
- * in a package. Undefined if no stack has one, as after a time limit.
+ * Returns where the error of a failed task was created, as `FILE:LINE:COLUMN`: the innermost call in the user's code,
+ * or else in a package. Undefined if no stack has one, as after a timeout.
  */
 export function errorPlace(error: unknown): string | undefined {
   const places: string[] = [];
   for (let each = error, depth = 0; each instanceof Error && depth < MOST_CAUSES; each = each.cause, depth++) {
-    // The pool has made it, on the main thread.
+    // A TaskError is created by the pool on the main thread, so its stack does not show the solver.
     if (!(each instanceof TaskError)) places.push(...placesOf(each));
   }
   return places.find((place) => !/(^|[\\/])node_modules[\\/]/.test(place)) ?? places[0];
@@ -43,13 +46,13 @@ function pathOf(file: string): string {
   }
 }
 
-/** A path from the working directory, if it lies below it. */
+/** Makes a path relative to the working directory, if it is inside it. */
 export function shortPath(path: string): string {
   const fromHere = isAbsolute(path) ? relative(process.cwd(), path) : path;
   return fromHere.startsWith('..') ? path : fromHere;
 }
 
-/** Adds the place of an error to the first line of a text about it. */
+/** Appends the source location of an error to the first line of `text`. */
 export function withPlace(text: string, error: unknown): string {
   const place = errorPlace(error);
   return place === undefined ? text : text.replace(/$/m, () => ` (${place})`);

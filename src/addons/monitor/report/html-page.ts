@@ -1,7 +1,7 @@
 import { script, style } from '#report-page';
 import type { RunRecord } from './run-recorder.js';
 
-/** The page as one text that needs no other file. */
+/** Renders the report as a self-contained HTML document. */
 export const htmlPage = (record: RunRecord, about: object): string => `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">

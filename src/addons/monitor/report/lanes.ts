@@ -1,6 +1,6 @@
 import type { WorkerId } from '../../../base/types/task.js';
 
-/** Workers that are gone but still known, because their last attempts are reported afterwards. */
+/** Number of exited workers to remember, because their last attempts are reported after the exit. */
 const MOST_GONE = 256;
 
 /**

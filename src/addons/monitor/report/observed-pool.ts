@@ -5,13 +5,13 @@ import type { Observer } from '../../../base/types/pool-observer.js';
 import type { PoolStatus } from '../../../base/types/pool-status.js';
 import { openOutput } from './open-output.js';
 
-/** What can be reported on: what `createPool` or `workerPool` returned. */
+/** A pool that can be reported on, as returned by `createPool` or `workerPool`. */
 export interface Reportable {
   readonly status$: Observable<PoolStatus>;
 }
 
 /**
- * Adds an observer that writes to a file to a pool. Returns a function that removes it.
+ * Opens `file` and attaches an observer that writes to it. Returns a function that removes it.
  *
  * @throws OptionError: `pool` is not a pool, or the file cannot be written. The pool then has no observer.
  */

@@ -6,13 +6,16 @@ import { htmlPage } from './html-page.js';
 import { observeInto, type Reportable } from './observed-pool.js';
 import { type RunRecord, RunRecorder } from './run-recorder.js';
 
-/** Options of `report`: what the page says at its top. */
+/** Options of `report`, which are shown in the header of the page. */
 export interface ReportOptions {
   /** Name of the job, which is the title of the page. Default: none. */
   readonly job?: string | undefined;
-  /** Where the tasks come from, such as the name of a file. Default: not named. */
+  /** Where the tasks come from, such as the name of a file. Default: none. */
   readonly input?: string | undefined;
-  /** How many tasks earlier runs have done, and how many have failed: `summary()` of `readJournal` fits. Default: none. */
+  /**
+   * The numbers of tasks that succeeded and failed in earlier runs, as returned by `readJournal(path).summary()`.
+   * Default: none.
+   */
   readonly earlier?: { readonly done: number; readonly failed: number } | undefined;
 }
 
@@ -20,31 +23,31 @@ const RULES: Rules<Required<ReportOptions>> = {
   job: or(text),
   input: or(text),
   earlier: or(
-    need('{ done, failed }, two whole numbers from 0', (given: ReportOptions['earlier'] | null) =>
+    need('{ done, failed }, two non-negative integers', (given: ReportOptions['earlier'] | null) =>
       [given?.done, given?.failed].every((count) => Number.isSafeInteger(count) && Number(count) >= 0),
     ),
   ),
 };
 
 /**
- * Writes a page about a run. First come the tasks that failed, with the file and line of the error.
- * Then what each worker did when, how many tasks were done over time, how
- * long they took, and the slowest. Results from a journal are only counted: no worker of this run has made them.
+ * Writes an HTML report of a run. It lists the failed tasks with the file and line of each error, followed by a
+ * timeline of the workers, the throughput, the distribution of run times and the slowest tasks. Results replayed from a
+ * journal are only counted.
  *
- * The page is one HTML file that needs no network. It is written when the pool has stopped or failed, before the
- * Observable of a mission completes. Each run of a mission replaces the page of the run before.
+ * The report is a single file that works offline. It is written when the pool stops or fails, before `pool$` completes.
+ * Each run of a `workerPool` overwrites the previous report.
  *
- * Memory and the size of the page stay bounded: with many tasks, the timeline shows how busy the workers were, and one
- * by one only the 1,000 longest attempts and the first 200 that failed. The page lists the first 100 failed tasks.
+ * Memory use and file size are bounded. For large runs, the timeline shows worker utilization, plus the 1,000 longest
+ * attempts and the first 200 failed attempts. Only the first 100 failed tasks are listed.
  *
- * Call `report` before the run begins: what happened before is missing.
+ * Call `report` before the run starts, because earlier events are not recorded.
  *
  * @param pool - what `createPool` or `workerPool` returned.
  * @param file - path of the page. An existing file is replaced.
- * @param options - what the page says about the job.
- * @returns a function that writes the page at once and ends the report, for a pool that stays open.
+ * @param options - the description of the job in the report's header.
+ * @returns a function that writes the page immediately and ends the report, for a pool that stays open.
  * @throws OptionError: `pool` is not a pool, an option is unknown or invalid, or the file cannot be written. If writing
- * fails later, a process warning says so.
+ *   fails later, a process warning is emitted.
  * @example
  * {@includeCode ../../../../docs/snippets/guides/report.ts}
  */

@@ -9,17 +9,17 @@ import { errorPlace } from './error-location.js';
 import { taskText, truncated } from './task-preview.js';
 import { TimeSeries } from './time-series.js';
 
-/** Attempts that the timeline shows one by one: the longest. */
+/** Number of attempts that the timeline shows individually. The longest are kept. */
 const MOST_BARS = 1_000;
-/** Failed attempts that it shows however short they were: the first. */
+/** Number of failed attempts that the timeline shows regardless of their length. The first are kept. */
 const MOST_FAILED_BARS = 200;
 const MOST_SLOWEST = 20;
 const MOST_FAILURES = 100;
 const MOST_LOSSES = 200;
-/** Steps of the histogram for each doubling of a duration. The page knows it as well. */
+/** Histogram buckets per doubling of the duration. It must match the value in the page's script. */
 const STEPS = 4;
 
-/** What the page shows of a run. Times are in milliseconds, from the beginning of the run. */
+/** The data of a report. Times are in milliseconds, from the beginning of the run. */
 export interface RunRecord {
   /** When the run began, in milliseconds since the epoch. */
   readonly beganAt: number;
@@ -29,7 +29,7 @@ export interface RunRecord {
   readonly done: number;
   readonly failed: number;
   readonly retried: number;
-  /** Tasks whose result was there already. They are not among `done`. */
+  /** Tasks whose stored result was reused. They are not included in `done`. */
   readonly reused: number;
   readonly cancelled: number;
   readonly lost: number;
@@ -37,7 +37,7 @@ export interface RunRecord {
   /** For each bucket of time, the tasks that were done, and the attempts that failed. */
   readonly doneByTime: readonly number[];
   readonly failedByTime: readonly number[];
-  /** For each bucket of time, the tasks that failed for good. */
+  /** For each bucket of time, the tasks that failed permanently. */
   readonly deadByTime: readonly number[];
   /** For each lane, how long it was busy in each bucket of time. */
   readonly busyByTime: readonly (readonly number[])[];
@@ -72,13 +72,13 @@ export interface Loss {
 export interface Failure {
   readonly task: string;
   readonly error: string;
-  /** Where the error was made: `FILE:LINE:COLUMN`. */
+  /** Where the error was created: `FILE:LINE:COLUMN`. */
   readonly place?: string | undefined;
   readonly attempts: number;
   readonly ms: number;
 }
 
-/** Keeps what the page shows of a run, in memory that does not grow with the number of tasks. */
+/** Collects the data of a report, in memory that does not grow with the number of tasks. */
 export class RunRecorder implements RunEvents {
   private readonly beganAt = Date.now();
   private readonly series = new TimeSeries();
@@ -102,7 +102,7 @@ export class RunRecorder implements RunEvents {
     this.save = save;
   }
 
-  // A property, because the observer calls it for each task without this object.
+  // An arrow function, because the observer calls it without `this`.
   readonly attempt = (attempt: Attempt): void => {
     const { lane, from, to, end, task, failure } = attempt;
     if (end === 'failed') this.failed(task, failure, to);

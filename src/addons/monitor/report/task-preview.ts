@@ -13,5 +13,5 @@ const BRIEF = {
   maxStringLength: MOST_TEXT,
 } as const;
 
-/** The beginning of a task as text, without a look at all of a large one. */
+/** Returns a short preview of a task, without traversing all of a large one. */
 export const taskText = (task: unknown): string => truncated(typeof task === 'string' ? task : inspect(task, BRIEF));

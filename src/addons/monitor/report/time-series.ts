@@ -1,7 +1,7 @@
-/** Most buckets of a series. When the run gets longer, two buckets become one. */
+/** Maximum number of buckets in a series. As the run gets longer, adjacent buckets are merged. */
 const MOST_BUCKETS = 512;
 
-/** Sums by time that take the same memory for a run of a second and of a week. All series of one object share their buckets. */
+/** Time series of sums, in bounded memory however long the run is. All series of an instance use the same buckets. */
 export class TimeSeries {
   /** Length of a bucket in ms. */
   bucketMs = 1;
@@ -14,7 +14,7 @@ export class TimeSeries {
     sums[bucket] = (sums[bucket] ?? 0) + amount;
   }
 
-  /** Adds the time between two moments to all buckets between them. */
+  /** Distributes the length of an interval over the buckets that it overlaps. */
   addTime(name: string, from: number, to: number): void {
     const last = this.bucketOf(to);
     const sums = this.sumsOf(name);

@@ -7,9 +7,9 @@ import { observeInto, type Reportable } from './observed-pool.js';
 import { openOutput } from './open-output.js';
 import { taskText } from './task-preview.js';
 
-/** Attempts that get an event of their own. Viewers become slow with more. */
+/** Maximum number of attempts written as individual events. Trace viewers become slow with more. */
 const MOST_SINGLE = 500_000;
-/** Length in ms from which an event for several attempts is written. */
+/** The length in ms at which an event for merged attempts is written. */
 const SUMMARY_MS = 10;
 const CHUNK = 64 * 1024;
 /**
@@ -17,21 +17,22 @@ const CHUNK = 64 * 1024;
  * would draw them as one inside the other.
  */
 const OVERLAP_US = 500;
-/** Rows of a worker that runs several tasks at a time. */
+/** Maximum number of rows for a worker that runs tasks concurrently. */
 const MOST_ROWS = 1_000;
 
 /**
- * Writes what ran when, in the Trace Event Format: open the file with https://ui.perfetto.dev, or in Chrome with
+ * Writes a timeline of a run in the Trace Event Format: open the file with https://ui.perfetto.dev, or in Chrome with
  * `chrome://tracing`.
  *
- * Each worker is a thread of the trace, and each attempt of a task an event with the task as its name. Lost workers are
- * marked. After 500,000 attempts, the short ones are written together, as one event for each 10 ms. The file is written
- * while the pool works, about 150 bytes for each event, and can be read even if the process is killed.
+ * Each worker appears as a thread, and each attempt as an event named after its task. Lost workers are marked. After
+ * 500,000 attempts, short ones are merged into one event per 10 ms. The file is written incrementally, at about 150
+ * bytes per event, and remains readable if the process is killed.
  *
- * Call `trace` before the run begins: what happened before is missing.
+ * Call `trace` before the run starts, because earlier events are not recorded.
  *
  * @param pool - what `createPool` or `workerPool` returned.
- * @param file - path of the file. An existing file is replaced. Each run of a mission replaces that of the run before.
+ * @param file - path of the file. An existing file is replaced. Each run of a `workerPool` overwrites the previous
+ *   trace.
  * @returns a function that ends the trace, for a pool that stays open.
  * @throws OptionError: `pool` is not a pool, or the file cannot be written.
  * @example
@@ -86,7 +87,7 @@ export class TraceWriter implements RunEvents {
   }
 
   cancelled(): void {
-    // A task that never ran is no part of the trace.
+    // A task that never ran is not part of the trace.
   }
 
   over(_phase: Phase): void {
@@ -95,7 +96,7 @@ export class TraceWriter implements RunEvents {
     closeSync(this.file);
   }
 
-  /** Adds a short attempt to the event of those before it. */
+  /** Merges a short attempt into the event of the preceding ones. */
   private summarize(lane: number, from: number, to: number): void {
     const summary = this.summaries[lane];
     if (summary && to - summary.from < SUMMARY_MS) {

@@ -11,17 +11,17 @@ export interface Unit {
 
 export const number = (value: number): string => grouped.format(value);
 
-/** `1 file`, `1,200 files` */
+/** Formats a count, such as `1 file` or `1,200 files`. */
 export const count = (value: number, { one, many }: Unit): string => `${number(value)} ${value === 1 ? one : many}`;
 
-/** `1.2M/s`, `950/s`, `0.25/s` */
+/** Formats a rate, such as `1.2M/s` or `0.25/s`. */
 export const perSecond = (rate: number): string => `${short.format(rate)}/s`;
 
-/** `62 %`. 100 only if nothing is left. */
+/** Formats a percentage, such as `62 %`. It never rounds up to 100. */
 export const percent = (part: number, whole: number): string =>
   `${part < whole ? Math.min(Math.floor((part / whole) * 100), 99) : 100} %`;
 
-/** `840ms`, `12.3s`, `4m 5s` */
+/** Formats a duration, such as `840ms` or `4m 5s`. */
 export function duration(ms: number): string {
   if (ms < 1000) return prettyMs(ms, { formatSubMilliseconds: ms < 1, unitCount: 1 });
   return prettyMs(ms, { secondsDecimalDigits: ms < 60_000 ? 1 : 0, keepDecimalsOnWholeSeconds: true, unitCount: 2 });

@@ -65,7 +65,7 @@ function workersLine({ workers, inFlight, queued, runTime }: PoolStatus, { colum
       },
       { text: `${number(inFlight)} in flight, ${number(queued)} queued`, paint: colors.dim, rank: 1 },
       runTime && {
-        text: `a task takes ${span(runTime.p50)}, 1 in 100 ${span(runTime.p99)}`,
+        text: `run time p50 ${span(runTime.p50)}, p99 ${span(runTime.p99)}`,
         paint: colors.dim,
         rank: 2,
       },
@@ -86,7 +86,7 @@ function paintOf({ state }: WorkerStatus, colors: Colors): (text: string) => str
   return state === 'idle' ? colors.cyan : colors.dim;
 }
 
-/** `3 busy, 1 starting` */
+/** Summarizes the worker states, as in `3 busy, 1 starting`. */
 function states(workers: readonly WorkerStatus[]): string {
   const order = ['busy', 'idle', 'starting', 'stopping', 'stopped', 'lost'] as const;
   return order

@@ -15,10 +15,10 @@ export interface Scene {
 
 export const isPresent = ({ state }: Pick<WorkerStatus, 'state'>): boolean => state !== 'stopped' && state !== 'lost';
 
-/** Tasks that need no more work. */
+/** Counts the tasks that succeeded, failed or were cancelled. */
 export const settledOf = ({ done, failed, cancelled }: PoolStatus): number => done + failed + cancelled;
 
-/** Tasks that were worked on to their end. */
+/** Counts the tasks that succeeded or failed. */
 export const finishedOf = ({ done, failed }: PoolStatus): number => done + failed;
 
 /** Lists what went wrong. `bad` is set if something was lost. */
@@ -56,7 +56,7 @@ export function logLine(status: PoolStatus, { unit, elapsedMs, details }: Scene)
   return [...words.filter((word) => word), duration(elapsedMs)].join(', ');
 }
 
-/** Returns the line that sums up the work at the end. */
+/** Returns the final summary line. */
 export function lastLine(status: PoolStatus, { unit, elapsedMs, columns, colors }: Scene): string {
   const finished = finishedOf(status);
   const isGood = status.phase === 'stopped' && status.failed === 0 && !(status.closing && status.cancelled > 0);

@@ -7,7 +7,7 @@ import { displayLines } from './progress-display.js';
 import { lastLine, logLine, type Scene } from './progress-lines.js';
 import { type ProgressScreen, surfaceOf } from './screen.js';
 
-/** What progress can be shown of: what `createPool` or `workerPool` returned. */
+/** A pool whose progress can be shown, as returned by `createPool` or `workerPool`. */
 export interface Watchable {
   readonly status$: Observable<PoolStatus>;
 }
@@ -20,9 +20,9 @@ export interface ProgressOptions {
   readonly unit?: string | readonly [one: string, many: string] | undefined;
   /** The expected number of tasks, a non-negative integer. Used while `PoolStatus.total` is unknown. Default: none. */
   readonly total?: number | undefined;
-  /** Returns a line of your own, shown below the display. Called each time the display is drawn. Default: none. */
+  /** Returns a custom line, shown below the display. Called each time the display is drawn. Default: none. */
   details?(): string;
-  /** Whether the display is removed at the end. Default false: it is replaced by one line that sums up the work. */
+  /** Whether the display is removed at the end. Default false: it is replaced by a summary line. */
   readonly clear?: boolean | undefined;
 }
 
@@ -39,17 +39,17 @@ const FIRST_LINE_MS = 1_000;
 const LINES_MS = 5_000;
 
 /**
- * Shows the progress of a pool. On a terminal, it draws a live display: how far and how fast the work is, what the workers do,
- * and what went wrong. Elsewhere and in CI, it writes a plain line every five seconds.
+ * Shows the progress of a pool. On a terminal, it draws a live display of completion, throughput, worker states and
+ * failures. In pipes, files and CI, it writes a plain line every five seconds.
  *
  * The display fits the width of the terminal, respects `NO_COLOR` and `FORCE_COLOR`, does not change the cursor or
- * Ctrl-C, and does not keep the process alive. `showProgress` subscribes to `status$`, which starts nothing: a mission
- * is shown once it has started.
+ * Ctrl-C, and does not keep the process alive. `showProgress` subscribes to `status$`, which does not start the pool: a
+ * `workerPool` is shown once it is subscribed to.
  *
  * @param pool - what `createPool` or `workerPool` returned.
  * @param options - where and how the progress is shown.
- * @returns an object that writes lines above the display and can stop it. The display stops by itself when the pool
- * has stopped or failed.
+ * @returns an object that writes lines above the display and can stop it. The display stops automatically when the pool
+ *   has stopped or failed.
  * @throws OptionError: an option is unknown or invalid.
  * @example
  * {@includeCode ../../../../docs/snippets/guides/progress.ts}
@@ -132,14 +132,14 @@ const RULES: Rules<Checked> = {
   screen: (given) =>
     or(
       need<ProgressScreen>(
-        'something with a write function',
+        'an object with a write method',
         (screen: ProgressScreen | null) => typeof screen?.write === 'function',
       ),
       process.stderr,
     )(given, 'screen'),
   unit: or(
     need<Checked['unit']>(
-      'a word, or an array of two: one and many',
+      'a string, or an array of the singular and the plural',
       (unit: unknown) =>
         typeof unit === 'string' ||
         (Array.isArray(unit) && unit.length === 2 && unit.every((each) => typeof each === 'string')),

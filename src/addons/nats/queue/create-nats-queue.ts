@@ -95,7 +95,7 @@ export function createNatsQueue<T = unknown>(options: NatsQueueOptions<T>): Nats
 }
 
 function rejectDirectUse(): never {
-  const advice = 'give it to workerPool or solve, together with the worker and onOutcome of consume()';
+  const advice = 'pass it to workerPool, together with the worker and onOutcome of consume()';
   throw new OptionError('scheduler', undefined, `the scheduler of a queue cannot be read alone: ${advice}`);
 }
 

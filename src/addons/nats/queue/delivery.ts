@@ -41,7 +41,7 @@ export class Delivery {
     this.isLoaded = lease.deliveries === 1;
   }
 
-  /** Whether the task has come back so often that it may be what ends its consumers. */
+  /** Whether the task has been redelivered so often that it may be what crashes its consumers. */
   get isSuspect(): boolean {
     return this.deliveriesLeft <= 0;
   }

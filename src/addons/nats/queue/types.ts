@@ -6,7 +6,7 @@ import type { WorkerSource } from '../../../base/types/worker-source.js';
 import type { Pool } from '../../../pool/extension.js';
 import type { NatsOptions } from '../options.js';
 
-/** How a task becomes the body of a message, and back. Both functions are synchronous. A `Packr` of msgpackr fits. */
+/** Converts tasks to and from message bodies. Both functions are synchronous. A msgpackr `Packr` is a valid codec. */
 export interface QueueCodec<T> {
   /** Returns the body. A string is sent as UTF-8. If it throws, `add` rejects. */
   encode(task: T): Uint8Array | string;
@@ -20,23 +20,26 @@ export interface NatsQueueOptions<T = unknown> extends NatsOptions {
   readonly ackWait?: number | undefined;
   /** How often a task may crash its consumer, or make `processResult`, `mapAsync` or a `for await` loop throw, before it becomes a dead letter: an integer of at least 2. From this delivery on, it runs alone, so that no other task is blamed. Attempts under `retry` do not count, and a drain or cancellation never creates a dead letter. Default 5. */
   readonly maxDeliveries?: number | undefined;
-  /** How tasks are written. Default: JSON in UTF-8, and a `TypeError` for a value that JSON would change. */
+  /** How tasks are serialized. Default: JSON in UTF-8, and a `TypeError` for a value that JSON would change. */
   readonly codec?: QueueCodec<T> | undefined;
   /** The stream of the tasks. If it exists, it is used as it is. Default `RG_<name>_TASKS`. */
   readonly stream?: string | undefined;
-  /** The subject to which tasks are published: one that the stream stores. A consumer that is created here takes no others. Default `rg.<name>.tasks`. */
+  /**
+   * The subject to which tasks are published: one that the stream stores. A consumer that is created here is filtered
+   * to this subject. Default `rg.<name>.tasks`.
+   */
   readonly subject?: string | undefined;
   /** The durable consumer. If it exists, it is used as it is: it must be a pull consumer with explicit acknowledgements and no `max_deliver`, and must not filter `subject` out. Default `workers`. */
   readonly consumer?: string | undefined;
 }
 
-/** A task of a queue, as the options of a pool get it. The worker gets only `data`. */
+/** A queue message, as passed to the callbacks in a pool's options. The solver receives only `data`. */
 export interface QueueMessage<T> {
   /** The task. */
   readonly data: T;
   /** The subject to which it was published. */
   readonly subject: string;
-  /** Its number in the stream, from 1. It is the same for each delivery. */
+  /** Its sequence number in the stream, starting at 1. It is the same for each delivery. */
   readonly sequence: number;
   /** The number of times that it has been delivered, from 1. This includes retries, and deliveries that were returned unstarted. */
   readonly deliveries: number;
@@ -52,7 +55,7 @@ export interface ConsumeOptions {
   onRejected?(letter: Pick<QueueDeadLetter<unknown>, 'bytes' | 'error' | 'deliveries'>): void;
 }
 
-/** The options that make a pool a consumer of a queue. Give it all three. */
+/** The options that make a pool a consumer of a queue. All three are required. */
 export interface QueueConsumer<T, R> {
   /** Fetches the messages. */
   readonly scheduler: Scheduler<QueueMessage<T>>;
@@ -72,9 +75,9 @@ export interface QueueDeadLetter<T> {
   readonly error: { readonly name: string; readonly message: string };
   /** The number of deliveries, or 0 if the body left no room to record this and the error. */
   readonly deliveries: number;
-  /** Adds the task to the queue again, with the subject that it had, then removes the letter. */
+  /** Adds the task to the queue again, with its original subject, then removes the dead letter. */
   retry(): Promise<void>;
-  /** Deletes the letter. */
+  /** Deletes the dead letter. */
   remove(): Promise<void>;
 }
 
@@ -90,7 +93,11 @@ export interface QueueCounts {
 
 /** A durable queue on a NATS server. While the server is unavailable or full, each method waits, and warns after 3 s. */
 export interface NatsQueue<T> extends AsyncDisposable {
-  /** Adds a task, and resolves once it is stored. It rejects with a `RangeError` if the body is larger than the server's `max_payload` less 4 KiB. Of tasks with the same `id`, the server stores one in two minutes. If `signal` is aborted, it rejects with the reason, and the task may be stored or not. */
+  /**
+   * Adds a task, and resolves once it is stored. It rejects with a `RangeError` if the body is larger than the server's
+   * `max_payload` less 4 KiB. Tasks with the same `id` are deduplicated within a two-minute window. If `signal` is
+   * aborted, it rejects with the reason, and the task may or may not be stored.
+   */
   add(
     task: T,
     options?: { readonly id?: string | undefined; readonly signal?: AbortSignal | undefined },

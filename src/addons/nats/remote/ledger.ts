@@ -4,7 +4,7 @@ import type { Fleet } from './fleet.js';
 import { packError, type Reply, type Report, type WireFailure, type WireResult, type WireTask } from './protocol.js';
 
 const MAX_CHUNK_BYTES = 256 * 1024;
-/** After so many lost machines, a task runs alone on its machine. */
+/** After this many lost machines, a task runs alone on its machine. */
 const EXCLUSIVE_AFTER_CRASHES = 2;
 const MAX_CRASHES = 4;
 

@@ -15,9 +15,9 @@ import { HEARTBEAT_MS, type MachineStatus, packValue, type Reply, type Report } 
 
 /** How long the machines have to announce themselves to a new caller. */
 const DISCOVERY_MS = 250;
-/** Tasks may wait for so many heartbeats without a sign of any machine before the user is warned. */
+/** Tasks may wait for this many heartbeats without a sign of any machine before the user is warned. */
 const WARN_AFTER_HEARTBEATS = 3;
-/** A chunk is lost if for so many heartbeats it was neither in the stream nor reported on. */
+/** A chunk is lost if for this many heartbeats it was neither in the stream nor reported on. */
 const LOST_AFTER_HEARTBEATS = { unclaimed: 2, claimed: 5 };
 
 interface Outcome {

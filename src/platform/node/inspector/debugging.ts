@@ -15,18 +15,21 @@ const ownUrl = (): string | undefined =>
 const OPENS = /^--inspect(-brk|-wait)?$/;
 const isForInspector = (flag: Flag): boolean => OPENS.test(nameOf(flag)) || nameOf(flag) === '--inspect-port';
 
-/** Returns the port that flags open for a debugger, if they open one. */
+/** Returns the inspector port that the flags open, if any. */
 function portOf(flags: readonly Flag[]): number | undefined {
   if (!flags.some((flag) => OPENS.test(nameOf(flag)))) return undefined;
   const ports = flags.flatMap((flag) => /[=:](\d+)$/.exec(flag.join('='))?.[1] ?? []);
   return Number(ports.at(-1) ?? 9229);
 }
 
-/** The flags that open a worker process for a debugger. */
+/** The inspector flags of a worker process. */
 export interface DebugPort {
   readonly port: number;
   readonly flags: readonly Flag[];
-  /** Our preload must open the port and wait there. Node would wait before that, and outlive a pool that is killed. */
+  /**
+   * Whether the preload script must wait for the debugger. Node's own wait happens before the preload, so the worker
+   * would outlive a killed pool.
+   */
   readonly waits: boolean;
   /** Set it when the process has started. */
   pid?: number | undefined;
@@ -37,14 +40,14 @@ export interface DebugPort {
 const taken = new Set<DebugPort>();
 
 /**
- * Gives a worker process the flags for a debugger that it or this process has, with a port of its own. As in
- * `node:cluster`, the ports follow that of this process. A replacement gets the port of the worker that has ended.
+ * Returns the inspector flags for a worker process, with a unique port. As in `node:cluster`, the ports follow that of
+ * this process. A replacement gets the port of the worker that has ended.
  */
 export function takeDebugPort({ flags, env }: Pick<WorkerEnvironment, 'flags' | 'env'>): DebugPort | undefined {
   if (!isNode()) return undefined;
   const own = [...parseFlags(process.env.NODE_OPTIONS), ...toFlags(process.execArgv)].filter(isForInspector);
   const all = [...own, ...[...parseFlags(env.NODE_OPTIONS), ...flags].filter(isForInspector)];
-  // Without a flag, VS Code may pass over a process whose entry is in `node_modules`, as the loader is.
+  // Without a flag, VS Code may skip a process whose entry is in `node_modules`, as the loader is.
   if (portOf(all) === undefined && env.VSCODE_INSPECTOR_OPTIONS && ownUrl()) all.push(['--inspect=0']);
   let port = portOf(all);
   if (port === undefined) return undefined;
@@ -65,18 +68,21 @@ export function takeDebugPort({ flags, env }: Pick<WorkerEnvironment, 'flags' | 
   return entry;
 }
 
-/** Node does not say whether a worker is paused, so each debugger that is attached counts. */
+/** Node does not report whether a worker is paused, so any attached debugger counts. */
 function isDebugged(): boolean {
   const url = ownUrl();
   if (url && hasClient(process.pid, Number(/:(\d+)\//.exec(url)?.[1]))) return true;
   return [...taken].some(({ pid, port }) => pid && hasClient(pid, port));
 }
 
-/** What a pool does about workers that may stand at a breakpoint. */
+/** How a pool treats workers that may be paused at a breakpoint. */
 interface Debugging {
-  /** Whether a limit that is over has to wait. In production it does not: a debugger may be opened there to look at a hang. */
+  /**
+   * Whether an expired timeout is suspended. It never is in production, where a debugger may be attached to investigate
+   * a hang.
+   */
   suspends(limit: 'startTimeout' | 'timeout'): boolean;
-  /** Called when a worker is ended that has not answered. */
+  /** Called when an unresponsive worker is terminated. */
   warnOfForce(): void;
 }
 
@@ -85,7 +91,9 @@ export const debugging: Debugging = {
     const isAwaited = limit === 'startTimeout' && [...taken].some(({ waits }) => waits);
     if (!isAwaited && !isDebugged()) return false;
     const suspends = isDevelopment();
-    const what = suspends ? 'It gets more time, unless NODE_ENV is production' : 'NODE_ENV is production, so it fails';
+    const what = suspends
+      ? 'The timeout is extended, unless NODE_ENV is production'
+      : 'NODE_ENV is production, so it fails';
     warnOnce(
       'REARGUARD_DEBUGGER',
       () => `A worker has exceeded its ${limit}, perhaps at a breakpoint. ${what}.`,
@@ -99,4 +107,5 @@ export const debugging: Debugging = {
 };
 
 const FORCED =
-  'A worker was ended by force, perhaps at a breakpoint: it was told to give up a task or to stop, and did not. See stopTimeout and gracePeriod.';
+  'A worker was ended by force, perhaps at a breakpoint: it was asked to cancel a task or to stop, and did ' +
+  'not respond. See stopTimeout and gracePeriod.';

@@ -5,8 +5,8 @@ const ESTABLISHED = '01';
 const LISTENING = '0A';
 
 /**
- * Whether a process has a connection on a port on which it listens. Port 0 stands for any. Only Linux tells, see
- * https://docs.kernel.org/networking/proc_net_tcp.html. Elsewhere the answer is yes.
+ * Whether a process has a connection on a port on which it listens. Port 0 stands for any. Only Linux exposes this: see
+ * https://docs.kernel.org/networking/proc_net_tcp.html. Elsewhere it returns true.
  */
 export function hasClient(pid: number, port: number): boolean {
   const tables = ['tcp', 'tcp6'].map((name) => attempt(() => readFileSync(`/proc/net/${name}`, 'latin1')));

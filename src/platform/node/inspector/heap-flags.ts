@@ -1,9 +1,9 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
-/** Flags that V8 prefers to the limits of a worker. */
+/** V8 flags that override the `resourceLimits` of a worker. */
 const FLAGS = /--max[-_](old[-_]space|heap)[-_]size[= ](\d+)/g;
 
-/** Largest size of the part of the heap for new objects, in MiB, which V8 adds to the limit. */
+/** Maximum size of the young generation, in MiB, which V8 adds to the limit. */
 const MAX_YOUNG_MB = 512;
 
 let lifts = 0;

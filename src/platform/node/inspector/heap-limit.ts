@@ -4,7 +4,7 @@ import type { ThreadOptions } from '../../platform-types.js';
 import { warnOnce } from '../process-warnings.js';
 import type { InspectorConnection, SendCommand } from './worker-inspector.js';
 
-/** Time between two readings of a worker that runs, in ms. */
+/** Interval between heap measurements of a busy worker, in ms. */
 const CHECK_MS = 100;
 
 const MIB = 2 ** 20;

@@ -93,7 +93,7 @@ function openInspector(): InspectorConnection | undefined {
     });
   });
   on(session, 'NodeWorker.detachedFromWorker', ({ sessionId }) => workers.delete(sessionId));
-  // Only Node answers this command, and it does so at once.
+  // Only Node responds to this command, and it does so synchronously.
   let isEnabled = false;
   session.post('NodeWorker.enable', { waitForDebuggerOnStart: false }, (error) => {
     isEnabled = !error;

@@ -35,11 +35,11 @@ export interface KindSearch {
 }
 
 /**
- * Loads a file and finds out its kind. A call of `exposeSolver` by the file counts first. Then come a call of `expose`,
- * a default function, `exposeSolver` in an imported worker file, and named exports. If there is none of these, the promise
- * stays pending, and a worker that has nothing else to do ends.
+ * Loads a file and determines how it provides its solver. A call of `exposeSolver` in the file itself takes precedence,
+ * followed by a call of `expose`, a default function, `exposeSolver` in an imported worker file, and named exports. If
+ * there is none of these, the promise stays pending, and a worker that has nothing else to do ends.
  *
- * @returns the functions of a foreign file, or what lets one of our own begin
+ * @returns the functions of a plain module or threads.js worker, or the function that starts an `exposeSolver` worker
  */
 export function findKind(search: KindSearch): Promise<Foreign | (() => void)> {
   return new Promise((resolve, reject) => {

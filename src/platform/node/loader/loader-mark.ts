@@ -15,15 +15,15 @@ export const LOAD_REQUEST = 'rearguard.load';
 /** The loader is a property of `process`, because the file may use another copy of this library. */
 export const LOADER: symbol = /* @__PURE__ */ Symbol.for('rearguard.loader');
 
-/** What the loader shows to the code that it loads. */
+/** The interface that the loader exposes to the code that it loads. */
 export interface Loader {
   /** The worker file. */
   readonly url: URL;
   /** Called when `rearguard/worker` is imported: a call of `exposeSolver` may follow. */
   runtimeImported(): void;
-  /** Takes a call of `exposeSolver` or the like. If that call counts, `begin` is called. */
+  /** Registers a call of `exposeSolver` or a related function. `begin` is called if the loader selects it. */
   offer(begin: () => void, isOwn: boolean): void;
-  /** Whether the worker file is behind the call that is under way, rather than a worker file that it imports. */
+  /** Whether the current call comes from the worker file itself, rather than from a worker file that it imports. */
   isOwnCall(): boolean;
 }
 

@@ -21,7 +21,7 @@ interface Runtime {
   exposeSolver(solve: Solve<unknown, unknown>): object;
 }
 
-/** A file that brings its own copy does not need it. */
+/** Loaded lazily, because a bundled worker file contains its own copy of the runtime. */
 const loadRuntime = (): Promise<Runtime> => import(new URL('worker.js', import.meta.url).href);
 
 const request: LoadRequest = JSON.parse(
@@ -44,7 +44,10 @@ function load(offer: Loader['offer']): Promise<unknown> {
   return importFile(url, request.tool);
 }
 
-/** The listeners of the file do not hear the `beforeExit` that tells it: they would close what tasks need. */
+/**
+ * Waits until the event loop is empty, or for `ms`. The `beforeExit` event is hidden from the file's listeners, which
+ * might close resources that tasks need.
+ */
 const idle = (ms: number): Promise<void> =>
   new Promise((resolve) => {
     const listeners = process.rawListeners('beforeExit') as (() => void)[];
@@ -100,7 +103,7 @@ async function start(): Promise<void> {
   loader.offer = ignore;
 }
 
-// As an uncaught error, which no listener for rejections that the file has added can swallow.
+// Rethrow as an uncaught exception, so that an `unhandledRejection` listener in the file cannot swallow it.
 start().catch((error: unknown) =>
   process.nextTick(() => {
     // Deno's `import()` reports a syntax error as a `TypeError`.

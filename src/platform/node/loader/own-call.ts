@@ -11,7 +11,7 @@ function isCallback(site: NodeJS.CallSite): boolean {
   return site.getTypeName() === 'Timeout';
 }
 
-/** The frame of the code of a module itself, outside all of its functions. */
+/** Whether a stack frame belongs to the top-level code of a module. */
 const isTopLevel = (site: NodeJS.CallSite): boolean =>
   !site.getFunctionName() &&
   (site.getEnclosingLineNumber?.() ?? 1) === 1 &&
@@ -19,8 +19,8 @@ const isTopLevel = (site: NodeJS.CallSite): boolean =>
   !isCallback(site);
 
 /**
- * Whether the call that is under way is one of `file`, perhaps through helpers and timers. It is not if the top level of
- * another module has made it. False if the engine cannot tell.
+ * Whether the current call originates in `file`, possibly through helpers and timers. False if it comes from the top
+ * level of another module, or if the engine cannot tell.
  */
 export function isOwnCall(file: URL): boolean {
   const { prepareStackTrace, stackTraceLimit } = Error;

@@ -15,10 +15,11 @@ const isHandler = (given: unknown): given is Handler =>
 const defaultOf = (given: unknown): unknown => (given as Exports | undefined)?.default;
 
 /**
- * Returns the functions of a module, in the forms that piscina, tinypool and jest-worker take. Undefined if it has none.
+ * Returns the functions of a module, in the forms that piscina, tinypool and jest-worker accept. Undefined if it has
+ * none.
  *
- * @param module - what `import()` has given
- * @throws what the promise that is its default export rejects with
+ * @param module - the result of `import()`
+ * @throws the rejection reason, if the default export is a promise that rejects
  */
 export async function plainModule(module: unknown): Promise<Foreign | undefined> {
   // CommonJS has `module.exports` as its default. If it was compiled from a module, that has a default again.
@@ -31,7 +32,7 @@ export async function plainModule(module: unknown): Promise<Foreign | undefined>
   const named = new Map<string, ForeignCall>();
   const hooks: { setup?: Handler; teardown?: Handler } = {};
   let serializer: Serializer | undefined;
-  // An ES module's own names come last, so they count. Those of CommonJS are only copies, which need their `this`.
+  // Named ES exports come last, so they take precedence. In CommonJS they are only copies, which need their `this`.
   for (const holder of [inner, outer, module] as Exports[]) {
     for (const name of namesIn(holder)) {
       const value = holder[name];
@@ -50,7 +51,10 @@ export async function plainModule(module: unknown): Promise<Foreign | undefined>
   return main || named.size > 0 ? { main, named, hooks: { ...hooksOf(hooks), serializer } } : undefined;
 }
 
-/** jest-worker calls these by itself. For other pools they are tasks, which must not run without their argument. */
+/**
+ * jest-worker calls these as lifecycle hooks. For other pools they are tasks, which must not run without their
+ * argument.
+ */
 function hooksOf({ setup, teardown }: { setup?: Handler; teardown?: Handler }): SolverHooks {
   let areHooks = true;
   return {
@@ -67,7 +71,7 @@ function handlerIn(name: string, value: unknown): Handler {
   throw new TypeError(`the export "${name}" must be a function or a promise of one: got a promise of ${typeof value}`);
 }
 
-/** Its own names, and the methods of an instance of a class. Values such as arrays and maps have none. */
+/** Returns an object's own property names and class methods. Built-in values such as arrays and maps have none. */
 function namesIn(holder: unknown): string[] {
   const isObject = /^\[object (Object|Module)]$/.test(Object.prototype.toString.call(holder));
   const names = isObject || typeof holder === 'function' ? Object.keys(holder as object) : [];

@@ -2,8 +2,8 @@ import { registeredSerializers, type Serializers } from '../../../base/interop/t
 import { attempt } from '../attempt.js';
 
 /**
- * Stands for what `registerSerializer` of threads.js has registered on this thread, also if the program loads that
- * package later. It is only looked up, because to import it adds signal handlers.
+ * Returns a proxy for the serializers registered with threads.js on this thread, even if that package is loaded later.
+ * It is looked up in the module cache, because importing it would add signal handlers.
  */
 export function loadedSerializers(): Serializers {
   const { createRequire } = process.getBuiltinModule('node:module');

@@ -62,7 +62,7 @@ export function portInProcess(file: URL): ParentPort {
     require(join(dist, 'worker_threads.js')).default = () => ({ isMainThread: false, parentPort });
     require(join(dist, 'master/implementation.node.js')).isWorkerRuntime = () => true;
   } catch {
-    // It is not installed. If the file holds a copy, `expose` throws, and the pool says why.
+    // threads.js is not installed. If the file bundles a copy, `expose` throws, and the pool reports the reason.
   }
   return parentPort;
 }

@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { Deserializer, deserialize, Serializer, serialize } from 'node:v8';
 
-/** Each message begins with its length after these bytes, in 4 bytes, and how it is written, in one. */
+/** The header of a message is 4 bytes for the length of the body, and 1 byte for its encoding. */
 const HEADER = 5;
 const AS_BYTES = 0;
 const AS_CLONE = 1;
@@ -38,7 +38,7 @@ function cloneBytes(message: unknown): Buffer {
 
 function fromBytes(bytes: Buffer): unknown {
   const body = bytes.subarray(HEADER);
-  // A copy: the memory is used for the next message.
+  // Copy the bytes, because the buffer is reused for the next message.
   if (bytes[HEADER - 1] === AS_BYTES) return new Uint8Array(body);
   if (isBun) return deserialize(body);
   const deserializer = new Deserializer(body);
@@ -48,14 +48,14 @@ function fromBytes(bytes: Buffer): unknown {
 
 const sizeOf = (header: Buffer): number => HEADER + header.readUInt32LE();
 
-/** Memory up to this size is kept for the next message that arrives in pieces. More garbage than that would slow down the thread. */
+/** A reassembly buffer up to this size is reused, to reduce garbage collection. */
 const KEPT_BYTES = 2 ** 20;
 
-/** Puts messages together from the pieces in which their bytes arrive. */
+/** Reassembles messages from a stream of chunks. */
 export class MessageReader {
-  /** Room for a message that arrives in pieces. */
+  /** The buffer for a message that spans several chunks. */
   private buffer = Buffer.alloc(0);
-  /** How much of it has arrived. */
+  /** Number of bytes received so far. */
   private filled = 0;
   /** Length of the message, or of its header as long as that is incomplete. */
   private size = HEADER;
@@ -78,7 +78,7 @@ export class MessageReader {
     }
   }
 
-  /** Adds bytes to the message that arrives in pieces. Returns how many. */
+  /** Appends bytes to the incomplete message, and returns how many were consumed. */
   private fill(bytes: Buffer, size: number): number {
     this.ensureCapacity(size);
     const count = bytes.copy(this.buffer, this.filled, 0, size - this.filled);

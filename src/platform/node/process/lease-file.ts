@@ -18,12 +18,13 @@ import {
 } from '../../../base/protocol/shared-memory.js';
 import { openUnnamedFile } from './open-unnamed-file.js';
 
-/** Time between two looks at the marks of the link, in ms: a look takes a microsecond. */
+/** Minimum interval between reads of the pool's abort and credit marks, in ms. A read takes about a microsecond. */
 const LOOK_MS = 0.05;
 
 /**
- * A copy of the file that stands for shared memory. It holds a progress report, the marks of the link, the lease block,
- * the cells and the outbox. What the worker changes before each task is adjacent, so that one write does for it.
+ * An in-memory copy of the lease file, which replaces shared memory between the pool and a worker process. It holds a
+ * progress report, the pool's abort and credit marks, the running tasks (the lease block), the cells and the outbox.
+ * The fields that change before each task are adjacent, so one write saves them all.
  */
 class FileCopy {
   readonly block: LeaseBlock;
@@ -118,13 +119,13 @@ export class WorkerLeaseFile extends FileCopy implements LeaseFile {
   }
 }
 
-/** The link's side of a lease file. It outlives the worker. */
+/** The pool's side of a lease file. It outlives the worker. */
 export class LinkLeaseFile extends FileCopy implements SharedMemory {
   get isOpen(): boolean {
     return this.fd >= 0;
   }
 
-  /** Makes the file. Returns its descriptor, for the worker. */
+  /** Creates the file. Returns its descriptor, for the worker. */
   open(): number {
     this.fd = openUnnamedFile(new Uint8Array(this.bytes.length));
     return this.fd;
@@ -152,7 +153,7 @@ export class LinkLeaseFile extends FileCopy implements SharedMemory {
     this.write(marked.byteOffset, marked.byteLength);
   }
 
-  /** Reads the file once more. The copy stays. */
+  /** Reads the file a last time and closes it. The in-memory copy remains readable. */
   close(): void {
     this.read(0, this.bytes.length);
     closeSync(this.fd);

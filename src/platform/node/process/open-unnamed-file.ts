@@ -3,10 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 
-/** A folder in memory, which only Linux has. */
+/** An in-memory file system, available only on Linux. */
 const IN_MEMORY = '/dev/shm';
 
-/** Opens a new file that no other process can find, and writes its content. It is gone as soon as nobody has it open, whoever dies. */
+/**
+ * Creates an unlinked temporary file with the given content. It disappears when its last descriptor is closed, even
+ * after a crash.
+ */
 export function openUnnamedFile(content: Uint8Array): number {
   let lastError: unknown;
   for (const folder of [IN_MEMORY, tmpdir()]) {
@@ -15,7 +18,7 @@ export function openUnnamedFile(content: Uint8Array): number {
       const fd = openSync(path, 'wx+', 0o600);
       rmSync(path, { force: true });
       try {
-        // A folder in memory may be full, which only a write tells.
+        // The file system may be full, which only a write reveals.
         let written = 0;
         // With an explicit position, the offset of the descriptor stays at the start for its reader.
         while (written < content.length) written += writeSync(fd, content, written, content.length - written, written);

@@ -1,8 +1,8 @@
 /** The descriptors that a worker process inherits, besides those of its standard streams. */
 export const DOWN = 3;
-/** Separate from `DOWN`, so that a worker can write at once although it reads without waiting. */
+/** The pipe from the worker to the pool. It is separate from `DOWN`, so that writes can block while reads do not. */
 export const UP = 4;
-/** Nothing is sent here. It closes when the process of the pool is gone. */
+/** This pipe carries no data. It closes when the parent process exits. */
 export const LIFELINE = 5;
 export const LEASES = 6;
 /** A file with the serialized `workerData`, if there is any. The preload reads and closes it. */
@@ -11,11 +11,11 @@ export const WORKER_DATA = 7;
 /** The name of the symbol with which the preload marks a worker process. */
 export const MARK = 'rearguard.worker';
 
-/** What the preload leaves under the mark. */
+/** The object that the preload script stores on `process` under `MARK`. */
 interface WorkerProcess {
-  /** Its file is also the program that has opened its pool. */
+  /** Whether the worker file is also the entry point of the parent process. */
   readonly isProgram: boolean;
-  /** Says that the pool is gone, so that this process must end what it has started. */
+  /** Records that the parent has exited, so this process must kill its own subprocesses. */
   orphaned(): void;
 }
 

@@ -10,7 +10,7 @@ import { DOWN, LEASES, UP, workerProcess } from './pipe-descriptors.js';
 
 export { endReportsAtLoad } from './preload.js';
 
-/** More than this does not arrive at once. */
+/** The maximum size of one read. */
 const READ_BYTES = 262_144;
 
 /** Reads the frames that the pool sends to this worker process. */
@@ -38,8 +38,8 @@ export function readFromPool(receive: (frame: unknown) => void, unreadable: (err
 }
 
 /**
- * Writes a message at once, so that it arrives even if this process ends right afterwards. It waits while the pipe is
- * full. What a thread would transfer is copied.
+ * Writes a message synchronously, so that it arrives even if this process exits right afterwards. It blocks while the
+ * pipe is full. Transferable objects are copied.
  */
 export function writeToPool(message: unknown): void {
   let rest: Uint8Array = toBytes(message);
@@ -52,15 +52,15 @@ export function withLeaseFile(welcome: WorkerInit): WorkerInit {
   return { ...welcome, block: leaseFile.block, leaseFile };
 }
 
-/** What a worker does when the process of its pool is gone: it gives up its tasks and runs its teardown. */
-const STOP: DownFrame = { type: 'stop', abort: encodeError(new Error('the process of the pool is gone')) };
+/** When the parent process exits, the worker handles this frame, which aborts its tasks and runs its teardown. */
+const STOP: DownFrame = { type: 'stop', abort: encodeError(new Error('the parent process has exited')) };
 
 function write(bytes: Uint8Array): number {
   try {
     return writeSync(UP, bytes.subarray(0, MAX_WRITE));
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    // Nobody reads any more. This process learns it in another way, and ends.
+    // The parent has closed the pipe. That is detected separately, and ends this process.
     if (code === 'EPIPE' || code === 'ECONNRESET') return bytes.length;
     if (code !== 'EAGAIN') throw error;
     Atomics.wait(SLEEP, 0, 0, 1);

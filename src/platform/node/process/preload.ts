@@ -1,13 +1,13 @@
 import { EMPTY_HEADER } from './framing.js';
 import { LIFELINE, MARK, UP, WORKER_DATA } from './pipe-descriptors.js';
 
-/** Time that a worker process has to run its teardown after the process of its pool is gone, in ms. */
+/** Time that a worker process has to run its teardown after its parent has exited, in ms. */
 const LAST_MS = 1_000;
 
 /** Name of the listener that reports an error while the file of the worker is loaded. */
 const AT_LOAD = 'rearguardAtLoad';
 
-/** Ends the reports of the preload, because the process reports its errors itself from now on. */
+/** Removes the preload's error listener, because the worker runtime reports errors from now on. */
 export function endReportsAtLoad(): void {
   const event = 'uncaughtExceptionMonitor';
   for (const listener of process.rawListeners(event)) {
@@ -16,13 +16,13 @@ export function endReportsAtLoad(): void {
   }
 }
 
-/** Whether a worker process leads a process group, which holds all that it starts. Windows has none. */
+/** Whether a worker process leads a process group, which contains its subprocesses. Windows has none. */
 export const HAS_GROUP: boolean = process.platform !== 'win32';
 
 /** Kills a worker process from within, with its group. */
 const KILL = `process.kill(${HAS_GROUP ? '-' : ''}process.pid, 'SIGKILL')`;
 
-/** Runs in a thread of its own, because the main thread of a worker process may be in a loop that never ends. */
+/** Kills the worker after its parent exits. It runs in a dedicated thread, because the main thread may be blocked. */
 const GUARD = `
 const { Socket } = require('node:net');
 const end = () => setTimeout(() => ${KILL}, ${LAST_MS});
@@ -30,8 +30,9 @@ new Socket({ fd: ${LIFELINE} }).on('error', () => {}).on('close', end).resume();
 `;
 
 /**
- * What a worker process runs before any file of the application. It ends the process when its pool is gone, and reports an error of a file that never gets to call
- * `exposeSolver`. It is a text, because in a bundle there is no file of this library to start with. It needs neither files nor flags of the application.
+ * The script that a worker process runs before any file of the application. It ends the process when its pool is gone,
+ * and reports an error of a file that never gets to call `exposeSolver`. It is a string, because in a bundle there is
+ * no file of this library to start with. It needs neither files nor flags of the application.
  */
 const preload = (isProgram: boolean, waits: boolean, hasWorkerData: boolean): string => `
 import { Buffer } from 'node:buffer';
@@ -98,7 +99,9 @@ if (isMainThread) {
 
 const { bun, deno } = process.versions;
 
-/** The command of Deno that runs a file as Node would. Its child processes of Node do not take a preload. */
+/**
+ * The Deno arguments that run a file as Node would. Deno's own translation of Node flags does not support a preload.
+ */
 const RUN_IN_DENO = ['run', '--allow-all', '--unstable-bare-node-builtins', '--unstable-detect-cjs'];
 
 /** The last flags before the file of a worker: they run the preload. With `waits`, it waits for a debugger. */

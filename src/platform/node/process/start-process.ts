@@ -39,7 +39,7 @@ class WorkerProcess implements WorkerCarrier {
   private debugPort: DebugPort | undefined;
   /** Undefined unless it has started. */
   private child: ChildProcess | undefined;
-  /** What the process reported before it died of it. */
+  /** The fatal error that the process reported before it exited. */
   private fatal: { readonly error: unknown } | undefined;
 
   constructor(places: number) {
@@ -61,7 +61,7 @@ class WorkerProcess implements WorkerCarrier {
       throw error;
     }
     if (this.debugPort) this.debugPort.pid = child.pid;
-    // Without one, it has no pipes either, and cannot be used.
+    // Without a pid, the spawn has failed and there are no pipes.
     if (child.pid !== undefined) this.child = child;
     this.listen(child, events);
     child.stdout?.pipe(process.stdout, { end: false });
@@ -122,7 +122,7 @@ class WorkerProcess implements WorkerCarrier {
       else if (notice.isFatal) this.fatal = { error: decodeError(notice.error) };
     }, events.unreadable);
     up.on('data', (chunk: Buffer) => reader.push(chunk));
-    // A pipe to a process that has ended can fail. Its end is reported in another way.
+    // A pipe can fail when the process exits. The exit itself is reported separately.
     for (const fd of [DOWN, UP, LIFELINE]) child.stdio[fd]?.on('error', () => undefined);
 
     child.once('exit', (code, signal) => {
@@ -132,7 +132,7 @@ class WorkerProcess implements WorkerCarrier {
       // A process that has left the group may hold a pipe open.
       timer = setTimeout(finish, CLOSED_MS);
     });
-    // All that it has sent and printed has arrived.
+    // After `close`, all messages and output of the process have arrived.
     child.once('close', finish);
     up.once('close', () => {
       if (end) return;
@@ -152,7 +152,7 @@ function start(
   leaseFd: number,
   debugPort: DebugPort | undefined,
 ): ChildProcess {
-  // A worker of the same file is no program.
+  // Only the main process counts as the program, not a worker that runs the same file.
   const isProgram = !workerProcess() && isMainThread && isOwnEntry(file);
   const loader = findLoader(file);
   const args = [
@@ -161,7 +161,7 @@ function start(
     ...preloadFlags(isProgram, debugPort?.waits, options.workerData !== undefined),
     ...(loader ? [fileURLToPath(loader), loadRequest(file, options)] : [fileURLToPath(file)]),
   ];
-  // The program of Electron is Node only with this variable.
+  // The Electron executable behaves as Node only with this variable.
   if (process.versions.electron) env.ELECTRON_RUN_AS_NODE = '1';
   // Loaded only now, because most pools have no processes.
   const { spawn } = process.getBuiltinModule('node:child_process');
@@ -172,7 +172,7 @@ function start(
       __proto__: null,
       cwd,
       env,
-      // Signals of the terminal then reach neither the worker nor its commands.
+      // In a separate process group, terminal signals reach neither the worker nor its subprocesses.
       detached: HAS_GROUP,
       stdio: ['ignore', stdioOf('stdout'), stdioOf('stderr'), 'pipe', 'pipe', 'pipe', leaseFd, ...dataFds],
       windowsHide: true,
@@ -186,18 +186,18 @@ function start(
 const stdioOf = (stream: 'stdout' | 'stderr'): number | 'pipe' | 'inherit' =>
   isMainThread ? (process[stream].fd ?? 'pipe') : 'inherit';
 
-/** Kills all that a worker has started. Later than at its exit, the number could be that of another group. */
+/** Kills the subprocesses of a worker. Call it no later than the worker's exit, because the group id may be reused. */
 function killGroup({ pid }: ChildProcess): void {
   try {
     if (HAS_GROUP && pid) process.kill(-pid, 'SIGKILL');
   } catch {
-    // Nothing is left in it.
+    // The process group is already empty.
   }
 }
 
 const CLOSED = 'closed its connection to the pool';
 
-/** What else ends a process with these signals. */
+/** Likely causes of these signals, for error messages. */
 const HINTS: Partial<Record<NodeJS.Signals, string>> = {
   SIGABRT: ', as after process.abort() or when its heap is full',
   SIGKILL: ', as when the memory of the machine or container is full',
@@ -206,7 +206,7 @@ const HINTS: Partial<Record<NodeJS.Signals, string>> = {
 const killedBy = (signal: NodeJS.Signals | null): Killed | undefined =>
   signal ? { signal, what: `was killed by ${signal}${HINTS[signal] ?? ''}` } : undefined;
 
-/** The flags of V8 for the limits that a thread gets as an option. */
+/** Converts `resourceLimits` to the equivalent V8 flags. */
 function limitFlags(limits: ResourceLimits | undefined): string[] {
   const { maxOldGenerationSizeMb: oldMb, maxYoungGenerationSizeMb: youngMb, stackSizeMb } = asGiven(limits);
   return [

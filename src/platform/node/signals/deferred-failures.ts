@@ -2,7 +2,10 @@ import { PoolClosedError } from '../../../base/errors/error-classes.js';
 import { clearImmediate, clearTimeout, setImmediate, setTimeout } from '../../../base/interop/real-timers.js';
 import type { Observer } from '../../../base/types/pool-observer.js';
 
-/** A signal to a process group reaches all members at once, but a thread may see a death before this one sees the signal. */
+/**
+ * A signal to a process group reaches all members at once, but a worker may see its subprocess die before this thread
+ * sees the signal.
+ */
 const GROUP_MS = 10;
 /** A service manager or a script signals one process after the other. */
 const ONE_BY_ONE_MS = 1_000;
@@ -10,7 +13,7 @@ const ONE_BY_ONE_MS = 1_000;
 /** The signals that end a job, and the exit codes by which shells report them. */
 const SIGNS = /\b(SIG(INT|TERM|HUP)|129|130|143)\b/;
 
-/** Holds each failure until it is known whether a signal has come with it. If so, its task is cancelled instead. */
+/** Delays each failure until it is known whether a shutdown signal caused it. If so, the task is cancelled instead. */
 export class DeferredFailures implements Observer {
   private readonly waiting = new Set<() => void>();
   private signal: string | undefined;
@@ -22,7 +25,11 @@ export class DeferredFailures implements Observer {
       clearImmediate(turn);
       this.waiting.delete(decide);
       const { signal } = this;
-      end(signal ? new PoolClosedError(`${signal} came while this task ran`, { cause: error }) : undefined);
+      end(
+        signal
+          ? new PoolClosedError(`${signal} was received while this task was running`, { cause: error })
+          : undefined,
+      );
     };
     // Node looks for signals after the timers and before the immediates.
     const timer = setTimeout(() => (turn = setImmediate(decide)), namesSignal(error) ? ONE_BY_ONE_MS : GROUP_MS);
@@ -30,14 +37,16 @@ export class DeferredFailures implements Observer {
     if (this.signal) decide();
   };
 
-  /** Decides about the failures that wait. With a signal, that holds for later ones too. */
+  /** Settles the deferred failures. With a signal, they and all later ones become cancellations. */
   end(signal?: string): void {
     this.signal = signal;
     for (const decide of [...this.waiting]) decide();
   }
 }
 
-/** Whether what the solver threw tells of a program that was signalled, in the fields of `child_process` or in words. */
+/**
+ * Whether the solver's error indicates that a subprocess was signalled, in its `child_process` fields or its message.
+ */
 function namesSignal({ cause }: Error): boolean {
   const { signal, code, status, exitCode, message = cause } = Object(cause) as Record<string, unknown>;
   return [signal, code, status, exitCode, message].some(

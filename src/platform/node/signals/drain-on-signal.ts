@@ -10,21 +10,22 @@ const ECHO_MS = 100;
 export interface Drainable {
   readonly isOn$: Observable<boolean>;
   observe?(observer: Observer): () => void;
-  /** Returns the number of finished results that wait for their consumer. The time limit restarts while it changes. */
+  /** Returns the number of finished results that wait for their consumer. The timeout restarts while it changes. */
   readonly unsaved?: (() => number) | undefined;
   drain(signal: string): void;
   /** @param atOnce - whether to end the workers without time for `teardown` */
   terminate(reason: DOMException, atOnce: boolean): void;
 }
 
-/** The signals that drain a pool, and the time limit in ms. */
+/** The signals that drain a pool, and the timeout in ms. */
 export interface DrainOn {
   readonly timeout: number;
   readonly signals: readonly string[];
 }
 
 /**
- * Drains a pool when the process gets a signal. It listens while the pool is on. Returns a function that removes the listeners.
+ * Drains a pool when the process gets a signal. It listens while the pool is running. Returns a function that removes
+ * the listeners.
  *
  * @param process - undefined if the platform has no signals; then nothing happens
  */
@@ -51,7 +52,7 @@ export function drainOn(
   const onSignal = (signal: string): void => {
     if (first) {
       if (signal === first.signal && clock.now() - first.at < ECHO_MS) return;
-      return terminate(`${signal} came while the pool was draining because of ${first.signal}`, true);
+      return terminate(`${signal} was received while the pool was draining because of ${first.signal}`, true);
     }
     first = { signal, at: clock.now() };
     process.exitCode(128 + (process.number(signal) ?? 0));

@@ -3,10 +3,13 @@ import type { ThreadOptions } from '../../platform-types.js';
 import { type Flag, nameOf, parseFlags, printFlags } from './flag-paths.js';
 import { environmentOf, inheritedFlags, type WorkerEnvironment } from './worker-environment.js';
 
-/** Starts a thread as the first one of its pool was started. What Node would pass on unchanged is left to it. */
+/**
+ * Starts a thread with the same environment and flags as the first thread of its pool. Unchanged settings are left for
+ * Node to inherit.
+ */
 export function newThread(url: URL, options: ThreadOptions): Worker {
   const { name, resourceLimits, workerData } = options;
-  // Node reads inherited options too.
+  // Node also reads options from the prototype chain.
   const create = (env: object | undefined, execArgv: readonly string[] | undefined): Worker =>
     new Worker(url, { __proto__: null, name, resourceLimits, workerData, env, execArgv } as WorkerOptions);
   if (process.versions.bun || process.versions.deno) return create(options.env, undefined);
@@ -25,7 +28,7 @@ export function newThread(url: URL, options: ThreadOptions): Worker {
     try {
       return create(passesEnv ? env : undefined, passesFlags ? flags.flat() : undefined);
     } catch (error) {
-      // Flags of the whole process hold for a thread anyway, but it may not be given them. Only this error says which they are.
+      // Process-wide flags apply to a thread anyway, but Node rejects them in `execArgv`. Only this error lists them.
       const { code, message } = error as NodeJS.ErrnoException;
       if (code !== 'ERR_WORKER_INVALID_EXEC_ARGV') throw error;
       const isAllowed = (flag: Flag): boolean => !message.split(/[ ,=]/).includes(nameOf(flag));

@@ -5,10 +5,10 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { attempt } from '../attempt.js';
 import { isSingleExecutable } from '../unsupported-options.js';
 
-/** A flag of Node, with its value if that is a word of its own. */
+/** A Node flag, followed by its value if that is a separate argument. */
 export type Flag = readonly [string, ...string[]];
 
-/** Where the paths in flags may start. The likeliest folder comes first. */
+/** Candidate base directories for relative paths in flags, the most likely first. */
 export type Folders = readonly [string, ...string[]];
 
 export function toFlags(words: readonly string[]): Flag[] {
@@ -46,8 +46,8 @@ const MAY_USE =
   /^--(env-file-if-exists|allow-fs-(read|write)|localstorage-file|redirect-warnings|tls-keylog|.*-(dir|directory))$/;
 
 /**
- * Returns a flag that names the same file in `here` as it does in the first of `folders` that has one. A flag that needs no
- * change is returned itself.
+ * Rewrites a path in a flag so that, from the directory `here`, it refers to the file found in the first matching
+ * directory of `folders`. Returns the same flag if no change is needed.
  */
 export function anchored(flag: Flag, folders: Folders, here: string): Flag {
   const name = nameOf(flag);

@@ -2,7 +2,10 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { WorkerNotices } from '../../platform-types.js';
 
-/** Tells of the workers that a function makes, from within their constructor. So none of their events is missed. It also sees those made after an `await`. */
+/**
+ * Reports the workers that a function creates, including after an `await`. They are reported from their constructor, so
+ * no event is missed.
+ */
 export function noticeWorkers(noticed: (worker: object) => void): WorkerNotices {
   const inside = new AsyncLocalStorage<true>();
   const created = (message: unknown): void => {
@@ -13,7 +16,7 @@ export function noticeWorkers(noticed: (worker: object) => void): WorkerNotices 
     during: (work) => inside.run(true, work),
     stop() {
       unsubscribe('worker_threads', created);
-      // As long as it is enabled, each promise of the process costs more.
+      // An enabled AsyncLocalStorage slows down every promise in the process.
       inside.disable();
     },
   };

@@ -13,14 +13,15 @@ export function isOwnEntry(url: URL): boolean {
 }
 
 const ENDLESS =
-  'a worker starts workers from its own file, and each of them would do the same: move the solver to a file that opens no pool. ' +
+  'a worker starts workers from its own file, which would recurse forever: move the solver to a file that does not create a pool. ' +
   "isMainThread is true in a worker with isolation: 'process'";
 
 /**
- * Ends a worker whose file starts workers from itself: while it is loaded, or at any time if it is the program too. Tasks
- * and `setup` of other worker files may do so.
+ * Prevents a worker from recursively starting workers from its own file. That is an error while the file loads, or at
+ * any time if the file is also the main program. Otherwise it is allowed in tasks and in `setup`.
  *
- * @throws OptionError: also as an uncaught error, so that the pool of this worker learns of it whatever the file catches
+ * @throws OptionError: also as an uncaught error, so that the pool of this worker learns of it whatever the file
+ *   catches
  */
 export function checkNestingDepth(url: URL): void {
   if (isMainThread ? !workerProcess() : !isStartedByPool(getEnvironmentData(MARK), threadId)) return;

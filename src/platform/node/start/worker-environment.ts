@@ -16,21 +16,24 @@ import {
 
 type Env = Record<string, string | undefined>;
 
-/** What a worker starts with. No path in it depends on the working directory. */
+/** The startup environment of a worker. No path in it depends on the working directory. */
 export interface WorkerEnvironment {
   readonly flags: readonly Flag[];
   /** Without a prototype, because Node passes inherited properties on. */
   readonly env: Env;
-  /** Undefined: that of this process. */
+  /** If undefined, the worker inherits the working directory of this process. */
   readonly cwd: string | undefined;
 }
 
 const workingFolder = (): string | undefined => attempt(() => process.cwd());
 
-/** Node does not say in which folder it was started. This is the earliest that can be known. Deno would ask for a permission. */
+/**
+ * The working directory at import time, which is the best available guess at where Node was started. It is not read in
+ * Deno, which would ask for a permission.
+ */
 const importedIn = /* @__PURE__ */ (() => (process.versions.deno ? undefined : workingFolder()))();
 
-/** Notes where a pool is opened, so that all its workers start alike. */
+/** Records the directory in which a pool is created, so that all its workers start with the same environment. */
 export const noteOrigin = (isolation?: string): Origin => ({
   folder: process.versions.deno && isolation !== 'process' ? undefined : workingFolder(),
   first: undefined,
@@ -46,7 +49,7 @@ function launchFolders(opened: string): Folders {
   return folders;
 }
 
-/** Flags that say what the process of the pool runs and where, or that open a port that it uses. */
+/** Flags that workers must not inherit, because they select what the parent runs, or open a port that it uses. */
 const NOT_INHERITED = /^(-(e|p|pe|i|c)?$|--(eval|print|check|interactive|input-type|inspect|watch|hot|test|cwd)\b)/;
 
 export function inheritedFlags(words: readonly string[]): Flag[] {
@@ -55,7 +58,7 @@ export function inheritedFlags(words: readonly string[]): Flag[] {
   return toFlags(nodeWords).filter(([word]) => !NOT_INHERITED.test(word));
 }
 
-/** Returns what the first worker of a pool has started with, or will. */
+/** Returns the startup environment of a pool's workers, which is fixed when the first one starts. */
 export function environmentOf(options: ThreadOptions, isProcess: boolean): WorkerEnvironment {
   const { origin = noteOrigin() } = options;
   origin.first ??= { env: Object.assign(Object.create(null), process.env), execArgv: [...process.execArgv] };
@@ -77,7 +80,7 @@ export function environmentOf(options: ThreadOptions, isProcess: boolean): Worke
     env.NODE_EXTRA_CA_CERTS = anchoredFile(env.NODE_EXTRA_CA_CERTS, foldersOf(false));
 
   if (options.execArgv) return { flags: anchor(toFlags(options.execArgv), true), env, cwd };
-  // The environment has their variables already, even if the files have changed since.
+  // The variables from env files are already in the environment, and the files may have changed since.
   const isRead = (flag: Flag): boolean => isProcess && !options.env && nameOf(flag).startsWith('--env-file');
   const flags = inheritedFlags(first.execArgv).filter((flag) => !isRead(flag));
   return { flags: anchor(flags, false), env, cwd };

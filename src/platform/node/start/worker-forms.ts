@@ -3,7 +3,7 @@ import { describeValue } from '../../../base/errors/describe-value.js';
 export const WORKER_EXAMPLE = "new URL('./solve.worker.js', import.meta.url)";
 
 /** What the `worker` option accepts, for error messages. */
-export const WORKER_FORMS: string = `a URL such as ${WORKER_EXAMPLE}, a function that makes a worker, or an inlineWorker`;
+export const WORKER_FORMS: string = `a URL such as ${WORKER_EXAMPLE}, a function that creates a worker, or an inlineWorker`;
 
 /** The correct form to suggest if a string was given. */
 export function suggestForString(given: string): string {

@@ -11,7 +11,7 @@ import { type OpenBridge, openBridge } from './threads-js-bridge.js';
 export { inlineLinks } from './inline-link.js';
 export { inlineScheduler } from './inline-scheduler.js';
 
-/** Resolves with what runs the worker runtime for a thread of threads.js. */
+/** Loads the bridge that runs the worker runtime on behalf of a plain threads.js worker. */
 export const loadBridge = async (): Promise<OpenBridge> => openBridge;
 
 /** Returns the serializer of a pool whose worker calls `expose` of threads.js. */

@@ -58,7 +58,10 @@ export function inlineLinks(config: InlineLinkConfig): OpenLink {
   return (id, events) => new InlineLink(id, events, config, gate);
 }
 
-/** Waits for 32 microtasks, which is ten async functions that return each other. To wait for the last would not work in virtual time. */
+/**
+ * Waits for 32 microtasks, which is enough for ten nested async functions. Waiting for the microtask queue to empty
+ * would not work in virtual time.
+ */
 function afterMicrotasks(work: () => void, left = 32): void {
   soon(left > 1 ? () => afterMicrotasks(work, left - 1) : work);
 }
@@ -169,7 +172,7 @@ class InlineLink implements Link {
   terminate(): Promise<void> {
     this.exitRequested = true;
     this.end();
-    // Do not wait for delayed frames: this is an end by force.
+    // Do not wait for delayed frames: this is a forced termination.
     soon(() => this.gone());
     return this.whenGone;
   }
@@ -208,7 +211,7 @@ class InlineLink implements Link {
   private crash(lost?: UpFrame): void {
     if (this.dead) return;
     this.die({ reason: 'crashed (injected fault)', cause: undefined });
-    // A task whose answer goes down alone has lost an attempt, although it has left the lease block.
+    // If the lost frame held a single outcome, that task is charged an attempt, although it is no longer running.
     if (lost?.type === 'outcomes' && lost.values.length === 1)
       this.runningAtEnd = this.runningAtEnd?.concat({ tag: tagOf(lost.leases as LeaseId), since: 0 });
   }

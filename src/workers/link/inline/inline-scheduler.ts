@@ -13,7 +13,7 @@ import { soon } from './simulated-channel.js';
 
 export interface InlineSchedulerConfig {
   readonly tasks: TaskFactory<unknown, never>;
-  /** That of the scheduler, not of the pool. */
+  /** The scheduler's serializer, which may differ from the pool's. */
   readonly serializer?: Serializer | undefined;
   readonly data: unknown;
   readonly stopTimeout: number;

@@ -39,7 +39,7 @@ export function inlineScheduler(config: InlineSchedulerConfig, events: Scheduler
   };
 }
 
-/** Loads what runs the worker runtime for a thread of threads.js. */
+/** Loads the bridge that runs the worker runtime on behalf of a plain threads.js worker. */
 export async function loadBridge(): Promise<OpenBridge> {
   const runtime = await import('./eager-inline.js');
   serializerOf = runtime.registeredSerializer;
@@ -71,7 +71,7 @@ class LazyLink implements Link {
 
   send(frame: DownFrame, transfer?: TransferList): number {
     if (this.link) return this.link.send(frame, transfer);
-    // No task comes before the worker is ready, and the message of a broadcast is a copy already.
+    // No clone is needed: tasks are not sent before the worker is ready, and a broadcast message is already a copy.
     this.pendingFrames.push(frame);
     return 0;
   }

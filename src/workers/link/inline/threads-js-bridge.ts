@@ -15,7 +15,7 @@ import { SolverRuntime } from '../../../worker/solver-runtime.js';
 
 /** The worker runtime for a thread of threads.js, which has none of its own. */
 export interface Bridge extends Connection {
-  /** Called when the thread has ended. It sends the last answers, then calls back with the leases that have none. */
+  /** Called when the thread has ended. It sends the last outcomes, then calls back with the leases that have none. */
   close(then: (running: readonly LeaseId[]) => void): void;
 }
 
@@ -79,7 +79,10 @@ export type OpenBridge = typeof openBridge;
 const MOVABLE =
   /^(ArrayBuffer|MessagePort|OffscreenCanvas|ImageBitmap|VideoFrame|AudioData|(Readable|Writable|Transform)Stream)$/;
 
-/** A message does not tell what was moved with it. The bridge has the only copy of a value, so it moves on all that it can. */
+/**
+ * Finds the transferable objects in a value. A message does not reveal its transfer list, but the bridge owns the only
+ * copy, so it can safely transfer all of them.
+ */
 function movable(value: unknown): TransferList | undefined {
   const found: object[] = [];
   // The set grows during the loop.

@@ -28,7 +28,7 @@ export interface ThreadEnd extends Exit {
   readonly asked: boolean;
   /** The thread was never ready. */
   readonly atStart: boolean;
-  /** The leases that the thread had begun and not ended, if it has told them. */
+  /** The leases (dispatched tasks) that were running, if the thread reported them. */
   readonly running: readonly LeaseId[] | undefined;
 }
 
@@ -49,7 +49,7 @@ export const startFailure = (cause: unknown): Failure => ({
 
 /** The file of a thread and the function that it must call. */
 export interface ThreadFile {
-  /** The file as messages show it; undefined if a function of the user created the worker. */
+  /** The file name for error messages; undefined if a factory created the worker. */
   readonly file: string | undefined;
   readonly call: 'exposeSolver' | 'exposeScheduler';
 }
@@ -57,11 +57,11 @@ export interface ThreadFile {
 /** Maximum length of a URL in messages: a data URL contains the text of the whole file. */
 const MAX_LENGTH = 120;
 
-/** Returns the URL of a worker file as messages show it. */
+/** Formats the URL of a worker file for error messages. */
 export const shownFile = ({ href }: { readonly href: string }): string =>
   href.length > MAX_LENGTH ? `${href.slice(0, MAX_LENGTH)}…` : href;
 
-const fileName = ({ file }: ThreadFile): string => file ?? 'the file of the worker that the function made';
+const fileName = ({ file }: ThreadFile): string => file ?? 'the worker script';
 
 /**
  * Returns the failure of a thread with an error before its file called `exposeSolver` or `exposeScheduler`: the file,
@@ -73,7 +73,7 @@ export function failureAtLoad(error: unknown, of: ThreadFile): Failure {
     ? `: in a bundle, a worker cannot call both expose of threads.js and ${of.call}`
     : (loadHints?.forError(error) ?? '');
   if (!loadHints) return { what: `could not load ${of.file ?? 'its script'} (${describeThrown(error)})${hint}`, cause };
-  return { what: `${what} while it loaded ${fileName(of)}${hint}`, cause };
+  return { what: `${what} while loading ${fileName(of)}${hint}`, cause };
 }
 
 /** Returns the failure of a thread that ended by itself before its file called `exposeSolver` or `exposeScheduler`. */
@@ -81,12 +81,12 @@ export const exitedBeforeReady = (exit: Exit, of: ThreadFile): Failure => ({
   what:
     loadHints && exit.exitCode === 0
       ? loadHints.forCleanExit(fileName(of), of.call)
-      : `${reasonOf(undefined, exit)} while it loaded ${fileName(of)}`,
+      : `${reasonOf(undefined, exit)} while loading ${fileName(of)}`,
   cause: undefined,
 });
 
 /**
- * How far a thread has come with its start: its file is loading; it has called `exposeSolver` or `exposeScheduler`; it
+ * The startup stages of a thread, in order: its file is loading; it has called `exposeSolver` or `exposeScheduler`; it
  * runs its setup; it is ready.
  */
 export type Progress = 'loading' | 'connecting' | 'setup' | 'ready';
@@ -106,7 +106,7 @@ function whyLate(progress: Progress, of: ThreadFile): string {
   if (progress === 'loading') return `: is ${fileName(of)} slow to load, or does it not call ${of.call}?`;
   if (progress === 'connecting') return '';
   return of.call === 'exposeSolver'
-    ? ': its setup has not ended'
+    ? ': its setup has not finished'
     : ': the function given to exposeScheduler has not returned';
 }
 

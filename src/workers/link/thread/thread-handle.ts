@@ -42,7 +42,10 @@ import { startThreadsJs } from './threads-js-thread.js';
 const LEAVE_MS = 500;
 /** Time for a thread to exit after it was asked to. Then it is terminated. */
 const EXIT_REQUEST_MS = 250;
-/** The same if that is how its tasks are aborted. It is still enough to notice a native call. */
+/**
+ * Replaces `EXIT_REQUEST_MS` if exiting is the only way to abort the thread's tasks. It is still long enough to detect
+ * a native call.
+ */
 const HASTY_EXIT_MS = 100;
 
 export interface ThreadHandleConfig {
@@ -80,7 +83,7 @@ function withCurrentZone(source: WorkerSource): WorkerSource {
 
 /** The main-thread end of a thread or process, whatever runs in it: it starts it, watches it, and ends it. */
 export class ThreadHandle {
-  /** How far the start has come. It outlasts the state `starting`, because it explains a failure. */
+  /** The startup stage that was reached. It outlasts the state `starting`, because it explains a failure. */
   progress: Progress = 'loading';
   private readonly state$ = new BehaviorSubject<State>('starting');
   /** Why the thread ends. The first cause counts, so an error after `terminate` is not a failure. */
@@ -132,7 +135,7 @@ export class ThreadHandle {
     this.state$.next('leaving');
   }
 
-  /** Asks the thread to exit, then ends it by force. Resolves when it is gone. Idempotent. */
+  /** Asks the thread to exit, then terminates it. Resolves when it is gone. Idempotent. */
   async terminate(): Promise<void> {
     this.cause ??= 'terminated';
     this.requestExit();
@@ -157,7 +160,7 @@ export class ThreadHandle {
         else if (!this.thread?.hear?.(message)) this.events.frame(message, hasMore);
       },
       unreadable: (cause) => {
-        // With a frame missing, some of the results of a task could be taken for all of them.
+        // With a frame missing, the partial results of a task could be mistaken for complete ones.
         this.ignoreFrames();
         this.fail({ what: 'sent a message that cannot be read', cause, isUnreadable: true });
       },
@@ -216,7 +219,7 @@ export class ThreadHandle {
     );
   }
 
-  /** A thread that exits by itself shuts down its native add-ons in order, so it is asked first if it is listening. */
+  /** A thread that exits by itself shuts down its native add-ons cleanly, so it is asked first if it is listening. */
   private get shouldAskToExit(): boolean {
     return (this.progress === 'setup' || this.progress === 'ready') && !this.thread?.isSafeToTerminate;
   }

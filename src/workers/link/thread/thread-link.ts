@@ -36,7 +36,7 @@ import type { Link, LinkEvents, OpenLink } from '../link.js';
 import { lossOf, type ThreadEnd } from './thread-failure.js';
 import { ThreadHandle } from './thread-handle.js';
 
-/** What all workers of a pool are told in the same words. */
+/** The settings that are the same for all workers of a pool. */
 type Instructions = Omit<WorkerInit, 'workerId' | 'block' | 'shared' | 'clockOrigin'>;
 
 export interface ThreadLinkConfig extends Instructions {
@@ -66,11 +66,14 @@ class ThreadLink implements Link {
   private readonly shared: SharedMemory | undefined;
   private readonly revocable: RevocableTasks | undefined;
   private readonly block: LeaseBlock | undefined;
-  /** Stands for the memory and the block of a process. */
+  /** Replaces the shared memory and the lease block for a worker process. */
   private readonly leaseFile: LinkLeaseFile | undefined;
   private readonly events: LinkEvents;
   private readonly cloneWarning: CloneWarning | undefined;
-  /** What the worker was running when it ended, if it has told that. It replaces the lease block where no memory is shared. */
+  /**
+   * What the worker was running when it ended, if it reported that. It replaces the lease block where no memory is
+   * shared.
+   */
   private lastRunning: readonly RunningLease[] | undefined;
 
   constructor(id: number, events: LinkEvents, config: ThreadLinkConfig, codec: PoolCodec<SharedMemory>) {
@@ -172,7 +175,10 @@ class ThreadLink implements Link {
     this.events.frame(frame);
   }
 
-  /** Keeps a worker that ends from beginning tasks that others will run: Chromium stops a terminated thread up to two seconds later. */
+  /**
+   * Keeps an exiting worker from starting tasks that others will run: Chromium stops a terminated thread up to two
+   * seconds later.
+   */
   private revokeAll(): void {
     this.revocable?.revoke(Number.POSITIVE_INFINITY);
   }

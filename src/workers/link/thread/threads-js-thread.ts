@@ -18,7 +18,7 @@ const EXPOSE_TIMEOUT_MS = 50;
 
 const BOTH = 'calls both expose of threads.js and exposeSolver: remove one of the calls';
 const NO_WORKER_DATA = 'workerData cannot reach a threads.js worker from a factory: pass it to new Worker() instead';
-const RUNAWAY = 'was forcibly terminated: an Observable went on after it was cancelled';
+const RUNAWAY = 'was forcibly terminated: an Observable kept running after it was cancelled';
 
 /**
  * Starts a thread or Web Worker, and exchanges frames with it through threads.js. Like a worker process, it reports

@@ -74,6 +74,6 @@ test('refuses a port that does not exist', async () => {
 
 test.each(['0.0.0.0:0', '[::]:0', '127.0.0.1.example:0'])('refuses to listen on %s', async (address) => {
   const { code, stderr } = await server(['--listen', address]).ended;
-  expect(stderr).toContain('because this server asks for no password');
+  expect(stderr).toContain('because this server has no authentication');
   expect(code).toBe(2);
 });

@@ -4,7 +4,7 @@ import { usePage } from '../support/page.js';
 const openPage = usePage<Record<'solve' | 'closedAfterCancellation', (...args: string[]) => unknown>>('production');
 
 test.each([
-  ['a duplex stream as a result', 'results', 'duplex', 'a stream that is written to as well'],
+  ['a duplex stream as a result', 'results', 'duplex', 'which is a duplex stream'],
   ['an iterable without an iterator', 'results', 'broken', 'an iterable must return an iterator'],
   ['an unknown hook', 'unknown-hook', '', 'setUp'],
 ])('the production build reports %s', async (_, worker, task, message) => {

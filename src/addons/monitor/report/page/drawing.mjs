@@ -1,10 +1,10 @@
-// What the charts of the page share: a picture with axes, and tooltips.
+// Drawing code shared by the charts of the report: axes and tooltips.
 
 const MARGIN = { left: 64, right: 24, top: 10, bottom: 26 };
 /** A tooltip is shown up to this distance from its mark, in pixels. */
 const REACH = 20;
 
-/** Round numbers from 0 to the first that reaches `most`, with at most `room` steps up to `most`. */
+/** Returns round tick values from 0 until `most` is covered, with at most `room` steps below it. */
 export function ticksUpTo(most, room) {
   const least = most / Math.max(room, 1);
   const power = 10 ** Math.floor(Math.log10(least));
@@ -58,12 +58,12 @@ export class Drawing {
   }
 
   rect(box, look, tip) {
-    // Neighbours would have a seam between them.
+    // Anti-aliasing would leave a seam between adjacent rectangles.
     this.add('rect', { ...box, ...look, ...(!look.stroke && { 'shape-rendering': 'crispEdges' }) });
     if (tip) this.tip(box, tip);
   }
 
-  /** Of two tooltips at one place, the later one is shown. */
+  /** Adds a tooltip. Where tooltips overlap, the later one is shown. */
   tip(box, text) {
     this.#tips.push({ ...box, text });
   }

@@ -20,9 +20,9 @@ function duration(ms) {
   return minutes < 60 ? `${minutes} min ${seconds % 60} s` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }
 
-/** Up to this number of attempts, the timeline says it all. */
+/** Up to this number of attempts, the timeline is sufficient without further charts. */
 const FEW = 50;
-/** Failures that are shown at once. A click shows the others. */
+/** Failures that are shown initially. A click shows the others. */
 const FIRST_FAILURES = 3;
 const sum = (values) => values.reduce((a, b) => a + b, 0);
 const ENDED = sum(run.durations.map(([, many]) => many));
@@ -39,7 +39,7 @@ const [UNIT_MS, UNIT] = [
 const HEIGHT = 144;
 const counted = (value, one, many) => `${number(value)} ${value === 1 ? one : many}`;
 
-/** Draws the axis of the run's time. Returns where a moment lies on it. */
+/** Draws the time axis. Returns a function that maps a time to its position. */
 function timeAxis(drawing) {
   const x = (ms) => (ms / LENGTH) * drawing.width;
   for (const tick of ticksUpTo(LENGTH / UNIT_MS, Math.min(10, drawing.width / 70))) {
@@ -48,7 +48,7 @@ function timeAxis(drawing) {
   return x;
 }
 
-/** Draws an axis from 0 to at least `most`. Returns where a value lies on it. */
+/** Draws an axis from 0 to at least `most`. Returns a function that maps a value to its position. */
 function valueAxis(drawing, most, unit) {
   const ticks = ticksUpTo(Math.max(most, 1), Math.min(4, Math.max(most, 1)));
   const y = (value) => drawing.height * (1 - value / ticks.at(-1));
@@ -84,7 +84,7 @@ function timeline(width) {
   for (const [lane, busy] of run.busyByTime.entries()) {
     if (run.lanes <= 40 || lane % 5 === 0) drawing.yLabel(middle(lane), `worker ${lane + 1}`);
     for (const [i, ms] of bars.length < ENDED ? busy.entries() : []) {
-      // Tiny tasks keep a worker busy for a small share of the time, and must be seen as well.
+      // A minimum opacity keeps workers with low utilization visible.
       const strength = 0.35 + 0.4 * Math.min(1, ms / run.bucketMs);
       if (ms > 0) drawing.rect(box(lane, ...bucket(i)), { fill: COLORS.done, 'fill-opacity': strength });
     }
@@ -137,7 +137,7 @@ function histogram(width) {
   const y = valueAxis(drawing, Math.max(...bars.map(({ many }) => many)), '');
   for (const { from, to, many } of bars) {
     const column = { x: x(from), y: 0, width: Math.max(x(to) - x(from) - 1, 1), height: HEIGHT };
-    // One slow attempt among millions must be seen.
+    // A minimum height keeps one slow attempt among millions visible.
     const height = Math.max(HEIGHT - y(many), 2);
     drawing.rect({ ...column, y: HEIGHT - height, height }, { fill: COLORS.done });
     const share = `${counted(many, 'attempt', 'attempts')}, ${round((many / ENDED) * 100, 2)} %`;
@@ -259,7 +259,7 @@ document.body.append(main);
 
 let drawnWidth = 0;
 new ResizeObserver(() => {
-  // A page that is not shown yet has no room for charts.
+  // A hidden page has no width to draw in.
   if (main.clientWidth === drawnWidth || main.clientWidth < 200) return;
   drawnWidth = main.clientWidth;
   for (const draw of charts) draw();
