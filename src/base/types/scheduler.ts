@@ -51,6 +51,6 @@ export type TaskSource<T> =
  * awaits.
  *
  * No argument is passed for a parameter with a default value, or for those after it. The exception is `from`, which is
- * always passed in a resumable run.
+ * always passed in a run that can resume.
  */
 export type Scheduler<T> = TaskSource<T> | ((from: number, signal: AbortSignal) => TaskSource<T>);
