@@ -10,7 +10,7 @@ subscribe('rearguard:worker:lost', (message) => {
 const worker: WorkerOf<typeof solver> = new URL('./poison.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 await pullFrom(['poison'])
-  .pipe(solveWith(pool, { maxCrashes: 1, deadLetters: { next: ({ error }) => console.log(error.message) } }))
+  .pipe(solveWith(pool, { maxCrashes: 1, deadLetters: ({ error }) => console.log(error.message) }))
   .forEach(() => {});
 
 await pool.close();

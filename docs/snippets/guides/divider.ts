@@ -1,4 +1,4 @@
-// Stands for a library in WebAssembly. The types of Node do not have this global.
+// A minimal WebAssembly library. Node's type declarations do not include this global.
 declare const WebAssembly: {
   instantiate(code: Uint8Array): Promise<{
     instance: { exports: { memory: { buffer: ArrayBuffer }; divide(a: number, b: number): void } };

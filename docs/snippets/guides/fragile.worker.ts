@@ -1,8 +1,8 @@
 import process from 'node:process';
 import { exposeSolver } from 'rearguard/worker';
 
-/** Stands for a native add-on that crashes on some input. */
+/** Simulates a native add-on that crashes on some input. */
 export default exposeSolver((picture: string) => {
   if (picture.startsWith('a broken')) process.kill(process.pid, 'SIGSEGV');
-  return `${picture}, smaller`;
+  return `resized ${picture}`;
 });

@@ -8,9 +8,8 @@ const counts$ = workerPool({
   worker,
 });
 
-const end = lastValueFrom(counts$.status$);
+const finalStatus = lastValueFrom(counts$.status$);
 await counts$.forEach(() => {});
 
-const { done, total, remainingTime, rate, waitTime, runTime } = await end;
+const { done, total, remainingTime } = await finalStatus;
 console.log({ done, total, remainingTime });
-console.log(rate > 0 && waitTime && runTime ? 'and how fast it went' : 'nothing was measured');

@@ -4,6 +4,6 @@ import type solver from './pages.worker.js';
 const worker: WorkerOf<typeof solver> = new URL('./pages.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 
-console.log(await pool.run(4, { onProgress: (share: number) => console.log(`${share * 100}%`) }));
+console.log(await pool.run(4, { onProgress: (fraction: number) => console.log(`${fraction * 100}%`) }));
 
 await pool.close();

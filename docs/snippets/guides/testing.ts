@@ -24,4 +24,4 @@ const failing$ = workerPool({ scheduler: ['task'], worker: broken, size: 1 });
 await assert.rejects(lastValueFrom(failing$), TaskError);
 assert.deepEqual(calls, ['setup', 'teardown']);
 
-console.log('good');
+console.log('all assertions passed');

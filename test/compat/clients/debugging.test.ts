@@ -1,4 +1,4 @@
-// What docs/guides/debugging.md says, with a real client of the inspector.
+// What docs/guides/testing.md says, with a real client of the inspector.
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { createServer } from 'node:net';

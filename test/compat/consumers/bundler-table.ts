@@ -17,10 +17,10 @@ export function withBundlers(page: string, bundlers: readonly Tested[]): string 
     const settings = readdirSync(example).map((file) => readFileSync(join(example, file), 'utf8'));
     const text = settings.join('\n');
     const found = (part: string): string =>
-      text.includes(`${part}/square.worker.js`) ? 'name it as a second entry' : 'is found';
+      text.includes(`${part}/square.worker.js`) ? 'second entry point' : 'detected';
     const address = text.includes('main-with-worker') ? '`() => new Worker(new URL(…))`' : '`new URL(…)`';
     return [`${name} ${version}`, found('page'), found('node'), address];
   });
-  const titles = ['', 'worker file of a page', 'worker file in Node', '`worker` in Node'];
+  const titles = ['', 'Worker file in a browser build', 'Worker file in a Node build', '`worker` in Node'];
   return withTable(page, 'bundlers', () => [titles, ...rows]);
 }

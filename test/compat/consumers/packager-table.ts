@@ -12,7 +12,7 @@ export interface Way {
 /** Puts the table of what each way of packing needs into a page. The settings are read from the examples, which the tests run. */
 export const withPackagers = (page: string, ways: readonly Way[]): string =>
   withTable(page, 'packagers', () => [
-    ['', 'smallest setting'],
+    ['', 'Required configuration'],
     ...ways.map(({ name, example }) => [name, example ? settingOf(join(EXAMPLES, example)) : 'none']),
   ]);
 
@@ -21,5 +21,5 @@ function settingOf(example: string): string {
   const text = files.map((file) => readFileSync(join(example, file), 'utf8')).join('\n');
   const plugin = /bundleWorkers\.[^\]]+/.exec(text)?.[0];
   if (plugin) return `\`${plugin}\``;
-  return text.includes('square.worker.js') ? 'name the worker file as a second entry' : 'none';
+  return text.includes('square.worker.js') ? 'the worker file as a second entry point' : 'none';
 }

@@ -1,4 +1,4 @@
-// The ways of packing of docs/guides/packagers.md, with the packed package. What is built runs in a folder without packages.
+// The ways of packing of docs/guides/bundling.md, with the packed package. What is built runs in a folder without packages.
 import {
   cpSync,
   mkdirSync,
@@ -21,7 +21,7 @@ import { run } from './build-app.js';
 import { withPackagers } from './packager-table.js';
 import { copyExample, makeProject, nodeOf, runWith } from './packed-app.js';
 
-const PAGE = join(ROOT, 'docs/guides/packagers.md');
+const PAGE = join(ROOT, 'docs/guides/bundling.md');
 
 let home: string;
 let alone: string;
@@ -159,21 +159,21 @@ describe.concurrent('a pool runs', () => {
   });
 });
 
-it('docs/guides/packagers.md has the table: `npm run test:release -- --project consumers --update`', async () => {
+it('docs/guides/bundling.md has the table: `npm run test:release -- --project consumers --update`', async () => {
   const version = (folder: string): string =>
     (JSON.parse(readFileSync(join(ROOT, folder, 'package.json'), 'utf8')) as { version: string }).version;
   const tools = 'test/compat/consumers/node_modules';
   const ways = [
-    { name: 'Single executable of Node 20, 22, 24 or 26', example: 'single-executable' },
-    { name: `Single executable of Bun ${version(`${tools}/@oven/bun-linux-x64`)}`, example: 'bun' },
-    { name: `AWS Lambda and the like, with esbuild ${version('node_modules/esbuild')}`, example: 'lambda' },
+    { name: 'Single executable with Node 20, 22, 24 or 26', example: 'single-executable' },
+    { name: `Single executable with Bun ${version(`${tools}/@oven/bun-linux-x64`)}`, example: 'bun' },
+    { name: `AWS Lambda or similar, with esbuild ${version('node_modules/esbuild')}`, example: 'lambda' },
     { name: `tsup ${version(`${tools}/tsup`)}`, example: 'tsup' },
     { name: `tsdown ${version(`${tools}/tsdown`)}`, example: 'tsdown' },
     { name: `tsx ${version('node_modules/tsx')}`, example: 'tsx' },
     { name: `pnpm ${version(`${tools}/pnpm`)}` },
     { name: `Yarn ${version(`${tools}/@yarnpkg/cli-dist`)}, with Plug'n'Play` },
-    { name: 'A copy of only the files that the program needs, as Nitro makes' },
-    { name: 'A file system that is read-only' },
+    { name: 'Dependency tracing, as in Nitro (include the worker file)' },
+    { name: 'Read-only file system' },
   ];
   await expect(withPackagers(readFileSync(PAGE, 'utf8'), ways)).toMatchFileSnapshot(PAGE);
 });

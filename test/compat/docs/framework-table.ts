@@ -14,18 +14,20 @@ const FRAMEWORKS = [
     folder: 'nextjs',
     from: 'next',
     setting: '`serverExternalPackages`, and `() => new Worker(…)`',
-    development: 'yes, but restart it after edits of the worker file',
+    development: 'yes; restart after editing the worker',
   },
   { name: 'NestJS', folder: 'nestjs', from: '@nestjs/core', setting: 'none' },
-  { name: 'Angular, in pages', folder: 'angular', from: '@angular/core', setting: 'none, with `() => new Worker(…)`' },
+  { name: 'Angular', folder: 'angular', from: '@angular/core', setting: 'none, with `() => new Worker(…)`' },
 ];
 
 /** Puts the table of the frameworks into a page that has a place for it. */
 export const withFrameworks = (page: string): string =>
   withTable(page, 'frameworks', () => [
-    ['', 'setting', 'works in development', 'works in production'],
+    ['', 'Configuration', 'Development', 'Production'],
     ...FRAMEWORKS.map(({ name, folder, from, setting, development = 'yes' }) => {
-      const { dependencies, devDependencies } = JSON.parse(read(`examples/integrations/frameworks/${folder}/package.json`));
+      const { dependencies, devDependencies } = JSON.parse(
+        read(`examples/integrations/frameworks/${folder}/package.json`),
+      );
       return [`${name} ${{ ...dependencies, ...devDependencies }[from]}`, setting, development, 'yes'];
     }),
   ]);

@@ -29,7 +29,6 @@ export function prepareApp(app) {
   const copy = copyApp(app);
   const installed = join(copy, 'node_modules/rearguard');
   rmSync(join(installed, 'dist'), { recursive: true, force: true });
-  for (const name of ['dist', 'package.json'])
-    cpSync(join(ROOT, name), join(installed, name), { recursive: true });
+  for (const name of ['dist', 'package.json']) cpSync(join(ROOT, name), join(installed, name), { recursive: true });
   return copy;
 }

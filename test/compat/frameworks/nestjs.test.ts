@@ -21,8 +21,7 @@ test('a Nest app answers, streams, and at SIGTERM answers every open request bef
   // The server has read them when it answers one that was sent later.
   await ask(`${url}/primes/below/10`).answer;
   app.signal('SIGTERM');
-  for (const { answer } of open)
-    expect(await answer).toEqual({ status: 200, body: '{"primes":216816}' });
+  for (const { answer } of open) expect(await answer).toEqual({ status: 200, body: '{"primes":216816}' });
   const { stdout, stderr } = await app.ended;
   expect(stderr).toBe('');
   const [, taken, done] = stdout.match(/(\d+) jobs taken, (\d+) done/) ?? [];

@@ -61,11 +61,7 @@ export async function runInDevelopment(app: ServerApp): Promise<void> {
   await stop(server);
 }
 
-const run = (
-  folder: string,
-  [file = '', ...args]: readonly string[],
-  settings?: Record<string, string>,
-): Running =>
+const run = (folder: string, [file = '', ...args]: readonly string[], settings?: Record<string, string>): Running =>
   start(NODE, [file, ...args], folder, {
     ASTRO_TELEMETRY_DISABLED: '1',
     NUXT_TELEMETRY_DISABLED: '1',

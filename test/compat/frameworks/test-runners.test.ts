@@ -9,14 +9,9 @@ test.each([
 ])('a project of %s can test its workers: %s', async (app, command) => {
   const folder = prepareApp(app);
   const [program = '', ...args] = command.split(' ');
-  const { code, stdout, stderr } = await start(
-    `${folder}/node_modules/.bin/${program}`,
-    args,
-    folder,
-    {
-      NO_COLOR: '1',
-    },
-  ).ended;
+  const { code, stdout, stderr } = await start(`${folder}/node_modules/.bin/${program}`, args, folder, {
+    NO_COLOR: '1',
+  }).ended;
   const said = `${stdout}${stderr}`;
   expect(code, said).toBe(0);
   expect(said).toMatch(/Tests:? +2 passed/);

@@ -15,7 +15,7 @@ const keepsClass = async (sent: unknown): ReturnType<Traveller> => [
 ];
 const globalOf = (name: string) => Reflect.get(globalThis, name);
 
-/** The rows of the table "What travels" in docs/guides/workers.md. */
+/** The rows of the table "Passing data to and from workers" in docs/guides/workers.md. */
 const TRAVELLERS: Record<string, Traveller> = {
   async 'primitives, arrays, plain objects, `Map`, `Set`, `Date`, `RegExp`, cycles'() {
     const list: unknown[] = [2n ** 70n, 'ü€\ud800'.repeat(20), new Map([[1, new Set([new Date(5)])]]), /a/g];
@@ -75,7 +75,7 @@ export async function whatTravels(echo: Echo): Promise<Record<string, string>> {
     if (!describe) continue;
     cells[row] = await echo(sent).then(
       (arrived) => describe(arrived as never) || 'changed',
-      ({ message }: Error) => (REFUSAL.test(message) ? 'refused' : message),
+      ({ message }: Error) => (REFUSAL.test(message) ? 'rejected' : message),
     );
   }
   return cells;

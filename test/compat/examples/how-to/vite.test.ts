@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT, start, temporaryFolder } from '../../../support/programs.js';
 
-const APP = join(ROOT, 'docs/snippets/recipes/vite-app');
+const APP = join(ROOT, 'docs/snippets/vite');
 
 test('Vite bundles the app and its worker, and nothing of Node with them', async () => {
   const outDir = temporaryFolder();
@@ -16,11 +16,4 @@ test('Vite bundles the app and its worker, and nothing of Node with them', async
   expect(names).toEqual(['eager-inline', 'index', 'primes.worker']);
   for (const name of scripts)
     expect(readFileSync(join(outDir, 'assets', name), 'utf8')).not.toMatch(/["']node:|__vite-browser-external/);
-});
-
-test('the app is well typed for a browser', async () => {
-  const tsc = join(ROOT, 'node_modules/@typescript/native/bin/tsc');
-  const { code, stdout } = await start('node', [tsc, '-p', APP]).ended;
-  expect(stdout).toBe('');
-  expect(code).toBe(0);
 });

@@ -24,7 +24,7 @@ async function withinLimit(work) {
 
 for (const [name, keep] of Object.entries(promises)) {
   if (name in leftOut) continue;
-  /** What this runtime can do, for the table in docs/guides/runtimes.md. */
+  /** What this runtime can do, for the table in docs/guides/bundling.md. */
   const abilities = {};
   let error;
   try {

@@ -44,7 +44,7 @@ export const promises = {
       assert.ok(result instanceof SpawnError, String(result));
       assert.match(result.message, /typed\.ts: compile it, or use Node 22\.18 or later$/);
     }
-    ability('worker files in TypeScript', result === 42 ? 'yes' : 'compile them first');
+    ability('worker files in TypeScript', result === 42 ? 'yes' : 'need a loader, such as tsx');
   },
 
   'if only the compiled file is there, the URL of the TypeScript file finds it': async () => {
@@ -69,7 +69,10 @@ export const promises = {
     const error = await startError(() => (webWorker ? new webWorker(file('compiled.js'), { type: 'module' }) : {}));
     assert.ok(error instanceof SpawnError);
     assert.match(error.message, /must return a Worker of node:worker_threads/);
-    ability('the global `Worker`, as in browsers', webWorker ? 'refused: use `node:worker_threads`' : 'there is none');
+    ability(
+      'the global `Worker`, as in browsers',
+      webWorker ? 'not supported: use `node:worker_threads`' : 'not available',
+    );
   },
 
   'if the worker file is missing, the error names it': async () => {

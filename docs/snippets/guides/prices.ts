@@ -6,7 +6,7 @@ export interface Order {
   readonly items: number;
 }
 
-/** Calculates the prices of orders and emits them in lots, which are groups of two. Reports each order that has no price. */
+/** Prices orders and emits the prices in pairs. Reports orders that still fail after one retry. */
 export function pricedLots(
   orders$: Observable<Order>,
   report: (letter: DeadLetter<Order>) => void,
