@@ -102,7 +102,7 @@ describe('an ordered stream with toArray', () => {
 });
 
 test.each<[SolveOptions<string, string>, RegExp]>([
-  [{ perKey: {} }, /^key must be a function .* perKey: got undefined/],
+  [{ perKey: {} }, /^key must be a function .* perKey is set: got undefined/],
   [{ key: initial, perKey: { concurrency: 0 } }, /^perKey.concurrency must be a positive integer, or Infinity: got 0/],
   [{ key: initial, perKey: { rate: { limit: 1, interval: 0 } } }, /^perKey.rate.interval must be/],
   [{ key: initial, perKey: fair }, /^perKey.fair must be omitted when ordered is set/],

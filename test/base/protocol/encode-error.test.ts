@@ -148,7 +148,7 @@ describe('a cause arrives', () => {
       last = error.message;
     }
     expect(length).toBe(5_001);
-    expect(last).toContain('the rest is left out');
+    expect(last).toContain('the rest is omitted');
   });
 
   test('as the same object where it is the same, in cycles too', () => {
