@@ -14,7 +14,7 @@ function* texts() {
       yield `text number ${pulled}`;
     }
   } finally {
-    console.log('the scheduler is released');
+    console.log('the scheduler was closed');
   }
 }
 

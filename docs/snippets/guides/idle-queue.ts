@@ -9,7 +9,7 @@ async function* messages(_from: number, signal: AbortSignal) {
     yield 'the only message for now';
     for (;;) yield String(await once(queue, 'message', { signal }));
   } finally {
-    console.log('the queue is left');
+    console.log('the scheduler was closed');
   }
 }
 

@@ -14,14 +14,14 @@ const counts$ = workerPool({
   worker,
   size: 1,
   journal: fileJournal(join(folder, 'words.journal'), { id: (text: string) => text }),
-  // Save results here: a call that a kill interrupts is made again.
+  // If the process is killed during this call, the next run repeats the call.
   processResult(count, text) {
     appendFileSync(join(folder, 'counts.txt'), `${count} ${text}\n`);
     return count;
   },
 });
 
-// Leaving after two results is as good as a power cut.
+// Unsubscribing after two results simulates an interrupted job.
 console.log(await lastValueFrom(counts$.pipe(take(2), toArray())));
-// The next run, here or in another process, solves what is left.
+// The next run, in this process or another one, emits the remaining results.
 console.log(await lastValueFrom(counts$.pipe(toArray())));

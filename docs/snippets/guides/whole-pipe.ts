@@ -20,5 +20,5 @@ pullFrom(texts)
     take(100),
   )
   .subscribe({
-    complete: () => console.log(`5,000 texts are uploaded; fewer than 9,000 were pulled: ${pulled < 9000}`),
+    complete: () => console.log(`5,000 counts were uploaded; fewer than 9,000 tasks were read: ${pulled < 9000}`),
   });

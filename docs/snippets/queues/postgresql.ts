@@ -21,7 +21,7 @@ const database = new Pool({ connectionString, max: 4 }).on('error', fail);
 const reader = new Client({ connectionString }).on('error', fail);
 await reader.connect();
 
-const giveBack = ({ id }: Row) => database.query(`UPDATE texts SET leased_until = '-infinity' WHERE id = $1`, [id]);
+const release = ({ id }: Row) => database.query(`UPDATE texts SET leased_until = '-infinity' WHERE id = $1`, [id]);
 
 async function* rows(_from: number, signal: AbortSignal) {
   let page: Row[] = [];
@@ -29,13 +29,13 @@ async function* rows(_from: number, signal: AbortSignal) {
     for (; ; await setTimeout(1_000, undefined, { signal })) {
       const cursor = reader.query(new Cursor<Pick<Row, 'id'>>(`SELECT id FROM texts WHERE ${FREE} ORDER BY id`));
       for (let seen = await cursor.read(100); seen.length > 0 && !signal.aborted; seen = await cursor.read(100)) {
-        // The cursor shows the table as it was. Another consumer may have taken these rows since.
+        // The cursor reads a snapshot, so another consumer may have leased these rows since.
         page = (await database.query<Row>(LEASE, [seen.map(({ id }) => id), LEASE_MS])).rows;
         while (page.length > 0) yield page.shift() as Row;
       }
     }
   } finally {
-    await Promise.all(page.map(giveBack));
+    await Promise.all(page.map(release));
   }
 }
 
@@ -49,7 +49,7 @@ const counts$ = workerPool({
   // Unfinished tasks stay with the broker, so a shutdown needs no warning.
   onInterrupted: () => undefined,
   async onOutcome(outcome) {
-    if (outcome.status === 'cancelled') return void (await giveBack(outcome.task));
+    if (outcome.status === 'cancelled') return void (await release(outcome.task));
     if (outcome.status === 'done') await save(outcome.value);
     await database.query('UPDATE texts SET state = $2 WHERE id = $1', [outcome.task.id, outcome.status]);
   },

@@ -43,6 +43,6 @@ const counts$ = workerPool({
 
 drainOnSignals(counts$);
 await lastValueFrom(counts$, { defaultValue: undefined });
-// The channel first, or the last acknowledgements may be lost.
+// Close the channel first, or the last acknowledgements may be lost.
 await channel.close();
 await connection.close();

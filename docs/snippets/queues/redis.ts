@@ -11,7 +11,7 @@ type Entry = [id: string, fields: ['json', string]];
 const LEASE_MS = Number(process.env.LEASE_MS ?? 60_000);
 const me = randomUUID();
 
-// It does not reconnect, so a lost connection ends the run.
+// Reconnection is disabled, so a lost connection ends the run.
 const redis = new Redis(process.env.BROKER_URL ?? 'redis://localhost', {
   retryStrategy: null,
   enableAutoPipelining: true,
@@ -22,7 +22,7 @@ await redis.xgroup('CREATE', 'texts', 'counters', 0, 'MKSTREAM').catch((error) =
 });
 
 /** Makes an entry look abandoned, so that the next consumer claims it at once. */
-const giveBack = ([id]: Entry) => redis.xclaim('texts', 'counters', me, 0, id, 'IDLE', LEASE_MS, 'JUSTID');
+const release = ([id]: Entry) => redis.xclaim('texts', 'counters', me, 0, id, 'IDLE', LEASE_MS, 'JUSTID');
 
 async function* entries(_from: number, signal: AbortSignal) {
   let start = '0-0';
@@ -48,7 +48,7 @@ async function* entries(_from: number, signal: AbortSignal) {
       while (page.length > 0) yield page.shift() as Entry;
     }
   } finally {
-    await Promise.all(page.map(giveBack));
+    await Promise.all(page.map(release));
   }
 }
 
@@ -62,7 +62,7 @@ const counts$ = workerPool({
   onInterrupted: () => undefined,
   async onOutcome(outcome) {
     const [id, fields] = outcome.task;
-    if (outcome.status === 'cancelled') return void (await giveBack(outcome.task));
+    if (outcome.status === 'cancelled') return void (await release(outcome.task));
     if (outcome.status === 'done') await save(outcome.value);
     else await redis.xadd('failed', '*', ...fields, 'error', outcome.error.message);
     await redis.xack('texts', 'counters', id);

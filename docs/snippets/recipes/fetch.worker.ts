@@ -1,6 +1,6 @@
 import { exposeSolver, RetryAfterError } from 'rearguard/worker';
 
-/** Calls an API. It waits as long as the API asks. Other errors carry the HTTP status. */
+/** Calls an API and honours Retry-After. Other errors carry the HTTP status. */
 export default exposeSolver(async (url: string, { signal }): Promise<{ name: string }> => {
   const response = await fetch(url, { signal });
   if (response.ok) return (await response.json()) as { name: string };

@@ -9,7 +9,7 @@ function* urls() {
   for (let customer = 1; customer <= 20; customer++) yield `${api.url}/customers/${customer}`;
 }
 
-interface Refusal {
+interface HttpError {
   readonly status?: number;
 }
 
@@ -23,7 +23,7 @@ const customers$ = workerPool({
   timeout: 5_000,
   retry: {
     count: 3,
-    shouldRetry: (error) => ![400, 401, 403, 404].includes((error as Refusal).status ?? 0),
+    shouldRetry: (error) => ![400, 401, 403, 404].includes((error as HttpError).status ?? 0),
     delay: (_error, retryCount) => 100 * 2 ** retryCount * Math.random(),
   },
   deadLetters: ({ task, error }) => console.log(`${task.replace(api.url, '')}: ${error.cause}`),

@@ -1,4 +1,4 @@
-// Makes the table of the guide "Pipelines". `npm run test:e2e -- --project docs --update` writes it anew.
+// Makes the table of the guide "Backpressure". `npm run test:e2e -- --project docs --update` writes it anew.
 import { fileURLToPath } from 'node:url';
 import * as rxjs from 'rxjs';
 import { beforeAll, expect, it } from 'vitest';
@@ -7,7 +7,7 @@ import { type Measure, measureAll, VALUES } from './operators/measure.js';
 import { HOLD_NOTHING, ROWS } from './operators/rows.js';
 import { read, root } from './pages.js';
 
-const PAGE = 'docs/guides/pipelines.md';
+const PAGE = 'docs/guides/backpressure.md';
 const PIPES = ROWS.flatMap(({ pipes }) => pipes);
 const ADVICE = ROWS.flatMap(({ instead = [] }) => instead);
 
@@ -58,7 +58,7 @@ it('shows what was measured', async () => {
     ]),
   );
   const page = withTable(read(PAGE), 'operators', () => [
-    ['code', 'bounded', 'what it holds', 'write instead'],
+    ['Code', 'Bounded', 'What it retains', 'Bounded alternative'],
     ...rows,
   ]);
   await expect(page).toMatchFileSnapshot(fileURLToPath(new URL(PAGE, root)));

@@ -1,4 +1,4 @@
-// Makes the table of the guide on consuming: each place where a pool waits for user code, with each way to end.
+// Makes the table of the guide "Graceful shutdown": each place where a pool waits for user code, with each way to end.
 import { fileURLToPath } from 'node:url';
 import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
@@ -10,7 +10,7 @@ import { read, root } from './pages.js';
 
 fakeTimeForEach();
 
-const PAGE = 'docs/guides/consuming.md';
+const PAGE = 'docs/guides/graceful-shutdown.md';
 const STOP_MS = 5000;
 const ENDINGS = ['`close()`', '`drain()`', '`terminate()`', 'abort', 'unsubscribe'] as const;
 type Ending = (typeof ENDINGS)[number];
@@ -52,7 +52,7 @@ const PLACES: Record<string, (hang: Hang) => Place> = {
     solve: (task) => (task === 0 ? JSON.parse('') : new Promise((resolve) => setTimeout(resolve, 20, task))),
     options: { deadLetters: { next: hang } },
   }),
-  'a later stage of the pipe': (hang) => ({ stage: mapAsync(hang) }),
+  'a downstream stage': (hang) => ({ stage: mapAsync(hang) }),
   'a loop over the results': (hang) => ({
     pull(pool, options) {
       const results = pullFrom(pullFrom(counted(Infinity)).pipe(solveWith(pool, options)))[Symbol.asyncIterator]();
@@ -72,16 +72,16 @@ function start(place: Place, ending: Ending): { end(): Promise<unknown>; termina
   const worker = inlineWorker(solve, place.hooks);
   const aborter = new AbortController();
   const options = { ...place.options, signal: aborter.signal, onInterrupted: () => undefined };
-  const crew = { size: 1, queueCapacity: 4, stopTimeout: STOP_MS };
+  const poolOptions = { size: 1, queueCapacity: 4, stopTimeout: STOP_MS };
   if (ending === '`drain()`') {
     if (pull) return undefined;
-    const pool$ = workerPool({ ...crew, ...options, scheduler, worker });
+    const pool$ = workerPool({ ...poolOptions, ...options, scheduler, worker });
     const ended = new Promise((resolve) =>
       pool$.pipe(stage).subscribe({ error: resolve, complete: () => resolve(undefined) }),
     );
     return { end: () => Promise.all([pool$.drain(), ended]), terminate: () => pool$.terminate() };
   }
-  const pool = createPool(worker, crew);
+  const pool = createPool(worker, poolOptions);
   const subscription = new Subscription(pull?.(pool, options));
   if (!pull)
     subscription.add(
@@ -121,14 +121,14 @@ async function cell(placeOf: (hang: Hang) => Place, ending: Ending, isInside: bo
   expect.soft(warned, `${ending}: ${said}`).toBeLessThanOrEqual(1);
   if (ms === undefined) {
     expect([ending, warned]).toEqual([expect.stringMatching(/close|drain/), 1]);
-    return '**waits**, warns';
+    return '**hangs**, warns';
   }
   expect(ms).toBeLessThanOrEqual(STOP_MS + 500);
-  return `${ms < 1000 ? 'at once' : '`stopTimeout`'}${warned ? ', warns' : ''}`;
+  return `${ms < 1000 ? 'immediate' : '`stopTimeout`'}${warned ? ', warns' : ''}`;
 }
 
 it('every wait for user code has an end or a warning, as the guide says', async () => {
-  const rows = [['what never returns', ...ENDINGS]];
+  const rows = [['What never returns', ...ENDINGS]];
   for (const [name, placeOf] of Object.entries(PLACES)) {
     const row = [name];
     for (const ending of ENDINGS) {

@@ -10,7 +10,7 @@ spec:
     metadata:
       labels: { app: primes }
     spec:
-      # within (20 s) + stopTimeout (5 s) + 5 s to spare
+      # drain timeout (20 s) + stopTimeout (5 s) + 5 s to spare
       terminationGracePeriodSeconds: 30
       containers:
         - name: primes

@@ -1,4 +1,4 @@
-/** A row of the table in the guide "Pipelines". Whether its pipes are bounded is measured, not written here. */
+/** A row of the table in the guide "Backpressure". Whether its pipes are bounded is measured, not written here. */
 export interface Row {
   /** Code: operators that are applied to `a$`, or an Observable. It may use RxJS and the names of `measure.ts`. */
   readonly pipes: readonly string[];
@@ -18,7 +18,7 @@ export const ROWS: readonly Row[] = [
       'shareReplay(5)',
       'publishReplay(5), refCount()',
     ],
-    holds: 'as many values as you say',
+    holds: 'the specified number of values',
   },
   {
     pipes: [
@@ -60,7 +60,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     pipes: ['concatMap((x) => [x, x])', 'mergeMap((x) => [x, x])', 'bufferCount(3), concatAll()'],
-    holds: 'nothing, because the inner sources end at once',
+    holds: 'nothing, because the inner sources complete synchronously',
   },
   {
     pipes: [
@@ -116,7 +116,7 @@ export const ROWS: readonly Row[] = [
       'publishLast(), refCount()',
       'multicast(new Subject()), refCount()',
     ],
-    holds: 'one value at most; the slowest subscriber counts, under a soft limit',
+    holds: 'one value at most; the slowest subscriber sets the pace, under a soft limit',
   },
   {
     pipes: [
@@ -141,17 +141,17 @@ export const ROWS: readonly Row[] = [
       'bufferWhen(() => tick$)',
       'bufferToggle(tick$.pipe(startWith(0)), () => tick$)',
     ],
-    holds: 'all values of a period; emits empty arrays in a pause',
+    holds: 'all values of a period; emits empty arrays while paused',
     instead: ['bufferTime(2, null, 3), filter((xs) => xs.length > 0)'],
   },
   {
     pipes: ['mergeMap(slow)', 'flatMap(slow)', 'map(slow), mergeAll()', 'mergeScan((_, x) => slow(x), 0)'],
-    holds: 'all calls that have begun',
+    holds: 'all calls in progress',
     instead: ['mapAsync(slow, { concurrency: 10 })'],
   },
   {
     pipes: ['share(), delay(5)', 'delay(5), share()'],
-    holds: 'the stages cannot see each other, so values wait in the next one',
+    holds: 'backpressure does not propagate, so the next stage buffers all values',
     instead: ['share(), mapAsync(slow, { concurrency: 10, ordered: true })'],
   },
   {
@@ -171,7 +171,7 @@ export const ROWS: readonly Row[] = [
       'of(a$, slower$).pipe(zipAll())',
       'sequenceEqual(slower$, () => true)',
     ],
-    holds: 'all that one source is ahead; it does not wait for the other',
+    holds: 'all unmatched values of the faster source',
     instead: ['mapAsync(async (x) => [x, (await slowerIterator.next()).value])'],
   },
   { pipes: ['toArray()'], holds: 'all values', instead: ['bufferCount(3)', 'reduce(newer)'] },
