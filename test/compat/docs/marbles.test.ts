@@ -50,9 +50,9 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const other$ = film.show('other tasks', letters('xy', 1).pipe(delay(1 * FRAME_MS)));
     const worker = film.workers(2, { a: 4, b: 4, c: 4, x: 4, y: 4 });
     const pool = createPool(worker, { size: 2 });
-    film.show('solve(tasks)', one$.pipe(solveWith(pool))).subscribe();
-    film.show('solve(other)', other$.pipe(solveWith(pool))).subscribe();
-    return film.develop('Two streams share one crew', 20);
+    film.show('results', one$.pipe(solveWith(pool))).subscribe();
+    film.show('other results', other$.pipe(solveWith(pool))).subscribe();
+    return film.develop('Two streams share one pool', 20);
   },
 
   ordered: (film) => {
@@ -121,7 +121,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
       call('!');
       subscription.unsubscribe();
     }, 7 * FRAME_MS);
-    return film.develop('unsubscribe(): what runs is told to give up', 24);
+    return film.develop('unsubscribe(): running tasks are aborted', 24);
   },
 
   overflow: (film) => {
@@ -151,7 +151,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const worker = film.workers(1, { a: 4, b: 3, c: 3, x: 3 });
     const priority = (task: string): number => (task === 'x' ? 1 : 0);
     film.show('pool$', workerPool({ scheduler, worker, size: 1, priority })).subscribe();
-    return film.develop('priority: x goes first of what waits', 24);
+    return film.develop('priority: x overtakes b', 24);
   },
 
   rate: (film) => {
