@@ -1,8 +1,10 @@
 import { PassThrough } from 'node:stream';
 import { DefaultReporter } from 'vitest/node';
 
+const PROGRESS_INTERVAL_MS = 5_000;
+
 /**
- * Fits a green run on a screen: one line for each project, and one for coverage. Failures are printed in full.
+ * Shows progress, and then one line for each project and one for coverage. Failures are printed in full.
  * What workers and child processes print is held back, and shown only if the run fails.
  */
 export default class SummaryReporter extends DefaultReporter {
@@ -10,10 +12,15 @@ export default class SummaryReporter extends DefaultReporter {
   #spans = new Map();
   #printed = [];
   #streams;
+  #progress;
+  #progressTimer;
 
   onTestRunStart(specifications) {
     super.onTestRunStart(specifications);
     this.#spans.clear();
+    this.#progress = { from: performance.now(), total: specifications.length, files: 0, passed: 0, failed: 0 };
+    // On a terminal, the base class draws a live summary instead.
+    if (!this.isTTY) this.#progressTimer = setInterval(() => this.#printProgress(), PROGRESS_INTERVAL_MS).unref();
     // Vitest pipes the output of its processes into these streams. Its own lines take another way.
     const { logger } = this.ctx;
     this.#streams = { outputStream: logger.outputStream, errorStream: logger.errorStream };
@@ -24,6 +31,18 @@ export default class SummaryReporter extends DefaultReporter {
     Object.assign(logger, { outputStream: held.setMaxListeners(100), errorStream: held });
   }
 
+  #printProgress() {
+    const { from, total, files, passed, failed } = this.#progress;
+    const seconds = `${Math.round((performance.now() - from) / 1000)}`.padStart(4);
+    this.log(`${seconds} s  ${files}/${total} files, ${passed} tests passed, ${failed} failed`);
+  }
+
+  onTestCaseResult(test) {
+    super.onTestCaseResult(test);
+    const { state } = test.result();
+    if (state === 'passed' || state === 'failed') this.#progress[state]++;
+  }
+
   onTestModuleQueued(file) {
     super.onTestModuleQueued(file);
     if (!this.#spans.has(file.project)) this.#spans.set(file.project, { from: performance.now(), files: 0, tests: 0 });
@@ -31,6 +50,7 @@ export default class SummaryReporter extends DefaultReporter {
 
   onTestModuleEnd(file) {
     super.onTestModuleEnd(file);
+    this.#progress.files++;
     const span = this.#spans.get(file.project);
     if (!span) return;
     span.to = performance.now();
@@ -51,6 +71,7 @@ export default class SummaryReporter extends DefaultReporter {
   }
 
   onTestRunEnd(files, errors, reason) {
+    clearInterval(this.#progressTimer);
     Object.assign(this.ctx.logger, this.#streams);
     const printed = Buffer.concat(this.#printed.splice(0));
     if (printed.length > 0 && (reason !== 'passed' || errors.length > 0))
