@@ -8,8 +8,9 @@ import { BaseSequencer } from 'vitest/node';
 export class ProjectSequencer extends BaseSequencer {
   async sort(files) {
     const { projects, config } = this.ctx;
-    // Unit tests are short. At the end, they fill the processors while the last long file runs.
-    const rank = ({ project, moduleId }) => 2 * projects.indexOf(project) + moduleId.includes('/test/unit/');
+    // These folders hold short tests. At the end, they keep the cores busy while the last long file runs.
+    const isShort = (file) => /\/test\/(base|results|worker|pool\/options|pipeline\/conformance)\//.test(file);
+    const rank = ({ project, moduleId }) => 2 * projects.indexOf(project) + isShort(moduleId);
     const lot = ({ moduleId }) =>
       createHash('sha256')
         .update(`${config.sequence.seed} ${moduleId.slice(config.root.length)}`)

@@ -1,4 +1,4 @@
-// `npm run test:e2e`: the packed package, the docs and their examples, Chromium and a real NATS server.
+// `npm run test:e2e`: the packed package, the CLI and other whole programs, the docs and their examples, Chromium and a real NATS server.
 import { defineConfig } from 'vitest/config';
 import { alias } from '../vitest.config.js';
 import { compatProject, ROOT, sourceProject, tier } from './support/tiers.js';
@@ -17,6 +17,10 @@ export default defineConfig({
       sourceProject('nats', { include: ['test/addons/nats/e2e/*.test.ts'] }),
       compatProject('docs', { include: ['{test/compat/docs,docs/snippets}/**/*.test.ts'] }),
       compatProject('examples'),
+      sourceProject('programs', {
+        include: ['test/**/e2e/*.test.ts'],
+        exclude: ['test/compat/**', 'test/addons/nats/**'],
+      }),
       sourceProject('journal', { include: ['test/chaos/journal-crashes.test.ts'] }),
     ],
   },

@@ -38,31 +38,6 @@ it('pulls an endless generator at most queueCapacity + size times while the work
   expect(returned).toBe(1);
 });
 
-it('is never further ahead of the results than the window, whatever the batches', async () => {
-  let pulled = 0;
-  let settled = 0;
-  let furthest = 0;
-  const pool$ = workerPool({
-    *scheduler() {
-      for (; pulled < 5_000; ) {
-        pulled++;
-        furthest = Math.max(furthest, pulled - settled);
-        yield { do: 'echo', value: pulled };
-      }
-    },
-    worker: anyWorker,
-    size: 2,
-    queueCapacity: 16,
-    processResult: (value) => {
-      settled++;
-      return value;
-    },
-  });
-  const values = await all(pool$);
-  expect(values).toHaveLength(5_000);
-  expect(furthest).toBeLessThanOrEqual(18);
-});
-
 it('returns the source exactly once when the consumer has enough', async () => {
   let returned = 0;
   let pulled = 0;

@@ -186,7 +186,7 @@ describe.each(POOLS)('$name gives what a plain loop with structuredClone gives',
   afterAll(() => pool.close());
 
   it.each(ways)('for every shape of value: %s', async (way) => {
-    const stretches = SHAPES.map((shape) => ({ count: 6, way, shape, steps: 2, hasOptions: false }));
+    const stretches = SHAPES.map((shape) => ({ count: 4, way, shape, steps: 2, hasOptions: false }));
     const long = { count: 1, way, shape: 'record', steps: MANY_STEPS, hasOptions: false };
     await expectSameAsPlainLoop(pool, { stretches: [...stretches, long], consumer: 'processResult' });
   });

@@ -14,7 +14,7 @@ it.each([
   ['exits', { do: 'exit', code: 1 }],
   ['leaves an error uncaught', { do: 'uncaught', message: 'oh' }],
 ])('are neither doubled nor lost when their parent %s after adding them', async (_, next) => {
-  const pool = open();
+  const pool = open({ size: 1 });
   const turns = [{ do: 'parentThen', children, next }, parent];
   const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }]));
   expect(outcomes.map((outcome) => 'value' in outcome && outcome.value).sort()).toEqual(all6);
@@ -42,9 +42,9 @@ it('stay when the worker dies as soon as their parent is done', async () => {
   useBatchesOf(1);
   const next = { do: 'exit', code: 1 };
   const { results, status } = await mission(
-    Array.from({ length: 4 }, () => ({ do: 'resultThenAtOnce', first: parent, next })),
+    Array.from({ length: 2 }, () => ({ do: 'resultThenAtOnce', first: parent, next })),
     { size: 2, deadLetters: { next: () => undefined } },
   );
-  expect(results).toHaveLength(24);
-  expect(status).toMatchObject({ pulled: 4, enqueued: 20, done: 24 });
+  expect(results).toHaveLength(12);
+  expect(status).toMatchObject({ pulled: 2, enqueued: 10, done: 12 });
 });

@@ -3,7 +3,8 @@ import { expect, it } from 'vitest';
 import { countUp } from '../fixtures/shared-cells.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, anyWorker, closed, echoes, expectEnd, open, report, until } from '../support/pools.js';
+import { openInline } from '../support/inline-pool.js';
+import { all, anyWorker, closed, echoes, expectEnd, report, until } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
@@ -14,7 +15,7 @@ const second = { do: 'inTurn', turns: [throws, { do: 'echo', value: 'second' }] 
 
 it('does not hold up the others, and counts as unsettled', async () => {
   const controller = new AbortController();
-  const pool = open({ size: 1 });
+  const pool = openInline({ size: 1 });
   const values: unknown[] = [];
   const ended = new Promise((resolve) => {
     solveOn(pool, [second, ...echoes(10)], {
@@ -31,7 +32,7 @@ it('does not hold up the others, and counts as unsettled', async () => {
 });
 
 it('is finished by close(), which loses nothing that waits', async () => {
-  const pool = open();
+  const pool = openInline();
   // The status is sampled, and may miss so short a wait.
   const waiting = gate();
   const delay = (): number => {
@@ -45,7 +46,7 @@ it('is finished by close(), which loses nothing that waits', async () => {
 });
 
 it('is cut short by terminate(), and by a second one too', async () => {
-  const pool = open();
+  const pool = openInline();
   const reason = new Error('enough');
   const results = expect(all(solveOn(pool, [second], { retry: { count: 1, delay: HOUR } }))).rejects.toBe(reason);
   await until(pool.status$, ({ waitingRetry }) => waitingRetry === 1);
@@ -85,7 +86,7 @@ it('is waited for by drain(), which takes no more from the scheduler', async () 
 it('counts in the bound on what is pulled', async () => {
   let pulled = 0;
   const controller = new AbortController();
-  const pool = open({ size: 1, queueCapacity: 4 });
+  const pool = openInline({ size: 1, queueCapacity: 4 });
   const ended = expect(
     all(
       solveOn(

@@ -11,7 +11,7 @@ const exits = { do: 'exit', code: 3 };
 const inTurn = (...turns: Deed[]): Deed => ({ do: 'inTurn', turns });
 
 it('does a task again as often as retry.count says, beside all others', async () => {
-  const pool = open();
+  const pool = open({ size: 1 });
   const tasks = [...echoes(20), inTurn(throws, throws, { do: 'context' }), ...echoes(20)];
   const outcomes = await all(outcomesOn(pool, tasks, { retry: 2 }));
   expect(outcomes).toHaveLength(41);
@@ -69,7 +69,7 @@ it('asks when whether it is worth another attempt', async () => {
 });
 
 it('counts lost workers and errors apart', async () => {
-  const pool = open();
+  const pool = open({ size: 1 });
   const task = inTurn(throws, exits, throws, exits, { do: 'echo', value: 'after four' });
   const options = { retry: 2, maxCrashes: 3 };
   expect(await all(outcomesOn(pool, [task], options))).toMatchObject([
@@ -121,7 +121,7 @@ it.each([Number.NaN, -1, Number.POSITIVE_INFINITY, '10', undefined])(
 );
 
 it('ends nothing but its own stream when its rule throws', async () => {
-  const pool = open();
+  const pool = open({ size: 1 });
   const other = all(solveOn(pool, echoes(200)));
   await expect(all(solveOn(pool, [throws], { retry: { count: 1, shouldRetry: breaks } }))).rejects.toBe(broken);
   expect(await other).toHaveLength(200);
@@ -129,7 +129,7 @@ it('ends nothing but its own stream when its rule throws', async () => {
 });
 
 it('does a single task again as its own rule says', async () => {
-  const pool = open();
+  const pool = open({ size: 1 });
   const task = inTurn(throws, throws, { do: 'context' });
   await expect(pool.run(task, { retry: { count: 2, delay: 5 } })).resolves.toMatchObject({ attempt: 3 });
   await expect(pool.run(throws, { retry: 1 })).rejects.toMatchObject({ name: 'TaskError', attempts: 2 });
@@ -138,7 +138,7 @@ it('does a single task again as its own rule says', async () => {
 });
 
 it('rejects a single task with what its rule throws', async () => {
-  const pool = open();
+  const pool = open({ size: 1 });
   const broken = new RangeError('no rule');
   const retry = {
     count: 1,

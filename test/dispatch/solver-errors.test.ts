@@ -1,7 +1,8 @@
 import { TaskError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { closed, mission, open } from '../support/pools.js';
+import { all, closed, mission, open } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -27,14 +28,15 @@ it('ends with a TaskError when the solver rejects', async () => {
   expect((failure?.error as TaskError | undefined)?.cause).toBeInstanceOf(RangeError);
 });
 
-it.each([undefined, null, 0, '', false, 'a string', { some: 'object' }])(
-  'takes %j for a failure when it is thrown',
-  async (value) => {
-    const { failure } = await mission([{ do: 'throwValue', value }]);
-    expect(failure?.error).toBeInstanceOf(TaskError);
-    expect((failure?.error as TaskError | undefined)?.cause).toEqual(value);
-  },
-);
+it('treats any thrown value as a failure, including falsy ones', async () => {
+  const pool = open({ size: 1 });
+  for (const value of [undefined, null, 0, '', false, 'a string', { some: 'object' }]) {
+    const error = await all(solveOn(pool, [{ do: 'throwValue', value }])).catch((thrown: unknown) => thrown);
+    expect(error).toBeInstanceOf(TaskError);
+    expect((error as TaskError).cause).toEqual(value);
+  }
+  await closed(pool);
+});
 
 it('goes on without failed tasks when there is a place for dead letters', async () => {
   const letters: unknown[] = [];

@@ -14,11 +14,11 @@ interface Way {
 }
 
 const worker: WorkerSource<Way, unknown> = new URL('../fixtures/several.worker.mjs', import.meta.url);
-const open = (options = {}) => createPool(worker, { size: 4, ...options });
+const open = (options = {}) => createPool(worker, { size: 2, ...options });
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const WAYS = ['numbers', 'later', 'observable', 'nested'];
 /** Tasks with 0 to 40 results each, produced in every way. */
-const mixed = numbers(60).map((n): Way => ({ way: WAYS[n % 4] as string, count: (n * 7) % 41 }));
+const mixed = numbers(20).map((n): Way => ({ way: WAYS[n % 4] as string, count: (n * 7) % 41 }));
 const inOrder = mixed.flatMap(({ count }) => numbers(count as number));
 
 let pool: ReturnType<typeof open>;

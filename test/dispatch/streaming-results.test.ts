@@ -2,7 +2,7 @@ import { createPool, type SolveOptions, TaskError, type WorkerSource, workerPool
 import { Subject, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all } from '../support/pools.js';
+import { all, latest } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 import { waitUntil } from '../support/wait-for.js';
 
@@ -23,16 +23,12 @@ let pool: ReturnType<typeof open>;
 afterEach(() => pool?.close());
 
 describe.each(['numbers', 'later', 'observable', 'nested'])('a task whose results come from %s', (way) => {
-  it.each([0, 1, 16, 17, 1_000])('has all %i of them delivered in order, and is one task', async (count) => {
+  it('delivers any number of results in order, and counts as one task', async () => {
     pool = open();
-    expect(await all(solveOn(pool, [{ way, count }]))).toEqual(numbers(count));
-    let done = 0;
-    pool.status$
-      .subscribe((status) => {
-        done = status.done;
-      })
-      .unsubscribe();
-    expect(done).toBe(1);
+    for (const [index, count] of [0, 1, 16, 17, 1_000].entries()) {
+      expect(await all(solveOn(pool, [{ way, count }]))).toEqual(numbers(count));
+      expect(latest(pool.status$).done).toBe(index + 1);
+    }
   });
 });
 

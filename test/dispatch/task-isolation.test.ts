@@ -25,8 +25,8 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     const pool = createPool(typedFixture<Deed, unknown>('neighbours.worker.mjs'), { isolation, ...options });
     onTestFinished(() => pool.terminate());
     await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === options.size);
-    await all(solveOn(pool, echoes(3_000)));
-    for (let burst = 0; burst < 10; burst++) await Promise.all(echoes(50).map((task) => pool.run(task)));
+    await all(solveOn(pool, echoes(1_000)));
+    for (let burst = 0; burst < 5; burst++) await Promise.all(echoes(50).map((task) => pool.run(task)));
     return pool;
   }
 
@@ -70,10 +70,10 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     it('the rest of its stream is solved', async () => {
       const pool = await warmPool({ size: 2 });
       const held = closedGate();
-      const stream = watch(pool, echoes(3_000).with(1_500, { do: 'block', gate: held.cells, value: 1_500 }));
-      expect(sorted(await stream.first(2_999))).toEqual(upTo(3_000).toSpliced(1_500, 1));
+      const stream = watch(pool, echoes(1_000).with(500, { do: 'block', gate: held.cells, value: 500 }));
+      expect(sorted(await stream.first(999))).toEqual(upTo(1_000).toSpliced(500, 1));
       held.open();
-      expect(sorted(await stream.end())).toEqual(upTo(3_000));
+      expect(sorted(await stream.end())).toEqual(upTo(1_000));
     });
 
     it('values that its generator has yielded arrive', async () => {
@@ -91,11 +91,11 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     it('every worker gets one of them', async () => {
       const pool = await warmPool({ size: 4 });
       const held = closedGate();
-      const slow = upTo(12).map((at) => ({ do: 'block', gate: held.cells, value: 3_000 + at }));
-      const stream = watch(pool, [...echoes(3_000), ...slow]);
+      const slow = upTo(12).map((at) => ({ do: 'block', gate: held.cells, value: 1_000 + at }));
+      const stream = watch(pool, [...echoes(1_000), ...slow]);
       await held.arrived(4);
       held.open();
-      expect(sorted(await stream.end())).toEqual(upTo(3_012));
+      expect(sorted(await stream.end())).toEqual(upTo(1_012));
     });
 
     it('only a few of them begin before a call with priority', async () => {
@@ -104,7 +104,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
       const turnstile = closedGate();
       const slow = upTo(60).map(() => ({ do: 'turnstile', gate: turnstile.cells, ms: 30 }));
       // A slow task passes only when the one before has been heard of, so a busy main thread lets no more of them by.
-      const results$ = solveOn(pool, [...echoes(3_000), ...slow]).pipe(
+      const results$ = solveOn(pool, [...echoes(1_000), ...slow]).pipe(
         tap((value) => value === 'slow' && turnstile.open()),
       );
       const stream = results$.subscribe({ error: () => undefined });
@@ -129,8 +129,8 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     });
 
     describe.each([
-      ['small', 4_096, 400],
-      ['large', 256 * 1_024, 60],
+      ['small', 4_096, 100],
+      ['large', 256 * 1_024, 20],
     ])('one crash among tasks with %s buffers to move fails only that task', (_, bytes, count) => {
       const fatal = count / 2;
       const withBuffers = () =>

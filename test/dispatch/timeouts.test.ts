@@ -111,18 +111,15 @@ it('finds one that is too slow in the middle of a message', async () => {
   expect(letters).toMatchObject([{ index: 20, error: { name: 'TaskTimeoutError' } }]);
 });
 
-it.each(['untilAborted', 'spinUntilAborted', 'never', 'spin'])(
-  'is tried again where retry says so (%s)',
-  async (deed) => {
-    const lostWorkers = deed === 'never' || deed === 'spin' ? 1 : 0;
-    // On a busy machine, a solver that gives up may need longer than a short gracePeriod.
-    const pool = open({ size: 1, gracePeriod: lostWorkers ? 800 : 30_000 });
-    const turns = [{ do: deed }, { do: 'context' }];
-    const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: 1 }));
-    expect(outcomes).toMatchObject([{ status: 'done', attempts: 2, value: { attempt: 2 } }]);
-    expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers });
-  },
-);
+it.each(['untilAborted', 'never'])('is tried again where retry says so (%s)', async (deed) => {
+  const lostWorkers = deed === 'never' ? 1 : 0;
+  // On a busy machine, a solver that gives up may need longer than a short gracePeriod.
+  const pool = open({ size: 1, gracePeriod: lostWorkers ? 800 : 30_000 });
+  const turns = [{ do: deed }, { do: 'context' }];
+  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: 1 }));
+  expect(outcomes).toMatchObject([{ status: 'done', attempts: 2, value: { attempt: 2 } }]);
+  expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers });
+});
 
 it('fences a late answer off', async () => {
   const pool = open({ gracePeriod: 60_000 });

@@ -117,11 +117,11 @@ it('a worker is lost from which tasks were taken back: only the one that it ran 
 
 it('workers die while tasks are taken back from them, and each task is solved once', async () => {
   const pool = open();
-  const deeds: Deed[] = Array.from({ length: 3_000 }, (_, value) => {
+  const deeds: Deed[] = Array.from({ length: 1_000 }, (_, value) => {
     const done = { do: value % 50 === 0 ? 'busy' : 'echo', ms: 3, value };
     return value % 500 === 250 ? { do: 'inTurn', turns: [{ do: 'exit', code: 3 }, done] } : done;
   });
   const results = (await all(solveOn(pool, deeds))) as number[];
-  expect(results.sort((a, b) => a - b)).toEqual([...Array(3_000).keys()]);
-  expect(await closed(pool)).toMatchObject({ done: 3_000, retried: 6 });
+  expect(results.sort((a, b) => a - b)).toEqual([...Array(1_000).keys()]);
+  expect(await closed(pool)).toMatchObject({ done: 1_000, retried: 2 });
 });

@@ -15,7 +15,10 @@ type Task = { way: 'numbers'; count?: number } | { way: 'one'; value: unknown };
 const one = (value: unknown): Task => ({ way: 'one', value });
 
 function opened() {
-  const pool = createPool<Task, number>(new URL('../fixtures/several.worker.mjs', import.meta.url), { size: 2 });
+  const pool = createPool<Task, number>(new URL('../fixtures/several.worker.mjs', import.meta.url), {
+    size: 2,
+    queueCapacity: 64,
+  });
   pools.push(pool);
   return pool;
 }
@@ -36,18 +39,18 @@ test('an endless source is never far ahead of the end of a pipe with two pools',
       written += 10;
       mostAhead = Math.max(mostAhead, source.pulled - written);
     }),
-    take(2000),
+    take(200),
   );
   await lastValueFrom(pipe$);
   // Each pool has a queue, results and an inlet; the last stage has an inlet and four calls.
-  expect(mostAhead).toBeLessThanOrEqual(2 * (1026 + 1024 + 16) + 10 * (16 + 4 + 1));
+  expect(mostAhead).toBeLessThanOrEqual(2 * (66 + 66 + 16) + 10 * (16 + 4 + 1));
   expect(source.released).toBe(1);
 });
 
 test('a generator and the stage behind it share one pool', async () => {
   const pool = opened();
-  const files = [4000, 4000].map((rows): Task => ({ way: 'numbers', count: rows }));
-  expect(await lastValueFrom(solveOn(pool, files).pipe(map(one), solveWith(pool), count()))).toBe(8000);
+  const files = [400, 400].map((rows): Task => ({ way: 'numbers', count: rows }));
+  expect(await lastValueFrom(solveOn(pool, files).pipe(map(one), solveWith(pool), count()))).toBe(800);
 });
 
 test('downloads that are not read leave the pool to a call', async () => {

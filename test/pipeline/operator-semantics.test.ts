@@ -280,7 +280,7 @@ describe('a graceful shutdown', () => {
       const end = stuck<number>();
       const listeners = process.listenerCount('SIGUSR2');
       const pool$ = workerPool({ ...SMALL, scheduler: [1, 2, 3], worker: quick });
-      drainOnSignals(pool$, { signals: ['SIGUSR2'] });
+      drainOnSignals(pool$, { signals: ['SIGUSR2'], ...(!finishes && { timeout: 10 }) });
       const run = collect(pool$.pipe(batches, save(end.pass)));
       await vi.advanceTimersByTimeAsync(500);
       expect(process.listenerCount('SIGUSR2')).toBe(listeners + 1);

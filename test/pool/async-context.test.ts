@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads';
 import { createPool, fromDemand, fromThread, type Scheduler, workerPool } from 'rearguard';
 import { exposeScheduler } from 'rearguard/worker';
 import { type Observable, Observable as Rx, take } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { all, anyWorker, closed, type Deed, echoes, open } from '../support/pools.js';
@@ -13,11 +13,13 @@ import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 expectNothingLeftBehind();
 
 const context = new AsyncLocalStorage<string>();
+// An enabled storage slows down every promise of the test files that run later in this process.
+afterAll(() => context.disable());
 const FAILS: Deed = { do: 'no such deed' };
 
 /** Opens and uses a pool in other async contexts. */
 async function used() {
-  const pool = context.run('of who opened it', () => open({ size: 1 }));
+  const pool = context.run('of who opened it', () => open({ size: 1, queueCapacity: 16 }));
   await context.run('of who used it before', () => pool.run({ do: 'echo', value: 0 }));
   return pool;
 }
@@ -157,18 +159,18 @@ describe('the async context of the caller is there', () => {
       ),
     };
     const own = steps();
+    const pool = context.run('of who opened it', () => open({ size: 1, queueCapacity: 2 }));
+    await context.run('of who used it before', () => pool.run({ do: 'echo', value: 0 }));
     for (const [name, scheduler] of Object.entries(schedulers)) {
       for (const begin of [solved, iterated, missioned]) {
         if (name === 'web stream' && begin !== solved) continue;
         seen = new Set();
         pulled = 0;
-        const pool = context.run('of who opened it', () => open({ size: 1, queueCapacity: 2 }));
-        await context.run('of who used it before', () => pool.run({ do: 'echo', value: 0 }));
         await context.run('mine', () => begin(pool, scheduler));
-        await closed(pool);
         expect({ name, pulled, seen: [...seen] }).toEqual({ name, pulled: TASKS + 1, seen: ['mine'] });
       }
     }
+    await closed(pool);
   });
 
   it('in the release of a scheduler that somebody else brings about', async () => {
@@ -279,7 +281,7 @@ describe('the async context of the caller is there', () => {
       ),
     );
     await context.run('of a caller', async () => {
-      for (const task of echoes(4)) await pool.run(task);
+      for (const task of echoes(2)) await pool.run(task);
     });
     await context.run('of who closes it', () => closed(pool));
     for (const name of names) unsubscribe(name, heard);

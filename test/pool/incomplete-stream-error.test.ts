@@ -146,7 +146,7 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
 
   /** Closes a pool that has requested two tasks. It is paused, so it dispatches none before the close. */
   const close = async (scheduler: Scheduler<number>): Promise<Report> => {
-    const own = pool({ size: 1, queueCapacity: 1 });
+    const own = pool({ size: 1, queueCapacity: 1, stopTimeout: 50 });
     own.pause();
     const ended = withoutStall(() => taken(solveOn(own, scheduler, FAIL_IF_INTERRUPTED)));
     await own.close();

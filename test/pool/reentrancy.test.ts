@@ -1,4 +1,5 @@
-import { type Pool, type SolveOptions, TeardownError, workerPool } from 'rearguard';
+import { createPool, type Pool, type SolveOptions, TeardownError, workerPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
 import { Subscription } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
@@ -20,8 +21,17 @@ interface Place extends SolveOptions<Deed, unknown> {
 }
 
 const throws = { do: 'throw', message: 'no' };
-const exits = { do: 'exit', code: 1 };
-const tasks = [...echoes(10), throws, exits, ...echoes(100), throws, exits, ...echoes(10)];
+const tasks = [...echoes(10), throws, ...echoes(100), throws, ...echoes(10)];
+
+/** The first two workers crash early in the run. */
+const worker = inlineWorker<Deed, unknown>(
+  (task) => {
+    if (task.do === 'throw') throw new Error('no');
+    return task.value;
+  },
+  {},
+  { faults: [1, 2].map((id) => ({ do: 'crash', direction: 'to-worker', frame: 2 * id, worker: id })) },
+);
 
 const then = <V>(work: () => void, value: V): V => {
   work();
@@ -53,7 +63,7 @@ const ends: Record<string, (all: Ends) => void> = {
 it.each(Object.keys(places).flatMap((place) => Object.keys(ends).map((end) => [end, place] as const)))(
   'takes %s from within %s, and accounts for every task',
   async (how, place) => {
-    const pool = open({ queueCapacity: 16 });
+    const pool = createPool(worker, { size: 2, queueCapacity: 16 });
     const controller = new AbortController();
     const subscription = new Subscription();
     const all = { pool, abort: () => controller.abort(), leave: () => subscription.unsubscribe() };

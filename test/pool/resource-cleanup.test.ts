@@ -1,11 +1,12 @@
 import { getEventListeners } from 'node:events';
 import { setImmediate as turn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { createPool, drainOnSignals, type Pool, workerPool } from 'rearguard';
+import { drainOnSignals, type Pool, workerPool } from 'rearguard';
 import { lastValueFrom, NEVER, of, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { fixture } from '../support/pools.js';
+import { openInline } from '../support/inline-pool.js';
+import { type Deed, fixture } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
 const worker = fixture('any.worker.mjs');
@@ -26,16 +27,16 @@ afterEach(async () => {
 });
 expectNothingLeftBehind();
 
-describe('with threads', () => {
+describe('resource cleanup', () => {
   it('twelve pools that are drained on signals, twenty calls and streams on one signal: one listener each', async () => {
     const controller = new AbortController();
     const { signal } = controller;
     const before = handlers();
-    const pools: Pool<unknown, unknown>[] = Array.from({ length: 12 }, () => createPool(worker, { size: 1 }));
+    const pools: Pool<Deed, unknown>[] = Array.from({ length: 12 }, () => openInline({ size: 1 }));
     for (const pool of pools) drainOnSignals(pool);
     const ends = Array.from({ length: 20 }, (_, i) => [
-      (pools[i % 12] as Pool<unknown, unknown>).run({ do: 'untilAborted' }, { signal }),
-      lastValueFrom(solveOn(pools[i % 12] as Pool<unknown, unknown>, NEVER, { signal })),
+      (pools[i % 12] as Pool<Deed, unknown>).run({ do: 'untilAborted' }, { signal }),
+      lastValueFrom(solveOn(pools[i % 12] as Pool<Deed, unknown>, NEVER, { signal })),
     ]).flat();
     for (const end of ends) end.catch(() => undefined);
     expect(listeners(signal)).toBe(1);

@@ -171,6 +171,7 @@ const solver = inlineWorker((task: unknown, { signal }) => {
   return task;
 });
 
+const RUN = { worker: solver, size: 1, stopTimeout: 50 };
 const uncloneable = (): void => undefined;
 
 /** The ways in which a stream can end. */
@@ -350,21 +351,20 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
   ],
   [
     'a mission came to its end',
-    ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler([1, 2]), worker: solver, size: 1, signal })),
+    ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler([1, 2]), ...RUN, signal })),
   ],
   [
     'a mission had nothing to do',
-    ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler([]), worker: solver, size: 1, signal })),
+    ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler([]), ...RUN, signal })),
   ],
   [
     'a mission failed',
-    ({ signal, scheduler }) =>
-      over(workerPool({ scheduler: scheduler(['throw'], 'stays'), worker: solver, size: 1, signal })),
+    ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler(['throw'], 'stays'), ...RUN, signal })),
   ],
   [
     'a mission was left',
     async ({ signal, scheduler }) => {
-      const pool$ = workerPool({ scheduler: scheduler([1], 'stays'), worker: solver, size: 1, signal });
+      const pool$ = workerPool({ scheduler: scheduler([1], 'stays'), ...RUN, signal });
       pool$.subscribe().unsubscribe();
       await pool$.terminate();
     },
@@ -372,7 +372,7 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
   [
     'a mission was drained',
     async ({ signal, scheduler }) => {
-      const pool$ = workerPool({ scheduler: scheduler([1], 'stays'), worker: solver, size: 1, signal });
+      const pool$ = workerPool({ scheduler: scheduler([1], 'stays'), ...RUN, signal });
       const end = over(pool$);
       await turn();
       pool$.drain();
@@ -382,7 +382,7 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
   [
     'a mission was aborted',
     async ({ signal, controller, scheduler }) => {
-      const end = over(workerPool({ scheduler: scheduler(['wait'], 'stays'), worker: solver, size: 1, signal }));
+      const end = over(workerPool({ scheduler: scheduler(['wait'], 'stays'), ...RUN, signal }));
       await turn();
       controller.abort();
       await end;

@@ -4,7 +4,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { endless } from '../support/endless.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, closed, type Deed, echoes, open, until } from '../support/pools.js';
+import { openInline } from '../support/inline-pool.js';
+import { all, closed, type Deed, echoes, until } from '../support/pools.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
@@ -27,7 +28,7 @@ const expectService = async (): Promise<void> =>
 
 describe('iterate()', () => {
   it('pulls what the queue, the workers and the results that are not taken have room for, and no more', async () => {
-    pool = open({ queueCapacity: 8 });
+    pool = openInline({ queueCapacity: 8 });
     const source = endless();
     const results = iterateOn(pool, source.scheduler);
     for (let n = 0; n < 5; n++) await results.next();
@@ -38,8 +39,8 @@ describe('iterate()', () => {
     expect(source).toMatchObject({ pulled: 25, returned: 1 });
   });
 
-  it.each([1, 7, 64, 3_000])('releases an endless scheduler once when its consumer leaves after %i', async (count) => {
-    pool = open({ queueCapacity: 32 });
+  it.each([1, 7, 200])('releases an endless scheduler once when its consumer leaves after %i', async (count) => {
+    pool = openInline({ queueCapacity: 32 });
     const source = endless();
     const taken: unknown[] = [];
     for await (const value of iterateOn(pool, source.scheduler)) {
@@ -54,7 +55,7 @@ describe('iterate()', () => {
   });
 
   it('tells the solvers that run when its consumer leaves, and the workers live on', async () => {
-    pool = open();
+    pool = openInline();
     const held = gate();
     const source = endless((n) => (n === 0 ? { do: 'echo', value: 0 } : { do: 'untilAborted', gate: held.cells }));
     for await (const _ of iterateOn(pool, source.scheduler)) {
@@ -68,7 +69,7 @@ describe('iterate()', () => {
   });
 
   it('lets the loop be left only when an asynchronous scheduler is released', async () => {
-    pool = open();
+    pool = openInline();
     let released = 0;
     async function* scheduler(): AsyncGenerator<Deed> {
       try {
@@ -84,7 +85,7 @@ describe('iterate()', () => {
   });
 
   it('rejects with the error of the scheduler after the results of all that was pulled, once', async () => {
-    pool = open();
+    pool = openInline();
     const broken = new Error('no more rows');
     function* scheduler() {
       yield* echoes(300);
@@ -102,7 +103,7 @@ describe('iterate()', () => {
   });
 
   it('rejects with the error of the first failed task after the results that came before it', async () => {
-    pool = open({ size: 1 });
+    pool = openInline({ size: 1 });
     const tasks: Deed[] = [...echoes(5), { do: 'throw', message: 'the sixth' }, ...echoes(5)];
     const taken: unknown[] = [];
     const failure = await (async () => {
@@ -115,7 +116,7 @@ describe('iterate()', () => {
   });
 
   it('rejects with the reason of a signal after what came before it', async () => {
-    pool = open({ queueCapacity: 2 });
+    pool = openInline({ queueCapacity: 2 });
     const controller = new AbortController();
     const source = endless();
     const results = iterateOn(pool, source.scheduler, { signal: controller.signal });
@@ -129,7 +130,7 @@ describe('iterate()', () => {
   });
 
   it('slows everybody down to the pace of its consumer, and loses nothing', async () => {
-    pool = open({ queueCapacity: 4 });
+    pool = openInline({ queueCapacity: 4 });
     const source = endless();
     const taken = new Set<unknown>();
     for await (const value of iterateOn(pool, source.scheduler)) {
@@ -142,26 +143,26 @@ describe('iterate()', () => {
   });
 
   it('holds up nobody else while its consumer takes nothing', async () => {
-    pool = open({ queueCapacity: 4 });
+    pool = openInline({ queueCapacity: 4 });
     const source = endless();
     const idle = iterateOn(pool, source.scheduler);
     expect(await idle.next()).toMatchObject({ done: false });
-    expect(sorted(await collected(iterateOn(pool, echoes(2_000))))).toEqual(numbers(2_000));
+    expect(sorted(await collected(iterateOn(pool, echoes(200))))).toEqual(numbers(200));
     const later = new Set<unknown>();
     for await (const value of idle) if (later.add(value).size === 100) break;
     expect(source.returned).toBe(1);
   });
 
   it('gives two loops at once what is theirs', async () => {
-    pool = open();
-    const halves = [echoes(1_000), echoes(1_000).map(({ value }) => ({ do: 'echo', value: -(value as number) - 1 }))];
+    pool = openInline();
+    const halves = [echoes(200), echoes(200).map(({ value }) => ({ do: 'echo', value: -(value as number) - 1 }))];
     const [ups, downs] = await Promise.all(halves.map((tasks) => collected(iterateOn(pool, tasks))));
-    expect(sorted(ups ?? [])).toEqual(numbers(1_000));
-    expect(sorted(downs ?? [])).toEqual(numbers(1_000).map((n) => n - 1_000));
+    expect(sorted(ups ?? [])).toEqual(numbers(200));
+    expect(sorted(downs ?? [])).toEqual(numbers(200).map((n) => n - 200));
   });
 
   it('answers calls of next() that do not wait for each other in their order', async () => {
-    pool = open({ size: 1 });
+    pool = openInline({ size: 1 });
     const results = iterateOn(pool, echoes(3), { ordered: true });
     const steps = await Promise.all(Array.from({ length: 5 }, () => results.next()));
     expect(steps.map(({ value }) => value)).toEqual([0, 1, 2, undefined, undefined]);
@@ -171,7 +172,7 @@ describe('iterate()', () => {
 
 describe('processResult', () => {
   it('has as many calls under way as processConcurrency says, and holds the scheduler back while they last', async () => {
-    pool = open({ queueCapacity: 8 });
+    pool = openInline({ queueCapacity: 8 });
     const source = endless();
     const finish: (() => void)[] = [];
     const stop = new AbortController();
@@ -203,7 +204,7 @@ describe('processResult', () => {
   });
 
   it('holds up nobody who leaves, although a call of it never returns', async () => {
-    pool = open();
+    pool = openInline();
     const source = endless();
     await new Promise<void>((resolve) => {
       const subscription = solveOn(pool, source.scheduler, {
@@ -222,11 +223,11 @@ describe('processResult', () => {
   });
 
   it('is never called more often at a time than it may be, and loses nothing', async () => {
-    pool = open({ queueCapacity: 30 });
+    pool = openInline({ queueCapacity: 30 });
     let running = 0;
     let most = 0;
     const results = await all(
-      solveOn(pool, echoes(1_000), {
+      solveOn(pool, echoes(200), {
         processConcurrency: 4,
         async processResult(value) {
           most = Math.max(most, ++running);
@@ -236,12 +237,12 @@ describe('processResult', () => {
         },
       }),
     );
-    expect(sorted(results)).toEqual(numbers(1_000));
+    expect(sorted(results)).toEqual(numbers(200));
     expect(most).toBe(4);
   });
 
   it.each([false, true])('emits as they finish, or in order (ordered: %s)', async (ordered) => {
-    pool = open({ size: 1 });
+    pool = openInline({ size: 1 });
     let finishFirst: () => void = () => undefined;
     const first = new Promise<void>((resolve) => {
       finishFirst = resolve;
@@ -264,7 +265,7 @@ describe('processResult', () => {
   it.each(['throws', 'rejects'])(
     'ends the stream with its very error when it %s while others are under way',
     async (how) => {
-      pool = open();
+      pool = openInline();
       const source = endless();
       const broken = new Error('the disk is full');
       const seen: unknown[] = [];
@@ -288,7 +289,7 @@ describe('processResult', () => {
   );
 
   it('stands before an iteration, whose consumer it is counted with', async () => {
-    pool = open({ queueCapacity: 4 });
+    pool = openInline({ queueCapacity: 4 });
     const source = endless();
     const taken: string[] = [];
     const options = { ordered: true, processConcurrency: 3 };

@@ -127,10 +127,10 @@ describe('keys', () => {
     };
     const keyOf = (n: number): number => n % 7;
     const options = { key: ({ value }: Deed) => keyOf(value as number), retry: { count: 1, delay: 10 } };
-    const results = (await all(solveOn(pool, numbers(400).map(deedOf), options))) as number[];
-    expect(results).toHaveLength(400);
+    const results = (await all(solveOn(pool, numbers(160).map(deedOf), options))) as number[];
+    expect(results).toHaveLength(160);
     for (const key of numbers(7)) {
-      expect(results.filter((n) => keyOf(n) === key)).toEqual(numbers(400).filter((n) => keyOf(n) === key));
+      expect(results.filter((n) => keyOf(n) === key)).toEqual(numbers(160).filter((n) => keyOf(n) === key));
     }
   });
 

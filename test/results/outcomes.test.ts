@@ -6,7 +6,7 @@ import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { concat, from, lastValueFrom, map, NEVER, Observable, range, Subject, toArray } from 'rxjs';
-import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
+import { beforeEach, describe, expect, it, type MockInstance, onTestFinished, vi } from 'vitest';
 import { folder } from '../support/journaled.js';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../support/pipes.js';
 import { latest } from '../support/pools.js';
@@ -250,6 +250,7 @@ describe('onOutcome', () => {
 
   it('runs in the context of the subscriber, and its error after the end is a warning', async () => {
     const storage = new AsyncLocalStorage<string>();
+    onTestFinished(() => storage.disable());
     const contexts = new Set<unknown>();
     const pool = createPool(
       inlineWorker((n: number) => wait(n)),

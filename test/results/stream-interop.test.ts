@@ -5,7 +5,8 @@ import { type Pool, type SolveOptions, TaskError } from 'rearguard';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type Endless, endless } from '../support/endless.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, type Deed, echoes, open, until } from '../support/pools.js';
+import { openInline } from '../support/inline-pool.js';
+import { all, closed, type Deed, echoes, until } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
@@ -49,12 +50,12 @@ const collect = async (readable: ReadableStream<unknown>): Promise<unknown[]> =>
 
 describe('a pool between web streams', () => {
   it('solves what is piped through, every task once', async () => {
-    pool = open();
-    expect(sorted(await collect(ReadableStream.from(solveOn(pool, webStream(echoes(2_000))))))).toEqual(numbers(2_000));
+    pool = openInline();
+    expect(sorted(await collect(ReadableStream.from(solveOn(pool, webStream(echoes(300))))))).toEqual(numbers(300));
   });
 
   it('holds the writer back while nobody reads', async () => {
-    pool = open({ queueCapacity: 8 });
+    pool = openInline({ queueCapacity: 8 });
     const source = endless();
     const cancelled: unknown[] = [];
     const results = ReadableStream.from(solveOn(pool, webStream(source.scheduler(), cancelled)));
@@ -71,7 +72,7 @@ describe('a pool between web streams', () => {
   });
 
   it('is at the pace of a slow reader, and loses nothing', async () => {
-    pool = open({ queueCapacity: 4 });
+    pool = openInline({ queueCapacity: 4 });
     const source = endless();
     const taken = new Set<unknown>();
     for await (const value of ReadableStream.from(solveOn(pool, webStream(source.scheduler())))) {
@@ -86,7 +87,7 @@ describe('a pool between web streams', () => {
   });
 
   it('passes the error of a source on to the reader, and that of a failed task to both', async () => {
-    pool = open();
+    pool = openInline();
     const broken = new Error('the cable is cut');
     function* cut() {
       yield* echoes(3);
@@ -109,7 +110,7 @@ describe('a pool between web streams', () => {
   });
 
   it('ends at both sides with the reason of a signal', async () => {
-    pool = open();
+    pool = openInline();
     const controller = new AbortController();
     const cancelled: unknown[] = [];
     const source = endless();
@@ -150,18 +151,18 @@ describe('a pool in a pipeline of Node', () => {
   const released = (source: Endless): Promise<void> => settled(() => source.returned > 0);
 
   it('solves a stream that ends, every task once, and ends', async () => {
-    pool = open();
+    pool = openInline();
     const results: unknown[] = [];
-    await piped(Readable.from(echoes(1_000)), (value, _sink, done) => {
+    await piped(Readable.from(echoes(300)), (value, _sink, done) => {
       results.push(value);
       done();
     });
-    expect(sorted(results)).toEqual(numbers(1_000));
+    expect(sorted(results)).toEqual(numbers(300));
     await expectService();
   });
 
   it('releases an endless source once when the stream behind it is destroyed', async () => {
-    pool = open({ queueCapacity: 8 });
+    pool = openInline({ queueCapacity: 8 });
     const source = endless();
     const enough = new Error('the disk is full');
     const ended = failureOf(
@@ -177,7 +178,7 @@ describe('a pool in a pipeline of Node', () => {
   });
 
   it('releases an endless source once when the stream behind it is destroyed without an error', async () => {
-    pool = open();
+    pool = openInline();
     const source = endless();
     const ended = failureOf(
       piped(readable(source), (_value, sink, done) => {
@@ -192,7 +193,7 @@ describe('a pool in a pipeline of Node', () => {
   });
 
   it('releases an endless source once when a write behind it fails', async () => {
-    pool = open();
+    pool = openInline();
     const source = endless();
     const refused = new Error('refused');
     const ended = failureOf(
@@ -205,7 +206,7 @@ describe('a pool in a pipeline of Node', () => {
   });
 
   it('is no further ahead of a slow stream than it has room for', async () => {
-    pool = open({ queueCapacity: 4 });
+    pool = openInline({ queueCapacity: 4 });
     const source = endless();
     const ended = failureOf(
       piped(readable(source), async (_value, sink, done) => {
@@ -223,7 +224,7 @@ describe('a pool in a pipeline of Node', () => {
   });
 
   it('has the error of a failed task, and destroys its source', async () => {
-    pool = open();
+    pool = openInline();
     const source = endless((n) => (n === 5 ? { do: 'throw', message: 'the sixth' } : { do: 'echo', value: n }));
     const failure = await failureOf(piped(readable(source), (_value, _sink, done) => done()));
     expect(failure).toBeInstanceOf(TaskError);
@@ -233,7 +234,7 @@ describe('a pool in a pipeline of Node', () => {
   });
 
   it('ends with the error of the stream before it', async () => {
-    pool = open();
+    pool = openInline();
     const broken = new Error('no more rows');
     function* cut() {
       yield* echoes(20);
@@ -245,7 +246,7 @@ describe('a pool in a pipeline of Node', () => {
   });
 
   it('is cancelled as a whole by the signal of the pipeline', async () => {
-    pool = open();
+    pool = openInline();
     const source = endless();
     const controller = new AbortController();
     const ended = failureOf(

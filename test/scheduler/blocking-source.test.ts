@@ -9,17 +9,21 @@ const OBSERVABLES = ['rxjs', 'operators', 'observableFns'];
 describe.each(['thread', 'process'] as const)('a task that blocks its %s', (isolation) => {
   const open = () => createPool(fixture('blocking-source.worker.mjs'), { size: 1, isolation, gracePeriod: 30_000 });
 
-  it.each([...OBSERVABLES, 'generator', 'asyncGenerator'])('delivers what it emitted before: %s', async (solver) => {
+  it('delivers the values that it emitted before blocking', async () => {
     await using pool = open();
-    const values = await firstValueFrom(pullFrom([COUNT]).pipe(solveWith(pool.solver(solver)), take(COUNT), toArray()));
-    expect(values).toEqual([...Array(COUNT).keys()]);
+    for (const solver of [...OBSERVABLES, 'generator', 'asyncGenerator']) {
+      const values$ = pullFrom([COUNT]).pipe(solveWith(pool.solver(solver)), take(COUNT), toArray());
+      expect(await firstValueFrom(values$), solver).toEqual([...Array(COUNT).keys()]);
+    }
   });
 
-  it.each(OBSERVABLES)('sees its timeout in subscriber.closed: %s', async (solver) => {
+  it('sees its timeout in subscriber.closed', async () => {
     await using pool = open();
-    const result = firstValueFrom(pullFrom([0]).pipe(solveWith(pool.solver(solver), { timeout: 200 })));
-    await expect(result).rejects.toMatchObject({ name: 'TaskTimeoutError' });
-    expect(await pool.solver('unblocked').run(0)).toBe(1);
+    for (const [index, solver] of OBSERVABLES.entries()) {
+      const result = firstValueFrom(pullFrom([0]).pipe(solveWith(pool.solver(solver), { timeout: 200 })));
+      await expect(result, solver).rejects.toMatchObject({ name: 'TaskTimeoutError' });
+      expect(await pool.solver('unblocked').run(0), solver).toBe(index + 1);
+    }
   });
 
   it('is ended after its cancellation, although a later task runs beside it', async () => {

@@ -58,14 +58,14 @@ describe('a scheduler in a thread of its own', () => {
     const count = counters();
     let settled = 0;
     let furthest = 0;
-    const { results } = await mission(scheduler('count', { log: count.log, upTo: 20_000 }), {
+    const { results } = await mission(scheduler('count', { log: count.log, upTo: 1_000 }), {
       queueCapacity: 64,
       processResult: (value) => {
         furthest = Math.max(furthest, count.pulled - settled++);
         return value;
       },
     });
-    expect(results).toHaveLength(20_000);
+    expect(results).toHaveLength(1_000);
     expect(furthest).toBeLessThanOrEqual(66);
   });
 
@@ -154,7 +154,7 @@ describe('a scheduler in a thread that is stopped early', () => {
       const pool$ = workerPool({
         scheduler: scheduler(kind, { log: count.log }),
         worker: anyWorker,
-        size: 2,
+        size: 1,
         queueCapacity: 512,
       });
       expect(await all(pool$.pipe(take(5)))).toHaveLength(5);
@@ -295,7 +295,7 @@ describe('the failure of a scheduler in a thread', () => {
       0,
     ],
   ])('by %s is a SourceError with its reason', async (_, broken, message, count) => {
-    const { results, failure } = await mission(broken);
+    const { results, failure } = await mission(broken, { size: 1 });
     expect(failure?.error).toBeInstanceOf(SourceError);
     expect(String(failure?.error)).toContain(message);
     expect(results.length).toBe(count);

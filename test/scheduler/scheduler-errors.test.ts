@@ -62,7 +62,7 @@ function hangsOn(): { scheduler: () => Iterable<Deed>; returns: () => number } {
 
 it('fails with what its return() throws when it is drained, after all results', async () => {
   const { scheduler, returns } = hangsOn();
-  const pool$ = workerPool({ scheduler, worker: anyWorker, size: 2, queueCapacity: 8 });
+  const pool$ = workerPool({ scheduler, worker: anyWorker, size: 1, queueCapacity: 8 });
   const ended = report(pool$);
   await until(pool$.status$, ({ done }) => done > 0);
   pool$.drain();
@@ -75,7 +75,7 @@ it('fails with what its return() throws when it is drained, after all results', 
 it('reports what its return() throws when the subscriber leaves, and everybody goes', async () => {
   const unhandled = reportsUnhandled();
   const { scheduler, returns } = hangsOn();
-  const pool$ = workerPool({ scheduler, worker: anyWorker, size: 2, queueCapacity: 8 });
+  const pool$ = workerPool({ scheduler, worker: anyWorker, size: 1, queueCapacity: 8 });
   await firstValueFrom(pool$);
   await expectEnd(pool$);
   expect(returns()).toBe(1);

@@ -18,6 +18,10 @@ function footprint(): Record<string, number> {
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
+const realSetTimeout = setTimeout;
+/** Yields the CPU between two checks. The extra turn lets Node release the timer, which would otherwise count as a leak. */
+const pause = (): Promise<void> => new Promise((resolve) => realSetTimeout(resolve, 1)).then(turn);
+
 /** Returns what has increased since `before`. Decreases are ignored, because the test runner's own timers come and go. */
 function surplus(before: Record<string, number>): Record<string, number> {
   return Object.fromEntries(Object.entries(footprint()).filter(([name, count]) => count > (before[name] ?? 0)));
@@ -38,7 +42,7 @@ export function expectNothingLeftBehind(): void {
   });
   afterEach(async () => {
     const until = realNow() + TIMEOUT_MS;
-    while (Object.keys(surplus(before)).length > 0 && realNow() < until) await turn();
+    while (Object.keys(surplus(before)).length > 0 && realNow() < until) await pause();
     expect(surplus(before)).toEqual({});
   });
 }

@@ -27,7 +27,9 @@ export async function mission(
   scheduler: WorkerPoolOptions<Deed, unknown>['scheduler'],
   options: Partial<WorkerPoolOptions<Deed, unknown>> = {},
 ): Promise<Report> {
-  return report(workerPool({ size: 2, isolation: isolation(), worker: anyWorker, ...options, scheduler }));
+  // Starting a worker dominates the cost of most tests, and a single task needs only one.
+  const size = Array.isArray(scheduler) && scheduler.length === 1 ? 1 : 2;
+  return report(workerPool({ size, isolation: isolation(), worker: anyWorker, ...options, scheduler }));
 }
 
 /** Opens a pool of two workers that do what the tasks say. */

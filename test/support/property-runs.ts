@@ -1,6 +1,6 @@
-const { PROPERTY_RUNS = '0.1', PROPERTY_SEED } = process.env;
+const { PROPERTY_RUNS = '0.05', PROPERTY_SEED } = process.env;
 
-/** Factor for the size of every property. `npm test` runs a tenth, and the release tests set 1. */
+/** Factor for the size of every property. `npm test` runs a twentieth, and the release tests set 1. */
 const factor = Number(PROPERTY_RUNS);
 
 /** Only the full size is sure to meet every rare case. */

@@ -69,6 +69,7 @@ const SHAPES: [string, PoolOptions, SolveOptions<number, unknown>, batchSize?: n
 describe('a broken worker', () => {
   it.each<(typeof SHAPES)[number]>([
     ...SHAPES,
+    ['priorities', {}, { priority: (task) => task % 3 }],
     ['a delay', {}, { retry: { ...retry, delay: 5_000 } }],
     ['a rate for each key', {}, { key: (task) => task % 9, perKey: { rate: { limit: 1, interval: 30 } } }],
   ])('fails no task: %s', async (_, ofPool, ofStream, batchSize) => {

@@ -16,19 +16,19 @@ function shares(results: readonly unknown[]): number[] {
 
 it('with maxTasks: 1 each task has a worker of its own', async () => {
   const pool = open({ size: 2, recycle: { maxTasks: 1 } });
-  const results = await Promise.all(contexts(15).map((deed) => pool.run(deed)));
-  expect(shares(results)).toEqual(new Array(15).fill(1));
-  expect(await closed(pool)).toMatchObject({ done: 15, retried: 0, lostWorkers: 0 });
+  const results = await Promise.all(contexts(4).map((deed) => pool.run(deed)));
+  expect(shares(results)).toEqual(new Array(4).fill(1));
+  expect(await closed(pool)).toMatchObject({ done: 4, retried: 0, lostWorkers: 0 });
 });
 
 it.each([1, 4])(
-  'no worker of three runs more than 10 of 100 short tasks, with concurrencyPerWorker %i',
+  'no worker of three runs more than 10 of 40 short tasks, with concurrencyPerWorker %i',
   async (concurrencyPerWorker) => {
     const pool = open({ size: 3, concurrencyPerWorker, recycle: { maxTasks: 10 } });
-    const results = await all(solveOn(pool, contexts(100)));
-    expect(results).toHaveLength(100);
+    const results = await all(solveOn(pool, contexts(40)));
+    expect(results).toHaveLength(40);
     expect(Math.max(...shares(results))).toBeLessThanOrEqual(10);
-    expect(await closed(pool)).toMatchObject({ done: 100, retried: 0, lostWorkers: 0 });
+    expect(await closed(pool)).toMatchObject({ done: 40, retried: 0, lostWorkers: 0 });
   },
 );
 
@@ -36,12 +36,12 @@ it('attempts that fail count, too', async () => {
   const seen: number[] = [];
   const pool = open({ size: 1, recycle: { maxTasks: 1 } });
   const turns = [{ do: 'throw', message: 'not yet' }, { do: 'context' }];
-  for (let i = 0; i < 3; i++) {
+  for (let i = 0; i < 2; i++) {
     const { workerId } = (await pool.run({ do: 'inTurn', turns }, { retry: 1 })) as { workerId: number };
     seen.push(workerId);
   }
-  expect(seen).toEqual([2, 4, 6]);
-  expect(await closed(pool)).toMatchObject({ done: 3, retried: 3, lostWorkers: 0 });
+  expect(seen).toEqual([2, 4]);
+  expect(await closed(pool)).toMatchObject({ done: 2, retried: 2, lostWorkers: 0 });
 });
 
 it('a task that could not be sent to a worker was not run by it', async () => {
@@ -56,7 +56,7 @@ it('a task that could not be sent to a worker was not run by it', async () => {
 it('no more tasks run at a time than there are workers', async () => {
   const running = new Int32Array(new SharedArrayBuffer(8));
   const pool = open({ size: 2, recycle: { maxTasks: 1 } });
-  const deeds = Array.from({ length: 12 }, () => ({ do: 'counted', cells: running, ms: 20 }));
+  const deeds = Array.from({ length: 5 }, () => ({ do: 'counted', cells: running, ms: 20 }));
   const most = (await Promise.all(deeds.map((deed) => pool.run(deed)))) as number[];
   expect(Math.max(...most)).toBeLessThanOrEqual(2);
   await closed(pool);

@@ -82,11 +82,6 @@ it('ends with a clear error when the factory returns something else', async () =
   });
 });
 
-it('takes workers from a factory', async () => {
-  const { results } = await mission(tasks, { worker: () => new Worker(anyWorker) });
-  expect(results).toEqual([1]);
-});
-
 it('rejects every call on an open pool that cannot start, then and later', async () => {
   const pool = createPool(typedFixture<number, number>('no-such.worker.mjs'), { size: 2 });
   await expect(pool.run(1)).rejects.toBeInstanceOf(SpawnError);

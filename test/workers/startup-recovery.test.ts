@@ -2,7 +2,6 @@ import { createPool, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { closed, fixture, open } from '../support/pools.js';
-import { start } from '../support/programs.js';
 import { warnings } from '../support/warnings.js';
 
 expectNothingLeftBehind();
@@ -22,9 +21,4 @@ it('warns once of a limit below the size of a fresh worker', async () => {
     expect.stringMatching(/maxHeapMb is 0.5, but a fresh worker uses \d+ MiB/),
   ]);
   await closed(pool);
-});
-
-it.each(['threads', 'inline'])('keeps the process alive in an outage only while somebody waits: %s', async (kind) => {
-  const { code, stdout } = await start('node', ['test/fixtures/outage.mjs', kind]).ended;
-  expect({ code, stdout }).toEqual({ code: 0, stdout: 'ready\nno database\n' });
 });

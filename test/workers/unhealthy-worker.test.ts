@@ -6,14 +6,12 @@ import { outcomesOn, solveOn } from '../support/solve-on.js';
 interface Behavior {
   /** Time until the broken worker rejects. Without it, the worker throws. */
   readonly failMs?: number;
-  readonly taskMs?: number;
-  readonly startMs?: number;
   /** Number of results that each task streams. */
   readonly results?: number;
 }
 
 const retry = { count: 2 };
-const tasks = [...Array(200).keys()];
+const tasks = [...Array(60).keys()];
 
 function open(behavior: Behavior, options: PoolOptions) {
   const workerData = { ...behavior, cells: new Int32Array(new SharedArrayBuffer(8)) };
@@ -26,16 +24,11 @@ function open(behavior: Behavior, options: PoolOptions) {
   return pool;
 }
 
+// circuit-breaker.test.ts covers slow workers and further options in virtual time.
 describe('with one broken worker of four and three attempts, no task fails', () => {
   it.each<[string, Behavior, PoolOptions, SolveOptions<number, number>]>([
     ['it throws', {}, {}, {}],
     ['it rejects, with concurrencyPerWorker', { failMs: 0 }, { concurrencyPerWorker: 3 }, {}],
-    ['it fails slowly', { failMs: 100, startMs: 1_000 }, {}, {}],
-    ['tasks take seconds', { taskMs: 5_000 }, {}, {}],
-    ['the others take seconds to start', { startMs: 5_000 }, {}, {}],
-    ['retries have a delay', { startMs: 500 }, {}, { retry: { ...retry, delay: 20 } }],
-    ['tasks have keys', {}, { concurrencyPerWorker: 2 }, { key: (task) => task % 7 }],
-    ['tasks have priorities', {}, {}, { priority: (task) => task % 3 }],
     ['results are ordered', { failMs: 0 }, {}, { ordered: true }],
   ])('in a stream and in calls: %s', async (_, behavior, poolOptions, options) => {
     const pool = open(behavior, poolOptions);

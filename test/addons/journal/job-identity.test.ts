@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { createPool, workerPool } from 'rearguard';
@@ -6,7 +6,6 @@ import { fileJournal, JournalError, readJournal } from 'rearguard/journal';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { isSameJob, jobOf } from '../../../src/addons/journal/job-identity.js';
-import { runCommand } from '../../support/command.js';
 import { folder, job, numbered } from '../../support/journaled.js';
 import { solveOn } from '../../support/solve-on.js';
 
@@ -96,20 +95,6 @@ it('force keeps the outcomes, and gives the journal to the new job for good', as
   const { error } = await run({ scheduler: numbered(4), journal: { job: 'May' } });
   expect(String(error)).toContain('[a function, June], not [a function, May]');
   expect((await readJournal(path).summary()).job).toBe('a function, June');
-});
-
-it('the command refuses another --id, goes on with --force, and tells the job', async () => {
-  const home = folder();
-  solver(join(home, 'w.mjs'), 'done');
-  const run = (...flags: string[]) =>
-    runCommand(['run', 'w.mjs', '--size', '1', '--journal', 'j', '--resume', ...flags], '{"a":1,"b":2}\n', home);
-  await run('--id', 'a');
-  cpSync(join(home, 'j'), join(home, 'copy'));
-  const [refused, told] = await Promise.all([run('--id', 'b'), runCommand(['journal', 'copy'], '', home)]);
-  expect(refused).toMatchObject({ code: 1, stdout: '' });
-  expect(refused.stderr).toContain('[w.mjs, --id a], not [w.mjs, --id b]');
-  expect(told.stdout).toContain('\njob: w.mjs, --id a\n');
-  expect(await run('--id', 'b', '--force')).toMatchObject({ code: 0, stdout: '"done"\n' });
 });
 
 it('remove() deletes all files of a killed job, but not those of a running one', async () => {

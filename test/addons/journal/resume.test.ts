@@ -414,7 +414,7 @@ it('a job with one long task behind goes on without pulling what is done', async
 });
 
 it('a consumer that leaves while old results come again stops that, and nothing is lost', async () => {
-  const { run } = job({ scheduler: numbered(30_000), batchSize: 512 });
+  const { run } = job({ scheduler: numbered(6_000), batchSize: 512 });
   await run();
   const journal = { replay: 'results' } as const;
   const leave = new AbortController();
@@ -423,8 +423,8 @@ it('a consumer that leaves while old results come again stops that, and nothing 
     return result;
   };
   const { results } = await run({ journal, processResult, signal: leave.signal });
-  expect(results.length).toBeLessThan(30_000);
-  expect(await run({ journal })).toMatchObject({ results: { length: 30_000 }, ran: [] });
+  expect(results.length).toBeLessThan(6_000);
+  expect(await run({ journal })).toMatchObject({ results: { length: 6_000 }, ran: [] });
 });
 
 it('runs a task of an ordered job behind which more stored results wait than queueCapacity', async () => {

@@ -1,13 +1,10 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { report, trace } from 'rearguard/report';
 import { inlineWorker } from 'rearguard/testing';
 import { expect, it } from 'vitest';
-import { runCommand } from '../../support/command.js';
-import { anyWorker } from '../../support/pools.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 const recordIn = (page: string): unknown =>
@@ -37,31 +34,9 @@ it('outcomes from a journal are counted, and no worker is drawn for them', async
     done: 1,
     reused: 2,
     bars: [{ task: 'c' }],
-    failures: [{ task: 'bad', place: expect.stringMatching(/report\.test\.ts:\d+:\d+$/) }],
+    failures: [{ task: 'bad', place: expect.stringMatching(/report\.integration\.test\.ts:\d+:\d+$/) }],
   });
   expect(readFileSync(events, 'utf8').match(/"ph":"X"/g)).toHaveLength(1);
-});
-
-it('a resumed command says how far it was and where a task fails, on stderr and in its report', async () => {
-  const folder = temporaryFolder();
-  const args = ['run', fileURLToPath(anyWorker), 'tasks', '--size', '1', '--journal', 'journal', '--resume'];
-  const tasks = '{"do":"echo","value":1}\n{"do":"throw","message":"old"}\n';
-  writeFileSync(join(folder, 'tasks'), tasks);
-  await runCommand(args, '', folder);
-  writeFileSync(join(folder, 'tasks'), `${tasks}{"do":"throw","message":"new"}\n`);
-  const { stderr } = await runCommand([...args, '--report', 'run.html'], '', folder);
-  const record = recordIn(join(folder, 'run.html')) as { failures: [{ place: string }] };
-  expect(record).toMatchObject({
-    job: fileURLToPath(anyWorker),
-    input: 'tasks',
-    earlier: { done: 1, failed: 1 },
-    failures: [{ place: expect.stringMatching(/fixtures.*\.mjs:\d+:\d+$/) }],
-  });
-  expect(stderr.split('\n')).toEqual([
-    'rearguard run: earlier runs: 1 done, 1 failed',
-    `rearguard run: {"do":"throw","message":"new"}: TypeError: new (${record.failures[0].place})`,
-    '',
-  ]);
 });
 
 it('report refuses wrong options', () => {

@@ -1,6 +1,6 @@
 import vm from 'node:vm';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { decodeError } from '../../../src/base/protocol/decode-error.js';
 import { encodeError } from '../../../src/base/protocol/encode-error.js';
 import { runs } from '../../support/property-runs.js';
@@ -27,6 +27,15 @@ function revoked(target: object): object {
   const { proxy, revoke } = Proxy.revocable(target, {});
   revoke();
   return proxy;
+}
+
+/** Vitest applies source maps to every stack trace, which takes seconds for thousands of errors. */
+function withoutStackTraces(): void {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  onTestFinished(() => {
+    Error.stackTraceLimit = stackTraceLimit;
+  });
 }
 
 describe('an error arrives with', () => {
@@ -136,6 +145,7 @@ describe('a cause arrives', () => {
   });
 
   test('cut off where the chain has no end', () => {
+    withoutStackTraces();
     class Endless extends Error {
       override get cause(): unknown {
         return new Endless('more');
@@ -188,6 +198,7 @@ describe('an AggregateError arrives', () => {
   });
 
   test('all 1,500 of them, and an error that says how many are missing where there are more than 5,000', () => {
+    withoutStackTraces();
     const many = (count: number) =>
       errorAcross(new AggregateError(Array.from({ length: count }, (_, at) => new Error(String(at)))))
         .errors as Error[];

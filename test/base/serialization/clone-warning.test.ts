@@ -26,7 +26,7 @@ describe.each(['thread', 'process'] as const)('in development, with a worker %s'
     ['result.rows[1].signal is an AbortSignal', { do: 'emptied' }],
     ['child[1].signal is an AbortSignal', { do: 'emptiedChild' }],
   ])('warns once for all workers that %s', async (text, task) => {
-    const { failure } = await mission([task, task], { isolation, recycle: { maxTasks: 1 } });
+    const { failure } = await mission([task, task], { size: 1, isolation, recycle: { maxTasks: 1 } });
     expect(failure).toBeUndefined();
     expectWarning(text);
   });

@@ -15,7 +15,7 @@ it('a worker is given its time while the thread pool, in which its files are loa
   const pipe = join(temporaryFolder(), 'pipe');
   execFileSync('mkfifo', [pipe]);
   const readers = Array.from({ length: 32 }, () => openFile(pipe, 'r'));
-  const startTimeout = 3_000;
+  const startTimeout = 1_500;
   const pool = open({ size: 1, startTimeout });
   const result = pool.run({ do: 'echo', value: 1 });
   const early = await Promise.race([result.catch((error: unknown) => error), after(2 * startTimeout, 'waits')]);

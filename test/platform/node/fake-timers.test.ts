@@ -22,7 +22,7 @@ describe.each(['thread', 'process'] as const)('a pool with isolation %s', (isola
     const started = pool.run('start', { timeout: 60_000 });
     await vi.runAllTimersAsync();
     expect(await started).toBe('start in attempt 1');
-    await expect(pool.run('exit')).rejects.toMatchObject({ name: 'WorkerLostError' });
+    await expect(pool.run('exit', { maxCrashes: 1 })).rejects.toMatchObject({ name: 'WorkerLostError' });
     await expect(pool.run('block', { timeout: 10 })).rejects.toMatchObject({ name: 'TaskTimeoutError' });
     expect(await pool.run('throw', { retry: { count: 1, delay: 10 } })).toBe('throw in attempt 2');
     await pool.close();

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { createPool, type Outcome, PoolClosedError, solveWith, TaskError } from 'rearguard';
 import { from, NEVER } from 'rxjs';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { gate } from '../../support/gate.js';
 import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
@@ -183,6 +183,7 @@ it('gives every worker the setup data', async () => {
 it('calls next in the async context of the subscriber', async () => {
   await using pool = open();
   const context = new AsyncLocalStorage<string>();
+  onTestFinished(() => context.disable());
   const seen = new Set<string | undefined>();
   await context.run(
     'mine',

@@ -1,10 +1,8 @@
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { createPool, namedSolver, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
-import { runCommand } from '../../support/command.js';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { folder } from '../../support/journaled.js';
 import { all, fixture } from '../../support/pools.js';
@@ -38,12 +36,4 @@ describe('a journal', () => {
     expect([await run('a'), await run('a')]).toEqual([[1], []]);
     await expect(run('b')).rejects.toThrow('[a function, solver "a"], not [a function, solver "b"]');
   });
-});
-
-it.each([
-  ['--solver negate', named, { code: 0, stdout: '-1\n-2\n-3\n' }],
-  ['--solver negated', named, { code: 2, stderr: expect.stringContaining('did you mean "negate"?') }],
-])('rearguard run %s', async (flags, worker, expected) => {
-  const args = ['run', fileURLToPath(worker), '--size', '1', '--ordered', ...flags.split(' ')];
-  expect(await runCommand(args, '1\n2\n3\n')).toMatchObject(expected);
 });

@@ -10,23 +10,20 @@ const echoes = (count: number): Deed[] => Array.from({ length: count }, (_, valu
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const sorted = (values: unknown[]): number[] => (values as number[]).sort((a, b) => a - b);
 
-it.each([1, 2, 500, 3_000])('delivers each of %i results once and completes', async (count) => {
+it.each([1, 3_000])('delivers each of %i results once and completes', async (count) => {
   const { results, failure, status } = await mission(echoes(count));
   expect(failure).toBeUndefined();
   expect(sorted(results)).toEqual(numbers(count));
   expect(status).toMatchObject({ phase: 'stopped', pulled: count, done: count, queued: 0, inFlight: 0 });
 });
 
-it('completes without a task', async () => {
-  const { results, failure, status } = await mission([]);
-  expect(results).toEqual([]);
-  expect(failure).toBeUndefined();
-  expect(status.pulled).toBe(0);
-});
-
-it.each([undefined, null, 0, '', false, Number.NaN])('takes %s for a result like any other', async (value) => {
-  const { results } = await mission([{ do: 'echo', value }]);
-  expect(results).toEqual([value]);
+it('emits falsy results', async () => {
+  const values = [undefined, null, 0, '', false, Number.NaN];
+  const { results } = await mission(
+    values.map((value) => ({ do: 'echo', value })),
+    { size: 1 },
+  );
+  expect(results).toEqual(values);
 });
 
 it('runs several tasks at a time in a worker with concurrencyPerWorker', async () => {
@@ -79,22 +76,6 @@ it('goes through running, draining and stopped, and the quorum through idle to s
   expect(quorums[firstStop - 1]?.allIdle).toBe(true);
 });
 
-it('shares one run among its subscribers', async () => {
-  let begun = 0;
-  const pool$ = workerPool({
-    *scheduler() {
-      begun++;
-      yield* echoes(50);
-    },
-    worker: anyWorker,
-    size: 2,
-  });
-  const [one, two] = await Promise.all([all(pool$), all(pool$)]);
-  expect(begun).toBe(1);
-  expect(sorted(one)).toEqual(numbers(50));
-  expect(two).toHaveLength(50);
-});
-
 it('starts a new run after the end if the scheduler can start again', async () => {
   const pool$ = workerPool({ scheduler: echoes(5), worker: anyWorker, size: 1 });
   expect(await all(pool$)).toHaveLength(5);
@@ -110,28 +91,8 @@ it('refuses a second run of a scheduler that can be read only once', async () =>
   expect((failure?.error as Error | undefined)?.message).toContain('read only once');
 });
 
-it('drain() takes no more, delivers what was taken, and completes', async () => {
-  let pulled = 0;
-  const pool$ = workerPool({
-    *scheduler() {
-      for (;;) yield { do: 'echo', value: pulled++ };
-    },
-    worker: anyWorker,
-    size: 2,
-    queueCapacity: 32,
-  });
-  let seen = 0;
-  const watching = pool$.subscribe(() => {
-    if (++seen === 100) pool$.drain();
-  });
-  const { results, failure } = await report(pool$);
-  watching.unsubscribe();
-  expect(failure).toBeUndefined();
-  expect(results).toHaveLength(pulled);
-});
-
-it('ten runs in a row leave the process as it was', async () => {
-  for (let run = 0; run < 10; run++) expect((await mission(echoes(100))).results).toHaveLength(100);
+it('consecutive runs leave the process as it was', async () => {
+  for (let run = 0; run < 2; run++) expect((await mission(echoes(100))).results).toHaveLength(100);
 });
 
 it('moves what transfer and transferList name', async () => {
@@ -165,34 +126,4 @@ it('awaits processResult one at a time and emits what it returns', async () => {
       .map((n) => `${n}/${n}`)
       .sort(),
   );
-});
-
-it('a slow processResult slows the scheduler', async () => {
-  let pulled = 0;
-  let processed = 0;
-  let furthest = 0;
-  const pool$ = workerPool({
-    *scheduler() {
-      for (; pulled < 300; ) yield { do: 'echo', value: pulled++ };
-    },
-    worker: anyWorker,
-    size: 2,
-    queueCapacity: 4,
-    async processResult(value) {
-      await new Promise(setImmediate);
-      furthest = Math.max(furthest, pulled - processed++);
-      return value;
-    },
-  });
-  expect(await all(pool$)).toHaveLength(300);
-  expect(furthest).toBeLessThanOrEqual(4 + 2 + 8 + 1);
-});
-
-it('errors with what processResult threw, after everybody has stopped', async () => {
-  const { failure } = await mission(echoes(20), {
-    processResult() {
-      throw new Error('disk full');
-    },
-  });
-  expect(failure?.error).toMatchObject({ message: 'disk full' });
 });

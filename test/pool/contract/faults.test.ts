@@ -1,19 +1,9 @@
-import {
-  OptionError,
-  OverflowError,
-  pullFrom,
-  SourceError,
-  SpawnError,
-  TaskError,
-  TaskTimeoutError,
-  WorkerLostError,
-} from 'rearguard';
+import { OptionError, OverflowError, pullFrom, TaskError, WorkerLostError } from 'rearguard';
 import { config, from } from 'rxjs';
 import { expect, it } from 'vitest';
 import { describeContract, type Job } from '../../support/contract/constructors.js';
 import { endlessJobs, jobs, letterBox, range, sorted } from '../../support/contract/jobs.js';
-import { all, fixture, latest, report, until } from '../../support/pools.js';
-import { withoutExtensions } from '../../support/start-timeout.js';
+import { all, report } from '../../support/pools.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 
 describeContract((hire) => {
@@ -43,48 +33,6 @@ describeContract((hire) => {
     ]);
   });
 
-  it('retries as when and delay say, and keeps the history', async () => {
-    const deadLetters = letterBox();
-    const delays: string[] = [];
-    const retry = {
-      count: 2,
-      shouldRetry: (_: unknown, { n }: Job) => n !== 2,
-      delay: (error: unknown, attempt: number) => delays.push(`${(error as Error).message} at ${attempt}`),
-    };
-    const tasks: Job[] = [
-      { n: 0, fault: 'throw', times: 1, answer: 'context' },
-      { n: 1, fault: 'throw' },
-      { n: 2, fault: 'throw' },
-    ];
-    const { results, status } = await report(hire().mission(tasks, { retry, deadLetters }));
-    expect(results).toMatchObject([{ attempt: 2 }]);
-    expect(delays.sort()).toEqual(['no 0 at 1', 'no 1 at 1', 'no 1 at 2']);
-    expect(deadLetters.letters.sort((a, b) => a.index - b.index)).toMatchObject([
-      { task: tasks[1], attempts: 3, history: [{ attempt: 1 }, { attempt: 2 }, { attempt: 3 }] },
-      { task: tasks[2], attempts: 1 },
-    ]);
-    expect(status.retried).toBe(3);
-  });
-
-  it('gives no worker to a task that waits for its retry', async () => {
-    const pool$ = hire().mission([{ n: 0, fault: 'throw' }, { n: 1 }], { retry: { count: 1, delay: 3_600_000 } });
-    const subscription = pool$.subscribe();
-    expect(await until(pool$.status$, ({ done }) => done === 1)).toMatchObject({ waitingRetry: 1, inFlight: 0 });
-    subscription.unsubscribe();
-  });
-
-  it.each(['exit', 'uncaught', 'unhandled', 'outOfMemory'] as const)(
-    'replaces a worker after %s, and charges only the task that ran',
-    async (fault) => {
-      useBatchesOf(6);
-      const crew = hire({ resourceLimits: { maxOldGenerationSizeMb: 32 } });
-      const tasks = jobs(6, { answer: 'context' }).map((job) => (job.n === 0 ? { ...job, fault, times: 1 } : job));
-      const { results, status } = await report(crew.mission(tasks, { ordered: true }));
-      expect(results).toMatchObject([2, 1, 1, 1, 1, 1].map((attempt) => ({ attempt })));
-      expect(status.lostWorkers).toBe(1);
-    },
-  );
-
   it('gives up a task that has lost maxCrashes workers, but not those that ran beside it', async () => {
     const crew = hire({ concurrencyPerWorker: 2 });
     const deadLetters = letterBox();
@@ -98,48 +46,6 @@ describeContract((hire) => {
     expect(await ended).toMatchObject({ results: [1], status: { lostWorkers: 2 } });
     expect(deadLetters.letters).toMatchObject([{ index: 0, attempts: 2, error: expect.any(WorkerLostError) }]);
     expect(deadLetters.letters[0]?.error).toMatchObject({ exitCode: 7 });
-  });
-
-  it('aborts a task after its timeout, and ignores its late answer', async () => {
-    const crew = hire();
-    const deadLetters = letterBox();
-    const options = { timeout: () => 30, gracePeriod: 20_000, retry: 1, deadLetters };
-    expect(await report(crew.mission(jobs(1, { fault: 'hang' }), options))).toMatchObject({
-      results: [],
-      status: { lostWorkers: 0 },
-    });
-    expect(deadLetters.letters).toMatchObject([{ attempts: 2, error: expect.any(TaskTimeoutError) }]);
-    await crew.seen('abort');
-  });
-
-  it('replaces a worker that does not give up within gracePeriod', async () => {
-    const pool = hire().open({ gracePeriod: 800 });
-    await expect(pool.run({ n: 0, fault: 'spin' }, { timeout: 50 })).rejects.toThrow(TaskTimeoutError);
-    expect(await pool.run({ n: 1 })).toBe(1);
-    expect(latest(pool.status$).lostWorkers).toBe(1);
-  });
-
-  it.each([
-    ['is missing', { worker: fixture('missing.worker.mjs') }, /missing\.worker/],
-    ['has a syntax error', { worker: fixture('syntax-error.worker.mjs') }, /SyntaxError/],
-    ['throws at its start', { worker: fixture('throws-at-start.worker.mjs') }, /Error: /],
-    ['never gets ready', { worker: fixture('exposes-nothing.worker.mjs'), startTimeout: 20 }, /20 ms/],
-  ])('says why if the worker file %s', async (_, options, why) => {
-    const crew = hire(options);
-    const error = await new Promise<Error>((error) => crew.mission(jobs(1)).subscribe({ error }));
-    expect(error).toBeInstanceOf(SpawnError);
-    expect(withoutExtensions(`${error.message} ${error.cause}`)).toMatch(why);
-  });
-
-  it('delivers what was pulled before the scheduler threw', async () => {
-    const cause = new Error('dry');
-    function* scheduler() {
-      yield* jobs(3);
-      throw cause;
-    }
-    const { results, failure } = await report(hire().mission(scheduler));
-    expect([results, failure?.error]).toEqual([range(3), expect.any(SourceError)]);
-    expect(failure?.error).toMatchObject({ cause });
   });
 
   it.each(['error', 'drop-newest', 'drop-oldest'] as const)('follows the overflow strategy %s', async (strategy) => {

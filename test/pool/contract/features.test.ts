@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { Readable } from 'node:stream';
 import { fromDemand, fromThread, OptionError, type Scheduler, WorkerLostError } from 'rearguard';
 import { from, mergeMap, take } from 'rxjs';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { describeContract, type Job } from '../../support/contract/constructors.js';
 import { jobs, range, sorted } from '../../support/contract/jobs.js';
 import { all, fixture, report, until } from '../../support/pools.js';
@@ -162,6 +162,7 @@ describeContract((hire) => {
 
   it('awaits processResult, in the async context of the subscriber', async () => {
     const storage = new AsyncLocalStorage<string>();
+    onTestFinished(() => storage.disable());
     const processResult = async (result: unknown, { n }: Job) => [result, n, storage.getStore()].join();
     const pool$ = hire().mission(jobs(2), { processResult });
     expect(await storage.run('mine', () => all(pool$))).toEqual(['0,0,mine', '1,1,mine']);

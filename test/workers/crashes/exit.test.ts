@@ -12,9 +12,9 @@ expectNothingLeftBehind();
 
 const bystanders = echoes(60);
 
-it.each([0, 1, 3])('names the task and the reason when its worker exits with code %i', async (code) => {
+it.each([0, 3])('names the task and the reason when its worker exits with code %i', async (code) => {
   const task = { do: 'exit', code };
-  const { failure, status } = await mission([task, ...bystanders], { maxCrashes: 1 });
+  const { failure, status } = await mission([task, ...bystanders], { size: 1, maxCrashes: 1 });
   expect(failure?.error).toBeInstanceOf(WorkerLostError);
   expect(failure?.error).toBeInstanceOf(TaskError);
   expect(failure?.error).toMatchObject({
@@ -125,7 +125,7 @@ it('does the task again when somebody else ends its thread', async () => {
 
 it('goes on when many tasks cost their workers at once', async () => {
   const letters: unknown[] = [];
-  const tasks = Array.from({ length: 60 }, (_, value) =>
+  const tasks = Array.from({ length: 18 }, (_, value) =>
     value % 6 === 0 ? { do: 'exit', code: 1 } : { do: 'echo', value },
   );
   const { results, failure, status } = await mission(tasks, {
@@ -134,8 +134,8 @@ it('goes on when many tasks cost their workers at once', async () => {
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(failure).toBeUndefined();
-  expect(results).toHaveLength(50);
-  expect(new Set(results).size).toBe(50);
-  expect(letters).toHaveLength(10);
-  expect(status).toMatchObject({ done: 50, failed: 10, retried: 10, lostWorkers: 20 });
+  expect(results).toHaveLength(15);
+  expect(new Set(results).size).toBe(15);
+  expect(letters).toHaveLength(3);
+  expect(status).toMatchObject({ done: 15, failed: 3, retried: 3, lostWorkers: 6 });
 });

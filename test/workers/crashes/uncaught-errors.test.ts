@@ -14,7 +14,7 @@ it.each([
   ['leaves a rejection unhandled', 'unhandled'],
 ])('names the task and the cause when it %s', async (_, deed) => {
   const task = { do: deed, message: 'out of the blue' };
-  const { failure, status } = await mission([task, ...bystanders], { maxCrashes: 1 });
+  const { failure, status } = await mission([task, ...bystanders], { size: 1, maxCrashes: 1 });
   const error = failure?.error as WorkerLostError;
   expect(error).toBeInstanceOf(WorkerLostError);
   expect(error.task).toBe(task);
@@ -54,7 +54,7 @@ it.each(['uncaught', 'unhandled'])('does a task again that left an error %s, and
     { do: deed, message: 'once' },
     { do: 'echo', value: 'done again' },
   ];
-  const pool = open();
+  const pool = open({ size: 1 });
   const outcomes = await all(outcomesOn(pool, [...bystanders, { do: 'inTurn', turns }, ...bystanders]));
   expect(outcomes).toHaveLength(121);
   expect(outcomes.filter(({ attempts }) => attempts > 1)).toMatchObject([{ value: 'done again', attempts: 2 }]);
@@ -64,8 +64,8 @@ it.each(['uncaught', 'unhandled'])('does a task again that left an error %s, and
 it('holds a rejection that comes after the result against no task', async () => {
   useBatchesOf(1);
   const next = { do: 'unhandled', message: 'too late' };
-  const pool = open();
-  const tasks = bystanders.slice(0, 6).map((first) => ({ do: 'resultThenAtOnce', first, next }));
+  const pool = open({ size: 1 });
+  const tasks = bystanders.slice(0, 3).map((first) => ({ do: 'resultThenAtOnce', first, next }));
   const outcomes = await all(outcomesOn(pool, tasks));
   expect(outcomes.map(({ index }) => index).sort()).toEqual([...tasks.keys()]);
   for (const outcome of outcomes) expect(outcome).toMatchObject({ status: 'done', attempts: 1 });

@@ -42,7 +42,7 @@ it('finishes its tasks when a signal reaches all processes of the terminal', asy
 it('is ended when it does not give up one of many tiny tasks, and the next task runs', async () => {
   const looping = gate();
   const pool = open({ size: 1, stopTimeout: 100 });
-  await all(solveOn(pool, echoes(3_000)));
+  await all(solveOn(pool, echoes(1_000)));
   const tasks = [...echoes(500), { do: 'spin', gate: looping.cells }, ...echoes(500)];
   const stream = solveOn(pool, tasks).subscribe();
   await looping.arrived(1);
@@ -54,7 +54,7 @@ it('is ended when it does not give up one of many tiny tasks, and the next task 
 it('sees in a loop that one of many tiny tasks was cancelled', async () => {
   const looping = gate();
   const pool = open({ size: 1 });
-  await all(solveOn(pool, echoes(3_000)));
+  await all(solveOn(pool, echoes(1_000)));
   const tasks = [...echoes(500), { do: 'spinUntilAborted', gate: looping.cells }, ...echoes(500)];
   const stream = solveOn(pool, tasks).subscribe();
   await looping.arrived(1);

@@ -4,10 +4,10 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { endOf, runCommand, startCommand, withCommand } from '../../support/command.js';
-import { gate } from '../../support/gate.js';
-import { anyWorker, fixture } from '../../support/pools.js';
-import { temporaryFolder } from '../../support/programs.js';
+import { endOf, runCommand, startCommand, withCommand } from '../../../support/command.js';
+import { gate } from '../../../support/gate.js';
+import { anyWorker, fixture } from '../../../support/pools.js';
+import { temporaryFolder } from '../../../support/programs.js';
 
 const ANY = fileURLToPath(anyWorker);
 const ECHO = fileURLToPath(fixture('returns-task.worker.mjs'));

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import StuckTestReporter from '../../scripts/stuck-test-reporter.mjs';
+import StuckTestReporter from '../../../scripts/stuck-test-reporter.mjs';
 
-const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
+const at = (path: string): string => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 
 it('a test that never returns to the event loop fails the run, and its file is named', { timeout: 90_000 }, () => {
   const cwd = mkdtempSync(join(tmpdir(), 'rearguard-'));

@@ -5,11 +5,11 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as after } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import packageJson from '../../../package.json' with { type: 'json' };
-import { endOf, runCommand, startCommand } from '../../support/command.js';
-import { gate } from '../../support/gate.js';
-import { anyWorker, type Deed, fixture } from '../../support/pools.js';
-import { temporaryFolder } from '../../support/programs.js';
+import packageJson from '../../../../package.json' with { type: 'json' };
+import { endOf, runCommand, startCommand } from '../../../support/command.js';
+import { gate } from '../../../support/gate.js';
+import { anyWorker, type Deed, fixture } from '../../../support/pools.js';
+import { temporaryFolder } from '../../../support/programs.js';
 
 const worker = fileURLToPath(anyWorker);
 const returnsTask = fileURLToPath(fixture('returns-task.worker.mjs'));

@@ -4,9 +4,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { read } from '../../fixtures/shared-cells.mjs';
-import { gate, sharedCells } from '../../support/gate.js';
-import { type Deed, fixture } from '../../support/pools.js';
+import { read } from '../../../fixtures/shared-cells.mjs';
+import { gate, sharedCells } from '../../../support/gate.js';
+import { type Deed, fixture } from '../../../support/pools.js';
 
 /** The processes that a process has started and that still run. */
 function childrenOf(pid: number): number[] {

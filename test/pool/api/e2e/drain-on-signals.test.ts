@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { fixture } from '../../support/pools.js';
-import { type Running, start } from '../../support/programs.js';
+import { fixture } from '../../../support/pools.js';
+import { type Running, start } from '../../../support/programs.js';
 
 const FILE = fileURLToPath(fixture('drains.mjs'));
 
