@@ -96,7 +96,7 @@ describe.each([
     const third = await run();
     for (const { results } of [second, third]) expect(results).toEqual([...results].sort());
     expect([...first.results, ...newIn(first, second)]).toEqual(
-      ['0!', '1!', '2!'].slice(0, 2 + newIn(first, second).length),
+      ['0!', '1!', '2!', '3!', '4!'].slice(0, 2 + newIn(first, second).length),
     );
     expect(third.results.at(-1)).toBe('7!');
     expect(new Set([...first.results, ...second.results, ...third.results]).size).toBe(8);
