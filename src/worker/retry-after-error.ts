@@ -9,7 +9,7 @@ const MAX_DELAY_MS = 2 ** 31 - 1;
  * `RateLimitError`.
  *
  * ```marbles
- * a asks for a rest of 6, and b waits too
+ * a backs off for 6 frames, and b waits too
  *
  * scheduler  a---(b|)
  * worker 1   a=!--------a=b=----

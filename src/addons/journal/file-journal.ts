@@ -101,7 +101,7 @@ const RULES: Rules<Omit<JournalSettings, 'path'>> = {
  * as the option `journal`, and restart the program with the same path. It needs the package `@photostructure/sqlite`.
  *
  * ```marbles
- * The second run does what the first has left
+ * The second run resumes the first
  *
  * worker 1    a==b==c=!--c==d==----
  * first run   ---A--B--------------

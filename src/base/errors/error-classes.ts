@@ -78,7 +78,7 @@ export class OverflowError extends SourceError {
  * A `run()` call was rejected because `maxQueue` calls are already waiting.
  *
  * ```marbles
- * maxQueue 1: c finds no place
+ * maxQueue 1: c is rejected
  *
  * run()     a-b-c-(d|)
  * worker 1  a====b======d===-
@@ -134,7 +134,7 @@ export class TaskError<T = unknown> extends RearguardError {
  * A task ran longer than its `timeout`.
  *
  * ```marbles
- * timeout: b is given up
+ * timeout: b is aborted
  *
  * scheduler    a-b-(c|)
  * worker 1     a=b=======(!c)==----
@@ -160,7 +160,7 @@ export class TaskTimeoutError<T = unknown> extends TaskError<T> {
  * Too many workers crashed or exited while running the task. `SolveOptions.maxCrashes` sets the limit.
  *
  * ```marbles
- * maxCrashes 2: a ends two workers
+ * maxCrashes 2: a crashes two workers
  *
  * scheduler  (a|)
  * worker 1   a=======!-----
@@ -225,13 +225,13 @@ const NO_TASKS: StreamCounts = { pulled: 0, enqueued: 0, done: 0, failed: 0, can
  * The pool was closed, terminated, or shut down by a signal.
  *
  * ```marbles
- * A signal: b is finished, c is given up
+ * A signal: b finishes, c is cancelled
  *
- * scheduler  (ab)---c---------
- * signal     ---------!-------
- * worker 1   a======b=====----
- * cancelledTasks    -------------c---
- * pool$      -------A-----(B|)
+ * scheduler       (ab)---c---------
+ * signal          ---------!-------
+ * worker 1        a======b=====----
+ * cancelledTasks  -------------c---
+ * pool$           -------A-----(B|)
  * ```
  *
  * A new call or stream on such a pool is rejected with this error, and all counts are 0. An open stream passes it to

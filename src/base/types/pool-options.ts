@@ -190,7 +190,7 @@ export interface PoolOptions {
    * do not expire in the queue: the pool holds about half a second of work, and at least one task for each slot.
    *
    * ```marbles
-   * A task is taken when there is room for it
+   * Tasks are read only when there is capacity
    *
    * scheduler  (ab)---c---d---e---f---|
    * worker 1   a======b===c===d===e===f===----
@@ -205,7 +205,7 @@ export interface PoolOptions {
    * wait in the queue. Default: no limit.
    *
    * ```marbles
-   * rate: no more than 2 in any 8
+   * rate: at most 2 starts in any 8 frames
    *
    * scheduler  abcd(e|)
    * worker 1   a=---------c=------e=----

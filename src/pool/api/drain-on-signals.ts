@@ -37,13 +37,13 @@ export interface DrainOnSignalsOptions {
  * Shuts a pool down gracefully when the process receives `SIGTERM` or `SIGINT`, so that running tasks can finish.
  *
  * ```marbles
- * A signal: b is finished, c is given up
+ * A signal: b finishes, c is cancelled
  *
- * scheduler  (ab)---c---------
- * signal     ---------!-------
- * worker 1   a======b=====----
- * cancelledTasks    -------------c---
- * pool$      -------A-----(B|)
+ * scheduler       (ab)---c---------
+ * signal          ---------!-------
+ * worker 1        a======b=====----
+ * cancelledTasks  -------------c---
+ * pool$           -------A-----(B|)
  * ```
  *
  * On the first signal, the pool stops accepting tasks and cancels the queued ones, unless `waiting` is `finish`.

@@ -15,7 +15,7 @@ const EMPTY_QUORUM: Quorum = { members: [], allIdle: true, allStopped: true };
  * The Observable of results that `workerPool` returns, with the status and the controls of its run.
  *
  * ```marbles
- * drain(): what was taken is finished
+ * drain(): accepted tasks finish
  *
  * scheduler  (abc)---de----------------
  * drain()    -----------!--------------
@@ -107,7 +107,7 @@ export class PoolObservable<R> extends PausableObservable<R> {
    * to `PullFromOptions.onDropped`. A paused run is resumed. Does nothing if no run is active.
    *
    * ```marbles
-   * drain(): what was taken is finished
+   * drain(): accepted tasks finish
    *
    * scheduler  (abc)---de----------------
    * drain()    -----------!--------------

@@ -11,7 +11,7 @@ import { PoolObservable } from './pool-observable.js';
  * is the task source, not an RxJS scheduler. The workers stop when all tasks have settled.
  *
  * ```marbles
- * Results come as they finish
+ * Results are emitted as tasks finish
  *
  * scheduler  a-b-c-(d|)
  * worker 1   a====-d====-----

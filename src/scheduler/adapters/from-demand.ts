@@ -13,7 +13,7 @@ import { isAnyObservable, openPushed, toObservable } from './from-observable.js'
  * pool requests.
  *
  * ```marbles
- * fromDemand: no more than was asked for
+ * fromDemand: tasks are emitted on request
  *
  * demand$   3-------1---1------------------
  * tasks     (abc)---d---(e|)

@@ -38,7 +38,7 @@ export type StartScheduler = (
  * CPU-bound and would block the main thread.
  *
  * ```marbles
- * The thread makes a task when there is room
+ * The thread produces tasks on demand
  *
  * its thread  (ab)--c--d--e--|
  * worker 1    a=====b==c==d==e==----

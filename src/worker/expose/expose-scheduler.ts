@@ -16,7 +16,7 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * of the file, before the first `await`.
  *
  * ```marbles
- * The thread makes a task when there is room
+ * The thread produces tasks on demand
  *
  * its thread  (ab)--c--d--e--|
  * worker 1    a=====b==c==d==e==----

@@ -26,7 +26,7 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * in `setup`.
  *
  * ```marbles
- * The life of a worker
+ * Worker lifecycle
  *
  * scheduler  a-(b|)
  * setup      s=====----------

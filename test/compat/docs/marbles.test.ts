@@ -35,14 +35,14 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const scheduler = film.show('scheduler', letters('abcd', 2));
     const worker = film.workers(2, { a: 5, b: 2, c: 4, d: 2 });
     film.show('pool$', workerPool({ scheduler, worker, size: 2 })).subscribe();
-    return film.develop('Results come as they finish', 14);
+    return film.develop('Results are emitted as tasks finish', 14);
   },
 
   backpressure: (film) => {
     const scheduler = pulled('abcdef', film.marbles('scheduler'));
     const worker = film.workers(1, { a: 4, b: 4, c: 4, d: 4, e: 4, f: 4 });
     film.show('pool$', workerPool({ scheduler, worker, size: 1, queueCapacity: 1 })).subscribe();
-    return film.develop('A task is taken when there is room for it', 28);
+    return film.develop('Tasks are read only when there is capacity', 28);
   },
 
   solve: (film) => {
@@ -76,7 +76,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const toDeadLetters = film.marbles('deadLetters');
     const deadLetters = { next: ({ task }: { task: string }) => toDeadLetters(task) };
     film.show('pool$', workerPool({ scheduler, worker, size: 1, deadLetters })).subscribe();
-    return film.develop('deadLetters: the run goes on', 24);
+    return film.develop('deadLetters: the stream continues', 24);
   },
 
   timeout: (film) => {
@@ -85,7 +85,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const letter = film.marbles('deadLetters');
     const options = { timeout: 5 * FRAME_MS, deadLetters: { next: ({ task }: { task: string }) => letter(task) } };
     film.show('pool$', workerPool({ scheduler, worker, size: 1, ...options })).subscribe();
-    return film.develop('timeout: b is given up', 24);
+    return film.develop('timeout: b is aborted', 24);
   },
 
   drain: (film) => {
@@ -103,7 +103,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
       call('!');
       pool$.drain();
     }, 7 * FRAME_MS);
-    return film.develop('drain(): what was taken is finished', 24);
+    return film.develop('drain(): accepted tasks finish', 24);
   },
 
   cancel: (film) => {
@@ -159,7 +159,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
     const worker = film.workers(2, { a: 2, b: 2, c: 2, d: 2, e: 2 });
     const rate = { limit: 2, interval: 8 * FRAME_MS };
     film.show('pool$', workerPool({ scheduler, worker, size: 2, rate })).subscribe();
-    return film.develop('rate: no more than 2 in any 8', 24);
+    return film.develop('rate: at most 2 starts in any 8 frames', 24);
   },
 
   'from-demand': (film) => {
@@ -176,7 +176,7 @@ const diagrams: Record<string, (film: Film) => Promise<string>> = {
       ),
     );
     film.show('pool$', workerPool({ scheduler, worker, size: 1, queueCapacity: 2 })).subscribe();
-    return film.develop('fromDemand: no more than was asked for', 21);
+    return film.develop('fromDemand: tasks are emitted on request', 21);
   },
 
   pause: (film) => {

@@ -17,7 +17,7 @@ import type { NatsQueue, NatsQueueOptions, QueueCodec, QueueMessage } from './ty
  * Opens a durable queue on a NATS server. Any process may add tasks, and any number of pools consume them. The server stores and redelivers them.
  *
  * ```marbles
- * deadLetters: the run goes on
+ * deadLetters: the stream continues
  *
  * scheduler    a-b-(c|)
  * worker 1     a=b=====(!c)==----

@@ -109,7 +109,7 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
     return film.develop('Each function keeps one worker', 20);
   },
 
-  hooks: (film) => withHooks(film, 'The life of a worker', () => undefined),
+  hooks: (film) => withHooks(film, 'Worker lifecycle', () => undefined),
 
   'teardown-error': (film) =>
     withHooks(film, 'teardown throws, after all results', () => {
@@ -138,7 +138,7 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
     const scheduler = fromThread(exposeScheduler(pulled('abcde', film.marbles('its thread'))));
     const worker = film.workers(1, { a: 3, b: 3, c: 3, d: 3, e: 3 });
     watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE, queueCapacity: 1 })));
-    return film.develop('The thread makes a task when there is room', 24);
+    return film.develop('The thread produces tasks on demand', 24);
   },
 
   signal: (film) => {
@@ -163,7 +163,7 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
       signal('!');
       process.emit('SIGHUP', 'SIGHUP');
     });
-    return film.develop('A signal: b is finished, c is given up', 20);
+    return film.develop('A signal: b finishes, c is cancelled', 20);
   },
 
   'retry-after': (film) => {
@@ -178,7 +178,7 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
       return task.toUpperCase();
     });
     watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE })));
-    return film.develop('a asks for a rest of 6, and b waits too', 20);
+    return film.develop('a backs off for 6 frames, and b waits too', 20);
   },
 
   journal: (film) => {
@@ -190,12 +190,12 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
     const second$ = film.show('second run', job$());
     at(8, () => first.unsubscribe());
     at(11, () => watch(second$));
-    return film.develop('The second run does what the first has left', 24);
+    return film.develop('The second run resumes the first', 24);
   },
 
   'crash-fault': (film) => withCrash(film, 'faults: worker 1 crashes, and a runs again', 1),
 
-  'worker-lost': (film) => withCrash(film, 'maxCrashes 2: a ends two workers', undefined),
+  'worker-lost': (film) => withCrash(film, 'maxCrashes 2: a crashes two workers', undefined),
 
   'task-error': (film) => {
     const scheduler = film.show('scheduler', letters('abc', 3));
@@ -233,6 +233,6 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
     const rejected = film.marbles('rejected');
     const result = film.marbles('results');
     tasks$.subscribe((task) => void pool.run(task).then(result, () => rejected(task)));
-    return film.develop('maxQueue 1: c finds no place', 20);
+    return film.develop('maxQueue 1: c is rejected', 20);
   },
 };
