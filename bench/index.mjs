@@ -7,7 +7,7 @@ const BENCHES = {
   jobs: async () => (await import('./jobs/index.mjs')).jobs,
   journal: async () => (await import('./journal/index.mjs')).journal,
   pipeline: async () => (await import('./pipeline/index.mjs')).pipeline,
-  tables: async () => (await import('./jobs/pages.mjs')).tables,
+  tables: async () => (await import('./tables.mjs')).tables,
 };
 
 const [name = 'jobs', ...args] = process.argv.slice(2);

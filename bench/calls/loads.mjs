@@ -5,12 +5,12 @@ const contestants = ['rearguard', 'piscina', 'tinypool', 'threads.js'].map((name
 }));
 
 export const LOADS = [
-  { name: 'serial', title: 'one call at a time', callers: 1, callsPerCaller: 5000, contestants },
-  { name: 'sparse', title: 'a call every 2 ms', callers: 1, callsPerCaller: 600, pauseMs: 2, contestants },
+  { name: 'serial', title: 'One call at a time', callers: 1, callsPerCaller: 5000, contestants },
+  { name: 'sparse', title: 'One call every 2 ms', callers: 1, callsPerCaller: 600, pauseMs: 2, contestants },
   { name: 'busy', title: '64 concurrent callers', callers: 64, callsPerCaller: 400, contestants },
   {
     name: 'idle',
-    title: 'one call at a time, beside idle streams',
+    title: 'One call at a time, with idle streams',
     callers: 1,
     callsPerCaller: 20_000,
     contestants: [

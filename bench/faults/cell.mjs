@@ -1,4 +1,4 @@
-// Measures one cell of the table in a process of its own: `cell.mjs <peer> <fault> <once|always>`. It reports every settled task to its parent.
+// Measures one cell of the table in a child process: `cell.mjs <peer> <fault> <once|always>`. It reports every settled task to its parent.
 import { BYSTANDERS, RESOURCE_LIMITS } from './limits.mjs';
 
 const [peer, fault, how] = process.argv.slice(2);
@@ -21,16 +21,16 @@ const tasks = [
 let unsettled = tasks.length;
 const startedAt = performance.now();
 pool.submit(tasks, (task, end) => {
-  process.send({ id: task.id, ms: performance.now() - startedAt, begun: begun[0], ...toldOf(task, end) });
+  process.send({ id: task.id, ms: performance.now() - startedAt, begun: begun[0], ...summarize(task, end) });
   unsettled--;
   if (unsettled === 0) finish();
 });
 
-function toldOf(task, end) {
+function summarize(task, end) {
   if (!('error' in end)) return { done: end.value === task.id };
   const { error } = end;
   const text = typeof error?.message === 'string' ? error.message : '';
-  return { done: false, name: error?.name ?? '', message: text, namesTask: error?.task?.id === -1 };
+  return { done: false, name: error?.name ?? '', message: text };
 }
 
 /** Exits without closing the pool, because the table does not show whether a pool can close. */

@@ -3,10 +3,10 @@
 /** The faults, in the order of the table. @type {Record<string, string>} */
 export const FAULTS = {
   exit: 'process.exit',
-  uncaught: 'uncaught later',
-  oom: 'out of memory',
-  hang: 'never returns',
-  uncloneable: 'uncloneable result',
+  uncaught: 'Uncaught exception',
+  oom: 'Out of memory',
+  hang: 'Infinite loop',
+  uncloneable: 'Uncloneable result',
 };
 
 /** Works for a moment, so that the good tasks are spread over both workers. */

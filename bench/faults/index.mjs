@@ -1,4 +1,4 @@
-// Prints how rearguard and other pools handle faults, and how fast rearguard detects them. The first table also goes into docs/start/comparison.md.
+// Prints how rearguard and other pools handle faults, and how fast rearguard detects them. The first table also goes into docs/comparison.md.
 //   npm run bench -- faults [--json] [--runs 20] [--only rearguard,piscina]
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -12,7 +12,7 @@ import { writeTable } from './write-table.mjs';
 const LABELS = { threads: 'threads.js' };
 const ROWS = [
   { peer: 'rearguard', how: 'once', label: 'rearguard' },
-  { peer: 'rearguard', how: 'always', label: 'rearguard, fault at every attempt' },
+  { peer: 'rearguard', how: 'always', label: 'rearguard, persistent fault' },
   ...['threads', 'piscina', 'tinypool', 'workerpool', 'poolifier'].map((peer) => ({
     peer,
     how: 'once',
@@ -27,13 +27,13 @@ export async function faults(args) {
   });
   const runs = Number(values.runs);
   if (!Number.isSafeInteger(runs) || runs < 1)
-    return refuse(`--runs must be a whole number from 1: got ${values.runs}`);
+    return fail(`--runs must be a positive integer: got ${values.runs}`);
   const only = values.only?.split(',');
   const rows = ROWS.filter(({ peer }) => only?.includes(peer) ?? true);
   const missing = rows.some(
     ({ peer }) => peer !== 'rearguard' && !existsSync(new URL(`../node_modules/${peer}`, import.meta.url)),
   );
-  if (missing) return refuse('the peers are not installed: npm ci --prefix bench (or --only rearguard)');
+  if (missing) return fail('the peers are not installed: npm ci --prefix bench (or --only rearguard)');
 
   const table = [];
   for (const row of rows) {
@@ -56,7 +56,7 @@ export async function faults(args) {
   if (latencies.length > 0) printLatencies(latencies);
 }
 
-function refuse(why) {
+function fail(why) {
   console.error(why);
   process.exitCode = 2;
 }

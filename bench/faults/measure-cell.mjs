@@ -6,11 +6,8 @@ const CELL = fileURLToPath(new URL('./cell.mjs', import.meta.url));
 /** A pool that has not settled its tasks by then never will: the longest wait is the time-out of 2 s. */
 const LIMIT_MS = 10_000;
 
-/** Error names that say only that something was thrown. */
-const PLAIN = ['', 'Error', 'TypeError', 'RangeError', 'DOMException', 'DataCloneError'];
-
 /**
- * Runs one cell in a process of its own, with a limit.
+ * Runs one cell in a child process, with a timeout.
  *
  * @param {string} peer
  * @param {string} fault
@@ -22,8 +19,8 @@ export function measureCell(peer, fault, how) {
     const settled = new Map();
     let all = false;
     let late = false;
-    let said = '';
-    child.stderr.setEncoding('utf8').on('data', (text) => (said += text));
+    let stderr = '';
+    child.stderr.setEncoding('utf8').on('data', (text) => (stderr += text));
     child.on('message', (message) => {
       if (message.all) all = true;
       else settled.set(message.id, message);
@@ -44,7 +41,7 @@ export function measureCell(peer, fault, how) {
         how,
         verdict: verdictOn(task, died),
         error: task && !task.done ? { name: task.name, message: task.message } : undefined,
-        died: died ? { exitCode, said: lastWords(said) } : undefined,
+        died: died ? { exitCode, stderr: firstErrorLine(stderr) } : undefined,
         ms: task && Math.round(task.ms),
         bystanders: {
           of: BYSTANDERS,
@@ -57,16 +54,13 @@ export function measureCell(peer, fault, how) {
 }
 
 function verdictOn(task, died) {
-  if (died) return 'kills the process';
-  if (!task) return 'hangs';
-  if (task.done) return 'done again';
-  if (task.name === '' && task.message === '') return 'error without name or message';
-  if (PLAIN.includes(task.name)) return task.message === '' ? 'plain error without message' : 'plain error';
-  return task.namesTask ? 'typed error, names the task' : 'typed error';
+  if (died) return 'crashes the process';
+  if (!task) return 'never settles';
+  return task.done ? 'succeeds on retry' : 'rejects';
 }
 
-const lastWords = (said) =>
-  said
+const firstErrorLine = (stderr) =>
+  stderr
     .split('\n')
     .find((line) => /\w*Error\b/.test(line))
     ?.trim();

@@ -1,35 +1,26 @@
-// Writes what became of the faulty task, and of the others, into the page that shows it.
+// Writes the outcome of each fault into the comparison page.
 import { readFileSync, writeFileSync } from 'node:fs';
+import { markdownTable, replaceBlock } from '../support/markdown.mjs';
 import { FAULTS } from './deeds.mjs';
-import { BYSTANDERS } from './limits.mjs';
 
-const PAGE = new URL('../../docs/start/comparison.md', import.meta.url);
-const TABLE = /^\| \| process\.exit \|.*\n(?:\|.*\n)+/m;
+const PAGE = new URL('../../docs/comparison.md', import.meta.url);
 
-/** @param {{ label: string, cells: Awaited<ReturnType<import('./measure-cell.mjs').measureCell>>[] }[]} rows */
+/** @param {{ peer: string, label: string, cells: Awaited<ReturnType<import('./measure-cell.mjs').measureCell>>[] }[]} rows */
 export function writeTable(rows) {
-  const lines = [
-    ['', ...Object.values(FAULTS), 'bystanders done'],
-    [...Array.from({ length: cellCount }, () => '---'), '--:'],
-    ...rows.map(({ label, cells }) => [label, ...cells.map(endOf), othersOf(cells)]),
-  ];
-  const table = lines.map((cells) => `| ${cells.join(' | ')} |\n`.replace(/^\| {2}/, '| ')).join('');
-  writeFileSync(
-    PAGE,
-    readFileSync(PAGE, 'utf8').replace(TABLE, () => table),
+  const table = markdownTable(
+    ['Pool', ...Object.values(FAULTS)],
+    rows.map(({ peer, label, cells }) => [
+      peer === 'rearguard' ? label : `${label} ${installedVersion(peer)}`,
+      ...cells.map(describeCell),
+    ]),
   );
+  writeFileSync(PAGE, replaceBlock(readFileSync(PAGE, 'utf8'), 'faults', `${table}\n\nNode ${process.version}.`));
 }
 
-const cellCount = Object.keys(FAULTS).length + 1;
+const installedVersion = (peer) =>
+  JSON.parse(readFileSync(new URL(`../node_modules/${peer}/package.json`, import.meta.url), 'utf8')).version;
 
-function endOf({ verdict, error }) {
-  if (!verdict.startsWith('typed error')) return verdict;
-  return `\`${error.name}\`${verdict.slice('typed error'.length)}`;
-}
-
-/** One number if it is the same for every fault. */
-function othersOf(cells) {
-  const done = new Set(cells.map(({ bystanders }) => bystanders.done));
-  if (done.size === 1) return `${[...done]} of ${BYSTANDERS}`;
-  return cells.map(({ fault, bystanders }) => `${FAULTS[fault]} ${bystanders.done}`).join(', ');
+function describeCell({ verdict, error, bystanders: { done, of } }) {
+  const outcome = verdict === 'rejects' && error.name ? `\`${error.name}\`` : verdict;
+  return done === of ? outcome : `${outcome} (${done} of ${of} others succeed)`;
 }

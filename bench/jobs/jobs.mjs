@@ -25,21 +25,19 @@ const WITH_MSGPACKR = {
   pool: 'rearguard',
   env: { BENCH_SERIALIZER: 'msgpackr' },
 };
-const NO_POOL = { name: 'no-pool', label: 'no pool, and no results', pool: 'no-pool' };
+const NO_POOL = { name: 'no-pool', label: 'solver only (no pool)', pool: 'no-pool' };
 
-/** Whole jobs on real files. `short` is the name in the README. */
+/** Whole jobs on real files. */
 export const JOBS = [
   {
     name: 'ast',
-    short: 'acorn',
-    title: 'parse with acorn; the syntax trees come back',
+    title: 'Parse JavaScript (acorn)',
     contestants: [REARGUARD, WITH_MSGPACKR, ...PEERS, NO_POOL],
     input: () => repeated(2, filesOf([RXJS, ACORN], /\.m?js$/)),
   },
   {
     name: 'rows',
-    short: 'lines',
-    title: 'split lines of source code; a small nested record comes back for each',
+    title: 'Split lines into records',
     input: () =>
       repeated(
         5,
@@ -48,26 +46,22 @@ export const JOBS = [
   },
   {
     name: 'hash',
-    short: 'SHA-256',
-    title: 'SHA-256 of small files',
+    title: 'Hash small files (SHA-256)',
     input: () => repeated(20, filesOf([RXJS, ACORN])),
   },
   {
     name: 'gzip',
-    short: 'gzip',
-    title: 'gzip files; buffers come back',
+    title: 'Compress files (gzip)',
     input: () => repeated(4, filesOf([RXJS, ACORN])),
   },
   {
     name: 'minify',
-    short: 'terser',
-    title: 'minify with terser; code and source maps come back',
+    title: 'Minify JavaScript (terser)',
     input: () => repeated(1, filesOf([join(RXJS, 'dist/cjs')], /\.js$/)),
   },
   {
     name: 'csv',
-    short: 'CSV',
-    title: 'parse CSV files with csv-parse; the records come back',
+    title: 'Parse CSV (csv-parse)',
     input: () => repeated(1, filesOf([DATA], /\.csv$/)),
   },
 ].map((job) => ({ contestants: [REARGUARD, ...PEERS, NO_POOL], ...job }));

@@ -1,7 +1,9 @@
-// Memory and speed of whole pipes. Each measurement has a new process.
-//   npm run bench -- pipeline [--only memory,speed] [--tasks 10000000] [--seconds 20] [--capacity N] [--rounds 5] [--before FOLDER]
+// Measures the memory use and throughput of pipelines. Each measurement runs in a new process.
+//   npm run bench -- pipeline [--only memory,speed] [--tasks 10000000] [--seconds 20] [--capacity N] [--rounds 5] [--before FOLDER] [--save FILE]
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -17,9 +19,8 @@ const MAX_MIB = 1024;
 
 const POOLS = { rearguard: 'rearguard', piscina: 'piscina in mergeMap' };
 const PIPES = {
-  one: 'solve(tasks), map',
-  two: 'solve(tasks), map, solveWith',
-  pulled: 'pullFrom(tasks), solveWith, map',
+  two: 'pullFrom(tasks), solveWith, map, solveWith',
+  one: 'pullFrom(tasks), solveWith, map',
   pushed: 'from(tasks), solveWith, map',
 };
 
@@ -32,11 +33,12 @@ export async function pipeline(args) {
       rounds: { type: 'string', default: '5' },
       seconds: { type: 'string', default: '20' },
       capacity: { type: 'string', default: '' },
+      save: { type: 'string' },
       before: { type: 'string' },
     },
   });
   const parts = {
-    memory: () => memory(Number(values.tasks), values.seconds, values.capacity),
+    memory: () => memory(Number(values.tasks), values.seconds, values.capacity, values.save),
     speed: () => speed(Number(values.rounds), values.before),
   };
   const names = values.only.split(',');
@@ -44,10 +46,11 @@ export async function pipeline(args) {
   for (const name of names) await parts[name]();
 }
 
-async function memory(many, maxSeconds, capacity) {
-  const table = tableOf('parse, filter, compress, write', 'pool', 'finished', 'most ahead', 'seconds', 'peak MiB', '');
+async function memory(many, maxSeconds, capacity, save) {
+  const runs = [];
+  const table = tableOf('parse, filter, compress, write', 'pool', 'finished', 'largest backlog', 'seconds', 'peak MiB', '');
   const run = async (pool, load) => {
-    const title = load === 'files' ? 'the files of node_modules' : `${whole(load)} tasks`;
+    const title = load === 'files' ? 'Source files in node_modules' : `${whole(load)} lines`;
     const limits = [pool === 'piscina' ? maxSeconds : Infinity, MAX_MIB, capacity];
     const job = await figuresOf('job.mjs', [pool, load, ...limits], {}, ({ written, dropped, peak }) =>
       note(`${POOLS[pool]}, ${title}: ${whole(written + dropped)} finished, ${whole(peak)} MiB`),
@@ -56,6 +59,7 @@ async function memory(many, maxSeconds, capacity) {
     if (!stoppedAt && written + dropped !== (load === 'files' ? pulled : load)) throw new Error(`${pool} lost tasks`);
     const remark = stoppedAt ? `stopped at ${stoppedAt}` : '';
     table.push([title, POOLS[pool], whole(written + dropped), whole(ahead), seconds.toFixed(1), whole(peak), remark]);
+    runs.push({ title, pool: POOLS[pool], ahead, peak, seconds, stoppedAt });
     return job;
   };
   const jobs = [];
@@ -65,6 +69,8 @@ async function memory(many, maxSeconds, capacity) {
   }
   note('');
   console.log(String(table));
+  const report = { node: process.version, cores: availableParallelism(), runs };
+  if (save) writeFileSync(save, `${JSON.stringify(report, null, 1)}\n`);
   const [, few, all] = jobs;
   const ratio = all.peak / few.peak;
   verdict(
@@ -78,7 +84,7 @@ async function speed(rounds, before) {
   const old = (pipe) => row(pipe, `${PIPES[pipe]}: before`, { BENCH_BUILD: pathToFileURL(resolve(before)).href });
   const [one, two, pushed] = [row('one'), row('two'), row('pushed')];
   const [oneBefore, pushedBefore] = before ? [old('one'), old('pushed')] : [];
-  const rows = [two, one, oneBefore, row('pulled'), pushed, pushedBefore].filter(Boolean);
+  const rows = [two, one, oneBefore, pushed, pushedBefore].filter(Boolean);
   for (let round = 1; round <= rounds; round++) {
     // No pipe is always the first of its pair.
     for (const { pipe, title, env, results } of round % 2 ? rows : rows.toReversed()) {
@@ -88,10 +94,10 @@ async function speed(rounds, before) {
   }
   note('');
   const table = tableOf(
-    `${whole(TINY_TASKS)} tiny tasks, 2 workers a pool`,
+    `${whole(TINY_TASKS)} tiny tasks, 2 workers per pool`,
     'tasks/s',
     'min–max',
-    'processor µs a task',
+    'CPU µs per task',
   );
   for (const each of rows) {
     const { median: rate, min, max } = summary(each, 'rate');
@@ -102,15 +108,15 @@ async function speed(rounds, before) {
   compare(two, one, 'two pools', 'one', 0.4);
   if (!before) return console.log('not compared with another build: name its folder with --before');
   // Allow 3 % for noise.
-  compare(one, oneBefore, one.title, 'the build before', 0.97);
-  compare(pushed, pushedBefore, pushed.title, 'the build before', 0.97);
+  compare(one, oneBefore, one.title, 'the other build', 0.97);
+  compare(pushed, pushedBefore, pushed.title, 'the other build', 0.97);
 }
 
 function compare(row, other, name, otherName, least) {
   const ratio = timesAsGood(row, other, 'rate', true);
   const byProcessor = timesAsGood(row, other, 'processorUs', false);
   verdict(
-    `${name}: ${ratio.toFixed(2)} × the tasks a second of ${otherName} (${byProcessor.toFixed(2)} × by processor time), at least ${least}`,
+    `${name}: ${ratio.toFixed(2)} × the throughput of ${otherName} (${byProcessor.toFixed(2)} × by CPU time), at least ${least}`,
     ratio >= least,
   );
 }

@@ -1,4 +1,4 @@
-// Tiny tasks through one pool or two, in a process of its own: `tiny.mjs <pipe> <tasks>`.
+// Tiny tasks through one pool or two, in a child process: `tiny.mjs <pipe> <tasks>`.
 import { from, map } from 'rxjs';
 
 // `BENCH_BUILD` is the address of the checkout that `--before` names.
@@ -12,7 +12,6 @@ const same = map((n) => n);
 const PIPES = {
   one: (tasks) => pullFrom(tasks).pipe(solveWith(pools[0]), same),
   pushed: (tasks) => pullFrom(from(tasks), { overflow: { strategy: 'buffer' } }).pipe(solveWith(pools[0]), same),
-  pulled: (tasks) => pullFrom(tasks).pipe(solveWith(pools[0]), same),
   two: (tasks) => pullFrom(tasks).pipe(solveWith(pools[0]), same, solveWith(pools[1])),
 };
 

@@ -15,7 +15,7 @@ export async function compare(child, allLoads, args, { runtime, peer } = {}) {
   const { loads, save, ...options } = parseOptions(args, allLoads);
   const model = cpus()[0]?.model.trim() ?? 'unknown CPU';
   const report = { node: process.version, runtime, cores: availableParallelism(), model, ...options, loads: [] };
-  console.log(`${conditionsOf(report)}\n`);
+  console.log(`${conditionsOf(report)} Lower is better in every column.\n`);
   for (const load of loads) {
     const measured = { name: load.name, title: load.title, rows: await measureLoad(child, load, options) };
     report.loads.push(measured);

@@ -6,7 +6,7 @@ const COLUMNS = {
   afterImportMs: 'after import, ms',
   mainMs: 'main thread CPU, ms',
   cpuMs: 'total CPU, ms',
-  blockMs: 'longest block, ms',
+  blockMs: 'event loop delay, ms',
   peakMb: 'peak memory, MB',
   pageKb: 'page, kB',
   allChunksKb: 'all chunks, kB',

@@ -3,7 +3,7 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { parseArgs } from 'node:util';
-import { createPool, PoolClosedError, TaskError, type WorkerOf } from 'rearguard';
+import { createPool, TaskError, type WorkerOf } from 'rearguard';
 import type solver from './factor.worker.js';
 
 const { values: given } = parseArgs({
@@ -34,7 +34,7 @@ const server = createServer(async (request, response) => {
   }
 });
 
-/** Returns a signal that is aborted when the client disconnects or the time limit is over. */
+/** Returns a signal that is aborted when the client disconnects or the timeout expires. */
 function abortSignalOf(response: ServerResponse): AbortSignal {
   const controller = new AbortController();
   const tooLong = new DOMException(`not done within ${given.limit} s`, 'TimeoutError');
@@ -54,7 +54,6 @@ function answer(response: ServerResponse, status: number, body: object): void {
 /** A number without prime factors is an error of the client. A lost worker is an error of the server. */
 function statusOf(error: unknown): number {
   if (error instanceof TaskError) return error.cause instanceof RangeError ? 422 : 500;
-  if (error instanceof PoolClosedError) return 503;
   return error instanceof DOMException && error.name === 'TimeoutError' ? 504 : 500;
 }
 
@@ -63,13 +62,16 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Accepts no more requests, answers the open ones and stops the workers. Then the process ends by itself. */
 let closing = false;
-async function close(): Promise<void> {
+
+/** Shuts down gracefully: stops accepting connections, answers the open requests, then stops the workers. */
+function close(): void {
   closing = true;
-  server.close();
-  await pool.close();
-  console.log('closed: all requests were answered');
+  // A request that is still arriving needs the pool, so close it only after the last connection has ended.
+  server.close(async () => {
+    await pool.close();
+    console.log('closed: all requests were answered');
+  });
 }
 process.once('SIGTERM', close).once('SIGINT', close);
 

@@ -10,6 +10,8 @@ export default async function poolifier(resourceLimits) {
     errorHandler: () => undefined,
     workerOptions: { resourceLimits },
   });
+  // Without a listener, the error event of a crashed worker would be an uncaught exception.
+  pool.emitter.on('error', () => undefined);
   return {
     submit: oneByOne((task) =>
       pool.execute(task, undefined, task.fault === 'hang' ? AbortSignal.timeout(TIMEOUT_MS) : undefined),

@@ -1,7 +1,7 @@
 import { createPool, pullFrom, solveWith } from '../../../dist/node/index.js';
 import { TIMEOUT_MS, WORKERS } from '../limits.mjs';
 
-/** Submits all tasks as one stream, because `retry` and `timeout` are options of a stream. */
+/** Submits all tasks as one stream, with a timeout and one retry. */
 export default async function rearguard(resourceLimits) {
   const pool = createPool(new URL('../workers/rearguard.mjs', import.meta.url), {
     size: WORKERS,

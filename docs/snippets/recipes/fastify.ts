@@ -1,41 +1,46 @@
-import fastify, { type FastifyInstance } from 'fastify';
+import fastify from 'fastify';
 import { createPool, QueueFullError, TaskTimeoutError, type WorkerOf } from 'rearguard';
 import type solver from './primes.worker.js';
 
 const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+const pool = createPool(worker, { maxQueue: 100, timeout: 2_000 });
+await pool.waitUntilReady();
 
-/** Creates a server with its own pool. Closing the server closes the pool. */
-async function build(): Promise<FastifyInstance> {
-  const app = fastify();
-  const pool = createPool(worker, { maxQueue: 100 });
-  app.addHook('onClose', () => pool.close());
+const app = fastify();
 
-  const schema = {
-    params: { type: 'object', properties: { limit: { type: 'integer', minimum: 0 } } },
-  };
-  app.get<{ Params: { limit: number } }>(
-    '/primes/below/:limit',
-    { schema },
-    async (request, reply) => {
-      const disconnected = new AbortController();
-      reply.raw.on('close', () => disconnected.abort());
+// Fastify runs this hook after the last connection has ended.
+app.addHook('onClose', () => pool.close());
 
-      try {
-        const { limit } = request.params;
-        return { primes: await pool.run(limit, { signal: disconnected.signal, timeout: 2_000 }) };
-      } catch (error) {
-        if (disconnected.signal.aborted) console.log('the client has disconnected');
-        if (error instanceof QueueFullError)
-          return reply.code(503).header('retry-after', '1').send({ error: 'busy' });
-        if (error instanceof TaskTimeoutError)
-          return reply.code(504).send({ error: 'that takes too long' });
-        throw error;
-      }
-    },
-  );
-  return app;
-}
+// A keep-alive connection would delay the shutdown.
+app.addHook('onSend', async (_request, reply) => {
+  if (!app.server.listening) reply.header('connection', 'close');
+});
 
-const app = await build();
-console.log(`listening on ${await app.listen({ port: 0, host: '127.0.0.1' })}`);
-process.once('SIGTERM', () => app.close());
+const schema = {
+  body: { type: 'object', required: ['below'], properties: { below: { type: 'integer' } } },
+};
+
+app.post<{ Body: { below: number } }>('/primes', { schema }, async (request, reply) => {
+  // Cancel the task if the client disconnects.
+  const controller = new AbortController();
+  reply.raw.on('close', () => controller.abort());
+
+  try {
+    return { primes: await pool.run(request.body.below, { signal: controller.signal }) };
+  } catch (error) {
+    if (controller.signal.aborted) console.log('client disconnected');
+    if (error instanceof QueueFullError)
+      return reply.code(503).header('retry-after', '1').send({ error: 'server busy' });
+    if (error instanceof TaskTimeoutError) return reply.code(504).send({ error: 'timed out' });
+    throw error;
+  }
+});
+
+process.once('SIGTERM', async () => {
+  console.log('shutting down');
+  setTimeout(() => app.server.closeAllConnections(), 20_000).unref();
+  await app.close();
+});
+
+const { PORT = '3000' } = process.env;
+console.log(`listening on ${await app.listen({ port: Number(PORT), host: '127.0.0.1' })}`);

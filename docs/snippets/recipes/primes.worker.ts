@@ -1,6 +1,6 @@
 import { exposeSolver } from 'rearguard/worker';
 
-/** Counts the primes below a limit. It is slow on purpose, and stops when the task is aborted. */
+/** Counts the primes below a limit. It is deliberately slow, and stops if the task is aborted. */
 export default exposeSolver((limit: number, context) => {
   let primes = 0;
   for (let number = 2; number < limit && !context.aborted; number++) {

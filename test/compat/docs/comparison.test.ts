@@ -1,28 +1,13 @@
 import { expect, it } from 'vitest';
 import { JOBS } from '../../../bench/jobs/jobs.mjs';
-import { PAGES_WITH_JOBS, withJobs } from '../../../bench/jobs/pages.mjs';
+import { PAGES_WITH_TABLES, withTables } from '../../../bench/tables.mjs';
 import { versusBestPeer } from '../../../bench/support/statistics.mjs';
 import { read } from './pages.js';
 
-const PAGE = 'docs/start/comparison.md';
 const SAVED_JOBS = 'docs/charts/jobs.json';
 
-it('gives the same answers as the table of the README', () => {
-  const cellsOf = (line: string): string[] =>
-    line
-      .split('|')
-      .map((cell) => cell.trim())
-      .slice(1, 8);
-  const [, , ...rows] = (/^\| \| rearguard \|[\s\S]*?\n\n/m.exec(read('README.md'))?.[0] ?? '')
-    .trim()
-    .split('\n')
-    .map(cellsOf);
-  expect(rows).not.toEqual([]);
-  expect(read(PAGE).split('\n').map(cellsOf)).toEqual(expect.arrayContaining(rows));
-});
-
-it.each(PAGES_WITH_JOBS)('%s has the jobs that were saved last: `npm run bench -- tables`', (file) => {
-  expect(read(file)).toBe(withJobs(file, read(file), JSON.parse(read(SAVED_JOBS))));
+it.each(PAGES_WITH_TABLES)('%s shows the saved measurements: `npm run bench -- tables`', (page) => {
+  expect(read(page)).toBe(withTables(page));
 });
 
 it('has every job with every contestant: `npm run bench -- jobs --save docs/charts/jobs.json`', () => {

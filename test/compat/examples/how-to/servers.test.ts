@@ -1,55 +1,83 @@
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { get } from 'node:http';
+import { request } from 'node:http';
+import { availableParallelism } from 'node:os';
+import { json } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
-import { ROOT, startExample } from '../../../support/programs.js';
+import { ROOT, start, startExample } from '../../../support/programs.js';
 
-/** Nobody waits for so many. */
+/** Counting the primes below this limit always exceeds the timeout. */
 const ENDLESS = 1e9;
+const MAX_QUEUE = 100;
 
-describe.each(['express', 'fastify'])('the server with %s', (framework) => {
-  const start = async () => {
-    const server = startExample(`docs/snippets/recipes/${framework}.js`);
-    const [, url = ''] = await server.until('stdout', /^listening on (http:\S+)\n/);
-    return { ...server, url };
-  };
-  const ask = async (url: string) => {
-    const response = await fetch(url);
+describe.each(['express', 'fastify'])('the %s server', (framework) => {
+  async function startServer() {
+    const server = start('node', [`build/docs/snippets/recipes/${framework}.js`], ROOT, { PORT: '0' });
+    const [, origin] = await server.until('stdout', /^listening on (http:\S+)\n/);
+    return { ...server, url: `${origin}/primes` };
+  }
+
+  const headers = { 'content-type': 'application/json' };
+  const post = (url: string, below: unknown, signal: AbortSignal | null = null) =>
+    fetch(url, { method: 'POST', headers, body: JSON.stringify({ below }), signal });
+
+  async function ask(url: string, below: unknown) {
+    const response = await post(url, below);
     return { status: response.status, body: await response.json() };
-  };
+  }
 
-  test('answers, gives up what takes too long, and ends by itself at SIGTERM', async () => {
-    const { url, signal, ended } = await start();
-    const [endless, ...answers] = await Promise.all(
-      [ENDLESS, 10, 100, 1_000].map((limit) => ask(`${url}/primes/below/${limit}`)),
-    );
-    expect(endless).toEqual({ status: 504, body: { error: 'that takes too long' } });
-    expect(answers).toEqual([4, 25, 168].map((primes) => ({ status: 200, body: { primes } })));
+  /** Resolves when the server has received the headers and is waiting for the body. */
+  async function beginPost(url: string) {
+    const upload = request(url, { method: 'POST', headers: { ...headers, expect: '100-continue' } });
+    await once(upload, 'continue');
+    return upload;
+  }
+
+  test('responds with the result, 400 for invalid input, or 504 after the timeout', async () => {
+    const { url } = await startServer();
+    expect(await Promise.all([100, 'many', ENDLESS].map((below) => ask(url, below)))).toMatchObject([
+      { status: 200, body: { primes: 25 } },
+      { status: 400 },
+      { status: 504 },
+    ]);
+  });
+
+  test('answers a POST that is half received at SIGTERM, then exits', async () => {
+    const { url, signal, until, ended } = await startServer();
+    const upload = await beginPost(url);
+    upload.write('{"below":');
     signal('SIGTERM');
+    await until('stdout', /shutting down\n/);
+
+    const [response] = await once(upload.end('100}'), 'response');
+    expect(response.statusCode).toBe(200);
+    expect(response.headers.connection).toBe('close');
+    expect(await json(response)).toEqual({ primes: 25 });
     expect(await ended).toMatchObject({ code: 0, stderr: '' });
   });
 
-  test('refuses what would wait too long, and goes on when the others have left', async () => {
-    const { url } = await start();
-    const leave = new AbortController();
-    const asked = Array.from({ length: 130 }, async () => {
-      const { status, headers } = await fetch(`${url}/primes/below/${ENDLESS}`, { signal: leave.signal });
-      expect([status, headers.get('retry-after')]).toEqual([503, '1']);
+  test('responds with 503 while the queue is full, and recovers', async () => {
+    const { url, until } = await startServer();
+    const clients = new AbortController();
+    const requests = Array.from({ length: MAX_QUEUE + availableParallelism() + 30 }, async () => {
+      const response = await post(url, ENDLESS, clients.signal);
+      expect([response.status, response.headers.get('retry-after')]).toEqual([503, '1']);
     });
-    await Promise.any(asked);
-    leave.abort();
-    await Promise.allSettled(asked);
-    expect(await ask(`${url}/primes/below/100`)).toEqual({ status: 200, body: { primes: 25 } });
+    await Promise.any(requests);
+    clients.abort();
+    await until('stdout', /(client disconnected\n){50}/);
+    expect(await ask(url, 100)).toEqual({ status: 200, body: { primes: 25 } });
   });
 
-  test('drops the task of a client that has left', async () => {
-    const { url, until } = await start();
-    const request = get(`${url}/primes/below/${ENDLESS}`).on('error', () => undefined);
-    // Its task is with the pool once another request, sent later, was answered.
-    await new Promise((resolve) => request.once('socket', (socket) => socket.once('connect', resolve)));
-    await ask(`${url}/primes/below/10`);
-    request.destroy();
-    await until('stdout', /the client has disconnected\n/);
-    expect(await ask(`${url}/primes/below/100`)).toEqual({ status: 200, body: { primes: 25 } });
+  test('cancels the task when the client disconnects', async () => {
+    const { url, until } = await startServer();
+    const upload = await beginPost(url);
+    upload.on('error', () => undefined).end(JSON.stringify({ below: ENDLESS }));
+    // The task has reached the pool by the time that a later request is answered.
+    await ask(url, 'many');
+    upload.destroy();
+    await until('stdout', /client disconnected\n/);
+    expect(await ask(url, 100)).toEqual({ status: 200, body: { primes: 25 } });
   });
 });
 

@@ -1,0 +1,80 @@
+// Renders the benchmark tables of the documentation from the measurements saved in docs/charts.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { JOBS } from './jobs/jobs.mjs';
+import { markdownTable, replaceBlock } from './support/markdown.mjs';
+import { conditionsOf, formatRatio, medianOf } from './support/print.mjs';
+import { versusBestPeer } from './support/statistics.mjs';
+
+const ROOT = new URL('../', import.meta.url);
+const read = (file) => readFileSync(new URL(file, ROOT), 'utf8');
+
+const RATIOS = {
+  ms: 'Speed (higher is better)',
+  cpuMs: 'Total CPU time (lower is better)',
+  mainMs: 'Main-thread CPU time (lower is better)',
+  peakMb: 'Peak memory (lower is better)',
+};
+
+/** A column that divides rearguard's value by that of the best peer. Time is inverted to give speed. */
+const ratioColumn = (metric) => ({
+  head: RATIOS[metric],
+  cell(rows, row) {
+    const ratio = versusBestPeer(rows, row, metric)?.ratio;
+    return ratio === undefined ? '' : formatRatio(metric === 'ms' ? 1 / ratio : ratio);
+  },
+});
+
+const DELAY_COLUMN = {
+  head: 'Longest event loop delay, rearguard / peer (lower is better)',
+  cell(rows, row) {
+    const peer = versusBestPeer(rows, row, 'blockMs')?.best;
+    return peer ? `${medianOf(row, 'blockMs')} / ${medianOf(peer, 'blockMs')} ms` : '';
+  },
+};
+
+/** Renders a row for each workload and configuration of rearguard that was compared with a peer. */
+const comparisonTable = (columns) => (saved) => {
+  const body = saved.loads.flatMap((load) => {
+    const { title } = JOBS.find(({ name }) => name === load.name) ?? load;
+    return load.rows
+      .filter((row) => row.name.startsWith('rearguard') && versusBestPeer(load.rows, row, 'ms'))
+      .map((row) => [row.label.replace('rearguard', title), ...columns.map(({ cell }) => cell(load.rows, row))]);
+  });
+  return `${markdownTable(['Workload', ...columns.map(({ head }) => head)], body, '--:')}\n\n${conditionsOf(saved)}`;
+};
+
+function pipelineTable({ node, cores, runs }) {
+  const integer = (number) => Math.round(number).toLocaleString('en');
+  const head = ['Input', 'Pool', 'Largest backlog (lower is better)', RATIOS.peakMb, 'Time (lower is better)'];
+  const body = runs.map(({ title, pool, ahead, peak, seconds, stoppedAt }) => [
+    title,
+    pool,
+    integer(ahead),
+    `${integer(peak)} MiB`,
+    stoppedAt ? `stopped at ${stoppedAt}` : `${seconds.toFixed(1)} s`,
+  ]);
+  return `${markdownTable(head, body, '--:')}\n\nNode ${node}, ${cores} cores. One run per row.`;
+}
+
+const PAGES = {
+  'README.md': { jobs: comparisonTable(['ms', 'mainMs', 'peakMb'].map(ratioColumn)) },
+  'docs/comparison.md': {
+    jobs: comparisonTable([...Object.keys(RATIOS).map(ratioColumn), DELAY_COLUMN]),
+    calls: comparisonTable(['ms', 'cpuMs', 'mainMs'].map(ratioColumn)),
+    pipeline: pipelineTable,
+  },
+};
+
+/** Paths relative to the repository root. */
+export const PAGES_WITH_TABLES = Object.keys(PAGES);
+
+/** Returns the text of a page with up-to-date tables. */
+export const withTables = (page) =>
+  Object.entries(PAGES[page]).reduce(
+    (text, [name, render]) => replaceBlock(text, name, render(JSON.parse(read(`docs/charts/${name}.json`)))),
+    read(page),
+  );
+
+export function tables() {
+  for (const page of PAGES_WITH_TABLES) writeFileSync(new URL(page, ROOT), withTables(page));
+}
