@@ -8,7 +8,7 @@ const SILENT_MS = 10_000;
 const LEAVE_MS = 5_000;
 
 /**
- * Runs a plan in a process of its own. This also detects a pool that crashes its process, blocks its main thread, or keeps
+ * Runs a plan in a separate process. This also detects a pool that crashes its process, blocks its main thread, or keeps
  * the process alive.
  *
  * @param {object} plan
@@ -17,7 +17,7 @@ const LEAVE_MS = 5_000;
  */
 export function runApart(plan, { stallMs = 30_000, progress } = {}) {
   return new Promise((resolve) => {
-    // The faults of a lasting pool cause warnings on purpose.
+    // The faults injected into a long-lived pool are expected to cause warnings.
     const execArgv = plan.lasting ? ['--no-warnings'] : [];
     const child = fork(CHILD, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'], execArgv });
     let report;

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { exposeSolver } from '../../dist/node/worker.js';
 import { deedAt, KINDS } from './deeds.mjs';
 
-/** Counts attempts by deed. Threads share memory with the pool. Processes append a byte to a file, and no crash loses it. */
+/** Counts attempts by behaviour, in a way that survives a crash: threads use shared memory, and processes append to a file. */
 let countBegun;
 
 const never = new Promise(() => undefined);

@@ -1,4 +1,4 @@
-// Runs one plan in a process of its own, for apart.mjs. The process ends by itself if the pool has released everything.
+// Runs one plan in a separate process, for apart.mjs. The process ends by itself if the pool has released everything.
 
 process.once('message', async ({ plan, stallMs }) => {
   const { run } = await import(plan.lasting ? './lasting/run.mjs' : './run.mjs');

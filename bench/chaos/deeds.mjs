@@ -1,4 +1,4 @@
-// What a task can do to its worker at one attempt, and how that attempt ends.
+// A deed is the scripted behaviour of a task on one attempt, such as throwing or crashing its worker.
 
 /**
  * How an attempt ends, by its deed. `ends` is the class of the error, or undefined if the attempt succeeds. `weight` is the relative frequency among the faults.
@@ -32,7 +32,7 @@ export const KINDS = Object.keys(DEEDS);
 /** Deeds that only a `timeout` ends. */
 export const HANGS = KINDS.filter((kind) => DEEDS[kind].ends === 'TaskTimeoutError');
 
-/** Deeds that hit other tasks than their own. */
+/** Deeds that affect other tasks. */
 export const STRAYS = ['kill', 'stray'];
 
 /** Returns what a task does at an attempt. After its last deed it is `ok`. */

@@ -31,7 +31,7 @@ const { values } = parseArgs({
 function wholeNumber(name, given, least) {
   const value = Number(given);
   if (Number.isSafeInteger(value) && value >= least) return value;
-  console.error(`--${name} must be a whole number from ${least}: got ${given}`);
+  console.error(`--${name} must be an integer from ${least}: got ${given}`);
   process.exit(2);
 }
 

@@ -1,7 +1,7 @@
 import { DEEDS, deedAt } from './deeds.mjs';
 import { endsOf, everyTask, NO_SLACK, slackOf } from './oracle.mjs';
 
-/** Maximum number of unplanned time-outs that a busy machine can explain. More are a violation. */
+/** Maximum number of unplanned timeouts that a busy machine can explain. More are a violation. */
 const lateAllowed = (tasks) => Math.max(3, tasks / 200);
 const MOST_VIOLATIONS = 20;
 
@@ -72,7 +72,7 @@ export class Ledger {
     if (open.length > 0) this.violate(`${open.length} tasks without an outcome: ${open.slice(0, 8).join(', ')}`);
     const late = lateAllowed(this.#accounts.size);
     if (!this.#slack.expected && this.tally.offScript > late)
-      this.violate(`${this.tally.offScript} time-outs that nobody planned; ${late} are let pass`);
+      this.violate(`${this.tally.offScript} timeouts that nobody planned; ${late} are let pass`);
     if (status) this.#compare(status);
   }
 

@@ -14,7 +14,7 @@ export function slackOf(plan) {
   for (const { tasks } of plan.streams)
     for (const { deeds } of everyTask(tasks)) strays ||= deeds.some((deed) => STRAYS.includes(deed));
   const shares = plan.pool.concurrencyPerWorker > 1;
-  // Tasks that share a thread are lost together once; after that they run alone. A busy machine may cause one time-out.
+  // Tasks that share a thread are lost together once; after that they run alone. A busy machine may cause one timeout.
   return { lost: (shares ? 1 : 0) + (strays ? 2 : 0), late: shares ? 2 : 1, expected: shares || strays };
 }
 

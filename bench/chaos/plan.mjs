@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { DEEDS, HANGS, KINDS, STRAYS } from './deeds.mjs';
 
-/** Long enough for a busy machine, and short enough for hundreds of time-outs in one run. */
+/** Long enough for a busy machine, and short enough for hundreds of timeouts in one run. */
 const TIMEOUT_MS = 400;
 const MOST_TASKS_OF_RUN = 0.15;
 
@@ -81,7 +81,7 @@ export function planOf(seed, count, isolation = 'thread') {
   const shapes = draw(streamShape, streamCount + 1, 1);
   // The last stream may be cancelled midway, so it is small. The calls of `run` are added below.
   shapes[streamCount].share = 2;
-  // Tasks run out of memory only in streams without a time-out, and hang only in streams with one: have both.
+  // Tasks run out of memory only in streams without a timeout, and hang only in streams with one: have both.
   shapes[0].timed = false;
   shapes[1].timed = true;
   const total = shapes.reduce((sum, { share }) => sum + share, 0);
@@ -114,8 +114,8 @@ export function planOf(seed, count, isolation = 'thread') {
 }
 
 /**
- * Returns the deeds that a stream may draw. Without a time-out a task must not hang. With one, `oom` is left out, because running out
- * of memory may take longer than the time-out. Strays hit other tasks, so only plans without them can predict every outcome exactly.
+ * Returns the deeds that a stream may draw. Without a timeout a task must not hang. With one, `oom` is left out, because running out
+ * of memory may take longer than the timeout. Strays hit other tasks, so only plans without them can predict every outcome exactly.
  */
 const kindsFor = (timed, strays, isolation) =>
   KINDS.filter((kind) => {

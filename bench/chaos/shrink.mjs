@@ -6,7 +6,7 @@ const STALL_MS = 6_000;
 const TRIES = 2;
 
 /**
- * Shrinks a failing plan while it still fails: fewer streams, fewer kinds of faults, fewer tasks. Each candidate runs in a process of its own.
+ * Shrinks a failing plan while it still fails: fewer streams, fewer kinds of faults, fewer tasks. Each candidate runs in a separate process.
  *
  * @param {object} plan
  * @param {string[]} violations the violations of the original plan

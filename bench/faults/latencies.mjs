@@ -10,11 +10,11 @@ export const LATENCIES = [
   { fault: 'oom', what: 'last allocation → lost', aimMs: 100 },
   {
     fault: 'promise',
-    what: `time-out of ${TIMEOUT_MS} ms, never-resolving promise → outcome`,
+    what: `timeout of ${TIMEOUT_MS} ms, never-resolving promise → outcome`,
     aimMs: 50,
     timeout: TIMEOUT_MS,
   },
-  { fault: 'loop', what: `time-out of ${TIMEOUT_MS} ms, endless loop → outcome`, aimMs: 50, timeout: TIMEOUT_MS },
+  { fault: 'loop', what: `timeout of ${TIMEOUT_MS} ms, endless loop → outcome`, aimMs: 50, timeout: TIMEOUT_MS },
 ];
 
 const nowMs = () => Number(process.hrtime.bigint()) / 1e6;

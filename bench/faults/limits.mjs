@@ -1,6 +1,6 @@
 /** Number of workers in every pool. */
 export const WORKERS = 2;
-/** Time-out for the task that never returns, if the pool supports time-outs. */
+/** Timeout for the task that never returns, if the pool supports timeouts. */
 export const TIMEOUT_MS = 2_000;
 /** Number of good tasks around the faulty one. Half of them come before it. */
 export const BYSTANDERS = 60;

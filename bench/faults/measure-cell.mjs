@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { BYSTANDERS } from './limits.mjs';
 
 const CELL = fileURLToPath(new URL('./cell.mjs', import.meta.url));
-/** A pool that has not settled its tasks by then never will: the longest wait is the time-out of 2 s. */
+/** A pool that has not settled its tasks by then never will: the longest wait is the timeout of 2 s. */
 const LIMIT_MS = 10_000;
 
 /**

@@ -1,4 +1,4 @@
-/** For each job, what turns a result into a whole number. All contestants must come to the same sum of those. */
+/** For each job, what turns a result into an integer. All contestants must come to the same sum of those. */
 export const WEIGHTS = {
   ast: (tree) => tree.body.length + tree.loc.end.line,
   rows: ({ size, first }) => size.words + first.length,

@@ -1,4 +1,4 @@
-// Parse, filter, compress and write, in a process of its own:
+// Parse, filter, compress and write, in a separate process:
 //   job.mjs <pool> <files | number of tasks> <seconds> <MiB> [capacity]
 // It reports its figures four times a second, and stops at either limit.
 import { opendirSync } from 'node:fs';

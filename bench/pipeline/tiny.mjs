@@ -1,7 +1,7 @@
 // Tiny tasks through one pool or two, in a child process: `tiny.mjs <pipe> <tasks>`.
 import { from, map } from 'rxjs';
 
-// `BENCH_BUILD` is the address of the checkout that `--before` names.
+// `BENCH_BUILD` is the URL of the checkout that `--before` names.
 const { createPool, pullFrom, solveWith } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
 
 const [name, count] = process.argv.slice(2);

@@ -1,18 +1,18 @@
 import type { Point } from './tiles.js';
 
 export interface Moves {
-  /** By so many pixels of the page. */
+  /** Pans by a distance in CSS pixels. */
   pan(dx: number, dy: number): void;
-  /** Closer, for a factor above 1, around a place on the canvas. */
+  /** Zooms around a point on the canvas. A factor above 1 zooms in. */
   zoom(factor: number, around?: Point): void;
   home(): void;
-  /** The pointer is over a place on the canvas. */
+  /** Reports the position of the pointer on the canvas. */
   point(at: Point): void;
 }
 
 const STRIDE = 80;
 
-/** Mouse, touch with one finger and two, wheel, and keys: arrows, plus, minus, 0. */
+/** Handles the mouse, the wheel, dragging and pinching, and the arrow, plus, minus and 0 keys. */
 export function listenToGestures(canvas: HTMLCanvasElement, moves: Moves): void {
   const fingers = new Map<number, Point>();
   const placeOf = (event: MouseEvent): Point => {

@@ -2,7 +2,7 @@ import type { WorkerStatus } from 'rearguard';
 
 const SAMPLES = 48;
 
-/** How busy each worker was, sample by sample. */
+/** Recent utilization samples for each worker. */
 export class BusyHistory {
   private readonly shares = new Map<number, number[]>();
   private readonly busyTime = new Map<number, number>();
@@ -24,7 +24,7 @@ export class BusyHistory {
   }
 }
 
-/** An area under a line, from the left, as the path of a drawing of that size. */
+/** Returns the SVG path of an area chart of the given size. */
 export function sparkline(shares: readonly number[], width: number, height: number): { line: string; area: string } {
   if (shares.length < 2) return { line: '', area: '' };
   const dx = width / (SAMPLES - 1);

@@ -3,7 +3,7 @@ import { element } from '../shared/element.js';
 const MOST = 4;
 export type Tone = 'calm' | 'good' | 'bad';
 
-/** The last few things that happened, the newest first. */
+/** Shows the most recent events, newest first. */
 export class Log {
   private readonly list: HTMLElement;
 

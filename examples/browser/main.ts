@@ -8,7 +8,7 @@ import { Picture } from './picture.js';
 import { Session } from './session.js';
 import type { Point, View } from './tiles.js';
 
-/** Drawing begins anew no more often than this while the view moves. */
+/** The minimum interval between redraws while the view is moving. */
 const SETTLE_MS = 120;
 const DEEPEST = 2e-14;
 const HOME = { re: -0.743644786, im: 0.1318252536, width: 0.0042 };

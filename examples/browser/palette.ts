@@ -1,4 +1,4 @@
-/** From the far side to the border of the set: night, sea, foam, sand, ember. */
+/** The gradient's colours, from far outside the Mandelbrot set to its boundary. */
 const STOPS: readonly (readonly [number, number, number])[] = [
   [9, 14, 34],
   [18, 52, 92],
@@ -20,10 +20,10 @@ const table = Array.from({ length: SHADES }, (_, shade) => {
   return [mix(0), mix(1), mix(2), 255] as const;
 });
 
-/** The colour of a point that left after so many rounds; of one that never did, for 0. */
+/** The colour of a point that escaped after this many iterations. Zero means that it never escaped. */
 export function colourOf(rounds: number): readonly [number, number, number, number] {
   if (rounds <= 0) return INSIDE;
-  // By its logarithm, the same detail is told in the same colours at every depth.
+  // A logarithmic scale keeps the colours consistent at every zoom level.
   const shade = Math.floor((Math.log2(rounds + 3) - 1.6) * 0.19 * SHADES);
   return table[((shade % SHADES) + SHADES) % SHADES] ?? INSIDE;
 }

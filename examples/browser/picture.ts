@@ -1,6 +1,6 @@
 import type { Painted, Point, Size, Tile, View } from './tiles.js';
 
-/** The canvas: tiles as they come, over what was there before, moved and stretched to where it belongs now. */
+/** Paints tiles on the canvas as they arrive, over a shifted and scaled copy of the previous view. */
 export class Picture {
   private readonly context: CanvasRenderingContext2D;
   private readonly canvas: HTMLCanvasElement;
@@ -17,12 +17,12 @@ export class Picture {
     return { width: this.canvas.width, height: this.canvas.height };
   }
 
-  /** Pixels of the picture for one of the page. */
+  /** Canvas pixels per CSS pixel. */
   get density(): number {
     return Math.min(2, devicePixelRatio || 1);
   }
 
-  /** Fills the place it has on the page. */
+  /** Resizes the canvas to match its size on the page. */
   fit(): void {
     const { width, height } = this.canvas.getBoundingClientRect();
     const before = this.copy();
@@ -32,7 +32,7 @@ export class Picture {
     this.context.drawImage(before, (this.canvas.width - oldWidth) / 2, (this.canvas.height - oldHeight) / 2);
   }
 
-  /** Looks elsewhere: what is known of the new view is shown at once, as coarse as it may be. */
+  /** Changes the view, and shows the existing pixels as a preview until new tiles arrive. */
   look(next: View): void {
     const before = this.copy();
     const { width, height } = this.size;
@@ -54,7 +54,7 @@ export class Picture {
     this.context.drawImage(this.stamp, x, y, side, side);
   }
 
-  /** A tile that nobody could solve. */
+  /** Marks a tile whose task has failed. */
   cross({ x, y, side }: Tile): void {
     const { context } = this;
     context.save();
@@ -77,7 +77,7 @@ export class Picture {
     context.restore();
   }
 
-  /** The point of the plane under a place of the picture. */
+  /** Converts canvas coordinates to a point in the complex plane. */
   planeAt({ x, y }: Point): { re: number; im: number } {
     const { width, height } = this.size;
     return {

@@ -2,7 +2,7 @@ import { exposeSolver, transfer } from 'rearguard/worker';
 import { colourOf } from './palette.js';
 import { type Painted, STEPS, type Tile } from './tiles.js';
 
-/** How many rounds a point stays near, with a fraction that makes the colours smooth; 0 for one that never leaves. */
+/** Returns the iterations until a point escapes, with a fraction for smooth colouring, or 0 if it never escapes. */
 function roundsOf(re: number, im: number, rounds: number): number {
   let x = 0;
   let y = 0;

@@ -1,6 +1,6 @@
-/** A piece of the picture at one level of detail: the task. */
+/** A task: one square of the picture at one level of detail. */
 export interface Tile {
-  /** Corner and side in pixels of the picture. */
+  /** The position and side length, in canvas pixels. */
   readonly x: number;
   readonly y: number;
   readonly side: number;

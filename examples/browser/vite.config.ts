@@ -1,6 +1,6 @@
 import { defineConfig } from 'vite';
 
-/** With these the page is cross-origin isolated, and workers may share memory with it. Leave them out, and everything still works. */
+/** These optional headers make the page cross-origin isolated, so that it can share memory with its workers. */
 const headers = {
   'Cross-Origin-Opener-Policy': 'same-origin',
   'Cross-Origin-Embedder-Policy': 'require-corp',

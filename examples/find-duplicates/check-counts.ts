@@ -28,7 +28,7 @@ export function checkCounts(status: PoolStatus, witness: Witness): CountCheck {
   };
   same(pulled, 'tasks pulled', settled, 'with an outcome');
   if (open > 0) broken.push(`${open} tasks without an outcome`);
-  // Results that wait for a full later stage when the run is stopped are not emitted. The journal keeps them.
+  // Results that wait for a full downstream stage when the run is stopped are not emitted. The journal keeps them.
   const kept = witness.scheduled === undefined ? Math.max(done - witness.results, 0) : 0;
   same(done - kept, 'tasks done', witness.results, 'results received');
   same(failed, 'tasks failed', witness.deadLetters, 'dead letters received');

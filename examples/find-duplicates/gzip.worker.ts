@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip, gzipSync } from 'node:zlib';
 import { exposeSolver, type TaskContext } from 'rearguard/worker';
 
-/** The size of a file, as it is and compressed. */
+/** The original and compressed sizes of a file. */
 export interface FileSizes {
   readonly path: string;
   readonly bytes: number;
@@ -29,7 +29,7 @@ function measure(path: string, context: TaskContext<string>): FileSizes | Promis
 }
 
 async function streamed(file: number, size: number, signal: AbortSignal): Promise<Omit<FileSizes, 'path'>> {
-  // Up to the size it had: a log that is being written would never end.
+  // Read only up to the initial size, because a growing log file might never end.
   const content = createReadStream('', { fd: file, start: 0, end: size - 1, highWaterMark: 2 ** 18 });
   let gzippedBytes = 0;
   const count = async (pieces: AsyncIterable<Buffer>): Promise<void> => {

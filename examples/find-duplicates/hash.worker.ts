@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { exposeSolver, type TaskContext } from 'rearguard/worker';
 
-/** What tells copies from other files. */
+/** The data that identifies duplicate files. */
 export interface FileHash {
   readonly path: string;
   readonly bytes: number;
   readonly sha256: string;
-  /** The same for all names of one file on disk; undefined if this is its only name. */
+  /** Identifies hard links to the same file. Undefined if the file has only one link. */
   readonly inode: string | undefined;
 }
 

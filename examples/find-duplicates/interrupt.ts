@@ -1,11 +1,11 @@
 /** One press of Ctrl-C may arrive twice: from the terminal and, under `npm start`, from npm. */
 const SAME_PRESS_MS = 250;
 
-/** Ctrl-C, in two steps. */
+/** Handles Ctrl-C: the first press stops gracefully, and the second exits immediately. */
 export interface Interrupt {
   /** Aborted by the first Ctrl-C. */
   readonly signal: AbortSignal;
-  /** Gives Ctrl-C back to Node. */
+  /** Restores the default handling of Ctrl-C. */
   release(): void;
 }
 

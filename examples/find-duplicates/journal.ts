@@ -4,18 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type FileJournal, fileJournal } from 'rearguard/journal';
 
-/** What was read of a folder so far. It is kept until the scan is complete, so that a killed one can go on. */
+/** The checkpoints of a scan. They are kept until it completes, so that an interrupted scan can resume. */
 export interface Journals {
   readonly gzip: FileJournal;
   readonly hash: FileJournal;
-  /** Nothing is left to resume. */
+  /** Deletes the checkpoints once the scan is complete. */
   remove(): void;
 }
 
-/** @throws JournalError: another scan of this folder is at work */
+/** @throws JournalError: another scan of this folder is running */
 export function openJournals(root: string, resume: boolean): Journals {
   const name = join(tmpdir(), `find-duplicates-${createHash('sha256').update(root).digest('hex').slice(0, 16)}`);
-  // A kill loses the tables, and the files that wait between the pools. So each pool emits its earlier results again.
+  // The totals and the files queued between the pools exist only in memory, so each pool replays its earlier results.
   const open = (pool: string) =>
     fileJournal(`${name}.${pool}.journal`, { id: String, replay: 'results', retryFailed: true });
   const [gzip, hash] = [open('gzip'), open('hash')];

@@ -38,7 +38,7 @@ async function scanFolder({ root, workers, resume }: ScanOptions): Promise<Scan>
     queueCapacity: 256,
   });
 
-  // A full stage pauses those before it, so the walk goes only as fast as the slower pool.
+  // A full stage pauses the upstream stages, so the directory walk runs only as fast as the slower pool.
   const scan$ = pullFrom(walk(root, notes)).pipe(
     solveWith(compressors, { journal: journals.gzip, deadLetters: unread.gzip, signal }),
     tap((file) => tally.add(file)),

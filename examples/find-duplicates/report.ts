@@ -7,7 +7,7 @@ import { type Tally, wasted } from './tally.js';
 import { count, duration, number, percent, printable, size, speed } from './units.js';
 import type { WalkNotes } from './walk.js';
 
-/** Everything a finished (or interrupted) scan knows. */
+/** The results of a completed or interrupted scan. */
 export interface Scan {
   readonly root: string;
   readonly interrupted: boolean;

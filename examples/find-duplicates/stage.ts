@@ -2,7 +2,7 @@ import type { DeadLetter, PoolStatus, Quorum } from 'rearguard';
 import { firstValueFrom, type Observable } from 'rxjs';
 import { type CountCheck, checkCounts } from './check-counts.js';
 
-/** How one pool of the pipe has ended. */
+/** The final state of one pool in the pipeline. */
 export interface Stage {
   readonly name: string;
   readonly status: PoolStatus;
@@ -20,7 +20,7 @@ export class Unread {
   }
 }
 
-/** Looks at a pool that has stopped. Both its Observables still emit their last value. */
+/** Reads the final state of a stopped pool, whose Observables still replay their last values. */
 export async function stage(
   name: string,
   pool: { readonly status$: Observable<PoolStatus>; readonly quorum$: Observable<Quorum> },

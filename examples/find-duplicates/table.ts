@@ -16,7 +16,7 @@ const LINES =
   'top top-mid top-left top-right bottom bottom-mid bottom-left bottom-right mid mid-mid left-mid right-mid right';
 const NO_LINES = Object.fromEntries(LINES.split(' ').map((name) => [name, '']));
 
-/** Rows under headings, as wide as they need to be; the last column is cut in the middle where the width ends. */
+/** Formats a table. If it is too wide, the last column is truncated in the middle. */
 export function table(columns: readonly Column[], rows: readonly string[][], width: number, colors: Colors): string {
   const last = columns.length - 1;
   const head = columns.map(({ heading }) => heading);

@@ -2,7 +2,7 @@ import { extname } from 'node:path';
 import type { FileSizes } from './gzip.worker.js';
 import type { FileHash } from './hash.worker.js';
 
-/** What files of one type add up to. */
+/** The totals for one file type. */
 export interface TypeSum {
   readonly type: string;
   files: number;
@@ -12,10 +12,10 @@ export interface TypeSum {
 
 /** Files with the same content. */
 export interface DuplicateGroup {
-  /** The first of their paths in the alphabet. */
+  /** The path that sorts first. */
   path: string;
   readonly bytes: number;
-  /** How often the content is on disk. Several names of one file (hard links) are one copy. */
+  /** The number of copies on disk. Hard links to the same file count as one. */
   copies: number;
 }
 
@@ -24,11 +24,11 @@ export class Tally {
   files = 0;
   bytes = 0;
   gzippedBytes = 0;
-  /** Number of files that have the size of another one, and number of those that were compared. */
+  /** The number of files that share their size with another file, and how many of them were compared. */
   candidates = 0;
   compared = 0;
   private readonly byType = new Map<string, TypeSum>();
-  /** For each size, the file that has had it alone so far. */
+  /** Maps a size to its file while only one file of that size has been seen. */
   private readonly bySize = new Map<number, string[]>();
   private readonly byContent = new Map<string, DuplicateGroup>();
   private readonly inodes = new Set<string>();
@@ -44,7 +44,7 @@ export class Tally {
     }
   }
 
-  /** Returns the paths that are worth a hash now: none for the first file of a size, both for the second, then each. */
+  /** Returns the paths to hash: none for the first file of a size, both for the second, and then each new one. */
   withSameSize({ path, bytes }: FileSizes): string[] {
     const earlier = this.bySize.get(bytes);
     this.bySize.set(bytes, earlier ? [] : [path]);
@@ -65,19 +65,19 @@ export class Tally {
     }
   }
 
-  /** The types with the most bytes first. */
+  /** Returns the file types, largest total first. */
   types(): TypeSum[] {
     return [...this.byType.values()].sort((a, b) => b.bytes - a.bytes || b.files - a.files || order(a.type, b.type));
   }
 
-  /** The groups that waste the most first. */
+  /** Returns the groups of duplicates, most wasted space first. */
   duplicates(): DuplicateGroup[] {
     const groups = [...this.byContent.values()].filter((group) => wasted(group) > 0);
     return groups.sort((a, b) => wasted(b) - wasted(a) || order(a.path, b.path));
   }
 }
 
-/** The bytes that all copies but one take. */
+/** The bytes used by redundant copies. */
 export const wasted = ({ bytes, copies }: DuplicateGroup): number => bytes * (copies - 1);
 
 const order = (a: string, b: string): number => (a < b ? -1 : 1);

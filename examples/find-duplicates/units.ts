@@ -8,13 +8,13 @@ export const number = (value: number): string => grouped.format(value);
 export const count = (value: number, one: string, many = `${one}s`): string =>
   `${number(value)} ${value === 1 ? one : many}`;
 
-/** `512 B`, `1.3 kB`, `212.0 MB`: the same number of digits behind the point, so that columns are straight. */
+/** Formats a size as `512 B`, `1.3 kB` or `212.0 MB`, with fixed decimals so that columns align. */
 export const size = (bytes: number): string =>
   bytes < 1000 ? prettyBytes(bytes) : prettyBytes(bytes, { minimumFractionDigits: 1, maximumFractionDigits: 1 });
 
 export const speed = (bytes: number, ms: number): string => `${size(Math.round((bytes * 1000) / Math.max(ms, 1)))}/s`;
 
-/** `38 %`; `-` where there is nothing to compare with. */
+/** Formats a percentage as `38 %`, or `-` if the total is zero. */
 export const percent = (part: number, whole: number): string =>
   whole > 0 ? `${Math.round((part / whole) * 100)} %` : '-';
 
@@ -26,5 +26,5 @@ export function duration(ms: number): string {
   return `${number(Math.floor(whole / 60))} min ${String(whole % 60).padStart(2, '0')} s`;
 }
 
-/** One line without control characters, whatever somebody called a file. */
+/** Makes a file name safe to print on one line, without control characters. */
 export const printable = (text: string): string => text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, '\u{FFFD}');

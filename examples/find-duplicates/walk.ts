@@ -1,7 +1,7 @@
 import { opendir } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** What a walk has met besides files. */
+/** Statistics collected during a directory walk. */
 export interface WalkNotes {
   files: number;
   folders: number;
@@ -19,7 +19,7 @@ export const newNotes = (): WalkNotes => ({
   closedFolders: [],
 });
 
-/** The scheduler: every file under `root`, one when it is asked for one. Symbolic links are counted, not followed. */
+/** The scheduler (task source): lazily yields every file under `root`. Symbolic links are counted but not followed. */
 export async function* walk(root: string, notes: WalkNotes): AsyncGenerator<string> {
   const folders = [root];
   for (let folder = folders.pop(); folder !== undefined; folder = folders.pop()) {

@@ -1,4 +1,4 @@
-// Runs the heavy step of an RxJS pipeline in workers: finds the prime numbers after one trillion.
+// Runs the CPU-bound step of an RxJS pipeline in workers: finds the prime numbers after one trillion.
 //   node build/examples/operators/pipeline.js
 import { solveWith, type WorkerOf } from 'rearguard';
 import { filter, lastValueFrom, map, range, toArray } from 'rxjs';

@@ -32,7 +32,7 @@ export function* arithmetic({ seed, fast }: { seed: number; fast: boolean }): Ge
   }
 }
 
-/** mulberry32: numbers from 0 up to 1, as random as a demo needs them. */
+/** A seeded pseudorandom generator (mulberry32) of numbers in the range [0, 1). */
 function randomFrom(seed: number): () => number {
   let state = seed;
   return () => {

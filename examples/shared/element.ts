@@ -1,4 +1,4 @@
-/** An element with a class and its content. */
+/** Creates an element with the given class and content. */
 export function element<K extends keyof HTMLElementTagNameMap>(
   tag: K,
   className: string,
@@ -16,7 +16,7 @@ export function byId<E extends HTMLElement>(id: string): E {
   return found as E;
 }
 
-/** Writes only what is new, so that nothing is laid out again for nothing. */
+/** Sets the text only if it has changed, to avoid unnecessary layout. */
 export function say(into: HTMLElement, text: string): void {
   if (into.textContent !== text) into.textContent = text;
 }

@@ -1,4 +1,4 @@
-// One run of a job that is killed. The variable CRASH_JOB has the job as JSON.
+// One run of a job that will be killed. The environment variable CRASH_JOB describes the job as JSON.
 import { openSync, readFileSync, writeSync } from 'node:fs';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { createPool, mapAsync, pullFrom, solveWith, workerPool } from '../../../dist/node/index.js';
@@ -11,17 +11,17 @@ const poolOptions = { size: job.size, isolation: job.isolation };
 const { scheduler, ...options } = {
   ...streamOf(job),
   journal: fileJournal(job.journal, { id: job.byId ? String : undefined, syncInterval: job.syncInterval }),
-  // With this, a task that is blamed for the kills gets a record in the journal, where it is found.
+  // This makes the journal record any task that is wrongly blamed for the kills, so that the checks can detect it.
   deadLetters: { next() {} },
 };
 const taken = openSync(job.taken, 'a');
 const results = (more) => workerPool({ scheduler, worker, ...poolOptions, ...options, ...more });
 
-/** To lose a result that comes a second time would show nothing. */
+/** Only a first delivery is worth interrupting, because losing a redelivered result would go unnoticed. */
 const savedBefore = new Set(readFileSync(job.taken, 'utf8').split('\n'));
 let fresh = 0;
 
-/** Takes its time, so that kills meet a result that the consumer has got and not saved. */
+/** Saves slowly, so that kills occur between receiving a result and saving it. */
 async function save(result) {
   const name = nameIn(result, job);
   if (!savedBefore.has(name) && ++fresh === job.holdsAt) {

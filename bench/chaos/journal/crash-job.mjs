@@ -5,7 +5,7 @@ import { allNames, nameIn, tasksOf } from './job.mjs';
 import { commandOf, isCommand, runOnce } from './process.mjs';
 import { namesIn } from './read-journal.mjs';
 
-/** The whole lines of a file. */
+/** Returns the complete lines of a file. */
 const linesOf = (path) => readFileSync(path, 'utf8').split('\n').slice(0, -1);
 
 /**
@@ -51,9 +51,9 @@ export async function crashJob(kind, random) {
     // The last kill comes so late that the pool can finish while the consumer holds its result.
     const unsaved = names.size - new Set(seen.taken).size;
     if (canHold && report.kills === job.kills - 1) return { holdsAt: Math.max(1, unsaved - Math.floor(share * 600)) };
-    // However late the first kill comes, the job is not complete.
+    // The first kill must interrupt the job, however late it arrives.
     const stuck = report.kills === 0 ? tasksOf(job).at(-1) : undefined;
-    // While the run starts and reads the journal.
+    // This kill arrives while the process is starting and reading the journal.
     if (kind < 0.15) return { startMs: (0.5 + share / 2) * startMs, stuck };
     if (kind < 0.3 && canHold) return { holdsAt: 1 + Math.floor(share * 20) };
     return { workMs: share * other * job.workMs, stuck };
@@ -80,7 +80,7 @@ export async function crashJob(kind, random) {
   return report;
 }
 
-/** What is wrong after any run. */
+/** Checks the invariants that must hold after every run. */
 function* afterRun(job, names, before, { begun, taken, settled }) {
   for (const name of begun.slice(before.begun.length)) {
     if (before.settled.has(name)) yield `${name} was executed again after its outcome was stored`;
@@ -95,7 +95,7 @@ function* afterRun(job, names, before, { begun, taken, settled }) {
   }
 }
 
-/** What is wrong after the run that has completed the job. */
+/** Checks the invariants that must hold once the job is complete. */
 function* atEnd(job, names, { taken, settled }) {
   const saved = new Set(taken);
   for (const name of names) {

@@ -50,10 +50,10 @@ let jobs = 0;
 for (; total.kills < kills; jobs++) {
   const scenario = scenarios[jobs % scenarios.length];
   const round = first + Math.floor(jobs / scenarios.length);
-  // A job is the same whichever others run. Where exactly a kill hits also depends on the machine.
+  // Each job is reproducible independently of the others, although the exact moment of a kill depends on the machine.
   const random = randomFrom(`${seed} ${scenario} ${round}`);
   const job = jobOf(scenario, random);
-  // Few kills are shared among the scenarios.
+  // Spread a small number of kills across all scenarios.
   job.kills = Math.min(job.kills, Math.ceil(kills / scenarios.length), kills - total.kills);
   const each = await crashJob(job, random);
   for (const name of Object.keys(total)) total[name] += each[name];

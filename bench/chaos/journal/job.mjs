@@ -1,4 +1,4 @@
-// What a job that is killed looks like. A task is its name: `t5`, or `c5/0/1` for a child task.
+// Defines the jobs to be killed. Each task is a name, such as `t5`, or `c5/0/1` for a child task.
 import { createHash } from 'node:crypto';
 
 const pick = (random, ...choices) => choices[Math.floor(random() * choices.length)];
@@ -48,7 +48,7 @@ export function randomFrom(seed) {
 /** How long a task runs. */
 export const runTime = (name) => ((name.length * 7 + name.charCodeAt(0)) % 5) / 8;
 
-/** Tasks whose name begins with `c` have child tasks, and some of these as well. */
+/** Tasks whose name begins with `c` have child tasks, some of which have children too. */
 export function childrenOf(name) {
   const [first, ...rest] = name.split('/');
   if (!first.startsWith('c') || rest.length > 1 || Number(first.slice(1)) % 3 !== 0) return [];
@@ -57,7 +57,7 @@ export function childrenOf(name) {
 
 export const numberOf = (name) => Number(/\d+/.exec(name)?.[0]);
 
-/** The result as text. Long ones give a kill the time to tear a write. */
+/** Returns the result as a string. Long results make it more likely that a kill interrupts a write. */
 export function textOf(name, { long }) {
   const isLong = long === 'all' || (long === 'some' && numberOf(name) % 197 === 0);
   return `${name}:`.padEnd(isLong ? (long === 'all' ? 2 ** 20 : 300_000) : 2 * name.length + 1, name);
@@ -69,7 +69,7 @@ export function resultOf(name, job) {
   return job.long === 'all' && job.consumer !== 'output' && numberOf(name) % 2 === 1 ? Buffer.from(text) : text;
 }
 
-/** Returns the name of the task that has this result. If there is none, it is a text that no task has as its name. */
+/** Returns the name of the task that produces this result, or a string that matches no task. */
 export function nameIn(result, job) {
   const text = result instanceof Uint8Array ? Buffer.from(result).toString() : String(result);
   const name = text.slice(0, text.indexOf(':'));
@@ -78,14 +78,14 @@ export function nameIn(result, job) {
 
 export const tasksOf = ({ count, children }) => Array.from({ length: count }, (_, n) => `${children ? 'c' : 't'}${n}`);
 
-/** The names of all tasks, with those that are found on the way. */
+/** Returns the names of all tasks, including child tasks. */
 export function allNames(job) {
   const names = tasksOf(job);
   for (const name of names) names.push(...childrenOf(name));
   return names;
 }
 
-/** The scheduler of a job, and the options that say which task is which. */
+/** Returns the scheduler of a job, and the options that identify its tasks. */
 export function streamOf(job) {
   const tasks = tasksOf(job);
   const { byId, ordered } = job;

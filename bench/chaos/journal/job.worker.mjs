@@ -6,7 +6,7 @@ import { childrenOf, resultOf, runTime } from './job.mjs';
 const job = JSON.parse(process.env.CRASH_JOB);
 const begun = openSync(job.begun, 'a');
 
-/** Notes each task that begins in a file, so that it is known whatever is killed next. */
+/** Logs the start of each task to a file, so that the record survives a kill. */
 export default exposeSolver(async (name, { enqueue }) => {
   writeSync(begun, `${name}\n`);
   if (name === process.env.CRASH_STUCK) await sleep(60_000);

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 const POLL_MS = 4;
-/** A process hangs if it is still there after so many looks: a minute, without time in which this one was stopped. */
+/** A process counts as hung after this many polls, about a minute. Counting polls excludes time spent suspended. */
 const MOST_POLLS = 60_000 / POLL_MS;
 
 /** Whether the job is run by `rearguard run`, which writes the results themselves to the file `taken`. */
@@ -40,7 +40,7 @@ export function runOnce(args, job, { startMs, workMs, stuck = '', isGroup = fals
     try {
       if (isAll) process.kill(-child.pid, 'SIGKILL');
     } catch {
-      // All have ended.
+      // The processes have already exited.
     }
     child.kill('SIGKILL');
   };
@@ -61,7 +61,7 @@ export function runOnce(args, job, { startMs, workMs, stuck = '', isGroup = fals
   };
   timers.push(setInterval(poll, POLL_MS));
   return new Promise((resolve, reject) => {
-    // Not on exit: a process of the run that is still there may write to the files.
+    // The `exit` event is too early, because a surviving worker process may still write to the files.
     child.on('error', reject).on('close', (code, signal) => {
       for (const timer of timers) clearTimeout(timer);
       if (polls >= MOST_POLLS) resolve({ ...end, code: 'a hang' });

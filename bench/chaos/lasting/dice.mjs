@@ -3,7 +3,7 @@ import { seeded } from '../nats/plan.mjs';
 /** Returns random choices that repeat for the same seed. */
 export function diceOf(seed) {
   const random = seeded(seed);
-  /** A whole number from `min` to `max`. */
+  /** An integer from `min` to `max`. */
   const between = (min, max) => min + Math.floor(random() * (max - min + 1));
   return {
     between,

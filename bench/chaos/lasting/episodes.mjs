@@ -1,4 +1,4 @@
-// What happens to a pool that lives long. Each episode begins with a whole crew, and throws if a promise is broken.
+// Fault scenarios for a long-lived pool. Each starts with all workers healthy, and throws if a guarantee is violated.
 import { setTimeout as pause } from 'node:timers/promises';
 import { SIZE } from './site.mjs';
 import { check, eventually, expectFailures, RETRY, textOf, WAYS, whole, work } from './work.mjs';
@@ -16,7 +16,7 @@ const spoiling = (spoils) => async (site, job, dice) => {
 };
 
 const EPISODES = {
-  /** With `retry`, one broken worker of four costs no task. */
+  /** With `retry`, no task fails because one of the four workers is broken. */
   'broken worker': spoiling('plain'),
 
   /** Without `retry`, a trap fails only its own task. */
@@ -25,7 +25,7 @@ const EPISODES = {
     expectFailures(await work(site, { ...job, taskAt: (n) => ({ spoils: spoilers.get(n) }) }), [...spoilers.keys()]);
   },
 
-  /** Tasks that fail everywhere cost no worker. */
+  /** Tasks that fail in every worker do not cause a worker to be replaced. */
   async 'bad tasks'(site, job, dice) {
     const bad = spread(dice, job.count, 40);
     const result = await work(site, { ...job, retry: RETRY, taskAt: (n) => ({ isBad: bad.includes(n) }) });
@@ -33,7 +33,7 @@ const EPISODES = {
     check(result.workers.size <= SIZE, `${bad.length} bad tasks cost ${result.workers.size - SIZE} workers`);
   },
 
-  /** A wait costs no attempt, so these tasks need no `retry`. */
+  /** A requested delay does not use up an attempt, so these tasks need no `retry`. */
   async 'retry after'(site, job, dice) {
     const waits = new Map(spread(dice, job.count, 8).map((n) => [n, dice.between(0, 40)]));
     expectFailures(await work(site, { ...job, taskAt: (n) => ({ waitMs: waits.get(n) }) }));
@@ -81,7 +81,7 @@ const EPISODES = {
     await site.resize(SIZE);
   },
 
-  /** All at once, in a stream and in calls. A task may fail now, but only of one of these faults. */
+  /** Combines the faults, in a stream and in calls. Tasks may fail, but only because of an injected fault. */
   async storm(site, job, dice) {
     const count = job.count >> 1;
     const faults = [{ spoils: 'plain' }, { spoils: dice.pick(...KNOWN) }, { waitMs: 20 }, { waitMs: 5 }];
@@ -108,7 +108,7 @@ const EPISODES = {
 
 export const EPISODE_NAMES = Object.keys(EPISODES);
 
-/** Plays one episode with about `count` tasks, from 200, and waits until the crew is whole again. */
+/** Runs one scenario with about `count` tasks (at least 200), and waits until all workers are healthy again. */
 export async function play(site, name, count, dice) {
   const way = dice.pick(...Object.keys(WAYS));
   try {

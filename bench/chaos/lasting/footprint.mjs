@@ -1,13 +1,13 @@
-// What this process holds. Needs Linux.
+// Measures the resources that this process holds. Requires Linux.
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** By how much each figure may grow and still count as flat. */
+/** How much each metric may grow before it counts as a leak. */
 export const ALLOWED_GROWTH = { 'heap MiB': 2, handles: 0, descriptors: 0, threads: 0, children: 0 };
 
-/** Returns the least of each figure over a second, because a worker that leaves or a heartbeat adds to it for a moment. */
+/** Returns the minimum of each metric over a second, to ignore brief spikes from heartbeats and exiting workers. */
 export async function footprint() {
   setFlagsFromString('--expose-gc');
   const collectGarbage = runInNewContext('gc');

@@ -34,7 +34,7 @@ const DEFECTS = {
 let folder;
 let defect;
 
-/** Asks once for a wait, and then returns whether the task came back too early. The next worker finds the time in a file. */
+/** Requests a delay once, then returns whether the retry came too early. A file passes the time to the next worker. */
 function isEarly({ id, waitMs }) {
   const file = join(folder, `due-${id}`);
   // This clock is the same in all processes.

@@ -31,7 +31,7 @@ export async function run({ lasting: kind, seed }, { progress } = {}) {
   return { violations, shape: site.shape, tally: site.tally, status: site.status, ms: performance.now() - startedAt };
 }
 
-/** Closes a site, and checks that its last status agrees with what the callers have seen. */
+/** Closes the pool, and checks that its final status matches what the callers observed. */
 export async function close(site) {
   await site.end('close');
   const { phase, pulled, done, failed, cancelled } = site.status;

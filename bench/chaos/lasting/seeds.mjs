@@ -3,7 +3,7 @@ import { note, verdict } from '../report.mjs';
 
 const number = (value = 0) => value.toLocaleString('en');
 
-/** Runs each seed on each kind of site, in a process of its own. Prints a line for each, and returns whether all passed. */
+/** Runs each seed on each kind of site, in a separate process. Prints a line for each, and returns whether all passed. */
 export async function runSeeds(kinds, first, count) {
   let bad = 0;
   let calls = 0;

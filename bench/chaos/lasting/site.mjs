@@ -1,4 +1,4 @@
-// An open pool of four workers, as threads or processes, and the switches for its faults.
+// A site is a running pool of four threads or processes, together with the controls that inject its faults.
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

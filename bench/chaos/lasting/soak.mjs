@@ -1,4 +1,4 @@
-// Keeps pools open for a long time, plays episodes on them without end, and checks that the process does not grow.
+// Repeats the fault scenarios on long-lived pools, and checks the process for leaks.
 import { setTimeout as pause } from 'node:timers/promises';
 import { verdict } from '../report.mjs';
 import { diceOf } from './dice.mjs';
@@ -9,7 +9,7 @@ import { openSite, SIZE } from './site.mjs';
 import { textOf, whole } from './work.mjs';
 
 const CALLS_PER_MINUTE = 170_000;
-/** The rest after each episode. Starting workers is what costs processor time. */
+/** The pause after each scenario. It limits the CPU time spent on starting workers. */
 const REST_MS = 3_000;
 const [LEAST_TASKS, MOST_TASKS] = [500, 50_000];
 const LEAST_SAMPLES = 4;
@@ -32,7 +32,7 @@ export async function soak(kinds, seed, minutes) {
 
   const startedAt = performance.now();
   const elapsed = () => (performance.now() - startedAt) / 60_000;
-  /** A busy machine plays fewer episodes. They have more tasks then, so that the count is reached. */
+  /** A busy machine completes fewer scenarios, so each gets more tasks to reach the same total. */
   const live = async (life, until) => {
     const { site, dice } = life;
     const due = (minute) => Math.ceil((minute * CALLS_PER_MINUTE) / kinds.length) - site.tally.calls;

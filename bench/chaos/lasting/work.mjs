@@ -1,13 +1,13 @@
-// Gives tasks to a site, and checks that each has exactly one outcome.
+// Submits tasks to a pool, and checks that each has exactly one outcome.
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { lastValueFrom } from 'rxjs';
 import { pullFrom, solveWith } from '../../../dist/node/index.js';
 import { SIZE } from './site.mjs';
 
-/** Time without an outcome after which the pool hangs. */
+/** The pool counts as hung after this long without an outcome. */
 const STALL_MS = 30_000;
-/** Time for a crew to become whole. */
+/** The time allowed for all workers to recover. */
 const HEAL_MS = 330_000;
 const CALLERS = 64;
 
@@ -98,7 +98,7 @@ export function expectFailures({ failures }, expected = []) {
   check(spared.length === 0, `tasks ${spared} have not failed`);
 }
 
-/** Calls `look` until it returns no complaint. */
+/** Polls `look` until it reports no problem. */
 export async function eventually(look) {
   const until = performance.now() + HEAL_MS;
   let pauseMs = 10;
@@ -109,7 +109,7 @@ export async function eventually(look) {
   }
 }
 
-/** Waits until the crew is whole: in one round of slow calls, each of `size` workers answers, and no call fails. */
+/** Waits until the pool has recovered: in one round of slow calls, all `size` workers respond and no call fails. */
 export function whole(site, size = SIZE) {
   const count = 2 * size * site.shape.concurrencyPerWorker;
   return eventually(async () => {

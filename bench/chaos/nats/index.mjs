@@ -25,7 +25,7 @@ const chosen = await choose().catch((error) => {
 cleanUpAtExit();
 print(await runAll(chosen));
 
-/** Checks the options, and that all is there. */
+/** Validates the options and checks the prerequisites. */
 async function choose() {
   const { values } = parseArgs({ options: OPTIONS });
   const [first, count, parallel] = ['seed', 'seeds', 'parallel'].map((name) => {

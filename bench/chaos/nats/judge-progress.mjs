@@ -1,10 +1,10 @@
-// Checks that work goes on after each fault, and that no process ends or stalls in silence. Times are in ms.
+// Checks that processing resumes after each fault, and that no process exits or stalls silently. Times are in ms.
 
 export const LIMIT_MS = 15_000;
 
 /**
  * The longest time without an outcome, and the last fault before it. The clock starts anew at each outcome, and at
- * the start of each fault. It stands still during a fault that `blocks`: one that leaves no majority of the servers,
+ * the start of each fault. It is paused during a fault that `blocks`: one that leaves no majority of the servers,
  * no consumer, or no caller.
  *
  * @param {{ what: string, from: number, to: number, blocks: boolean }[]} faults - in their order; they do not overlap

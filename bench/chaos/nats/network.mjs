@@ -1,4 +1,4 @@
-// Machines as network namespaces, each with a cable to one bridge. The bridge has a namespace of its own, so the real
+// Machines as network namespaces, each with a cable to one bridge. The bridge has a separate namespace, so the real
 // network is never touched. A namespace has no name: a process holds it, which ends with this one however that ends.
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -70,10 +70,10 @@ export async function openNetwork(names) {
           address,
           mac,
           prefix: enter(holder),
-          /** The link stays up, and all packets to and from the machine are dropped without a word. */
+          /** Silently drops all packets to and from the machine, while its link stays up. */
           cut: () => ip(hub, `link set dev ${name} nomaster`),
           heal: () => ip(hub, plug),
-          /** Drops, or passes again, what this machine sends to some others. */
+          /** Blocks or unblocks the traffic from this machine to the given ones. */
           drop: (others) => ip(holder, ...others.map((other) => neighbour(other, NOBODY))),
           pass: (others) => ip(holder, ...others.map((other) => neighbour(other))),
           /** The JSON that a port of this machine serves, or `{}`. */

@@ -1,11 +1,11 @@
-// Plans from a seed what runs on which servers, and what goes wrong.
+// Derives the topology, the workload and the faults of a run from its seed.
 import { LIMIT_MS } from './judge-progress.mjs';
 
 export const MODES = ['queue', 'remote'];
 export const KILLS = ['kill-consumer', 'kill-caller', 'kill-server', 'kill-all'];
 export const PARTITIONS = ['cut-consumer', 'cut-caller', 'cut-server', 'split-server'];
 
-/** Work that waits for the end of such a fault is too late. */
+/** A long fault outlasts the recovery deadline, so recovery must not wait for it to end. */
 const LONG_MS = LIMIT_MS + 3_000;
 
 const FEATURES = {

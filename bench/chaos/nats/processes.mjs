@@ -1,4 +1,4 @@
-// The processes of a seed. Each has a file for what it prints, and it is noted how each ends.
+// Manages the processes of a run, logs their output to files, and records how each one exits.
 import { fork } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// One nats-server, or a cluster, with each server on a machine of its own.
+// One nats-server, or a cluster, with each server on a separate machine.
 import { setTimeout as pause } from 'node:timers/promises';
 import { freePorts, startNatsServer } from '../../../test/support/nats/nats-server.mjs';
 
@@ -30,7 +30,7 @@ export async function startServers(machines, starts = 4) {
   }
 
   try {
-    // Of servers that start at once, nats-server 2.10.27 may leave one out for good.
+    // If servers start simultaneously, nats-server 2.10.27 may leave one out of the cluster permanently.
     for (const [at, machine] of machines.entries()) {
       const { name, address: host, prefix } = machine;
       const cluster = `cluster { name: chaos, listen: "${host}:${routePorts[at]}", routes: [${routes}] }`;
@@ -63,7 +63,7 @@ export async function startServers(machines, starts = 4) {
       const lists = await askAll('/connz');
       return nodes.find((_, at) => lists[at].connections?.some(({ ip }) => ip === address)) ?? nodes[0];
     },
-    /** Cuts a server off from the others, but not from its clients. Returns what heals that. */
+    /** Isolates a server from the other servers, but not from its clients. Returns a function that ends the partition. */
     async split({ machine: one }) {
       const others = machines.filter((machine) => machine !== one);
       const all = (how) => Promise.all([one[how](others), ...others.map((other) => other[how]([one]))]);

@@ -1,7 +1,7 @@
 import { TIMEOUT_MS, WORKERS } from '../limits.mjs';
 import { oneByOne } from './one-by-one.mjs';
 
-/** Opens Piscina or its fork Tinypool, which have the same API. The time-out is an abort signal and runs from the call. */
+/** Opens Piscina or its fork Tinypool, which have the same API. The timeout is an abort signal and runs from the call. */
 export const piscinaLike = (Pool) => async (resourceLimits) => {
   const pool = new Pool({
     filename: new URL('../workers/function.mjs', import.meta.url).href,

@@ -3,7 +3,7 @@ import { FixedThreadPool } from 'poolifier';
 import { TIMEOUT_MS, WORKERS } from '../limits.mjs';
 import { oneByOne } from './one-by-one.mjs';
 
-/** Uses the tasks queue and, by default, restarts workers. The time-out is an abort signal. */
+/** Uses the tasks queue and, by default, restarts workers. The timeout is an abort signal. */
 export default async function poolifier(resourceLimits) {
   const pool = new FixedThreadPool(WORKERS, fileURLToPath(new URL('../workers/poolifier.mjs', import.meta.url)), {
     enableTasksQueue: true,

@@ -3,7 +3,7 @@ import workerpool from 'workerpool';
 import { TIMEOUT_MS, WORKERS } from '../limits.mjs';
 import { oneByOne } from './one-by-one.mjs';
 
-/** workerpool has its own time-outs, which run from the start of the task. */
+/** workerpool has its own timeouts, which run from the start of the task. */
 export default async function open(resourceLimits) {
   const pool = workerpool.pool(fileURLToPath(new URL('../workers/workerpool.mjs', import.meta.url)), {
     workerType: 'thread',
