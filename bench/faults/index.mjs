@@ -26,8 +26,7 @@ export async function faults(args) {
     options: { json: { type: 'boolean' }, runs: { type: 'string', default: '20' }, only: { type: 'string' } },
   });
   const runs = Number(values.runs);
-  if (!Number.isSafeInteger(runs) || runs < 1)
-    return fail(`--runs must be a positive integer: got ${values.runs}`);
+  if (!Number.isSafeInteger(runs) || runs < 1) return fail(`--runs must be a positive integer: got ${values.runs}`);
   const only = values.only?.split(',');
   const rows = ROWS.filter(({ peer }) => only?.includes(peer) ?? true);
   const missing = rows.some(

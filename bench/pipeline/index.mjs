@@ -48,7 +48,15 @@ export async function pipeline(args) {
 
 async function memory(many, maxSeconds, capacity, save) {
   const runs = [];
-  const table = tableOf('parse, filter, compress, write', 'pool', 'finished', 'largest backlog', 'seconds', 'peak MiB', '');
+  const table = tableOf(
+    'parse, filter, compress, write',
+    'pool',
+    'finished',
+    'largest backlog',
+    'seconds',
+    'peak MiB',
+    '',
+  );
   const run = async (pool, load) => {
     const title = load === 'files' ? 'Source files in node_modules' : `${whole(load)} lines`;
     const limits = [pool === 'piscina' ? maxSeconds : Infinity, MAX_MIB, capacity];
@@ -93,12 +101,7 @@ async function speed(rounds, before) {
     }
   }
   note('');
-  const table = tableOf(
-    `${whole(TINY_TASKS)} tiny tasks, 2 workers per pool`,
-    'tasks/s',
-    'min–max',
-    'CPU µs per task',
-  );
+  const table = tableOf(`${whole(TINY_TASKS)} tiny tasks, 2 workers per pool`, 'tasks/s', 'min–max', 'CPU µs per task');
   for (const each of rows) {
     const { median: rate, min, max } = summary(each, 'rate');
     const used = median(each.results.map(({ processorUs }) => processorUs));

@@ -14,7 +14,7 @@ One pool of workers compresses every file. A second one hashes the files that
 have the same size as another.
 
   PATH           folder to read (default: the node_modules of this project)
-  -w, --workers  workers in each pool, 1 to ${MOST_WORKERS} (default: one per processor)
+  -w, --workers  workers in each pool, 1 to ${MOST_WORKERS} (default: one per core)
   -t, --top      maximum number of rows in a table, 1 to ${MOST_ROWS} (default: 10)
   -r, --resume   go on where an interrupted or killed run of this PATH was
   -h, --help     show this help
@@ -68,7 +68,7 @@ function parsed(args: string[]) {
 function whole(option: string, given: string, most: number): number {
   const value = /^\d+$/.test(given) ? Number(given) : 0;
   if (value >= 1 && value <= most) return value;
-  throw new UsageError(`${option} must be a whole number from 1 to ${most}: got ${quoted(given)}`);
+  throw new UsageError(`${option} must be an integer from 1 to ${most}: got ${quoted(given)}`);
 }
 
 function folder(path: string): string {

@@ -11,7 +11,7 @@ const DIVISIONS_PER_TURN = 100_000;
 
 /** Trial division. It is slow on purpose, and returns to the event loop regularly, so that it can be aborted. */
 async function factor(of: bigint, { signal }: TaskContext<bigint>): Promise<Factors> {
-  if (of < 2n) throw new RangeError(`${of} has no prime factors: use a whole number from 2`);
+  if (of < 2n) throw new RangeError(`${of} has no prime factors: use an integer of at least 2`);
   const primes: bigint[] = [];
   let rest = of;
   let divisions = 0;

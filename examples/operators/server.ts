@@ -22,7 +22,7 @@ const pool = createPool(worker, {
 const server = createServer(async (request, response) => {
   const asked = /^\/factors\/(\d{1,60})$/.exec(request.url ?? '')?.[1];
   if (request.method !== 'GET' || asked === undefined) {
-    return answer(response, 400, { error: 'use GET /factors/N, where N is a whole number of up to 60 digits' });
+    return answer(response, 400, { error: 'use GET /factors/N, where N is an integer of up to 60 digits' });
   }
   console.log(`factoring ${asked}`);
   try {

@@ -22,9 +22,9 @@ export async function openSite(kind, dice) {
     recycle: { onErrors: ['ESPOILED'] },
     execArgv: [],
   };
-  const crew = await startPool({ kind, folder, options });
+  const started = await startPool({ kind, folder, options });
   const site = {
-    ...crew,
+    ...started,
     kind,
     shape,
     /** The latest status of the pool. */
@@ -39,14 +39,14 @@ export async function openSite(kind, dice) {
     /** @param {'close' | 'terminate'} how */
     async end(how) {
       try {
-        await crew.pool[how]();
+        await started.pool[how]();
       } finally {
         watching.unsubscribe();
         rmSync(folder, { recursive: true, force: true });
       }
     },
   };
-  const watching = crew.pool.status$.subscribe((status) => (site.status = status));
+  const watching = started.pool.status$.subscribe((status) => (site.status = status));
   return site;
 }
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { JOBS } from '../../../bench/jobs/jobs.mjs';
-import { PAGES_WITH_TABLES, withTables } from '../../../bench/tables.mjs';
 import { versusBestPeer } from '../../../bench/support/statistics.mjs';
+import { PAGES_WITH_TABLES, withTables } from '../../../bench/tables.mjs';
 import { read } from './pages.js';
 
 const SAVED_JOBS = 'docs/charts/jobs.json';

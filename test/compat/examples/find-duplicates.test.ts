@@ -184,9 +184,9 @@ describe('find-duplicates', () => {
     ['a folder that is not there', ['/no/such/folder'], '"/no/such/folder" does not exist'],
     ['a file', [join(ROOT, 'package.json')], `"${join(ROOT, 'package.json')}" is not a folder`],
     ['two folders', ['a', 'b'], 'only one PATH is allowed: got "a" and "b"'],
-    ['no workers', ['--workers', '0'], '--workers must be a whole number from 1 to 256: got "0"'],
-    ['half a worker', ['-w', '1.5'], '--workers must be a whole number from 1 to 256: got "1.5"'],
-    ['no rows', ['--top', 'none'], '--top must be a whole number from 1 to 1000: got "none"'],
+    ['no workers', ['--workers', '0'], '--workers must be an integer from 1 to 256: got "0"'],
+    ['half a worker', ['-w', '1.5'], '--workers must be an integer from 1 to 256: got "1.5"'],
+    ['no rows', ['--top', 'none'], '--top must be an integer from 1 to 1000: got "none"'],
     ['an unknown option', ['--loud'], "Unknown option '--loud'"],
     ['an option without its value', ['--workers'], "Option '-w, --workers <value>' argument missing"],
   ])('refuses %s in one line', async (_what, args, message) => {

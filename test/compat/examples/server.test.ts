@@ -16,7 +16,7 @@ const ask = async (url: string, init?: RequestInit): Promise<{ status: number; b
   return { status: response.status, body: await response.json() };
 };
 
-const HINT = { error: 'use GET /factors/N, where N is a whole number of up to 60 digits' };
+const HINT = { error: 'use GET /factors/N, where N is an integer of up to 60 digits' };
 
 describe('the HTTP endpoint', () => {
   test('answers many requests at once', async () => {
@@ -38,7 +38,7 @@ describe('the HTTP endpoint', () => {
     expect(await ask(`${url}/factors/${'9'.repeat(61)}`)).toEqual({ status: 400, body: HINT });
     expect(await ask(`${url}/factors/15`, { method: 'POST' })).toEqual({ status: 400, body: HINT });
     expect(await ask(`${url}/`)).toEqual({ status: 400, body: HINT });
-    const none = { error: '1 has no prime factors: use a whole number from 2' };
+    const none = { error: '1 has no prime factors: use an integer of at least 2' };
     expect(await ask(`${url}/factors/1`)).toEqual({ status: 422, body: none });
   });
 

@@ -1,4 +1,4 @@
-// What docs/start/moving-over says of rearguard.
+// Checks the behaviour that docs/migration.md describes.
 import {
   type CreatePoolOptions,
   createPool,
