@@ -77,7 +77,7 @@ function fromFunction<T>(
   };
 }
 
-/** A resumable run produces its tasks again, so they are not reported as dropped. */
+/** A run that can resume produces its tasks again, so they are not reported as dropped. */
 function withoutDrops(sourceOptions: Partial<SourceStartOptions> = {}): Partial<SourceStartOptions> {
   const { stage: own } = sourceOptions;
   const stage = own && {

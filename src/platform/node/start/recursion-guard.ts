@@ -13,7 +13,8 @@ export function isOwnEntry(url: URL): boolean {
 }
 
 const ENDLESS =
-  'a worker starts workers from its own file, which would recurse forever: move the solver to a file that does not create a pool. ' +
+  'a worker starts workers from its own file, which would recurse forever: move the solver to a file ' +
+  'that does not create a pool. ' +
   "isMainThread is true in a worker with isolation: 'process'";
 
 /**
