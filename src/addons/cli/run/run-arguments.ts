@@ -15,30 +15,30 @@ import { CONNECTION_FLAGS, type ConnectionFlags } from '../queue/connection-flag
 
 const FLAGS = {
   size: { ...flag(positiveInteger, 'N', 'number of workers (default: number of cores)'), short: 'j' },
-  lines: toggle('tasks and text results are plain lines instead of JSON'),
-  outcomes: toggle('print each task with its outcome (--dead FILE: failed tasks)'),
-  ordered: { ...toggle('print the results in the order of the tasks'), short: 'k' },
-  dead: flag(asText),
-  solver: flag(asText, 'NAME', 'a named solver (--spread arguments)'),
-  'concurrency-per-worker': flag(positiveInteger, 'N', 'tasks per worker (--recycle N, --isolation process)'),
-  isolation: flag(oneOf('thread', 'process')),
-  recycle: flag((text, name) => ({ maxTasks: positiveInteger(text, name) })),
-  spread: toggle(),
-  retry: flag(nonNegativeInteger, 'N', 'retries of a task that fails (default 0)'),
+  lines: toggle('read and print plain text instead of JSON'),
+  outcomes: toggle('print each task with its outcome'),
+  ordered: { ...toggle('print the results in input order'), short: 'k' },
+  dead: flag(asText, 'FILE', 'write failed tasks to FILE'),
+  solver: flag(asText, 'NAME', 'use a named solver of the worker file'),
+  'concurrency-per-worker': flag(positiveInteger, 'N', 'concurrent tasks in each worker (default 1)'),
+  isolation: flag(oneOf('thread', 'process'), 'KIND', 'run each worker as a thread or a process'),
+  recycle: flag((text, name) => ({ maxTasks: positiveInteger(text, name) }), 'N', 'replace each worker after N tasks'),
+  spread: toggle('treat each task as an array of arguments'),
+  retry: flag(nonNegativeInteger, 'N', 'retry a failed task up to N times (default 0)'),
   timeout: flag(duration, 'TIME', 'timeout per attempt: 500ms, 10s, 5m'),
   rate: flag(rateOf, 'N/UNIT', 'rate limit for attempts: 100/s, 20/m'),
-  key: flag(asText, 'FIELD', 'one task at a time for each value (--priority FIELD)'),
-  priority: flag(asText),
-  journal: flag(asText, 'FILE', 'checkpoint file (--output FILE: each result once)'),
-  resume: toggle('resume (--retry-failed: rerun failures; --force: other job)'),
-  'retry-failed': toggle(),
-  force: toggle(),
-  output: flag(asText),
-  id: flag(asText, 'FIELD', 'task id in the journal (--duplicate-ids error, skip)'),
-  'duplicate-ids': flag(oneOf('error', 'skip')),
-  progress: flag(oneOf('auto', 'always', 'never'), 'WHEN', 'auto, always, never'),
-  report: flag(asText, 'FILE', 'write an HTML report (--trace FILE: for Perfetto)'),
-  trace: flag(asText),
+  key: flag(asText, 'FIELD', 'run tasks with the same FIELD one at a time'),
+  priority: flag(asText, 'FIELD', 'run tasks with a higher FIELD first'),
+  journal: flag(asText, 'FILE', 'store outcomes in FILE, so the run can resume'),
+  resume: toggle('continue from an existing journal'),
+  'retry-failed': toggle('when resuming, run the failed tasks again'),
+  force: toggle('accept a journal that belongs to another job'),
+  output: flag(asText, 'FILE', 'with --journal, write each result to FILE once'),
+  id: flag(asText, 'FIELD', 'identify tasks in the journal by FIELD'),
+  'duplicate-ids': flag(oneOf('error', 'skip'), 'ACTION', 'on a repeated id: error or skip (default error)'),
+  progress: flag(oneOf('auto', 'always', 'never'), 'WHEN', 'show progress: auto, always, never (default auto)'),
+  report: flag(asText, 'FILE', 'write an HTML report of the run'),
+  trace: flag(asText, 'FILE', 'write a trace for Perfetto'),
   nats: flag(asText),
   queue: flag(asText),
   serve: flag(asText),
@@ -54,7 +54,9 @@ const SERVE_FLAGS = ['size', 'concurrency-per-worker', 'isolation', 'recycle', '
 export const RUN_HELP: string = `rearguard run WORKER [FILE…]  solves each line of FILE or of standard input
 rearguard run WORKER --nats URL --queue NAME [--until-empty]  consumes a queue
 rearguard run WORKER --nats URL --serve NAME [--replicas N]   serves remote()
-${helpOf(FLAGS)}
+
+${helpOf(FLAGS, 30)}
+
 Exit code: 0 all done, 1 some tasks failed, 2 usage error, 130 interrupted.`;
 
 /** A name on a NATS server, and how to reach it. */
