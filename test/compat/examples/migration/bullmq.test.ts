@@ -23,7 +23,7 @@ test('the program with BullMQ and the one with rearguard print the same', async 
 test('a Map arrives as it is', async () => {
   const data = { ages: new Map([['Ada', 36]]) };
   const file: WorkerSource<typeof data, typeof data> = new URL(
-    '../../../fixtures/moving-over/echo.worker.mjs',
+    '../../../fixtures/migration/echo.worker.mjs',
     import.meta.url,
   );
   await using pool = createPool(file, { size: 1 });

@@ -14,7 +14,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { gate } from '../../../support/gate.js';
 
 const WORKER: WorkerSource<object, unknown> = new URL(
-  '../../../fixtures/moving-over/rearguard.worker.mjs',
+  '../../../fixtures/migration/rearguard.worker.mjs',
   import.meta.url,
 );
 
