@@ -34,3 +34,8 @@ it('compares each metric with the peer that is best in it', () => {
     { best: { name: 'piscina' }, ratio: 1.5 },
   ]);
 });
+
+it('has measurements of calls and pipelines: see bench/README.md', () => {
+  expect(JSON.parse(read('docs/charts/calls.json')).loads).not.toEqual([]);
+  expect(JSON.parse(read('docs/charts/pipeline.json')).runs).not.toEqual([]);
+});
