@@ -11,12 +11,12 @@ it.each([1, 2, 3, 6])(
 );
 
 it.each(['threads', 'processes'])(
-  'an open pool of %s outlives broken workers, outages and resizing, and its crew is whole at the end',
+  'a pool of %s survives broken workers, outages and resizing, and ends at full size',
   async (lasting) => {
     expect((await runApart({ lasting, seed: 1 })).violations).toEqual([]);
   },
 );
 
-it('foretells the same from the same seed', () => {
+it('predicts the same outcomes from the same seed', () => {
   expect(planOf(5, 100)).toEqual(planOf(5, 100));
 });

@@ -50,7 +50,7 @@ function numbers(count = Number.POSITIVE_INFINITY) {
   return { seen, scheduler };
 }
 
-describe('iterate', () => {
+describe('async iteration', () => {
   test('gives the results one by one, to the last', async () => {
     const results = await all(
       iterateOn(
@@ -93,7 +93,7 @@ describe('iterate', () => {
     expect(await all(iterateOn(slowFirst, [0, 1, 2, 3, 4], { ordered: true }))).toEqual([0, 1, 2, 3, 4]);
   });
 
-  test('gives what processResult returns, and takes it as not taken until it is', async () => {
+  test('yields the values of processResult, which count as buffered until they are consumed', async () => {
     const { seen, scheduler } = numbers();
     const options = {
       processResult: async (n: number) => `n${n}`,
@@ -143,13 +143,13 @@ describe('iterate', () => {
     expect(released).toBe(true);
   });
 
-  test('is refused on a closed pool', async () => {
+  test('is rejected on a closed pool', async () => {
     const closed = pool((n: number) => n);
     await closed.close();
     await expect(iterateOn(closed, [1]).next()).rejects.toThrow(PoolClosedError);
   });
 
-  test('refuses wrong options at the call', () => {
+  test('rejects invalid options at the call', () => {
     const given = pool((n: number) => n);
     expect(() => iterateOn(given, [1], { ordered: 'yes' as never })).toThrow(OptionError);
     expect(() => iterateOn(given, [1], { ordered: true, priority: () => 1 })).toThrow(
@@ -160,7 +160,7 @@ describe('iterate', () => {
 });
 
 describe('run', () => {
-  test.each([null, 0, '', false, 5])('refuses options that are none: %j', async (options) => {
+  test.each([null, 0, '', false, 5])('rejects invalid options: %j', async (options) => {
     await expect(pool((n: number) => n).run(1, options as never)).rejects.toThrow(OptionError);
   });
 
@@ -170,7 +170,7 @@ describe('run', () => {
   });
 });
 
-describe('solve', () => {
+describe('solveWith', () => {
   test('lets no task of a key overlap with another, and keeps their order', async () => {
     const running = new Set<string>();
     const order: Record<string, number[]> = { a: [], b: [] };
@@ -218,7 +218,7 @@ describe('solve', () => {
     expect(results).toEqual(Array.from({ length: 40 }, (_, n) => n));
   });
 
-  test('repeats tasks although every place is taken: they have kept theirs', async () => {
+  test('retries tasks when the queue is full, because they keep their capacity', async () => {
     const seen = new Set<number>();
     const solver = pool(
       (n: number) => {
@@ -233,7 +233,7 @@ describe('solve', () => {
     expect(results).toEqual([3, 1, 2]);
   });
 
-  test('lets failed tasks step aside where results come in order', async () => {
+  test('skips failed tasks in an ordered stream', async () => {
     const letters: number[] = [];
     const solver = pool(
       (n: number) => {
@@ -256,7 +256,7 @@ describe('solve', () => {
     expect(outcomes.map(({ index }) => index)).toEqual([0, 1, 2, 3]);
   });
 
-  test('tells the results that waited for their turn before the reason of a cancellation', async () => {
+  test('emits buffered ordered results before the cancellation error', async () => {
     const cancel = new AbortController();
     const solver = pool((n: number) => (n === 0 ? new Promise<number>(() => undefined) : n), { stopTimeout: 10 });
     const results: number[] = [];

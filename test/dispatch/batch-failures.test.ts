@@ -64,12 +64,12 @@ describe.each(Object.entries(ways))('%s', (_, consume) => {
   });
 });
 
-it('a mission processes the results before a failed task', async () => {
+it('a workerPool processes the results before a failed task', async () => {
   const { results, failure } = await report(workerPool({ scheduler: tasks, worker, size: 1, processResult: nextTurn }));
   expect([results, failure?.error]).toMatchObject([before, { message: ERROR }]);
 });
 
-it('map processes the results before a failed task', async () => {
+it('an ordered stream with toArray processes the results before a failed task', async () => {
   const log: number[] = [];
   const processResult = async (value: number) => log.push(await nextTurn(value));
   await expect(solveAll(open(), tasks, { processResult })).rejects.toThrow(ERROR);

@@ -30,7 +30,7 @@ it('a task that differs from the thousands around it gets its own outcome', asyn
   expect(results.sort((a, b) => a.id - b.id)).toEqual(expected);
 });
 
-it('calls that share messages get their own results, are counted at once, and are finished by close()', async () => {
+it('calls that share messages get their own results, are counted immediately, and are finished by close()', async () => {
   const pool = open();
   const tasks = jobs(4);
   const callAll = () => Promise.all(tasks.map((task) => pool.run(task)));

@@ -24,7 +24,7 @@ it.each([
 it.each([
   ['never gives way', 'never'],
   ['never lets go of its thread', 'spin'],
-])('ends the worker by force after stopTimeout where a cancelled task %s, and the others go on', async (_, deed) => {
+])('terminates the worker after stopTimeout if a cancelled task %s, while other tasks continue', async (_, deed) => {
   const pool = open({ stopTimeout: 50 });
   const held = gate();
   const controller = new AbortController();
@@ -41,7 +41,7 @@ it.each([
   expect(await closed(pool)).toMatchObject({ done: 60, cancelled: 1, retried: 0, lostWorkers: 1 });
 });
 
-it('tells of every task of a stream that its signal cancelled, then errors with the reason', async () => {
+it('reports every task of a stream that its signal cancelled, then errors with the reason', async () => {
   const pool = open({ size: 1, queueCapacity: 8 });
   const held = gate();
   const controller = new AbortController();
@@ -61,7 +61,7 @@ it('tells of every task of a stream that its signal cancelled, then errors with 
   expect(await closed(pool)).toMatchObject({ pulled: 9, done: 3, cancelled: 6, lostWorkers: 0 });
 });
 
-it('fences the answer of a cancelled task off', async () => {
+it('ignores the result of a cancelled task', async () => {
   const pool = open({ size: 1 });
   const held = gate();
   const controller = new AbortController();
@@ -75,7 +75,7 @@ it('fences the answer of a cancelled task off', async () => {
   expect(await closed(pool)).toMatchObject({ done: 1, cancelled: 1, lostWorkers: 0 });
 });
 
-it('takes the loss of a worker under a cancelled task for no failure of the task', async () => {
+it('does not fail a cancelled task whose worker crashes', async () => {
   const pool = open({ size: 1 });
   const held = gate();
   const controller = new AbortController();
@@ -88,7 +88,7 @@ it('takes the loss of a worker under a cancelled task for no failure of the task
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, cancelled: 1, lostWorkers: 1 });
 });
 
-it('terminate() ends everything, however often it is said, and close() after it is content', async () => {
+it('terminate() is idempotent, and a later close() resolves', async () => {
   const pool = open({ stopTimeout: 50 });
   const held = gate();
   const reason = new Error('enough');

@@ -78,7 +78,7 @@ describe('resize', () => {
     expect([log.begun.length, latest(pool.status$).lostWorkers, log.teardowns]).toEqual([200, 0, log.setups.length]);
   });
 
-  it('takes the last of several sizes, although workers are starting, and ready waits for it', async () => {
+  it('applies the last of several sizes while workers start, and waitUntilReady() waits for it', async () => {
     const { pool } = open({ size: 4 });
     for (const size of [1, 8, 2]) pool.resize(size);
     await pass(100);
@@ -135,7 +135,7 @@ describe('resize', () => {
     expect(log.begun.at(-1)?.at).toBeGreaterThan(60_000);
   });
 
-  it.each([0, 1.5, undefined, { min: 2, max: 1 }])('refuses %o', (size) => {
+  it.each([0, 1.5, undefined, { min: 2, max: 1 }])('rejects %o', (size) => {
     expect(() => open({ size: 1 }).pool.resize(size as number)).toThrow(OptionError);
   });
 });
@@ -161,7 +161,7 @@ describe('setRate', () => {
     expect(log.begun).toHaveLength(200);
   });
 
-  it('refuses a wrong rate', () => {
+  it('rejects a wrong rate', () => {
     expect(() => open({ size: 1 }).pool.setRate({ limit: 0, interval: 1 })).toThrow(/rate.limit must be .* got 0/);
   });
 });

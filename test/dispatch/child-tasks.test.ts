@@ -21,7 +21,7 @@ it.each([
   expect(await closed(pool)).toMatchObject({ pulled: 1, enqueued: 5, done: 6, lostWorkers: 1 });
 });
 
-it('are forgotten with a parent that fails, and with each of its attempts', async () => {
+it('are discarded with each failed attempt of their parent', async () => {
   const fails = { do: 'parentThen', children, next: { do: 'throw', message: 'no' } };
   const { results, status } = await mission([{ do: 'inTurn', turns: [fails, fails, parent] }], {
     retry: 2,
@@ -30,7 +30,7 @@ it('are forgotten with a parent that fails, and with each of its attempts', asyn
   expect(status).toMatchObject({ pulled: 1, enqueued: 5, done: 6, retried: 2 });
 });
 
-it('are forgotten with a parent that takes too long', async () => {
+it('are discarded if their parent times out', async () => {
   const pool = open({ gracePeriod: 300 });
   const turns = [{ do: 'parentThen', children, next: { do: 'never' } }, parent];
   const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: 1 }));

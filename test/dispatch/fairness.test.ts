@@ -12,7 +12,7 @@ function* busy(ms: number): Generator<Deed> {
   for (;;) yield { do: 'busy', ms };
 }
 
-it('streams of short and of long tasks are given the same time of the workers', async () => {
+it('streams of short and long tasks get equal worker time', async () => {
   const pool = open({ queueCapacity: 64 });
   const given = { short: 0, long: 0 };
   const isOn = (): boolean => Math.min(given.short, given.long) < 600;

@@ -78,7 +78,7 @@ describe.each([true, false])('a worker that ignores a cancellation (shared memor
       expectSoonAfter(await pool.run(1, { key: 'a' }), CANCEL_AT + 250);
     }));
 
-  test('is replaced at once if work arrives after the grace period', () =>
+  test('is replaced immediately if work arrives after the grace period', () =>
     withPool({}, async (pool) => {
       await runAndCancel(pool, FOREVER);
       await wait(2_000);

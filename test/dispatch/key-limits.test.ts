@@ -54,7 +54,7 @@ describe.each(['a stream', 'calls'])('in %s', (way) => {
 });
 
 describe('perKey', () => {
-  test('serves a tenant with three calls beside one with very many', async () => {
+  test('serves a tenant with three calls alongside one with very many', async () => {
     const { pool, begun } = await open({ size: 1, perKey: fair });
     for (let i = 0; i < scaled(100_000); i++) void pool.run('a', { key: 'a' });
     for (let i = 0; i < 3; i++) void pool.run('b', { key: 'b' });
@@ -69,7 +69,7 @@ describe('perKey', () => {
     expect(begun()).toBe('a1@0 b1@1 a2@9');
   });
 
-  test('counts a task that has timed out until its worker gives it up', async () => {
+  test('counts a timed-out task until its worker stops running it', async () => {
     const { pool, begun } = await open({ size: 2, gracePeriod: 9000 });
     await finish(pool.run('a1++', { key: 'a', timeout: 500 }), pool.run('a2', { key: 'a' }));
     expect(begun()).toBe('a1++@0 a2@3');
@@ -107,14 +107,14 @@ test.each<[SolveOptions<string, string>, RegExp]>([
   [{ key: initial, perKey: { rate: { limit: 1, interval: 0 } } }, /^perKey.rate.interval must be/],
   [{ key: initial, perKey: fair }, /^perKey.fair must be omitted when ordered is set/],
   [{ id: initial } as never, /fileJournal.* distinct/],
-])('refuses %o', async (options, message) => {
+])('rejects %o', async (options, message) => {
   const { pool } = await open({ size: 1 });
   const [error] = await finish(solveAll(pool, ['a'], options));
   expect(error).toBeInstanceOf(OptionError);
   expect((error as Error).message).toMatch(message);
 });
 
-test('refuses a function as the key of a call, which only streams take', async () => {
+test('rejects a function as the key of a call, which only streams take', async () => {
   const { pool } = await open({ size: 1 });
   await expect(pool.run('a', { key: initial })).rejects.toMatchObject({ name: 'OptionError', option: 'key' });
 });

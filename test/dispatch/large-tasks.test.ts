@@ -81,11 +81,11 @@ it.each([
   expect(await mostAhead(sizes)).toBeLessThanOrEqual(66);
 });
 
-it('tasks with a priority may take 64 MiB, beside those that run', async () => {
+it('tasks with a priority may take 64 MiB, alongside those that run', async () => {
   expect(await mostAhead(large(100), { priority: ({ id }) => id }, undefined, 65)).toBe(65);
 });
 
-it('large tasks that wait for a retry do not hold up the others', async () => {
+it('large tasks that wait for a retry do not block the others', async () => {
   const worker = inlineWorker(({ id }: Job) => (id < 20 ? Promise.reject(new Error('later')) : id));
   const scheduler = large(21).map((_, id) => ({ id, bytes: new Uint8Array(MEMORY) }));
   const retry = { count: 1, delay: 3_600_000 };

@@ -7,7 +7,7 @@ import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
-it('pause() lets running tasks end, hands out no other, and lets workers go that are not needed', async () => {
+it('pause() lets running tasks finish, dispatches no more, and stops unneeded workers', async () => {
   const pool = open({ size: { min: 0, max: 2 }, idleTimeout: 20 });
   const held = gate();
   const running = pool.run({ do: 'gate', gate: held.cells, value: 'ended' });
@@ -35,7 +35,7 @@ it('close() of a pool that is paused finishes what was accepted', async () => {
   expect(await results).toHaveLength(50);
 });
 
-it('with a rate no more attempts are handed out in any time than its limit', async () => {
+it('dispatches no more attempts in any interval than the rate limit allows', async () => {
   const [limit, interval] = [4, 60];
   const pool = open({ rate: { limit, interval } });
   const tasks: Deed[] = echoes(18);

@@ -46,7 +46,7 @@ describe('RetryAfterError', () => {
     ['under a rate', { rate: { limit: 100, interval: 10 } }, {}],
     ['of an elastic crew', { size: { min: 0, max: 1 }, idleTimeout: 10 }, {}],
   ])(
-    'costs no attempt, and rests the tasks of its stream %s, but no other stream',
+    'costs no attempt, and suspends the tasks of its stream %s, but no other stream',
     async (_which, ofPool, options, batchSize) => {
       if (batchSize) useBatchesOf(batchSize);
       const { begun, solve } = service();
@@ -62,7 +62,7 @@ describe('RetryAfterError', () => {
   );
 
   test.each([1, 2, Number.POSITIVE_INFINITY])(
-    'rests only its key, in order, with %d of a key at a time',
+    'suspends only its key and keeps the order, with %d tasks per key at a time',
     async (concurrency) => {
       useBatchesOf(10);
       const { begun, solve } = service();
@@ -72,7 +72,7 @@ describe('RetryAfterError', () => {
     },
   );
 
-  test('of a call without a key rests all such calls, even if it is cancelled', async () => {
+  test('from a call without a key suspends all such calls, even if it is cancelled', async () => {
     const { begun, solve } = service();
     const pool = open(solve);
     await settled(pool.run('w'));
@@ -86,7 +86,7 @@ describe('RetryAfterError', () => {
     expect(begun.sort()).toEqual(['a!@0', 'b@1', 'c@1', 'd@1', 'k@0', 'w@0']);
   });
 
-  test('of a call with a key rests no other calls', async () => {
+  test('from a call with a key suspends no other calls', async () => {
     const { begun, solve } = service();
     const pool = open(solve);
     const first = pool.run('a1!', { key: 'a' });
@@ -105,7 +105,7 @@ describe('RetryAfterError', () => {
     expect(begun).toEqual(['w@0', 'a!@0', 'b@0', 'a!@1']);
   });
 
-  test('ends with the longest of the rests that were asked for', async () => {
+  test('waits for the longest requested delay', async () => {
     const times: number[] = [];
     const pool = open(
       async (task) => {
@@ -142,13 +142,13 @@ describe('RetryAfterError', () => {
     expect(await settled(all(solveOn(pool, ['a'])))).toEqual([['first', 'second']]);
   });
 
-  test.each([Number.NaN, -1, Number.POSITIVE_INFINITY, 2 ** 31, '5', undefined, null])('refuses %s', (ms) => {
+  test.each([Number.NaN, -1, Number.POSITIVE_INFINITY, 2 ** 31, '5', undefined, null])('rejects %s', (ms) => {
     expect(() => new RetryAfterError(ms as number)).toThrow(
       /^RetryAfterError\(delay\): delay must be a non-negative number of milliseconds, up to 2147483647: got ./,
     );
   });
 
-  describe.each([0, 2 ** 31 - 1])('with %d ms, for ever, ends by', (ms) => {
+  describe.each([0, 2 ** 31 - 1])('with %d ms, forever, ends by', (ms) => {
     test.each<[string, (pool: Pool<string, string>, controller: AbortController) => unknown]>([
       ['a signal', (_, controller) => controller.abort()],
       ['terminate', (pool) => pool.terminate()],

@@ -13,7 +13,7 @@ const HOUR = 3_600_000;
 const throws = { do: 'throw', message: 'not yet' };
 const second = { do: 'inTurn', turns: [throws, { do: 'echo', value: 'second' }] };
 
-it('does not hold up the others, and counts as unsettled', async () => {
+it('does not block the others, and counts as unsettled', async () => {
   const controller = new AbortController();
   const pool = openInline({ size: 1 });
   const values: unknown[] = [];

@@ -27,11 +27,11 @@ const task = (attempts: number, losses = 0): Task => ({
   streamed: undefined,
 });
 
-test('there is no second attempt without a rule', () => {
+test('does not retry without a retry policy', () => {
   expect(retryAfter(undefined, task(0), 'no')).toBeUndefined();
 });
 
-test('the next attempt comes at once, until there have been as many as allowed', () => {
+test('the next attempt comes immediately, until there have been as many as allowed', () => {
   expect([0, 1, 2].map((over) => retryAfter({ count: 2 }, task(over), 'no'))).toEqual([0, 0, undefined]);
 });
 
@@ -40,7 +40,7 @@ test('attempts that ended with the loss of their worker do not count', () => {
   expect(retryAfter({ count: 1 }, task(4, 3), 'no')).toBeUndefined();
 });
 
-test('a delay is a number, or told from the attempt that failed and what was thrown', () => {
+test('a delay is a number, or is computed from the error and the retry count', () => {
   expect(retryAfter({ count: 8, delay: 70 }, task(1), 'no')).toBe(70);
   const delay = vi.fn((_error: unknown, attempt: number) => attempt * 100);
   expect(retryAfter({ count: 8, delay }, task(1), 'no')).toBe(200);
@@ -55,7 +55,7 @@ test('`shouldRetry` decides on what was thrown and the task, while there are att
   expect(shouldRetry).toHaveBeenCalledTimes(1);
 });
 
-test.each([Number.NaN, -1, Number.POSITIVE_INFINITY])('a delay of %s is refused', (ms) => {
+test.each([Number.NaN, -1, Number.POSITIVE_INFINITY])('a delay of %s is rejected', (ms) => {
   expect(() => retryAfter({ count: 1, delay: () => ms }, task(0), 'no')).toThrow(
     `retry.delay must return an Observable, a promise, or milliseconds from 0 to 2147483647: got ${ms}`,
   );

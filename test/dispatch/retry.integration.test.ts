@@ -10,7 +10,7 @@ const throws = { do: 'throw', message: 'not yet', code: 'E_AGAIN' };
 const exits = { do: 'exit', code: 3 };
 const inTurn = (...turns: Deed[]): Deed => ({ do: 'inTurn', turns });
 
-it('does a task again as often as retry.count says, beside all others', async () => {
+it('retries a task retry.count times while other tasks run', async () => {
   const pool = open({ size: 1 });
   const tasks = [...echoes(20), inTurn(throws, throws, { do: 'context' }), ...echoes(20)];
   const outcomes = await all(outcomesOn(pool, tasks, { retry: 2 }));
@@ -41,7 +41,7 @@ it('fails a task when its attempts are used up, with every one of them in the hi
   }
 });
 
-it('asks delay with the attempt that failed and what was thrown', async () => {
+it('calls delay with the error and the retry count', async () => {
   const asked: [number, unknown][] = [];
   const delay = (error: unknown, attempt: number) => asked.push([attempt, error]);
   const { results } = await mission([inTurn(throws, throws, { do: 'echo', value: 'at last' })], {
@@ -54,7 +54,7 @@ it('asks delay with the attempt that failed and what was thrown', async () => {
   ]);
 });
 
-it('asks when whether it is worth another attempt', async () => {
+it('calls shouldRetry to decide whether to retry', async () => {
   const final = { do: 'throw', message: 'never', code: 'E_FINAL' };
   const asked: unknown[] = [];
   const shouldRetry = (error: unknown, task: Deed): boolean => {
@@ -68,7 +68,7 @@ it('asks when whether it is worth another attempt', async () => {
   expect(status).toMatchObject({ failed: 1, retried: 1 });
 });
 
-it('counts lost workers and errors apart', async () => {
+it('counts crashes and errors separately', async () => {
   const pool = open({ size: 1 });
   const task = inTurn(throws, exits, throws, exits, { do: 'echo', value: 'after four' });
   const options = { retry: 2, maxCrashes: 3 };
@@ -94,7 +94,7 @@ it('writes lost workers and errors into one history', async () => {
   expect(status).toMatchObject({ failed: 1, retried: 2, lostWorkers: 1 });
 });
 
-it('does a lost task again without a retry rule, and a failed one not', async () => {
+it('without a retry policy, reruns a task after a crash but not after an error', async () => {
   const { failure, status } = await mission([inTurn(exits, throws, { do: 'echo', value: 'not reached' })]);
   expect(failure?.error).toMatchObject({ name: 'TaskError', attempts: 2 });
   expect(status).toMatchObject({ failed: 1, retried: 1, lostWorkers: 1 });
@@ -120,7 +120,7 @@ it.each([Number.NaN, -1, Number.POSITIVE_INFINITY, '10', undefined])(
   },
 );
 
-it('ends nothing but its own stream when its rule throws', async () => {
+it('fails only its own stream if the retry policy throws', async () => {
   const pool = open({ size: 1 });
   const other = all(solveOn(pool, echoes(200)));
   await expect(all(solveOn(pool, [throws], { retry: { count: 1, shouldRetry: breaks } }))).rejects.toBe(broken);
@@ -128,7 +128,7 @@ it('ends nothing but its own stream when its rule throws', async () => {
   await closed(pool);
 });
 
-it('does a single task again as its own rule says', async () => {
+it('retries a single task according to its own policy', async () => {
   const pool = open({ size: 1 });
   const task = inTurn(throws, throws, { do: 'context' });
   await expect(pool.run(task, { retry: { count: 2, delay: 5 } })).resolves.toMatchObject({ attempt: 3 });
@@ -137,7 +137,7 @@ it('does a single task again as its own rule says', async () => {
   expect(await closed(pool)).toMatchObject({ pulled: 3, done: 1, failed: 2, retried: 3 });
 });
 
-it('rejects a single task with what its rule throws', async () => {
+it('rejects a single task with the error that its retry policy throws', async () => {
   const pool = open({ size: 1 });
   const broken = new RangeError('no rule');
   const retry = {

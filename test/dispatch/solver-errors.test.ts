@@ -38,7 +38,7 @@ it('treats any thrown value as a failure, including falsy ones', async () => {
   await closed(pool);
 });
 
-it('goes on without failed tasks when there is a place for dead letters', async () => {
+it('continues without failed tasks when there is a place for dead letters', async () => {
   const letters: unknown[] = [];
   const tasks = Array.from({ length: 40 }, (_, value) =>
     value % 4 === 0 ? { do: 'throw', message: `no ${value}` } : { do: 'echo', value },
@@ -72,7 +72,7 @@ it.each([
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 0 });
 });
 
-it('takes an AbortError that nobody asked for as a failure like any other', async () => {
+it('treats an unsolicited AbortError as an ordinary failure', async () => {
   const { failure, status } = await mission([{ do: 'throwAborted' }]);
   expect(failure?.error).toMatchObject({ name: 'TaskError', cause: { name: 'AbortError', message: 'not now' } });
   expect(status).toMatchObject({ failed: 1, cancelled: 0 });

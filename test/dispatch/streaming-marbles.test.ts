@@ -20,13 +20,13 @@ const thrice = inlineWorker((letter: string) =>
 const VALUES = { a: 'a0', b: 'a1', c: 'a2', x: 'b0', y: 'b1', z: 'b2' };
 
 describe('tasks that give an Observable, in virtual time', () => {
-  it('emit as they come, and the mission completes after the last', () =>
+  it('emit as they come, and the workerPool completes after the last', () =>
     marbles(({ cold, expectObservable }) => {
       const scheduler = cold<string>('a|');
       expectObservable(workerPool({ scheduler, worker: thrice, size: 1 })).toBe('a----b----(c|)', VALUES);
     }));
 
-  it('follow each other in one place', () =>
+  it('run sequentially in one slot', () =>
     marbles(({ expectObservable }) => {
       const one$ = workerPool({ scheduler: ['a', 'b'], worker: thrice, size: 1 });
       expectObservable(one$).toBe('a----b----(cx)-y----(z|)', VALUES);
@@ -40,7 +40,7 @@ describe('tasks that give an Observable, in virtual time', () => {
       expectSubscriptions(ticks.subscriptions).toBe('^---!');
     }));
 
-  it('are unsubscribed from when their time is up, which errors the mission', () =>
+  it('are unsubscribed from when their time is up, which errors the workerPool', () =>
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const ticks = cold<string>('a--b--c--|', VALUES);
       const worker = inlineWorker((_: string) => ticks);
@@ -76,12 +76,12 @@ describe('with faults of the link', () => {
     );
   let faults: LinkFault[];
 
-  it('a message with results that comes twice is heard once', async () => {
+  it('a duplicated result message is delivered once', async () => {
     faults = [2, 3, 4, 5].map((frame) => ({ frame, direction: 'from-worker', do: 'duplicate' }));
     expect(await all(workerPool({ scheduler: ['a'], worker: solve(40), size: 1 }))).toEqual([...Array(40).keys()]);
   });
 
-  it('credit that comes twice is given once', async () => {
+  it('duplicated credit is granted once', async () => {
     faults = [2, 3].map((frame) => ({ frame, direction: 'to-worker', do: 'duplicate' }));
     expect(await all(workerPool({ scheduler: ['a'], worker: solve(400), size: 1 }))).toEqual([...Array(400).keys()]);
   });

@@ -67,7 +67,7 @@ it('streams them while the task runs', async () => {
   expect(first).toEqual([0, 1, 2]);
 });
 
-it('lets results of a generator that computes leave while it goes on', async () => {
+it('delivers the results of a CPU-bound generator while it runs', async () => {
   pool = open();
   const log = newLog();
   const processResult = () => Atomics.add(log, 0, 1);
@@ -115,7 +115,7 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
   });
 });
 
-it('does not hold time against a task in which it waits for its consumer', async () => {
+it('does not count time spent waiting for the consumer towards the timeout', async () => {
   pool = open({ size: 1, queueCapacity: 1 });
   const options = {
     timeout: 1_000,
@@ -124,7 +124,7 @@ it('does not hold time against a task in which it waits for its consumer', async
   expect(await all(solveOn(pool, [{ way: 'numbers', count: 5 }], options))).toEqual(numbers(5));
 });
 
-it('goes on in the other places of a worker while one waits', async () => {
+it('keeps using the other slots of a worker while one task waits', async () => {
   pool = open({ concurrencyPerWorker: 2, queueCapacity: 2 });
   let release: () => void = () => undefined;
   const held = new Promise<void>((resolve) => {
@@ -152,7 +152,7 @@ describe('a worker that dies after 3 of 5 results', () => {
     expect(log[2]).toBe(2);
   });
 
-  it('with maxCrashes: 1 has the task failed', async () => {
+  it('fails the task with maxCrashes: 1', async () => {
     pool = open();
     const log = newLog();
     const results: unknown[] = [];
@@ -167,13 +167,13 @@ describe('a worker that dies after 3 of 5 results', () => {
   });
 });
 
-it('skips by retry too what was delivered', async () => {
+it('also skips delivered results on a retry', async () => {
   pool = open();
   const results = await all(solveOn(pool, [{ way: 'throws', count: 40, after: 25 }], { retry: 1 }));
   expect(results).toEqual(numbers(40));
 });
 
-it('refuses several results where there is to be one', async () => {
+it('rejects streaming results where a single result is expected', async () => {
   pool = open();
   const log = newLog();
   const error: Error = await pool.run({ way: 'numbers', log }).then(

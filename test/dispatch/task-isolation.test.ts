@@ -119,7 +119,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     });
   });
 
-  describe('a task does not share the fate of its neighbour', () => {
+  describe('a task is unaffected by failures in its batch', () => {
     it.each([false, true])('results before a failed task are delivered (ordered: %s)', async (ordered) => {
       const pool = await warmPool({ size: 1 });
       const results: unknown[] = [];
@@ -131,7 +131,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     describe.each([
       ['small', 4_096, 100],
       ['large', 256 * 1_024, 20],
-    ])('one crash among tasks with %s buffers to move fails only that task', (_, bytes, count) => {
+    ])('one crash among tasks with %s buffers to transfer fails only that task', (_, bytes, count) => {
       const fatal = count / 2;
       const withBuffers = () =>
         upTo(count).map((at) => ({

@@ -25,7 +25,7 @@ it('ends with an error that names task, attempts and limit', async () => {
 it.each([
   ['waits for context.signal', 'untilAborted'],
   ['looks at context.aborted in a loop that never lets go', 'spinUntilAborted'],
-])('costs no worker where the solver %s', async (_, deed) => {
+])('keeps the worker if the solver %s', async (_, deed) => {
   const pool = open({ size: 1 });
   await expect(pool.run({ do: deed }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
@@ -35,7 +35,7 @@ it.each([
 it.each([
   ['never resolves', 'never'],
   ['never lets go of its thread', 'spin'],
-])('ends and replaces a worker by force after the grace period where the solver %s', async (_, deed) => {
+])('terminates and replaces the worker after the grace period if the solver %s', async (_, deed) => {
   const pool = open({ size: 1, gracePeriod: 800 });
   await expect(pool.run({ do: deed }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 2, attempt: 1 });
@@ -71,7 +71,7 @@ it.each(['spin', 'never'])(
   },
 );
 
-it('blames nobody who ran beside it in the same worker', async () => {
+it('does not blame concurrent tasks in the same worker', async () => {
   const pool = open({ size: 1, concurrencyPerWorker: 2, gracePeriod: 800 });
   const held = gate();
   const neighbour = pool.run({ do: 'waitThere', gate: held.cells });
@@ -83,7 +83,7 @@ it('blames nobody who ran beside it in the same worker', async () => {
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, retried: 0, lostWorkers: 1 });
 });
 
-it('counts from the begin of a task, not from its being queued', async () => {
+it('is measured from the start of a task, excluding queue time', async () => {
   const pool = open({ size: 1 });
   const before = pool.run({ do: 'busy', ms: 450, value: 'before' });
   const after = pool.run({ do: 'echo', value: 'after' }, { timeout: 400 });
@@ -91,7 +91,7 @@ it('counts from the begin of a task, not from its being queued', async () => {
   expect(await closed(pool)).toMatchObject({ done: 2, failed: 0, lostWorkers: 0 });
 });
 
-it('counts for each task of a message by itself', async () => {
+it('applies separately to each task of a batch', async () => {
   useBatchesOf(7);
   const tasks = Array.from({ length: 7 }, (_, value) => ({ do: 'busy', ms: 100, value }));
   const { results, failure } = await mission(tasks, { size: 1, timeout: 600 });
@@ -99,7 +99,7 @@ it('counts for each task of a message by itself', async () => {
   expect(results).toHaveLength(7);
 });
 
-it('finds one that is too slow in the middle of a message', async () => {
+it('detects a slow task in the middle of a batch', async () => {
   useBatchesOf(41);
   const letters: { index: number; error: Error }[] = [];
   const { results } = await mission([...echoes(20), { do: 'spinUntilAborted' }, ...echoes(20)], {
@@ -121,7 +121,7 @@ it.each(['untilAborted', 'never'])('is tried again where retry says so (%s)', as
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers });
 });
 
-it('fences a late answer off', async () => {
+it('ignores a late result', async () => {
   const pool = open({ gracePeriod: 60_000 });
   const held = gate();
   const turns = [
@@ -135,7 +135,7 @@ it('fences a late answer off', async () => {
   expect(await closed(pool)).toMatchObject({ pulled: 1, done: 1, lostWorkers: 0 });
 });
 
-it('waits with the end of a run for nobody who goes on after its time', async () => {
+it('does not delay the end of a run for a timed-out task that keeps running', async () => {
   const { failure, status } = await mission([...echoes(10), { do: 'never' }], {
     size: 1,
     timeout: unlessEcho(40),
@@ -165,7 +165,7 @@ it('writes every attempt that took too long into the history', async () => {
   }
 });
 
-it('blames a task for its time alone when its worker dies of the abort', async () => {
+it('reports only the timeout if the abort crashes the worker', async () => {
   const pool = open({ size: 1 });
   const turns = [
     { do: 'onAbort', next: { do: 'exit', code: 1 } },
@@ -188,7 +188,7 @@ it('finds every one of several workers that are stuck at once', async () => {
   expect(await closed(pool)).toMatchObject({ done: 60, failed: 3, lostWorkers: 3 });
 });
 
-it('is of one task: those without a limit beside it have all the time they need', async () => {
+it('does not affect concurrent tasks that have no timeout', async () => {
   const pool = open({ gracePeriod: 800 });
   const held = gate();
   const long = pool.run({ do: 'waitThere', gate: held.cells });

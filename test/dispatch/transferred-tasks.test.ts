@@ -19,7 +19,7 @@ async function failsFirst(first: object, size: number) {
 it.each([
   ['its worker was lost', { do: 'uncaught', message: 'broken' }, WorkerLostError],
   ['it failed', { do: 'throw', message: 'broken' }, TaskError],
-])('a task that has moved fails with its own error when %s, and a small one runs again', async (_, first, Class) => {
+])('a transferred task fails with its own error when %s, and a small one runs again', async (_, first, Class) => {
   const { failure, status } = await failsFirst(first, LARGE);
   expect(failure?.error).toBeInstanceOf(Class);
   expect(failure?.error).toMatchObject({ cause: { message: 'broken' } });
@@ -27,7 +27,7 @@ it.each([
   expect(await failsFirst(first, LARGE - 1)).toMatchObject({ results: [1], left: LARGE - 1 });
 });
 
-it('rejects a run() whose task has moved away before', async () => {
+it('rejects a run() whose task was already transferred', async () => {
   await using pool = open({ size: 1 });
   const bytes = new Uint8Array(LARGE);
   const task = { do: 'byteLength', buffer: bytes.buffer, bytes };
@@ -36,7 +36,7 @@ it('rejects a run() whose task has moved away before', async () => {
   expect(await pool.run({ do: 'echo', value: 'after' })).toBe('after');
 });
 
-it('fails those whose memory went with an earlier task', async () => {
+it('fails tasks whose buffer was transferred with an earlier task', async () => {
   useBatchesOf(11);
   const shared = new ArrayBuffer(LARGE);
   const bytes = new Uint8Array(shared);
@@ -55,7 +55,7 @@ it('fails those whose memory went with an earlier task', async () => {
   expect(status).toMatchObject({ done: 9, failed: 2, lostWorkers: 0 });
 });
 
-it('fails a task whose result has moved away before', async () => {
+it('fails a task whose result was already transferred', async () => {
   await using pool = open({ size: 1 });
   expect(await pool.run({ do: 'sameBytes' })).toHaveLength(LARGE);
   await expect(pool.run({ do: 'sameBytes' })).rejects.toMatchObject({
@@ -73,7 +73,7 @@ it.each([
   expect(failure?.error).toMatchObject({ name });
 });
 
-it('fails a task that is to move what cannot be moved', async () => {
+it('fails a task whose transfer list has a non-transferable value', async () => {
   await using pool = open({ size: 1 });
   await expect(pool.run({ do: 'echo', value: 1 }, { transferList: [{}] })).rejects.toBeInstanceOf(TaskError);
   expect(await pool.run({ do: 'echo', value: 'after' })).toBe('after');

@@ -15,7 +15,7 @@ expectNothingLeftBehind();
 /** Time after which a loop on this thread gives up. A test timeout could not stop such a loop. */
 const TIMEOUT_MS = 15_000;
 
-it('a task is begun or taken back, never both and never neither, however two threads race for it', async () => {
+it('a task is started or reclaimed, never both and never neither, however two threads race for it', async () => {
   const rounds = 4_000;
   const size = 4;
   const shared = createSharedBuffer() as SharedArrayBuffer;
@@ -85,7 +85,7 @@ it.each<[string, PoolOptions, SolveOptions<Deed, unknown>]>([
   expect(await closed(pool)).toMatchObject({ done: 61, retried: 0, failed: 0 });
 });
 
-it('tasks behind those that wait in both places of a worker are solved by another', async () => {
+it('tasks queued behind two blocked slots are solved by another worker', async () => {
   useBatchesOf(8);
   const { held, passed } = gates();
   const pool = open({ concurrencyPerWorker: 2, size: { min: 1, max: 2 } });
@@ -97,7 +97,7 @@ it('tasks behind those that wait in both places of a worker are solved by anothe
   await closed(pool);
 });
 
-it('a worker is lost from which tasks were taken back: only the one that it ran is run again', async () => {
+it('a worker is lost from which tasks were reclaimed: only the one that it ran is run again', async () => {
   useBatchesOf(8);
   const { held, passed } = gates();
   const pool = open();
@@ -115,7 +115,7 @@ it('a worker is lost from which tasks were taken back: only the one that it ran 
   expect(await closed(pool)).toMatchObject({ done: 41, retried: 1 });
 });
 
-it('workers die while tasks are taken back from them, and each task is solved once', async () => {
+it('workers die while tasks are reclaimed from them, and each task is solved once', async () => {
   const pool = open();
   const deeds: Deed[] = Array.from({ length: 1_000 }, (_, value) => {
     const done = { do: value % 50 === 0 ? 'busy' : 'echo', ms: 3, value };

@@ -47,7 +47,7 @@ test('an endless source is never far ahead of the end of a pipe with two pools',
   expect(source.released).toBe(1);
 });
 
-test('a generator and the stage behind it share one pool', async () => {
+test('a generator and its downstream stage share one pool', async () => {
   const pool = opened();
   const files = [400, 400].map((rows): Task => ({ way: 'numbers', count: rows }));
   expect(await lastValueFrom(solveOn(pool, files).pipe(map(one), solveWith(pool), count()))).toBe(800);

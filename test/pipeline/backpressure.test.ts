@@ -220,7 +220,7 @@ describe('a pipe that is subscribed in the callback of another', () => {
   });
 });
 
-describe('a pause is no deadlock', () => {
+describe('a pause does not deadlock', () => {
   it.each<[string, rx.MonoTypeOperatorFunction<number>]>([
     ['at once', rx.identity],
     ['after a stage', mapAsync(async (n) => n)],
@@ -280,7 +280,7 @@ describe('while a pool is paused', () => {
     };
   }
 
-  it('a failed task stops it at once, and errors the pipe after the results that waited', async () => {
+  it('a failed task stops it immediately, and errors the pipe after the results that waited', async () => {
     const { source, plain, run, end } = paused((n) =>
       n === 4 ? wait(1000).then(() => Promise.reject(new Error('no'))) : n,
     );
@@ -314,7 +314,7 @@ describe('while a pool is paused', () => {
     expect([run.ending, run.values.length]).toEqual(['complete', source.pulled]);
   });
 
-  it('a drain in the middle of a batch of the stage before finishes what it was given', async () => {
+  it('a drain in the middle of an upstream batch finishes the accepted tasks', async () => {
     const tasks$: Numbers = pullFrom(ALL).pipe(rx.tap((n) => n === 5 && pool$.drain()));
     const pool$ = workerPool({ scheduler: tasks$, worker: same(), ...SMALL });
     const run = collect(pool$);
@@ -406,7 +406,7 @@ describe('pullFrom', () => {
     expect([run.values.length, run.ending, source.released]).toEqual([1000, 'complete', 1]);
   });
 
-  it('refuses what is no scheduler', () => {
+  it('rejects an invalid scheduler', () => {
     expect(() => pullFrom('letters')).toThrow(OptionError);
     expect(() => pullFrom([], { limit: 1 } as never)).toThrow('unknown option "limit"');
   });
@@ -501,7 +501,7 @@ describe('mapAsync', () => {
   it.each<[string, Numbers, (n: number) => unknown]>([
     ['a call throws', rx.of(0, 1, 2), () => JSON.parse('')],
     ['a call rejects', rx.of(0, 1, 2), () => Promise.reject(new SyntaxError())],
-  ])('errors at once and aborts the calls under way if %s', async (_, values$, last) => {
+  ])('errors immediately and aborts the calls in flight if %s', async (_, values$, last) => {
     const signals: AbortSignal[] = [];
     const call = (n: number, { signal }: { signal: AbortSignal }) => {
       signals[n] = signal;
@@ -540,7 +540,7 @@ describe('mapAsync', () => {
     ).toEqual([0, 1]);
   });
 
-  it('passes on at once the error of a call whose turn has not come', async () => {
+  it('passes on immediately the error of a call whose turn has not come', async () => {
     const calls = [
       rx.NEVER,
       rx.concat(

@@ -22,7 +22,7 @@ function fairly(): { clock: VirtualTimeScheduler; fair: FairClock; pass(ms: numb
   return { clock, fair, pass, stand };
 }
 
-it('goes off when its time is over', () => {
+it('fires when its delay has elapsed', () => {
   const { fair, pass } = fairly();
   let over = false;
   fair.schedule(() => {
@@ -34,7 +34,7 @@ it('goes off when its time is over', () => {
   expect(over).toBe(true);
 });
 
-it('does not count the time in which nobody listened, and says how long that was', () => {
+it('excludes and reports the time during which the event loop was blocked', () => {
   const { fair, pass, stand } = fairly();
   let over = false;
   fair.schedule(() => {
@@ -53,7 +53,7 @@ it('does not count the time in which nobody listened, and says how long that was
   expect(fair.stoodStill(15_000, 20_000)).toBe(0);
 });
 
-it('does not go off when it is called off by what is heard at its end', () => {
+it('does not fire if a message at its deadline cancels it', () => {
   const clock = new VirtualTimeScheduler();
   const timer = { off: (): void => undefined };
   const fair = new FairClock(clock, (then) => {

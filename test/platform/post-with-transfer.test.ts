@@ -24,7 +24,7 @@ function send(values: unknown[], transfer: readonly object[] | undefined): unkno
   return receiveMessageOnPort(port2)?.message.values;
 }
 
-it('moves buffers', () => {
+it('transfers buffers', () => {
   const bytes = new Uint8Array([1, 2]);
   expect(send([bytes], [bytes.buffer])).toEqual([new Uint8Array([1, 2])]);
   expect(bytes.byteLength).toBe(0);
@@ -35,7 +35,7 @@ it.each([
   ['a small Buffer', Buffer.from('abc')],
   ['what zlib gives', gzipSync('x'.repeat(100_000))],
   ['WebAssembly memory', new Uint8Array(new wasm.Memory({ initial: 1 }).buffer, 0, 3)],
-])('sends %s, and moves the other buffers of its list', (_, bytes) => {
+])('sends %s, and transfers the other buffers in its list', (_, bytes) => {
   const copy = [...bytes];
   const other = new Uint8Array([1, 2]);
   const [value] = send([{ bytes, other }], [bytes.buffer, other.buffer]) as [{ bytes: Uint8Array; other: Uint8Array }];
@@ -65,7 +65,7 @@ function refusing(fixed: ArrayBuffer): TransferPort {
   };
 }
 
-it('copies a buffer that the runtime refuses to move, and warns with its size', () => {
+it('copies a buffer that the runtime cannot transfer, and warns with its size', () => {
   warnings.length = 0;
   const fixed = new Uint8Array([3]);
   const other = new Uint8Array([1, 2]);
@@ -76,14 +76,14 @@ it('copies a buffer that the runtime refuses to move, and warns with its size', 
   expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: A buffer of 1 bytes .* is copied/)]);
 });
 
-it('refuses what cannot be cloned, and keeps the buffers', () => {
+it('rejects what cannot be cloned, and keeps the buffers', () => {
   const bytes = new Uint8Array([1]);
   expect(() => send([bytes, () => 1], [bytes.buffer])).toThrow('could not be cloned');
   expect(() => send([bytes], [bytes.buffer, {}])).toThrow();
   expect(bytes.byteLength).toBe(1);
 });
 
-it('refuses a buffer that was moved before', () => {
+it('rejects a buffer that was already transferred', () => {
   const bytes = new Uint8Array([1]);
   send([bytes], [bytes.buffer]);
   expect(() => send([bytes], [bytes.buffer])).toThrow('item 0 of the transfer list was already transferred');

@@ -99,7 +99,7 @@ describe('with a signal that is aborted already', () => {
     expect(hot$.observed).toBe(false);
   });
 
-  it('a mission starts no worker and is not on', async () => {
+  it('a workerPool starts no worker and stays inactive', async () => {
     const create = vi.fn();
     const pool$ = workerPool({ scheduler: [1], worker: create, size: 1, signal });
     const on: boolean[] = [];
@@ -171,7 +171,7 @@ describe.each([
     expect(subscribed).not.toHaveBeenCalled();
   });
 
-  it("nor to the browser's", async () => {
+  it('does not subscribe to a native Observable either', async () => {
     const pulled = vi.fn();
     const values = {
       *[Symbol.iterator]() {

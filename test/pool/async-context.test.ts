@@ -24,7 +24,7 @@ async function used() {
   return pool;
 }
 
-describe('the async context of the caller is there', () => {
+describe('the async context of the caller is preserved', () => {
   it('after run(), and in its retry callbacks', async () => {
     const pool = await used();
     const seen: unknown[] = [];
@@ -173,7 +173,7 @@ describe('the async context of the caller is there', () => {
     await closed(pool);
   });
 
-  it('in the release of a scheduler that somebody else brings about', async () => {
+  it('in a scheduler cleanup that another caller triggers', async () => {
     const seen: unknown[] = [];
     const pool = await used();
     const ended = context.run('mine', () =>
@@ -196,7 +196,7 @@ describe('the async context of the caller is there', () => {
     expect(seen).toEqual(['mine']);
   });
 
-  it('in transferList, priority, and what subscribers hear of values, errors and ends', async () => {
+  it('in transferList, priority, and the next, error and complete handlers', async () => {
     const pool = await used();
     const seen: Record<string, unknown> = {};
     const see = (name: string): void => {
@@ -228,7 +228,7 @@ describe('the async context of the caller is there', () => {
     expect(seen).toEqual(Object.fromEntries([...names, 'failing error'].map((name) => [name, 'mine'])));
   });
 
-  it('with every quorum, of a pool and of a mission', async () => {
+  it('with every quorum, of a pool and of a workerPool', async () => {
     const pool = await used();
     const seen = new Set<unknown>();
     const pool$ = workerPool({ scheduler: echoes(3), worker: anyWorker, size: 1 });
@@ -242,7 +242,7 @@ describe('the async context of the caller is there', () => {
     expect([...seen]).toEqual(['mine']);
   });
 
-  it('with two subscribers of a mission: values in the context of each, callbacks in that of the first', async () => {
+  it('with two subscribers of a workerPool: values in the context of each, callbacks in that of the first', async () => {
     const seen = new Set<unknown>();
     const pool$ = workerPool({
       *scheduler() {

@@ -52,7 +52,7 @@ it('reaches workers that an elastic pool starts later', async () => {
   await closed(pool);
 });
 
-it('comes before every task that is handed out later, and tasks wait for a hook that takes its time', async () => {
+it('precedes tasks dispatched later, which wait for an asynchronous hook', async () => {
   const pool = open({ size: 1 });
   const held = gate();
   expect(await pool.run({ do: 'heard' })).toEqual([]);
@@ -65,7 +65,7 @@ it('comes before every task that is handed out later, and tasks wait for a hook 
   await closed(pool);
 });
 
-it('is what it was when it was given', async () => {
+it('is captured at the time of the call', async () => {
   const pool = open({ size: 1 });
   const message = { says: 'before' };
   pool.broadcast(message);
@@ -74,7 +74,7 @@ it('is what it was when it was given', async () => {
   await closed(pool);
 });
 
-it('costs the worker, and no task, when a hook fails; the replacement hears it again', async () => {
+it('replaces the worker and replays the message if a hook fails, without failing a task', async () => {
   const pool = open({ size: 1 });
   expect(await pool.run({ do: 'heard' })).toEqual([]);
   pool.broadcast({ fails: sharedCells(1), times: 1, says: 'at the second try' });
@@ -109,7 +109,7 @@ it('does not keep a pool from closing', async () => {
   expect(await over).toMatchObject({ lostWorkers: 0 });
 });
 
-it('is refused at the call if it cannot be cloned, or comes too late', async () => {
+it('is rejected at the call if it cannot be cloned, or comes too late', async () => {
   const pool = open({ size: 1 });
   expect(() => pool.broadcast(() => 'a function')).toThrow(OptionError);
   expect(await pool.run({ do: 'heard' })).toEqual([]);
@@ -117,7 +117,7 @@ it('is refused at the call if it cannot be cloned, or comes too late', async () 
   expect(() => pool.broadcast('late')).toThrow(PoolClosedError);
 });
 
-it('is of no harm to workers without the hook', async () => {
+it('is ignored by workers without the hook', async () => {
   const pool = createPool(typedFixture<number, number>('plain.worker.mjs'), { size: 1 });
   pool.broadcast('who hears this');
   expect(await pool.run(20)).toBe(21);

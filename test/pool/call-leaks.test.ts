@@ -130,7 +130,7 @@ const SIGNALS: [string, () => { signal: AbortSignal; abort(): void; left(): numb
   ],
 ];
 
-describe.each(SIGNALS)('nothing stays on %s', (_, make) => {
+describe.each(SIGNALS)('no listener leaks on %s', (_, make) => {
   expectNothingLeftBehind();
 
   it.each(CALLS)('of a call, when %s', async (_, path) => {

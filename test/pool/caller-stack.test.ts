@@ -70,7 +70,7 @@ describe.each([
   ['a call', 0],
   ['one of thousands of calls in a second', 1_000],
 ])('the error of %s', (_, count) => {
-  it.each(CALLS)('names who awaits it: %s of %s', async (name, _method, call) => {
+  it.each(CALLS)('has the awaiting caller in its stack: %s of %s', async (name, _method, call) => {
     afterCalls(count);
     async function checkout(): Promise<void> {
       await call();

@@ -216,15 +216,18 @@ describe('a scheduler function', () => {
     await new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
   }
 
-  it.each(['drain', 'terminate'] as const)('is told by its signal of %s, which then does not wait', async (ending) => {
-    const { pool$, run } = mission(idle);
-    await settle();
-    void pool$[ending]();
-    await vi.advanceTimersByTimeAsync(100);
-    expect(run.ending).toEqual(ending === 'drain' ? 'complete' : expect.any(DOMException));
-  });
+  it.each(['drain', 'terminate'] as const)(
+    'is aborted through its signal by %s, which then does not wait',
+    async (ending) => {
+      const { pool$, run } = mission(idle);
+      await settle();
+      void pool$[ending]();
+      await vi.advanceTimersByTimeAsync(100);
+      expect(run.ending).toEqual(ending === 'drain' ? 'complete' : expect.any(DOMException));
+    },
+  );
 
-  it.each(['drain', 'terminate'] as const)('of fromThread is told by its signal of %s', async (ending) => {
+  it.each(['drain', 'terminate'] as const)('of fromThread is aborted through its signal by %s', async (ending) => {
     const { pool$, run } = mission(fromThread(exposeScheduler(idle), 0));
     await settle();
     void pool$[ending]();
@@ -246,7 +249,7 @@ describe('a scheduler function', () => {
     expect(warnings.mock.calls).toEqual([[expect.stringContaining('(data, signal)'), expect.anything()]]);
   });
 
-  it('of pullFrom is told too', async () => {
+  it('of pullFrom is aborted too', async () => {
     collect(
       pullFrom(idle).pipe(
         concatMap((n) => wait(1).then(() => n)),
@@ -288,7 +291,7 @@ describe('a scheduler is closed', () => {
     expect([dropped, warnings.mock.calls.length]).toEqual([[1], 1]);
   });
 
-  it('at once if that ends its read', async () => {
+  it('immediately if that ends its read', async () => {
     const emitter = new EventEmitter();
     const schedulers = [
       on(emitter, 'task'),
@@ -441,7 +444,7 @@ describe('a stream that reads ahead', () => {
     expect(taken.length).toBeLessThan(100);
   });
 
-  it.each(NODE)('hands over at a cancel what it has taken: %s', async (_, make) => {
+  it.each(NODE)('reports its buffered chunks as dropped on cancellation: %s', async (_, make) => {
     const { taken, dropped, status } = await ended(make, 'terminate');
     await waitUntil(() => status.pulled + dropped.length >= taken.length);
     expect(sorted(dropped)).toEqual(taken.slice(status.pulled));
@@ -471,7 +474,7 @@ describe('a stream that reads ahead', () => {
     ],
   ];
 
-  it.each(EMITTING)('hands over what a drain has no time for, and counts it: %s', async (_, make) => {
+  it.each(EMITTING)('reports and counts the chunks that a drain has no time for: %s', async (_, make) => {
     const { taken, run, dropped, status } = await ended(make, 'drain', 1);
     expect([sorted([...run.values, ...dropped]), run.ending]).toEqual([taken, 'complete']);
     expect(status.dropped).toBeGreaterThan(0);
@@ -501,7 +504,7 @@ describe('close', () => {
     expect([run.values, (run.ending as PoolClosedError).cancelledTasks.length]).toEqual([[0, 1], 7]);
   });
 
-  it('refuses a wrong option, and stays open', async () => {
+  it('rejects an invalid option, and stays open', async () => {
     const pool = createPool(worker, { size: 1 });
     await expect(pool.close({ waiting: 'drop' as never })).rejects.toBeInstanceOf(OptionError);
     await settle(Promise.all([pool.run(1), pool.close()]));

@@ -55,7 +55,7 @@ function* numbers(count: number): Generator<number> {
   for (let n = 1; n <= count; n++) yield n;
 }
 
-describe('a pool that is closed while a stream is on', () => {
+describe('a pool that is closed while a stream is active', () => {
   const ways: Record<string, (own: Doubles, enough: () => unknown) => Promise<Report>> = {
     solve: (own, enough) => taken(solveOn(own, numbers(5_000), FAIL_IF_INTERRUPTED), enough),
     outcomes: (own, enough) => taken(outcomesOn(own, numbers(5_000), FAIL_IF_INTERRUPTED), enough),
@@ -121,7 +121,7 @@ describe('a pool that is closed while a stream is on', () => {
     );
   });
 
-  test('ends in the reason where it is terminated', async () => {
+  test('errors with the reason if it is terminated', async () => {
     const own = pool();
     const { error } = await taken(solveOn(own, numbers(5_000)), () => own.terminate(new Error('enough')));
     expect(error).toMatchObject({ message: 'enough' });
@@ -140,7 +140,7 @@ describe('a pool that is closed while a stream is on', () => {
   });
 });
 
-describe('a scheduler of which nothing is left when the pool is closed', () => {
+describe('a scheduler that is exhausted when the pool is closed', () => {
   const [first, second, third] = [1, 2, 3] as const;
   const view = (...values: number[]) => Float64Array.from(values) as unknown as Scheduler<number>;
 
@@ -162,7 +162,7 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
     ['an Observable that has completed', () => of(first, second)],
     ['an Observable that has completed, with values waiting', () => of(first, second, third)],
     ['a function that returns an array', () => () => [first, second]],
-  ])('is at its end, whether it has said so or not: %s', async (_what, scheduler) => {
+  ])('counts as complete, even if it has not signalled completion: %s', async (_what, scheduler) => {
     expect((await close(scheduler())).error).toBeUndefined();
   });
 
@@ -173,7 +173,7 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
     ['a generator that has not said so', () => numbers(2)],
     ['an Observable that is silent', () => new Subject<number>()],
     ['demand that nobody answers', () => fromDemand<number>(() => NEVER)],
-  ])('is not: %s', async (_what, scheduler) => {
+  ])('counts as incomplete: %s', async (_what, scheduler) => {
     const { error, results } = await close(scheduler());
     expect(error).toMatchObject({ name: 'PoolClosedError', pulled: results.length, done: results.length });
   });
@@ -199,7 +199,7 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
     },
   );
 
-  test('an iterator in the hands of somebody else loses nothing', async () => {
+  test('an externally owned iterator loses no values', async () => {
     const iterator = [first, second, third].values();
     await close(iterator);
     expect([...iterator]).toEqual([third]);
@@ -228,8 +228,8 @@ describe('a scheduler of which nothing is left when the pool is closed', () => {
   });
 });
 
-describe('a mission', () => {
-  test('completes where its user asks for the end with drain()', async () => {
+describe('a workerPool', () => {
+  test('completes normally after drain()', async () => {
     const pool$ = workerPool({ scheduler: () => numbers(5_000), worker: twice, size: 2, queueCapacity: 20 });
     const { results, error } = await taken(pool$, () => pool$.drain());
     expect(error).toBeUndefined();
@@ -240,7 +240,7 @@ describe('a mission', () => {
 describe('a pool that a signal ends', () => {
   const listenersBefore = (signal: NodeJS.Signals) => process.listeners(signal).length;
 
-  test('cancels what waits, and says of each stream and call what became of it', async () => {
+  test('cancels queued tasks, and reports the outcome of each stream and call', async () => {
     const begun: number[] = [];
     let open: () => void = () => undefined;
     const gate = new Promise<void>((resolve) => {

@@ -28,7 +28,7 @@ const reported = (promise: Promise<unknown>, name: string, log: string[]): unkno
   promise.then(() => log.push(name)).catch((error: Error) => log.push(`${name} ${error.name}`));
 
 describe('maxQueue', () => {
-  test('refuses a call when as many wait, and takes the next one as soon as a place is free', async () => {
+  test('rejects a call when the queue is full, and accepts one as soon as there is capacity', async () => {
     const { pool, finish } = held({ size: 2, maxQueue: 1 });
     const calls = [pool.run(1), pool.run(2), pool.run(3)];
     const refused = pool.run(4);
@@ -41,7 +41,7 @@ describe('maxQueue', () => {
     expect(await Promise.all(calls)).toEqual([1, 2, 3, 5]);
   });
 
-  test('0 allows only calls that can begin at once', async () => {
+  test('0 allows only calls that can begin immediately', async () => {
     const { pool, finish } = held({ size: 1, maxQueue: 0 });
     const first = pool.run(1);
     await expect(pool.run(2)).rejects.toThrow(QueueFullError);
@@ -58,13 +58,13 @@ describe('maxQueue', () => {
     expect(await call).toBe(4);
   });
 
-  test('is refused where no calls are made', () => {
+  test('is rejected where no calls are made', () => {
     expect(() => held({ maxQueue: -1 })).toThrow('maxQueue must be a non-negative integer: got -1');
   });
 });
 
-describe('room', () => {
-  test('lets callers in one by one, in their order, and none of their calls is refused', async () => {
+describe('waitForCapacity()', () => {
+  test('admits callers one at a time, in order, and rejects none of their calls', async () => {
     const { pool, finish } = held({ size: 1, maxQueue: 1 });
     const log: string[] = [];
     const calls = [1, 2, 3, 4, 5].map(async (n) => {
@@ -80,7 +80,7 @@ describe('room', () => {
     expect(await Promise.all(calls)).toEqual([1, 2, 3, 4, 5]);
   });
 
-  test('passes the place on if its caller does not use it', async () => {
+  test('passes unused capacity to the next caller', async () => {
     const { pool, finish } = held({ size: 1, maxQueue: 0 });
     const log: string[] = [];
     void pool.run(1);
@@ -94,7 +94,7 @@ describe('room', () => {
     await second;
   });
 
-  test('is there at once without maxQueue, and in a closed pool', async () => {
+  test('resolves immediately without maxQueue, and in a closed pool', async () => {
     const { pool, finish } = held({ size: 1, maxQueue: 0 });
     const call = pool.run(1);
     const room = pool.waitForCapacity();
@@ -106,7 +106,7 @@ describe('room', () => {
   });
 });
 
-describe('idle', () => {
+describe('onIdle()', () => {
   test('waits for calls and for streams, and for tasks that were cancelled but still run', async () => {
     const { pool, finish } = held({ size: 1 });
     const log: string[] = [];
@@ -129,7 +129,7 @@ describe('idle', () => {
   });
 });
 
-test('size and queued tell what is there now', async () => {
+test('the status has the current numbers of workers and queued tasks', async () => {
   const { pool, finish } = held({ size: 2 });
   expect({ size: workerCount(pool), queued: latest(pool.status$).queued }).toEqual({ size: 2, queued: 0 });
   const calls = Promise.all([1, 2, 3, 4, 5].map((n) => pool.run(n)));

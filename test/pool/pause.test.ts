@@ -38,7 +38,7 @@ afterEach(async () => {
 });
 
 describe('pause()', () => {
-  test('lets go on what runs, delivers it, and begins nothing until resume()', async () => {
+  test('finishes and delivers running tasks, and starts no others until resume()', async () => {
     const { pool, begun, letGo } = held();
     const results: number[] = [];
     const over = new Promise<void>((complete) => {
@@ -56,7 +56,7 @@ describe('pause()', () => {
     expect(latest(pool.status$).paused).toBe(false);
   });
 
-  test('is told by status$', async () => {
+  test('is reported by status$', async () => {
     const { pool } = held();
     const told = until(pool.status$, ({ paused }) => paused);
     pool.pause();
@@ -80,7 +80,7 @@ describe('pause()', () => {
     expect(await call).toBe(77);
   });
 
-  test('leaves cancellation its way', async () => {
+  test('does not prevent cancellation', async () => {
     const { pool } = held();
     pool.pause();
     const abort = new AbortController();
@@ -118,7 +118,7 @@ describe('pause()', () => {
   });
 });
 
-describe('pause() of a mission', () => {
+describe('pause() of a workerPool', () => {
   const begun: number[] = [];
   const worker = inlineWorker((n: number) => {
     begun.push(n);
@@ -156,7 +156,7 @@ describe('pause() of a mission', () => {
     expect(await again).toBeDefined();
   });
 
-  test('is ended by terminate(), and stays for a run to come where none is on', async () => {
+  test('is cleared by terminate(), and applies to the next run if none is active', async () => {
     const pool$ = workerPool({ scheduler: NEVER, worker, size: 1 });
     pool$.pause();
     await pool$.terminate();

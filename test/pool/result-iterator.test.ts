@@ -50,7 +50,7 @@ describe('an iteration', () => {
     expect(await Promise.all(steps)).toEqual([step('a'), step('b')]);
   });
 
-  test('reports a result as taken when it is, not when it came', async () => {
+  test('reports a result as consumed when it is read, not when it arrives', async () => {
     const stream = new Stream();
     stream.begin();
     stream.give('a', 'b');
@@ -59,7 +59,7 @@ describe('an iteration', () => {
     expect(stream.taken).toBe(1);
   });
 
-  test('ends after what came before', async () => {
+  test('ends after the buffered results', async () => {
     const stream = new Stream();
     stream.begin();
     stream.give('a');
@@ -79,7 +79,7 @@ describe('an iteration', () => {
     expect(await stream.iteration.next()).toEqual(done);
   });
 
-  test('answers those that wait for a result when there will be none', async () => {
+  test('resolves pending next() calls when the stream ends', async () => {
     const stream = new Stream();
     const steps = [stream.iteration.next(), stream.iteration.next()];
     stream.end({ error: 'broken' });
@@ -89,7 +89,7 @@ describe('an iteration', () => {
     ]);
   });
 
-  test('is refused with the first next()', async () => {
+  test('is rejected with the first next()', async () => {
     const iteration = new ResultIterator((_consumer, ended) => {
       ended({ error: 'closed' });
       return undefined;
@@ -99,7 +99,7 @@ describe('an iteration', () => {
     expect(await iteration.return()).toEqual(done);
   });
 
-  test('cancels its stream when the loop is left, and forgets what was not taken', async () => {
+  test('cancels its stream and discards buffered results when the loop exits', async () => {
     const stream = new Stream();
     stream.begin();
     stream.give('a', 'b', 'c');
@@ -109,14 +109,14 @@ describe('an iteration', () => {
     expect(await stream.iteration.next()).toEqual(done);
   });
 
-  test('answers those that wait when the loop is left', async () => {
+  test('resolves pending next() calls when the loop exits', async () => {
     const stream = new Stream();
     const waiting = stream.iteration.next();
     await stream.iteration.return();
     expect(await waiting).toEqual(done);
   });
 
-  test('is left only once the stream is over', async () => {
+  test('resolves return() only after the stream has ended', async () => {
     const stream = new Stream();
     stream.endsAtOnce = false;
     stream.begin();
@@ -130,14 +130,14 @@ describe('an iteration', () => {
     await leaving;
   });
 
-  test('begins nothing where it is left before it began', async () => {
+  test('starts nothing if return() is called first', async () => {
     const stream = new Stream();
     expect(await stream.iteration.return()).toEqual(done);
     expect(await stream.iteration.next()).toEqual(done);
     expect(stream.begun).toBe(0);
   });
 
-  test('can be left from within its beginning', async () => {
+  test('allows return() while it is starting', async () => {
     const log: unknown[] = [];
     const iteration: ResultIterator<string> = new ResultIterator((_consumer, ended) => {
       void iteration.return();

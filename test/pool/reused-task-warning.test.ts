@@ -57,7 +57,7 @@ it.each<[string, () => Scheduler<unknown>]>([
   ['a map', () => reused([new Map()], (map, n) => map.set('id', n))],
   ['a change deep inside', () => reused([{ rows: [{ id: 0 }] }], ({ rows }, id) => rows.fill({ id }))],
   ['a rotation that begins late', () => afterMany(reused([{ id: 0 }, { id: 0 }, { id: 0 }], number, 1000))],
-])('a task that is handed over again, changed, while it waits gets one warning: %s', async (_, make) => {
+])('warns once if a queued task is mutated and resubmitted: %s', async (_, make) => {
   await all(solveOn(open(), make()));
   expect(codes()).toEqual(WARNED);
   expect(warnOnce.mock.calls[0]?.[1]()).toContain('Hand over a copy');
@@ -67,7 +67,7 @@ it.each<[string, () => Scheduler<unknown>]>([
 it.each([
   ['two tasks', () => rows(2)],
   ['objects in rotation', () => reused([{ id: 0 }, { id: 0 }, { id: 0 }], number, 4)],
-])('so does the first repetition: %s', async (_, make) => {
+])('warns on the first resubmission: %s', async (_, make) => {
   const pool = open({ queueCapacity: 4 });
   pool.pause();
   warnOnce.mockImplementationOnce(() => queueMicrotask(() => pool.resume()));
@@ -75,12 +75,12 @@ it.each([
   expect(codes()).toEqual(WARNED);
 });
 
-it('so does one in a stream with a journal', async () => {
+it('warns in a stream with a journal', async () => {
   await all(solveOn(open(), (_from) => rows(), { journal: fileJournal(join(folder(), 'job.journal')) }));
   expect(codes()).toEqual(WARNED);
 });
 
-it('so does one that is given to run', async () => {
+it('warns for a task that is passed to run()', async () => {
   const pool = open();
   await Promise.all(Array.from(rows(), (row) => pool.run(row)));
   expect(codes()).toEqual(WARNED);
@@ -109,7 +109,7 @@ it('there is no warning if the earlier task was sent', async () => {
   expect(codes()).toEqual([]);
 });
 
-it('there is no warning if the earlier task was cancelled, or passed over by a journal', async () => {
+it('there is no warning if the earlier task was cancelled, or skipped by a journal', async () => {
   const pool = open();
   const controller = new AbortController();
   const row = { id: 0 };

@@ -11,8 +11,8 @@ const abortable = inlineWorker(
     new Promise<number>((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason))),
 );
 
-describe('terminate() of a mission', () => {
-  it('errors every subscriber with the reason once everybody is gone, then resolves', async () => {
+describe('terminate() of a workerPool', () => {
+  it('errors every subscriber with the reason after all workers exit, then resolves', async () => {
     const pool$ = workerPool({ scheduler: [1, 2, 3], worker: abortable, size: 2 });
     const log: string[] = [];
     for (const name of ['one', 'two']) {
@@ -36,7 +36,7 @@ describe('terminate() of a mission', () => {
     expect(await failed).toMatchObject({ name: 'AbortError', message: 'the pool was terminated' });
   });
 
-  it('resolves at once if no run is on, and leaves later runs alone', async () => {
+  it('resolves immediately if no run is active, and does not affect later runs', async () => {
     const pool$ = workerPool({ scheduler: [1, 2], worker: double, size: 1 });
     await pool$.terminate('too early');
     const results: number[] = [];
@@ -68,7 +68,7 @@ describe('terminate() of a mission', () => {
   });
 });
 
-it('drain() from the first next ends an endless mission', async () => {
+it('drain() from the first next ends an endless workerPool', async () => {
   const pool$ = workerPool({
     *scheduler() {
       for (let n = 0; ; n++) yield n;

@@ -41,7 +41,7 @@ const why = (ended: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => error,
   );
 
-it('twenty calls, streams, iterations and missions on one signal have one listener, and hear of the abort', async () => {
+it('twenty calls, streams, iterations and workerPools share one abort listener, and all are aborted', async () => {
   const controller = new AbortController();
   const { signal } = controller;
   const pool = createPool(abortable, { size: 1, stopTimeout: 50 });
@@ -74,7 +74,7 @@ it('twenty pools on one signal have one listener, and none when the last is thro
   await Promise.all(pools.map((pool) => pool.close()));
 });
 
-it('a signal of which nobody hears any more can be listened to again', () => {
+it('a signal can be reused after its last listener is removed', () => {
   const controller = new AbortController();
   const heard: string[] = [];
   onAbort(controller.signal, () => heard.push('first'))();
@@ -87,7 +87,7 @@ it('a signal of which nobody hears any more can be listened to again', () => {
   expect(heard).toEqual(['third']);
 });
 
-it('all who listen to a signal are told, also if one of them throws; who was taken off meanwhile is not', () => {
+it('notifies all remaining listeners of a signal, even if one throws', () => {
   let tell: (() => void) | undefined;
   const signal = {
     aborted: false,
@@ -119,7 +119,7 @@ it('twenty pools that are drained on signals have one listener for each signal, 
   expect(listening()).toBe(before);
 });
 
-it('a signal of the process is told to all of them; who is gone by then is not', async () => {
+it('a process signal reaches every listener that is still registered', async () => {
   const code = process.exitCode;
   const begun: number[] = [];
   const ends = many((i) => {
@@ -139,7 +139,7 @@ it('a signal of the process is told to all of them; who is gone by then is not',
   process.exitCode = code;
 });
 
-it('a mission that was never subscribed to listens to nothing', () => {
+it('a workerPool that was never subscribed to listens to nothing', () => {
   const before = listening();
   const { signal } = new AbortController();
   drainOnSignals(workerPool({ scheduler: NEVER, worker: abortable, signal }));

@@ -38,7 +38,7 @@ function watched() {
   };
 }
 
-it('tells the status on subscription, and samples while it changes', () => {
+it('emits the status on subscription, and samples it while it changes', () => {
   const pool = watched();
   pool.change({ cancelled: 1 });
   pool.pass(50);
@@ -53,7 +53,7 @@ it('tells the status on subscription, and samples while it changes', () => {
   ]);
 });
 
-it('tells a change of phase at once, in place of the sample that was due', () => {
+it('emits a phase change immediately, replacing the pending sample', () => {
   const pool = watched();
   pool.change({ cancelled: 1 });
   pool.pass(50);
@@ -65,7 +65,7 @@ it('tells a change of phase at once, in place of the sample that was due', () =>
   ]);
 });
 
-it('tells what happens after a run has failed, until nothing changes any more', () => {
+it('keeps emitting after a run fails, until the status is final', () => {
   const pool = watched();
   pool.change({ phase: 'failed' });
   pool.change({ cancelled: 7 });
@@ -90,7 +90,7 @@ it('leaves no timer once the pool has stopped', () => {
   expect(pool.clock.actions).toEqual([]);
 });
 
-it('leaves no timer when nobody looks any more', () => {
+it('leaves no timer after the last unsubscription', () => {
   const pool = watched();
   pool.change({ cancelled: 1 });
   pool.subscription.unsubscribe();

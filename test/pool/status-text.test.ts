@@ -35,7 +35,7 @@ test.each<[string, Partial<PoolStatus>]>([
   expect(text(status)).toBe(line);
 });
 
-test('a status is plain data, and text where text is wanted', () => {
+test('a status is plain data that converts to a readable string', () => {
   const status = withText({ ...INITIAL_STATUS });
   expect(`${status}`).toBe('new, 0 tasks');
   expect(Object.keys(status)).not.toContain('toString');

@@ -453,7 +453,7 @@ const listenersOf = (signal: AbortSignal): number => getEventListeners(signal, '
 /** Values of `left()` that mean that nothing is left. */
 const NOTHING: unknown[] = [0, false, []];
 
-describe.each(THINGS)('nothing stays on the signal, nor on %s, when', (_, make) => {
+describe.each(THINGS)('no listener leaks on the signal or on %s when', (_, make) => {
   expectNothingLeftBehind();
 
   it.each(PATHS)('%s', async (_, path) => {

@@ -7,7 +7,7 @@ import { reportsUnhandled } from '../support/unhandled.js';
 
 expectNothingLeftBehind();
 
-it('does not end a mission when its next throws, and reports it as RxJS does', async () => {
+it('does not end a workerPool when its next throws, and reports it as RxJS does', async () => {
   const unhandled = reportsUnhandled();
   const seen: unknown[] = [];
   const pool$ = workerPool({ scheduler: echoes(20), worker: anyWorker, size: 2 });

@@ -41,7 +41,7 @@ function start(options: Partial<WorkerPoolOptions<Deed, unknown>> = {}) {
   return { pool$, leave };
 }
 
-it('before anybody is ready', async () => {
+it('before any worker is ready', async () => {
   const { pool$, leave } = start();
   expect(workersIn(latest(pool$.quorum$), 'starting')).toHaveLength(2);
   expect(await leave()).toMatchObject({ done: 0, lostWorkers: 0 });

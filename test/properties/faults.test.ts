@@ -64,7 +64,7 @@ test('a worker that ignores a timeout is replaced after `gracePeriod`, even whil
     },
   ));
 
-test('cancelling aborts the running tasks at once, and starts no others', () =>
+test('cancelling aborts the running tasks immediately, and starts no others', () =>
   forAll(scenarios({ job: { failures }, client: { abortAfter: moments } }), 200, (trace) => {
     for (const { client, abortedAt } of trace.clients) {
       if (abortedAt === undefined) continue;

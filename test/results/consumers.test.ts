@@ -26,8 +26,8 @@ afterEach(() => closed(pool));
 const expectService = async (): Promise<void> =>
   expect(sorted(await all(solveOn(pool, echoes(100))))).toEqual(numbers(100));
 
-describe('iterate()', () => {
-  it('pulls what the queue, the workers and the results that are not taken have room for, and no more', async () => {
+describe('async iteration', () => {
+  it('pulls no more than the queue, the workers and the result buffer can hold', async () => {
     pool = openInline({ queueCapacity: 8 });
     const source = endless();
     const results = iterateOn(pool, source.scheduler);
@@ -54,7 +54,7 @@ describe('iterate()', () => {
     expect(source).toMatchObject({ pulled, returned: 1 });
   });
 
-  it('tells the solvers that run when its consumer leaves, and the workers live on', async () => {
+  it('aborts running solvers when the loop exits, and keeps the workers', async () => {
     pool = openInline();
     const held = gate();
     const source = endless((n) => (n === 0 ? { do: 'echo', value: 0 } : { do: 'untilAborted', gate: held.cells }));
@@ -129,7 +129,7 @@ describe('iterate()', () => {
     await expectService();
   });
 
-  it('slows everybody down to the pace of its consumer, and loses nothing', async () => {
+  it('applies backpressure from its consumer without losing results', async () => {
     pool = openInline({ queueCapacity: 4 });
     const source = endless();
     const taken = new Set<unknown>();
@@ -142,7 +142,7 @@ describe('iterate()', () => {
     expect(source.furthest).toBeLessThanOrEqual(2 * (4 + 2));
   });
 
-  it('holds up nobody else while its consumer takes nothing', async () => {
+  it('does not block other streams while its consumer is stalled', async () => {
     pool = openInline({ queueCapacity: 4 });
     const source = endless();
     const idle = iterateOn(pool, source.scheduler);
@@ -153,7 +153,7 @@ describe('iterate()', () => {
     expect(source.returned).toBe(1);
   });
 
-  it('gives two loops at once what is theirs', async () => {
+  it('keeps the results of two concurrent loops separate', async () => {
     pool = openInline();
     const halves = [echoes(200), echoes(200).map(({ value }) => ({ do: 'echo', value: -(value as number) - 1 }))];
     const [ups, downs] = await Promise.all(halves.map((tasks) => collected(iterateOn(pool, tasks))));
@@ -161,7 +161,7 @@ describe('iterate()', () => {
     expect(sorted(downs ?? [])).toEqual(numbers(200).map((n) => n - 200));
   });
 
-  it('answers calls of next() that do not wait for each other in their order', async () => {
+  it('resolves concurrent next() calls in order', async () => {
     pool = openInline({ size: 1 });
     const results = iterateOn(pool, echoes(3), { ordered: true });
     const steps = await Promise.all(Array.from({ length: 5 }, () => results.next()));
@@ -171,7 +171,7 @@ describe('iterate()', () => {
 });
 
 describe('processResult', () => {
-  it('has as many calls under way as processConcurrency says, and holds the scheduler back while they last', async () => {
+  it('has as many calls in flight as processConcurrency says, and holds the scheduler back while they last', async () => {
     pool = openInline({ queueCapacity: 8 });
     const source = endless();
     const finish: (() => void)[] = [];
@@ -203,7 +203,7 @@ describe('processResult', () => {
     await expectService();
   });
 
-  it('holds up nobody who leaves, although a call of it never returns', async () => {
+  it('does not block unsubscription if a call never returns', async () => {
     pool = openInline();
     const source = endless();
     await new Promise<void>((resolve) => {
@@ -222,7 +222,7 @@ describe('processResult', () => {
     // And the pool closes, as after every test.
   });
 
-  it('is never called more often at a time than it may be, and loses nothing', async () => {
+  it('never exceeds processConcurrency, and loses no results', async () => {
     pool = openInline({ queueCapacity: 30 });
     let running = 0;
     let most = 0;
@@ -263,7 +263,7 @@ describe('processResult', () => {
   });
 
   it.each(['throws', 'rejects'])(
-    'ends the stream with its very error when it %s while others are under way',
+    'ends the stream with its very error when it %s while others are in flight',
     async (how) => {
       pool = openInline();
       const source = endless();
@@ -288,7 +288,7 @@ describe('processResult', () => {
     },
   );
 
-  it('stands before an iteration, whose consumer it is counted with', async () => {
+  it('runs upstream of an iteration, and shares its backpressure limit', async () => {
     pool = openInline({ queueCapacity: 4 });
     const source = endless();
     const taken: string[] = [];

@@ -13,14 +13,14 @@ function setUp() {
 }
 
 describe('results in order', () => {
-  test('go on at once and as they came where they are in order already', () => {
+  test('pass through unchanged if they are already ordered', () => {
     const { inner, sink } = setUp();
     expect(give(sink, [0, 1, 2])).toBe(3);
     expect(give(sink, [3])).toBe(1);
     expect(inner.log).toEqual(['1: r0 r1 r2', '1: r3']);
   });
 
-  test('wait for those before them, and count as not taken until then', () => {
+  test('wait for earlier results, and count as buffered until then', () => {
     const { inner, sink } = setUp();
     expect(give(sink, [1, 3])).toBe(0);
     expect(give(sink, [0])).toBe(2);
@@ -38,7 +38,7 @@ describe('results in order', () => {
     expect(inner.times).toEqual([4, 10, 20]);
   });
 
-  test('are not held up by a task that failed, which is told at once', () => {
+  test('are not blocked by a failed task, which is reported immediately', () => {
     const { inner, sink, heard } = setUp();
     give(sink, [1]);
     sink.fail(tasks(2)[0] as never, failed());
@@ -49,7 +49,7 @@ describe('results in order', () => {
     expect(heard.taken).toBe(2);
   });
 
-  test('are not held up by tasks that were cancelled', () => {
+  test('are not blocked by tasks that were cancelled', () => {
     const { inner, sink, heard } = setUp();
     give(sink, [2]);
     sink.cancel(tasks(1, 0), 'why');
@@ -68,7 +68,7 @@ describe('results in order', () => {
     expect(inner.log).toEqual(['mute', '1: r0', 'over']);
   });
 
-  test('of a task with several go on as they come in its turn, and wait before it', () => {
+  test('of a streaming task are buffered until it is first, then pass through', () => {
     const { inner, sink, heard } = setUp();
     const [first, second, third] = tasks(0, 1, 2) as [Task, Task, Task];
     expect(sink.parts(7, second, ['b1'])).toBe(0);
@@ -96,7 +96,7 @@ describe('results in order', () => {
     expect(give(sink, [2])).toBe(1);
   });
 
-  test('want to know the time of each where the consumer does', () => {
+  test('request per-task timing if the consumer does', () => {
     expect(setUp().sink.timed).toBe(true);
   });
 
@@ -129,7 +129,7 @@ describe('results in order', () => {
   });
 });
 
-describe('those that step aside', () => {
+describe('skipped tasks', () => {
   test('take no more memory than their gaps, however many they are', () => {
     const aside = new RangeSet();
     for (let number = 2; number < 100_000; number += 2) aside.add(number);

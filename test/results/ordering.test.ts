@@ -71,7 +71,7 @@ describe('ordered', () => {
     expect(await all(solveOn(pool, tasks, { ordered: true }))).toEqual(numbers(60));
   });
 
-  it('is held up by no task that failed', async () => {
+  it('is blocked by no task that failed', async () => {
     pool = open({ queueCapacity: 2 });
     const letters: unknown[] = [];
     const tasks = numbers(200).map((n): Deed => (n % 3 === 0 ? { do: 'throw', message: n } : { do: 'echo', value: n }));
@@ -83,7 +83,7 @@ describe('ordered', () => {
 });
 
 describe('keys', () => {
-  it('let the next task of a key wait while the one before it is run again after a crash, and nobody else', async () => {
+  it('block only the next task of the key while a crashed task is rerun', async () => {
     pool = open();
     useBatchesOf(1);
     const [crash, again] = [gate(), gate()];
@@ -134,7 +134,7 @@ describe('keys', () => {
     }
   });
 
-  it('make a task that failed for good step out of the way of the next', async () => {
+  it('are released when a task fails permanently', async () => {
     pool = open();
     const letters: unknown[] = [];
     const tasks: Deed[] = [{ do: 'throw', message: 'no' }, { do: 'exit', code: 9 }, ...echoes(3)];
@@ -171,7 +171,7 @@ describe('priorities', () => {
     expect(results).toEqual(['first', 50, 40, 30, 20, 10]);
   });
 
-  it('starve nobody: an old task of a low level is solved although higher ones never end', async () => {
+  it('prevent starvation: an old low-priority task runs despite endless higher-priority tasks', async () => {
     // A twentieth of a level equals fifty milliseconds of waiting.
     function* levels() {
       yield 0;

@@ -32,8 +32,8 @@ const failing = inlineWorker((_: number): number => {
 });
 const messageOf = <D>(data: D) => ({ data, ack: vi.fn() });
 
-describe('payload', () => {
-  it('is all that travels, and every option gets the message', async () => {
+describe('withPayload', () => {
+  it('sends only the payload, and passes the whole message to every option', async () => {
     useBatchesOf(3);
     const messages = ['1', 'no JSON', '3'].map(messageOf);
     const seen = new Set<unknown>();
@@ -64,7 +64,7 @@ describe('payload', () => {
     for (const [at, { task }] of outcomes.entries()) expect(task).toBe(messages[at]);
   });
 
-  it('is what counts against the limits of bytes', async () => {
+  it('counts only the payload against the byte limits', async () => {
     const connection = { buffer: new Uint8Array(2 ** 20) };
     const scheduler = from(upTo(500).map((data) => ({ data, connection })));
     const run = collect(
@@ -80,7 +80,7 @@ describe('payload', () => {
     expect(String(run.ending)).toContain('payload must be a synchronous function');
   });
 
-  it('that throws lets the caller go on, although the message comes again at once', async () => {
+  it('that throws lets the caller continue, although the message comes again immediately', async () => {
     const messages$ = new Subject<string>();
     let left = 100;
     const onOutcome = () => (--left > 0 ? messages$.next('?') : messages$.complete());
@@ -94,7 +94,7 @@ describe('payload', () => {
     expect(run.ending).toBe('complete');
   });
 
-  it('refuses child tasks, and gives their parent back', async () => {
+  it('rejects child tasks, and gives their parent back', async () => {
     const onOutcome = vi.fn();
     const worker = inlineWorker((n: number, { enqueue }: TaskContext<number>) => void enqueue(n + 1));
     const run = collect(
@@ -141,7 +141,7 @@ describe('onOutcome', () => {
   });
 
   it(
-    'hears of each task once, and never says done before it is saved, however the stream ends',
+    'is called once per task, and never reports done before the result is saved',
     async () => {
       await fc.assert(
         fc.asyncProperty(script, async ({ tasks, way, saves, delays, end, at, ...options }) => {
@@ -289,7 +289,7 @@ describe('onOutcome', () => {
     expect(heard).toEqual(taken);
   });
 
-  it('hears of what overflow drops, and status counts what an option refuses', async () => {
+  it('is called for tasks that overflow drops, and the status counts tasks that an option rejects', async () => {
     const onOutcome = vi.fn();
     const options = { worker: echo, size: 1, queueCapacity: 1, onOutcome };
     collect(
@@ -309,7 +309,7 @@ describe.each(['onOutcome', 'deadLetters'] as const)('failures that wait for %s'
   const calling = (take: () => unknown) =>
     option === 'onOutcome' ? { onOutcome: take } : { deadLetters: { next: take } };
 
-  it('are awaited one at a time, and hold up the scheduler and the end', async () => {
+  it('are awaited one at a time, and block the scheduler and the end', async () => {
     const [scheduler, held] = [counted(500), stuck<void>()];
     const take = vi.fn(() => held.pass());
     const run = collect(workerPool({ scheduler, worker: failing, size: 1, queueCapacity: 9, ...calling(take) }));
@@ -321,7 +321,7 @@ describe.each(['onOutcome', 'deadLetters'] as const)('failures that wait for %s'
     expect([take.mock.calls.length, run.ending]).toEqual([500, 'complete']);
   });
 
-  it('hold up the scheduler behind a slow task, and come in their turn', async () => {
+  it('block the scheduler behind a slow task, and come in their turn', async () => {
     const [scheduler, held, log] = [counted(500), stuck<number>(), [] as string[]];
     const worker = inlineWorker((n: number) => (n === 0 ? held.pass(n) : Promise.reject(NO)));
     const options = { size: 2, queueCapacity: 8, ordered: true, ...calling(() => log.push('call')) };
@@ -375,7 +375,7 @@ describe('a journal', () => {
     );
   });
 
-  it.each([false, true])('can pass over a repeated id (ordered: %s)', async (ordered) => {
+  it.each([false, true])('can skip a repeated id (ordered: %s)', async (ordered) => {
     vi.useRealTimers();
     const path = folder();
     const run = (scheduler: number[], duplicateIds?: 'skip') =>
@@ -388,7 +388,7 @@ describe('a journal', () => {
     expect(await run([1, 2, 1, 2, 3], 'skip')).toEqual([2, 3]);
   });
 
-  it('warns if a scheduler that pushes falls silent after tasks were passed over', async () => {
+  it('warns if a scheduler that pushes falls silent after tasks were skipped', async () => {
     vi.useRealTimers();
     const path = folder();
     const options = { worker: echo, journal: journalIn(path) };

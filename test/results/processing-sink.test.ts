@@ -52,7 +52,7 @@ class Desk {
 }
 
 describe('processResult', () => {
-  test('is called for one result at a time, unless it may be called for more', async () => {
+  test('processes one result at a time by default', async () => {
     const desk = new Desk();
     expect(give(desk.sink, [0, 1, 2])).toBe(0);
     expect(desk.begun).toEqual(['r0']);
@@ -62,7 +62,7 @@ describe('processResult', () => {
     expect(desk.heard.taken).toBe(1);
   });
 
-  test('is called for as many results at a time as it may, in the order they came', async () => {
+  test('processes up to processConcurrency results at a time, in arrival order', async () => {
     const desk = new Desk({ processConcurrency: 2 });
     give(desk.sink, [0, 1, 2, 3]);
     expect(desk.begun).toEqual(['r0', 'r1']);
@@ -104,13 +104,13 @@ describe('processResult', () => {
     expect(desk.heard.taken).toBe(2);
   });
 
-  test('is gone through at once where it is synchronous', () => {
+  test('emits synchronously if it is synchronous', () => {
     const desk = new Desk({ processResult: (result) => `${result}!` });
     expect(give(desk.sink, [0, 1])).toBe(2);
     expect(desk.emitted).toEqual(['r0!', 'r1!']);
   });
 
-  test('is given what arrives while it runs afterwards, not in between', () => {
+  test('is not called reentrantly for results that arrive while it runs', () => {
     const log: string[] = [];
     const desk: Desk = new Desk({
       processResult: (result) => {
@@ -156,7 +156,7 @@ describe('processResult', () => {
     expect(desk.heard.isDrained).toBe(true);
   });
 
-  test('has nothing emitted any more once nobody listens', async () => {
+  test('emits nothing after unsubscription', async () => {
     const desk = new Desk();
     give(desk.sink, [0, 1]);
     desk.sink.mute(NO);
@@ -168,7 +168,7 @@ describe('processResult', () => {
   });
 
   test.each(['before', 'after'])(
-    'is not waited for once nobody listens (%s every task has its outcome)',
+    'is not awaited after unsubscription (%s every task has its outcome)',
     async (when) => {
       const desk = new Desk({ processConcurrency: 2 });
       give(desk.sink, [0, 1, 2]);
@@ -183,7 +183,7 @@ describe('processResult', () => {
     },
   );
 
-  test('holds no results that come after nobody listens', () => {
+  test('buffers no results after unsubscription', () => {
     const desk = new Desk();
     desk.sink.mute(NO);
     expect(give(desk.sink, [0, 1])).toBe(2);
@@ -192,14 +192,14 @@ describe('processResult', () => {
     expect([desk.begun, desk.heard.isDrained]).toEqual([[], true]);
   });
 
-  test('has nothing to do with tasks that failed or were cancelled', () => {
+  test('is not called for failed or cancelled tasks', () => {
     const desk = new Desk();
     desk.sink.fail(tasks(0)[0] as never, failed());
     desk.sink.cancel(tasks(1), 'why');
     expect([desk.begun, desk.heard.errors]).toEqual([[], [NO]]);
   });
 
-  test('is never under way more often than it may, and every value is emitted once', async () => {
+  test('never exceeds processConcurrency, and emits every value once', async () => {
     const run = fc.record({
       sizes: fc.array(fc.integer({ min: 1, max: 5 }), { maxLength: 8 }),
       concurrency: fc.integer({ min: 1, max: 4 }),

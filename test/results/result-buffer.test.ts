@@ -10,7 +10,7 @@ function setUp(arrived: (buffer: PullBuffer) => void = () => undefined, capacity
 }
 
 describe('results that are taken one by one', () => {
-  test('count as not taken until each is', () => {
+  test('count as buffered until they are consumed', () => {
     const { buffer, heard } = setUp();
     expect(give(buffer, [0, 1])).toBe(0);
     expect(buffer.size).toBe(2);
@@ -21,7 +21,7 @@ describe('results that are taken one by one', () => {
     expect(buffer.size).toBe(0);
   });
 
-  test('are reported in lots of a sixteenth of the capacity while there are more, and all once there are none', () => {
+  test('are acknowledged in batches of a sixteenth of the capacity, or when the buffer is empty', () => {
     const { buffer, heard } = setUp(undefined, 160);
     give(buffer, [...Array(24).keys()]);
     const reported = Array.from({ length: 24 }, () => {
@@ -31,7 +31,7 @@ describe('results that are taken one by one', () => {
     expect(reported).toEqual([...Array(9).fill(0), ...Array(10).fill(10), ...Array(4).fill(20), 24]);
   });
 
-  test('are reported in lots of 64 at most', () => {
+  test('are acknowledged in batches of at most 64', () => {
     const { buffer, heard } = setUp(undefined, 1_000_000);
     give(buffer, [...Array(65).keys()]);
     for (let n = 0; n < 63; n++) buffer.take();
@@ -40,7 +40,7 @@ describe('results that are taken one by one', () => {
     expect(heard.taken).toBe(64);
   });
 
-  test('are reported with their arrival if somebody is waiting for them', () => {
+  test('are acknowledged on arrival if a consumer is waiting', () => {
     const { buffer, heard } = setUp((buffer) => buffer.take());
     expect(give(buffer, [0, 1])).toBe(2);
     expect(heard.taken).toBe(0);
@@ -64,7 +64,7 @@ describe('results that are taken one by one', () => {
     expect(buffer.take()).toBe('r0');
   });
 
-  test('keep nobody from ending: the stream is over although they are not taken', () => {
+  test('do not prevent the stream from ending while they are buffered', () => {
     const { buffer, heard } = setUp();
     give(buffer, [0]);
     buffer.finish(heard.drained);

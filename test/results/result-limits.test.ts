@@ -62,7 +62,7 @@ describe('results that wait are bounded by their bytes', () => {
     expect(run.values).toHaveLength(COUNT);
   });
 
-  it.each([false, true])('if tasks were taken back from the workers; ordered: %s', async (ordered) => {
+  it.each([false, true])('if tasks were reclaimed from the workers; ordered: %s', async (ordered) => {
     let made = 0;
     const worker = inlineWorker<number, unknown>((n) => (n < 2000 ? 0 : wait(5).then(() => `${++made}${RESULT}`)));
     const end = stuck<unknown>();
@@ -150,7 +150,7 @@ describe('a task that waits for its consumer', () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  it('is named at once if it holds the pool with all 16 spare workers', async () => {
+  it('is named immediately if it holds the pool with all 16 spare workers', async () => {
     const { pool, warnings, download } = rowsPool({ size: 1 });
     const downloads = [];
     while (downloads.length < 1 + 16) downloads.push(await download());

@@ -161,7 +161,7 @@ describe('a pool in a pipeline of Node', () => {
     await expectService();
   });
 
-  it('releases an endless source once when the stream behind it is destroyed', async () => {
+  it('releases an endless source once when the destination is destroyed', async () => {
     pool = openInline({ queueCapacity: 8 });
     const source = endless();
     const enough = new Error('the disk is full');
@@ -177,7 +177,7 @@ describe('a pool in a pipeline of Node', () => {
     expect(source).toMatchObject({ returned: 1, taken: 50 });
   });
 
-  it('releases an endless source once when the stream behind it is destroyed without an error', async () => {
+  it('releases an endless source once when the destination is destroyed without an error', async () => {
     pool = openInline();
     const source = endless();
     const ended = failureOf(
@@ -192,7 +192,7 @@ describe('a pool in a pipeline of Node', () => {
     expect(source).toMatchObject({ returned: 1, taken: 50 });
   });
 
-  it('releases an endless source once when a write behind it fails', async () => {
+  it('releases an endless source once when a downstream write fails', async () => {
     pool = openInline();
     const source = endless();
     const refused = new Error('refused');
@@ -205,7 +205,7 @@ describe('a pool in a pipeline of Node', () => {
     expect(source.returned).toBe(1);
   });
 
-  it('is no further ahead of a slow stream than it has room for', async () => {
+  it('respects backpressure from a slow destination', async () => {
     pool = openInline({ queueCapacity: 4 });
     const source = endless();
     const ended = failureOf(
@@ -233,7 +233,7 @@ describe('a pool in a pipeline of Node', () => {
     expect(source.returned).toBe(1);
   });
 
-  it('ends with the error of the stream before it', async () => {
+  it('propagates an upstream error', async () => {
     pool = openInline();
     const broken = new Error('no more rows');
     function* cut() {

@@ -25,7 +25,7 @@ const steps = fc.array(
 );
 const reactions = fc.array(fc.constantFrom('request', 'close', 'nothing', 'nothing', 'nothing'), { maxLength: 8 });
 
-it('whatever is done from wherever: order, credits, one next() at a time, one release, nothing after the end', async () => {
+it('any call sequence preserves order and credits, with serial next() calls, one release and nothing after the end', async () => {
   await fc.assert(
     fc.asyncProperty(steps, reactions, async (given, inside) => {
       const source = controlled<number>();

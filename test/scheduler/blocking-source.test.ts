@@ -26,7 +26,7 @@ describe.each(['thread', 'process'] as const)('a task that blocks its %s', (isol
     }
   });
 
-  it('is ended after its cancellation, although a later task runs beside it', async () => {
+  it('is ended after its cancellation, although a later task runs alongside it', async () => {
     const options = { size: 1, concurrencyPerWorker: 2, isolation, stopTimeout: 600_000 };
     await using pool = createPool(fixture('blocking-source.worker.mjs'), options);
     const abort = new AbortController();

@@ -81,7 +81,7 @@ describe('fromAsyncIterable', () => {
     expect(returned).not.toHaveBeenCalled();
   });
 
-  it('fails at once when the iterator cannot be made', () => {
+  it('fails immediately when the iterator cannot be made', () => {
     const thrown = new Error('no iterator');
     const run = record(
       fromAsyncIterable({

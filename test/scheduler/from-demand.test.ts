@@ -38,7 +38,7 @@ function obedient() {
 }
 
 describe('fromDemand', () => {
-  it('subscribes at once and asks for nothing without a credit', () => {
+  it('subscribes immediately and asks for nothing without a credit', () => {
     const subscribed = vi.fn();
     const { scheduler, told } = obedient();
     record(
@@ -56,7 +56,7 @@ describe('fromDemand', () => {
     expect(told).toEqual([]);
   });
 
-  it('tells increments, not totals', () => {
+  it('emits increments, not totals', () => {
     const { scheduler, told } = obedient();
     const run = record(openDemand(scheduler, undefined));
     run.request(3);
@@ -65,7 +65,7 @@ describe('fromDemand', () => {
     expect(run.values).toEqual([0, 1, 2, 3, 4]);
   });
 
-  it('tells what is asked for from inside next afterwards, without growing the stack', () => {
+  it('defers demand from inside next, without growing the stack', () => {
     const { scheduler, told } = obedient();
     const run = record(openDemand(scheduler, undefined), {
       next: (_, self) => self.requested < 20_000 && self.request(1),
@@ -110,7 +110,7 @@ describe('fromDemand', () => {
     expect(run.delivered).toBe(5);
   });
 
-  it('tells unanswered demand again to who takes over from one that failed', () => {
+  it('repeats unmet demand to a subscriber that replaces a failed one', () => {
     let attempts = 0;
     const told: number[] = [];
     const flaky = fromDemand((demand$) =>
@@ -131,7 +131,7 @@ describe('fromDemand', () => {
     expect(run.values).toEqual([1, 10, 11, 12]);
   });
 
-  it('works with one that listens anew for each increment', () => {
+  it('works with one that listens again for each increment', () => {
     let next = 0;
     const stepwise = fromDemand((demand$) =>
       demand$.pipe(
@@ -146,7 +146,7 @@ describe('fromDemand', () => {
     expect(run.values).toEqual([0, 1, 2]);
   });
 
-  it('does not ask for what waits already', () => {
+  it('does not request values that are already buffered', () => {
     const told: number[] = [];
     const eager = fromDemand((demand$) =>
       demand$.pipe(
@@ -189,7 +189,7 @@ describe('fromDemand', () => {
     expect(run.values).toEqual([0, 1]);
   });
 
-  it('delivers what an Observable sends that does not listen at all', () => {
+  it('delivers the values of an Observable that ignores demand', () => {
     const run = record(
       openDemand(
         fromDemand(() => of(1, 2, 3)),
@@ -215,7 +215,7 @@ describe('fromDemand', () => {
     expect(dropping.dropped).toBe(1);
   });
 
-  it('calls the function anew at every opening', () => {
+  it('calls the function again at every opening', () => {
     const project = vi.fn(() => of(1));
     const open = openDemand(fromDemand(project), undefined);
     record(open);

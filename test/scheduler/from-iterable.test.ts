@@ -49,7 +49,7 @@ describe('fromIterable', () => {
     expect(run.arrays.map((tasks) => tasks.length)).toEqual([1000]);
   });
 
-  it('gives a great many in several turns, though the iterator is fast: what is done with them takes time too', () => {
+  it('spreads many values of a fast iterator over several event loop turns', () => {
     const env = new ManualEnv();
     const run = record(fromIterable(counting().iterable, env));
     run.request(10_000);
@@ -67,7 +67,7 @@ describe('fromIterable', () => {
     expect(run.ending).toEqual({ kind: 'end' });
   });
 
-  it('ends at once, without an array, if there is nothing', () => {
+  it('ends immediately, without an array, if there is nothing', () => {
     const run = record(fromIterable([], new ManualEnv()));
     run.request(5);
     expect(run.arrays).toEqual([]);
@@ -291,7 +291,7 @@ describe('a slow iterator', () => {
     expect(run.arrays).toEqual([[0], [1]]);
   });
 
-  it.each([0.01, 0.1, 0.3, 1, 2, 3])('of %d ms a value lets the event loop go after about 4 ms', (ms) => {
+  it.each([0.01, 0.1, 0.3, 1, 2, 3])('of %d ms per value yields to the event loop after about 4 ms', (ms) => {
     const env = new ManualEnv();
     const run = record(fromIterable(slow(env, ms).iterable, env));
     run.request(100_000);
@@ -341,7 +341,7 @@ describe('a slow iterator', () => {
     expect(facts).toEqual({ pulled: 1, returned: 1 });
   });
 
-  it('lets the event loop go although the sink asks for one value at a time', () => {
+  it('yields to the event loop although the sink requests one value at a time', () => {
     const env = new ManualEnv();
     const { iterable, facts } = slow(env, 1);
     const run = record(fromIterable(iterable, env), { next: (_, self) => self.request(1) });

@@ -11,7 +11,7 @@ watchRecordings();
 const numbers = (count: number, from = 0): number[] => Array.from({ length: count }, (_, n) => from + n);
 
 describe('fromObservable', () => {
-  it('subscribes at once, before anything is asked for', () => {
+  it('subscribes immediately, before anything is asked for', () => {
     const subject = new Subject<number>();
     const run = record(fromObservable(subject, undefined));
     expect(subject.observed).toBe(true);
@@ -41,7 +41,7 @@ describe('fromObservable', () => {
     expect(run.values).toEqual(given);
   });
 
-  it('ends after what waits was delivered', () => {
+  it('completes after delivering the buffered values', () => {
     const run = record(fromObservable(of('a', 'b'), undefined));
     expect(run.ending).toBeUndefined();
     run.request(1);
@@ -58,7 +58,7 @@ describe('fromObservable', () => {
   it.each([
     ['undefined', undefined],
     ['an error', new Error('broken')],
-  ])('fails after what waits was delivered: %s', (_, thrown) => {
+  ])('fails after delivering the buffered values: %s', (_, thrown) => {
     const run = record(
       fromObservable(
         concat(
@@ -83,7 +83,7 @@ describe('fromObservable', () => {
     expect(record(fromObservable(broken, undefined)).error).toBe(thrown);
   });
 
-  it('subscribes anew at every opening', () => {
+  it('subscribes again at every opening', () => {
     const open = fromObservable(of(1, 2), undefined);
     for (const run of [record(open), record(open)]) {
       run.request(9);
@@ -204,7 +204,7 @@ describe('overflow', () => {
     return run;
   };
 
-  it('is an error at 256 MiB if the strategy has no limit, at once, and names pullFrom', () => {
+  it('is an error at 256 MiB if the strategy has no limit, immediately, and names pullFrom', () => {
     const subject = new Subject<Uint8Array>();
     const run = record(fromObservable(subject, { strategy: 'error' }));
     const large = new Uint8Array(2 ** 20);
@@ -235,7 +235,7 @@ describe('overflow', () => {
     expect(run.values.map((task) => task[0]).join('')).toBe('efg');
   });
 
-  it('error: what was accepted is delivered first, and the Observable is left at once', () => {
+  it('error: what was accepted is delivered first, and the Observable is left immediately', () => {
     const subject = new Subject<number>();
     const run = record(fromObservable(subject, { strategy: 'error', limit: 2 }));
     run.request(1);
@@ -269,7 +269,7 @@ describe('overflow', () => {
     expect(run.error).toBeInstanceOf(OverflowError);
   });
 
-  it('drop-newest refuses what comes while it is full, and counts it', () => {
+  it('drop-newest rejects what comes while it is full, and counts it', () => {
     const run = push(5, { strategy: 'drop-newest', limit: 2 });
     run.request(9);
     expect(run.values).toEqual([0, 1]);

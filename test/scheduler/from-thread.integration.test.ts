@@ -41,7 +41,7 @@ afterEach(() => {
   config.onUnhandledError = null;
 });
 
-describe('a scheduler in a thread of its own', () => {
+describe('a scheduler in a dedicated thread', () => {
   it.each(['count', 'slowly'])('gives its tasks in order, each once, and is released (%s)', async (kind) => {
     const count = counters();
     const { results, failure, status, quorum } = await mission(scheduler(kind, { log: count.log, upTo: 100 }), {
@@ -89,7 +89,7 @@ describe('a scheduler in a thread of its own', () => {
     expect(count).toMatchObject({ pulled: 10, released: 1 });
   });
 
-  it('says what it does', async () => {
+  it('reports its state', async () => {
     const pool$ = workerPool({
       scheduler: scheduler('slowly', { log: counters().log, upTo: 3 }),
       worker: anyWorker,
@@ -109,7 +109,7 @@ describe('a scheduler in a thread of its own', () => {
     expect(states).not.toContain('lost');
   });
 
-  it('starts anew with each run', async () => {
+  it('starts again with each run', async () => {
     const count = counters();
     const pool$ = workerPool({
       scheduler: scheduler('count', { log: count.log, upTo: 10 }),
@@ -134,12 +134,12 @@ describe('a scheduler in a thread of its own', () => {
     expect(results).toEqual([2, 4, 6]);
   });
 
-  it('moves what it was told to move', async () => {
+  it('transfers the listed buffers', async () => {
     const { results } = await mission(scheduler('moved'), { size: 1 });
     expect(results).toEqual([1, 2]);
   });
 
-  it('does not keep its thread when something else in it goes on', async () => {
+  it('does not keep its thread when something else in it continues', async () => {
     const { results, failure } = await mission(scheduler('lingering'));
     expect(failure).toBeUndefined();
     expect(results).toEqual([0]);
@@ -180,7 +180,7 @@ describe('a scheduler in a thread that is stopped early', () => {
     expect(count.released).toBe(1);
   });
 
-  it('that never comes back is ended by force after stopTimeout', async () => {
+  it('that never comes back is forcibly terminated after stopTimeout', async () => {
     const count = counters();
     const pool$ = workerPool({
       scheduler: scheduler('stuck', { log: count.log }),
@@ -196,7 +196,7 @@ describe('a scheduler in a thread that is stopped early', () => {
     expect(quorum.allStopped).toBe(true);
   });
 
-  it('before its thread is there leaves nothing', async () => {
+  it('leaks nothing if its thread has not started yet', async () => {
     const count = counters();
     const pool$ = workerPool({
       scheduler: scheduler('count', { log: count.log }),
@@ -208,7 +208,7 @@ describe('a scheduler in a thread that is stopped early', () => {
     expect(count.pulled).toBe(0);
   });
 
-  it('tells what its finally throws to whoever hears unhandled errors', async () => {
+  it('reports an error from its finally block as unhandled', async () => {
     const unhandled: unknown[] = [];
     config.onUnhandledError = (error) => unhandled.push(error);
     const pool$ = workerPool({ scheduler: scheduler('throwsWhenReleased'), worker: anyWorker, size: 1 });
@@ -219,7 +219,7 @@ describe('a scheduler in a thread that is stopped early', () => {
 });
 
 describe('on an open pool', () => {
-  it('a stream completes when the thread of its scheduler is gone, and the pool goes on', async () => {
+  it('a stream completes when the thread of its scheduler is gone, and the pool continues', async () => {
     const pool = createPool(anyWorker, { size: 1 });
     const count = counters();
     expect(await all(solveOn(pool, scheduler('slowly', { log: count.log, upTo: 3 })))).toEqual([0, 1, 2]);
@@ -301,7 +301,7 @@ describe('the failure of a scheduler in a thread', () => {
     expect(results.length).toBe(count);
   });
 
-  it('by a file that exposes nothing is one after startTimeout', async () => {
+  it('by a file that exposes nothing is reported after startTimeout', async () => {
     const { failure } = await mission(fromThread<Deed>(fixture('exposes-nothing.worker.mjs')), { startTimeout: 400 });
     expect(withoutExtensions(failure?.error)).toContain('was not ready within 400 ms (startTimeout)');
   });
@@ -322,7 +322,7 @@ describe('the failure of a scheduler in a thread', () => {
     expect(count.released).toBe(1);
   });
 
-  it('of which the worker is one is told by the worker', async () => {
+  it('is reported by the worker if a scheduler file is used as the worker', async () => {
     const { failure } = await mission([{ do: 'echo' }], { worker: url });
     expect(failure?.error).toBeInstanceOf(SpawnError);
     expect(String(failure?.error)).toContain(

@@ -35,7 +35,7 @@ describe('fromThread', () => {
     expect(thread.heard).toEqual([]);
   });
 
-  it('lets credits out as requests, and tasks in', () => {
+  it('sends credits as requests, and receives tasks', () => {
     const { thread, run } = opened();
     run.request(3);
     thread.ready();
@@ -59,7 +59,7 @@ describe('fromThread', () => {
     expect(thread.states).toEqual(['starting', 'idle', 'busy', 'idle', 'busy', 'stopping', 'stopped']);
   });
 
-  it('is busy as soon as it is there if it was asked before', () => {
+  it('is busy as soon as it starts if there was earlier demand', () => {
     const { thread, run } = opened();
     run.request(1);
     thread.ready();
@@ -88,7 +88,7 @@ describe('fromThread', () => {
     expect(thread.states).toEqual(['starting', 'stopping', 'stopped']);
   });
 
-  it('fails when the thread goes away unasked, after what it had sent', () => {
+  it('fails after the received tasks if the thread exits unexpectedly', () => {
     const { thread, run } = opened();
     const cause = new Error('no');
     run.request(2);
@@ -121,7 +121,7 @@ describe('closing a scheduler in a thread', () => {
     expect(thread.states).toEqual(['starting', 'busy', 'stopping', 'stopped']);
   });
 
-  it('is no loss, however the thread goes', () => {
+  it('is not a crash, however the thread exits', () => {
     const { thread, run } = opened();
     run.close();
     thread.gone('exited with code 1', new Error('by force'));
@@ -140,7 +140,7 @@ describe('closing a scheduler in a thread', () => {
   });
 });
 
-describe('what fromThread is given', () => {
+describe('the argument of fromThread', () => {
   const refused = (work: () => unknown): OptionError => {
     try {
       work();
@@ -172,13 +172,13 @@ describe('what fromThread is given', () => {
     [(path: string) => [path], 'a function without parameters that creates a worker'],
     [exposeSolver((n: number) => n), 'what exposeScheduler returned, not exposeSolver'],
     [{ postMessage() {} }, 'a function that creates the worker: () => new Worker(…)'],
-  ])('is refused at the call: %s', (given, message) => {
+  ])('is rejected at the call: %s', (given, message) => {
     const error = refused(() => fromThread<number>(given as URL));
     expect(error.option).toBe('fromThread.worker');
     expect(error.message).toContain(message);
   });
 
-  it('is refused with data that cannot be cloned', () => {
+  it('is rejected with data that cannot be cloned', () => {
     const error = refused(() => fromThread<number>(url, () => 1));
     expect(error.option).toBe('fromThread.data');
   });

@@ -93,7 +93,7 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
     expect(observable.open).toBe(0);
   });
 
-  it('is several results of a task', async () => {
+  it('provides the streaming results of a task', async () => {
     const observable = make([1, 2, 3]);
     expect(await given(observable)).toEqual([1, 2, 3]);
     expect(observable.open).toBe(0);
@@ -132,7 +132,7 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
   });
 });
 
-describe('refuses, and says what to do,', () => {
+describe('rejects with advice', () => {
   it.each<[string, unknown, string]>([
     [
       'a store that calls whoever subscribes',
@@ -263,11 +263,11 @@ describe('an iterator', () => {
     }
   });
 
-  it('may answer at once where it could have given a promise', async () => {
+  it('may answer immediately where it could have given a promise', async () => {
     expect(await results(asyncIterator(steps()))).toEqual([1, 2]);
   });
 
-  it('that is through already gives nothing', async () => {
+  it('that is exhausted yields nothing', async () => {
     const used = (function* () {
       yield 1;
     })();
@@ -332,7 +332,7 @@ describe('a thenable', () => {
 });
 
 describe('a signal without a reason', () => {
-  it('gives an AbortError: to streams, calls and missions, aborted before and during', async () => {
+  it('gives an AbortError: to streams, calls and workerPools, aborted before and during', async () => {
     const pool = createPool(
       inlineWorker(() => new Promise(() => undefined)),
       { size: 1, stopTimeout: 1 },

@@ -69,7 +69,7 @@ function play(
   return { iterable: { [Symbol.iterator]: () => iterator }, facts, held };
 }
 
-it('whatever is done from wherever: order, credits, one release, nothing after the end', () => {
+it('any call sequence preserves order and credits, with one release and nothing after the end', () => {
   fc.assert(
     fc.property(scenario, (given) => {
       const env = new ManualEnv();

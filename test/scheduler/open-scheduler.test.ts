@@ -109,7 +109,7 @@ describe('sourceOf reads', () => {
   });
 });
 
-describe('sourceOf refuses', () => {
+describe('sourceOf rejects', () => {
   it.each<[string, unknown, string]>([
     ['undefined', undefined, 'got undefined'],
     ['null', null, 'got null'],

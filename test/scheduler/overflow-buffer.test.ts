@@ -19,7 +19,7 @@ function rude() {
   return { run, gate: held.gate as OverflowBuffer<number> };
 }
 
-it('takes nothing more from a pusher that goes on after an overflow', () => {
+it('ignores values that are pushed after an overflow', () => {
   const { run, gate } = rude();
   gate.push(1);
   gate.push(2);
@@ -29,7 +29,7 @@ it('takes nothing more from a pusher that goes on after an overflow', () => {
   expect(run.error).toMatchObject({ name: 'OverflowError' });
 });
 
-it('takes nothing more from a pusher that goes on after its end', () => {
+it('ignores values that are pushed after completion', () => {
   const { run, gate } = rude();
   gate.push(1);
   gate.end();
@@ -40,7 +40,7 @@ it('takes nothing more from a pusher that goes on after its end', () => {
   expect(run.ending).toEqual({ kind: 'end' });
 });
 
-it('takes nothing more from a pusher that goes on after the close', () => {
+it('ignores values that are pushed after closing', () => {
   const { run, gate } = rude();
   run.request(2);
   run.close();

@@ -53,7 +53,7 @@ function hot() {
 }
 
 describe('an Observable', () => {
-  it('whatever is done from wherever: order, credits, bound, one teardown, nothing after the end', () => {
+  it('any call sequence preserves order, credits and the limit, with one teardown and nothing after the end', () => {
     fc.assert(
       fc.property(outside, inside, overflow, (steps, nested, policy) => {
         const { source$, facts, act, teardown } = hot();

@@ -21,7 +21,7 @@ it('finishes and emits what was pulled, then errors with the cause', async () =>
   expect(status).toMatchObject({ pulled: 25, done: 25 });
 });
 
-it('takes a thrown undefined for a failure too', async () => {
+it('treats a thrown undefined as a failure', async () => {
   const { failure } = await mission(() => {
     throw undefined;
   });
@@ -29,7 +29,7 @@ it('takes a thrown undefined for a failure too', async () => {
   expect((failure?.error as Error | undefined)?.cause).toBeUndefined();
 });
 
-it('errors with the number and the way out when a push scheduler outruns its bound', async () => {
+it('errors with the limit and advice when a push scheduler overflows', async () => {
   const values$ = new Subject<Deed>();
   const pool$ = workerPool({
     scheduler: pullFrom(values$, { overflow: { strategy: 'error', limit: 3 } }),
@@ -72,7 +72,7 @@ it('fails with what its return() throws when it is drained, after all results', 
   expect(returns()).toBe(1);
 });
 
-it('reports what its return() throws when the subscriber leaves, and everybody goes', async () => {
+it('reports an error from return() on unsubscription, and stops all workers', async () => {
   const unhandled = reportsUnhandled();
   const { scheduler, returns } = hangsOn();
   const pool$ = workerPool({ scheduler, worker: anyWorker, size: 1, queueCapacity: 8 });
@@ -82,7 +82,7 @@ it('reports what its return() throws when the subscriber leaves, and everybody g
   expect(await unhandled(1)).toMatchObject([{ message: 'no return' }]);
 });
 
-it('tells of the task when that failed first, whatever return() throws', async () => {
+it('reports the task when that failed first, whatever return() throws', async () => {
   let returns = 0;
   const { failure } = await mission(() => ({
     [Symbol.iterator]: () => ({

@@ -20,7 +20,7 @@ function rest(backlog: Backlog): number[] {
 const moved = (lease: number): TasksFrame => ({ ...tasks(lease, 'moved'), isTransferred: true });
 
 describe('tasks', () => {
-  test('are begun in the order they came', () => {
+  test('are started in the order they came', () => {
     const backlog = new Backlog();
     backlog.add(tasks(0, 'a', 'b'));
     backlog.add(tasks(2, 'c'));
@@ -37,7 +37,7 @@ describe('tasks', () => {
     expect([0, 1, 2, 3].map((lease) => backlog.awaits(lease, held))).toEqual([false, true, true, false]);
   });
 
-  test('are begun once if their batch comes twice', () => {
+  test('are started once if their batch comes twice', () => {
     const backlog = new Backlog();
     backlog.add(tasks(0, 'a', 'b'));
     backlog.add(tasks(0, 'a', 'b'));
@@ -46,7 +46,7 @@ describe('tasks', () => {
     expect(rest(backlog)).toEqual([]);
   });
 
-  test('are forgotten when nothing is to be begun any more', () => {
+  test('are forgotten when nothing is to be started any more', () => {
     const backlog = new Backlog();
     backlog.add(tasks(0, 'a', 'b'));
     backlog.clear();
@@ -55,7 +55,7 @@ describe('tasks', () => {
 });
 
 describe('without shared memory', () => {
-  test('the last ones are given back first, of the last batch first', () => {
+  test('the last ones are returned first, of the last batch first', () => {
     const backlog = new Backlog();
     backlog.add(tasks(0, 'a', 'b', 'c'));
     backlog.add(tasks(3, 'd'));
@@ -64,7 +64,7 @@ describe('without shared memory', () => {
     expect(rest(backlog)).toEqual([1]);
   });
 
-  test('nothing that was begun is given back, and what was given back is not begun', () => {
+  test('nothing that was started is returned, and what was returned is not started', () => {
     const backlog = new Backlog();
     backlog.add(tasks(0, 'a', 'b'));
     begin(backlog);
@@ -74,7 +74,7 @@ describe('without shared memory', () => {
     expect(backlog.first).toBeUndefined();
   });
 
-  test('what has moved is never given back', () => {
+  test('transferred tasks are never returned', () => {
     const backlog = new Backlog();
     backlog.add(moved(0));
     backlog.add(moved(1));

@@ -10,7 +10,7 @@ describe.each([
     [null, 'null'],
     ['solve', 'string'],
     [{ solve: () => 1 }, 'object'],
-  ])('refuses %s where it is called, and says what was given', (given, words) => {
+  ])('rejects %s where it is called, and says what was given', (given, words) => {
     expect(() => expose(given as never)).toThrow(
       new TypeError(`${name}: its first argument must be a function, not ${words}`),
     );
@@ -27,7 +27,7 @@ test.each([
   ['onbroadcast', { setup() {}, onbroadcast() {} }],
   ['init', { init() {} }],
   ['(a function)', () => undefined],
-])('exposeSolver refuses the hook %s', (name, hooks) => {
+])('exposeSolver rejects the hook %s', (name, hooks) => {
   expect(() => exposeSolver((task: number) => task, hooks as never)).toThrow(
     new TypeError(`unknown hook ${name}: did you mean { setup, teardown, onBroadcast, serializer }?`),
   );

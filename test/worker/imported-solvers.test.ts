@@ -12,7 +12,7 @@ expectNothingLeftBehind();
 const IMPORTED = { solved: [8, 8, 2], isAsBefore: true };
 
 describe('in a thread that no pool has started', () => {
-  it('imports of worker files do nothing: one, another, and one anew', async () => {
+  it('imports of worker files do nothing: one, another, and one again', async () => {
     const messages: unknown[] = [];
     const thread = new Worker(fixture('threads/imports.mjs'));
     thread.on('message', (message) => messages.push(message));
@@ -34,7 +34,7 @@ describe('a worker file that imports others with calls of their own', () => {
     ['before it awaits something, and then calls', 'threads/plus-one-later.worker.mjs', 41],
     ['after its own call, and while it works', 'threads/own-first.worker.mjs', 41],
     ['and makes no call itself', 'threads/loads-another.worker.mjs', 40],
-  ])('%s: its own call counts, else that of the other', async (_, file, result) => {
+  ])('%s: its own call takes precedence over the imported one', async (_, file, result) => {
     const pool = createPool(typedFixture<number, number>(file), { size: 1 });
     expect(await pool.run(20)).toBe(result);
     await pool.close();

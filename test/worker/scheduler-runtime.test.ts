@@ -33,7 +33,7 @@ describe.each(kinds)('a scheduler of %s', (kind) => {
     expect(facts.asked).toBe(0);
   });
 
-  it('is asked for as many tasks as were requested, which travel together', async () => {
+  it('pulls the requested number of tasks and sends them as a batch', async () => {
     const { facts, [kind]: tasks } = counting(10);
     const thread = new SchedulerByHand(tasks);
     thread.request(2);
@@ -49,7 +49,7 @@ describe.each(kinds)('a scheduler of %s', (kind) => {
     expect(facts.asked).toBe(7);
   });
 
-  it('ends with its last task, then leaves', async () => {
+  it('completes after its last task, then exits', async () => {
     const { facts, [kind]: tasks } = counting(2);
     const thread = new SchedulerByHand(tasks);
     thread.request(5);
@@ -63,7 +63,7 @@ describe.each(kinds)('a scheduler of %s', (kind) => {
     expect(thread.said).toHaveLength(3);
   });
 
-  it('lets its tasks out and the port in after about 4 ms of uninterrupted work', async () => {
+  it('flushes its tasks and yields to the event loop after about 4 ms of work', async () => {
     const held: { thread?: SchedulerByHand } = {};
     const { facts, [kind]: tasks } = counting(1_000, () => {
       if (held.thread) held.thread.now += 2;
@@ -100,7 +100,7 @@ describe.each(kinds)('a scheduler of %s', (kind) => {
     expect(thread.ends).toEqual(['leave']);
   });
 
-  it('is released once when it is closed, and leaves then', async () => {
+  it('is released once when it is closed, then exits', async () => {
     const { facts, [kind]: tasks } = counting(5);
     const thread = new SchedulerByHand(tasks);
     thread.request(1);
@@ -114,7 +114,7 @@ describe.each(kinds)('a scheduler of %s', (kind) => {
     expect(thread.ends).toEqual(['leave']);
   });
 
-  it('leaves at once when it is to exit', () => {
+  it('exits immediately on request', () => {
     const { facts, [kind]: tasks } = counting(5);
     const thread = new SchedulerByHand(tasks);
     thread.exit();
@@ -141,7 +141,7 @@ describe('a scheduler that waits', () => {
     expect(thread.said).toEqual(['ready', [1], [2], 'ended']);
   });
 
-  it('is released when what it waits for is there, and leaves when its finally is through', async () => {
+  it('is released when its await settles, and exits after its finally block', async () => {
     const [waiting, cleaning] = [gate(), gate()];
     const thread = new SchedulerByHand(async function* () {
       try {
@@ -186,7 +186,7 @@ describe('the tasks of a scheduler', () => {
     expect(thread.said).toEqual(['ready', values, 'ended']);
   });
 
-  it('move where they were told to', () => {
+  it('are transferred on request', () => {
     const buffer = new ArrayBuffer(2 ** 17);
     const thread = new SchedulerByHand(() => [1, transfer({ buffer }, [buffer]), transfer(undefined, [])]);
     thread.request(3);

@@ -38,7 +38,7 @@ describe('broadcasts', () => {
     expect(log).toEqual(['setup', 'a', '«1', '«2', 'b']);
   });
 
-  test('that take their time hold later tasks and broadcasts back, in their order', async () => {
+  test('with an asynchronous hook delay later tasks and broadcasts, preserving order', async () => {
     const { worker, log, open } = listening('1', '2');
     worker.start().receive(broadcast('1'), tasks(0, 'a'), broadcast('2'), tasks(1, 'b'), broadcast('3'));
     await settled();
@@ -81,7 +81,7 @@ describe('broadcasts', () => {
     expect(log).toEqual(['setup']);
   });
 
-  test('without a hook are nothing', () => {
+  test('are ignored without a hook', () => {
     const worker = new WorkerByHand((task: string) => task).start();
     worker.receive(broadcast('1'), tasks(0, 'a'));
     expect(worker.words).toEqual(['ready', '0=a']);
@@ -101,7 +101,7 @@ describe('broadcasts', () => {
 });
 
 describe('while a broadcast is pending', () => {
-  test('an abort still counts: a lease that is held back is answered once, never begun', async () => {
+  test('an abort still counts: a lease that is held back is answered once, never started', async () => {
     const { worker, log, open } = listening('1');
     worker.start().receive(broadcast('1'), tasks(0, 'a', 'b'), abort(0), tasks(2, 'c'));
     await open('1');
@@ -130,7 +130,7 @@ describe('while a broadcast is pending', () => {
     expect(worker.words).toEqual(['ready', 'stopped']);
   });
 
-  test('a stop with an abort gives up the leases that are held back too, each with an answer', async () => {
+  test('a stop with an abort also cancels and answers the delayed leases', async () => {
     const { worker, log, open } = listening('1');
     worker.start().receive(broadcast('1'), tasks(0, 'a'), tasks(1, 'b'), stopNow);
     await open('1');
@@ -148,7 +148,7 @@ describe('while a broadcast is pending', () => {
   });
 });
 
-test('a broadcast that fails after the exit is not spoken of', async () => {
+test('a broadcast that fails after the exit is not reported', async () => {
   const { worker, open } = listening('1');
   worker.start().receive(broadcast('1'), { type: 'exit' });
   await open('1', new Error('too late'));
@@ -215,8 +215,8 @@ describe('a broadcast that fails', () => {
   });
 });
 
-describe('the way out', () => {
-  test('of setup that fails is the reason, and nothing follows', async () => {
+describe('worker shutdown', () => {
+  test('after a failed setup sends the reason and nothing else', async () => {
     const torn: string[] = [];
     const worker = new WorkerByHand((task: string) => task, {
       hooks: { setup: () => Promise.reject(new Error('no database')), teardown: () => void torn.push('teardown') },
@@ -226,7 +226,7 @@ describe('the way out', () => {
     expect([worker.words, worker.ends, torn]).toEqual([['failed'], ['leave'], []]);
   });
 
-  test('by an exit is at once, without a teardown, in the middle of a task', async () => {
+  test('by an exit is immediate and skips teardown, even during a task', async () => {
     const first = gate();
     const torn: string[] = [];
     const worker = new WorkerByHand(() => first.promise, { hooks: { teardown: () => torn.push('teardown') } }).start();
@@ -237,7 +237,7 @@ describe('the way out', () => {
     expect([worker.words, worker.ends, torn]).toEqual([['ready'], ['exit'], []]);
   });
 
-  test('by an exit during setup or teardown is at once too', async () => {
+  test('by an exit is also immediate during setup or teardown', async () => {
     const slow = gate();
     const starting = new WorkerByHand(() => 1, { hooks: { setup: () => slow.promise } }).start();
     const stopping = new WorkerByHand(() => 1, { hooks: { teardown: () => slow.promise } }).start();

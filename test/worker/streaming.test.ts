@@ -56,7 +56,7 @@ class Selection {
 const selection = () => Object.assign(new Selection(), { [Symbol.iterator]: () => new Log().numbers(3) });
 const asyncSelection = () => Object.assign(new Selection(), { [Symbol.asyncIterator]: () => new Log().later(3) });
 
-describe('what gives several results', () => {
+describe('a source of streaming results', () => {
   it.each<[string, () => unknown]>([
     ['a generator', () => new Log().numbers(3)],
     ['an async generator', () => new Log().later(3)],
@@ -68,7 +68,7 @@ describe('what gives several results', () => {
     ['an Observable of another library', () => ({ '@@observable': () => ({ subscribe: subscribeByHand }) })],
     ['an async iterable', () => ({ [Symbol.asyncIterator]: () => new Log().later(3) })],
     ['a readable stream', () => ReadableStream.from([0, 1, 2])],
-  ])('is %s: its results leave in order, then its end', async (_, make) => {
+  ])('may be %s: its results are sent in order, followed by completion', async (_, make) => {
     const worker = new WorkerByHand(make).start();
     worker.receive(task(0, 'a'));
     await play(worker);
@@ -106,7 +106,7 @@ describe('what gives several results', () => {
     expect([said(worker), result.isReturned]).toEqual([['0!'], false]);
   });
 
-  it('is refused, closed and not begun where one result is wanted', async () => {
+  it('is rejected, closed and not started where one result is wanted', async () => {
     const log = new Log();
     const worker = new WorkerByHand(() => log.numbers()).start();
     worker.receive(task(0, 'a', 0));
@@ -125,7 +125,7 @@ describe('a stream', () => {
     ['transform, where one is wanted', () => new PassThrough(), 0, 'a PassThrough, which is a duplex stream'],
     ['of rows, where one is wanted', () => Readable.from(['a']), 0, 'a Readable, which streams results'],
     ['of the web, where one is wanted', () => new ReadableStream(), 0, 'a ReadableStream, which streams results'],
-  ])('%s, is refused by its name, and closed', async (_, make, credit, words) => {
+  ])('%s, is rejected by its name, and closed', async (_, make, credit, words) => {
     const stream = make();
     const closed = isWeb(stream) ? isClosed(stream) : once(stream as Readable, 'close');
     const worker = new WorkerByHand(() => stream).start();
@@ -194,7 +194,7 @@ describe('credit', () => {
     expect([isComplete, worker.outcomes]).toEqual([true, []]);
   });
 
-  it('has room again for as much as it has sent', async () => {
+  it('frees buffer capacity as results are sent', async () => {
     const source$ = new Subject<string>();
     const worker = new WorkerByHand(() => source$).start();
     worker.receive(task(0, 'a', 1));
@@ -243,7 +243,7 @@ describe('credit', () => {
     expect(said(worker).at(-1)).toBe(`${at}.`);
   });
 
-  it('lets an Observable be a little ahead for ever', async () => {
+  it('lets an Observable be a little ahead forever', async () => {
     const source$ = new Subject<number>();
     const worker = new WorkerByHand(() => source$).start();
     worker.receive(task(0, 'a', 1));
@@ -258,7 +258,7 @@ describe('credit', () => {
     expect(sent).toEqual([0, ...[...Array(4_999).keys()].flatMap((n) => [n + 1, -n - 1])]);
   });
 
-  it('is of each task by itself: the other places go on', async () => {
+  it('is per task, so other slots continue', async () => {
     const worker = new WorkerByHand((what: string) => (what === 'a' ? new Log().numbers() : what), {
       concurrency: 2,
     }).start();
@@ -295,7 +295,7 @@ describe('credit', () => {
     expect(runningLeases(worker.block)).toEqual([{ tag: 1, since: 20, waitsAfterMs: 0 }]);
   });
 
-  it('stands its time still while it waits for it', async () => {
+  it('pauses the task clock while the task waits for it', async () => {
     const worker = new WorkerByHand(() => new Log().numbers(2)).start();
     worker.now = 10;
     worker.receive(task(0, 'a', 1));
@@ -311,8 +311,8 @@ describe('credit', () => {
   });
 });
 
-describe('turns', () => {
-  it('a generator that works long lets go of its thread and sends what it has', async () => {
+describe('time slicing', () => {
+  it('a long-running generator yields to the event loop and flushes its results', async () => {
     const worker: WorkerByHand = new WorkerByHand(function* () {
       for (let n = 0; n < 6; n++) {
         worker.now += 2;
@@ -327,7 +327,7 @@ describe('turns', () => {
     expect(said(worker)).toEqual(['0+0:0 1', '0+2:2 3', '0+4:4 5', '0.']);
   });
 
-  it('goes on with the next task after a task that ended by itself', async () => {
+  it('continues with the next task after a task that ended by itself', async () => {
     const worker = new WorkerByHand((what: string) => (what === 'b' ? 'one' : new Log().later(1))).start();
     worker.receive({ ...tasks(0, 'a', 'b', 'c'), credit: 9 });
     await play(worker);
@@ -425,7 +425,7 @@ describe('failure', () => {
   });
 });
 
-describe('giving up', () => {
+describe('cancellation', () => {
   it.each([
     ['generator', (log: Log) => log.numbers()],
     ['async generator', (log: Log) => log.later()],
@@ -458,7 +458,7 @@ describe('giving up', () => {
     expect(said(worker)).toEqual(['0+0:0', '0!']);
   });
 
-  it('keeps the place until an async generator has let go', async () => {
+  it('holds the slot until an async generator has finished closing', async () => {
     let release: (value?: unknown) => void = () => undefined;
     const worker = new WorkerByHand(async function* () {
       yield 0;
@@ -496,7 +496,7 @@ describe('giving up', () => {
     ['Observable that is silent', () => NEVER],
     ['Observable with a timer', () => interval(5)],
     ['promise of a generator', () => settled().then(() => new Log().numbers())],
-  ])('everything lets a worker leave: %s', async (_, make) => {
+  ])('of all tasks lets the worker exit: %s', async (_, make) => {
     const worker = new WorkerByHand(make).start();
     worker.receive(task(0, 'a'));
     worker.receive(stopNow);
@@ -504,7 +504,7 @@ describe('giving up', () => {
     expect(worker.words.slice(-2)).toEqual(['0!', 'stopped']);
   });
 
-  it('runs what an Observable does at its end', async () => {
+  it('runs the finalizers of an Observable', async () => {
     const closed = vi.fn();
     const worker = new WorkerByHand(() => EMPTY.pipe(finalize(closed))).start();
     worker.receive(task(0, 'a'));
@@ -513,7 +513,7 @@ describe('giving up', () => {
   });
 });
 
-it('moves what a result names, if it is large', async () => {
+it('transfers the listed buffers of a result if they are large', async () => {
   const bytes = new Uint8Array(2 ** 17);
   const worker = new WorkerByHand(function* () {
     yield transfer(0, [new ArrayBuffer(4)]);
@@ -533,7 +533,7 @@ function subscribeByHand(to: { next(n: number): void; complete(): void }): { uns
   return { unsubscribe: () => undefined };
 }
 
-it('sends each result at once if no memory is shared', () => {
+it('sends each result immediately if no memory is shared', () => {
   const source$ = new Subject<number>();
   const worker = new WorkerByHand(() => source$, { welcome: { shared: undefined } }).start();
   worker.receive(task(0, 'a', 1));

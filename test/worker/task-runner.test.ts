@@ -48,7 +48,7 @@ describe('the lease block', () => {
 });
 
 describe('context.aborted', () => {
-  test('turns true inside of a loop that never lets go, by the lease block alone', () => {
+  test('becomes true inside a blocking loop, through shared memory alone', () => {
     let rounds = 0;
     const worker = new WorkerByHand((_: string, context: TaskContext) => {
       while (!context.aborted) if (++rounds === 3) markAborted(worker.block, [0]);
@@ -58,7 +58,7 @@ describe('context.aborted', () => {
     expect(worker.words).toEqual(['ready', '0=after 3']);
   });
 
-  test('stays false for the task after one that was called off, in the same place', () => {
+  test('stays false for the task that follows a cancelled one in the same slot', () => {
     const seen: boolean[] = [];
     const worker = new WorkerByHand((_: string, context: TaskContext) => {
       seen.push(context.aborted);
@@ -89,7 +89,7 @@ describe('context.aborted', () => {
   });
 });
 
-describe('a lease that was given up', () => {
+describe('a cancelled lease', () => {
   const async = () => {
     const gates = Array.from({ length: 6 }, gate);
     const begun: number[] = [];
@@ -100,7 +100,7 @@ describe('a lease that was given up', () => {
     return { gates, begun, worker };
   };
 
-  test('while it waits, is answered once, in its turn, and never begun', async () => {
+  test('while it waits, is answered once, in its turn, and never started', async () => {
     const { gates, begun, worker } = async();
     worker.receive(tasks(0, 0, 1), tasks(2, 2), abort(1, 1, 2));
     gates[0]?.open('done');
@@ -162,15 +162,15 @@ describe('the heap', () => {
     return { asked, told: worker.outcomes.map(({ memory }) => memory?.heapMb) };
   };
 
-  test('is looked at once at the start, then told with outcomes every 100 ms at most', () => {
+  test('is measured at the start, then reported with outcomes at most every 100 ms', () => {
     expect(measured(true)).toEqual({ asked: 4, told: [41, undefined, undefined, 42, undefined, 43] });
   });
 
-  test('is not looked at where nobody wants to know', () => {
+  test('is not measured unless requested', () => {
     expect(measured(false)).toEqual({ asked: 0, told: new Array(6).fill(undefined) });
   });
 
-  test('is told also when a result cannot be cloned', () => {
+  test('is reported even if a result cannot be cloned', () => {
     const worker = new WorkerByHand((task: string) => (task === 'bad' ? () => undefined : task), {
       welcome: { reportsMemory: true },
       memory: () => ({ heapMb: 40 }),
@@ -200,8 +200,8 @@ function sharing(solve: Solve<never, unknown>) {
   return { worker, revocable, send, collect: () => worker.reader.collect(memory, true) };
 }
 
-describe('what can be taken back', () => {
-  test('is all that waits behind a task that waits, however short the stretches of those before were', async () => {
+describe('reclaimable tasks', () => {
+  test('include all tasks behind an awaiting task, however short the earlier ones were', async () => {
     const gates = Array.from({ length: 8 }, () => gate());
     const { revocable, send } = sharing((at: number) => gates[at]?.promise);
     send(tasks(0, 0, 1, 2, 3, 4, 5, 6, 7));
@@ -212,14 +212,14 @@ describe('what can be taken back', () => {
     expect(revocable.revoke(100)).toEqual([7, 6]);
   });
 
-  test('is all that waits behind a task that blocks, however tiny those before were', () => {
+  test('include all tasks behind a blocking task, however short the earlier ones were', () => {
     const { worker, revocable, send } = sharing((at: number) => (at === 3 ? revocable.revoke(100) : at));
     send(tasks(0, 0, 1, 2, 3, 4, 5, 6));
     expect(worker.words.slice(1)).toEqual(['returned', '0=0', '1=1', '2=2', '3=6,5,4']);
     expect(runningLeases(worker.block)).toEqual([]);
   });
 
-  test('is not a task that has moved, though it stands between others', async () => {
+  test('exclude a transferred task, even in the middle of a batch', async () => {
     const first = gate();
     const { worker, revocable, send } = sharing((task: string) => (task === 'a' ? first.promise : task));
     send(tasks(0, 'a', 'b'), { ...tasks(2, 'moved'), isTransferred: true }, tasks(3, 'd'));
@@ -257,7 +257,7 @@ test.each([
   expect(worker.outcomes.map(({ values }) => values.length)).toEqual(sizes);
 });
 
-test('a task that could not be sent fails in its turn, and is not begun', async () => {
+test('a task that could not be sent fails in its turn, and is not started', async () => {
   const first = gate();
   const worker = new WorkerByHand(() => first.promise).start();
   worker.receive(tasks(0, 'a'), { ...tasks(1, undefined), sendError: encodeError(new Error('no clone')) });

@@ -40,7 +40,7 @@ it('takes the messages of threads.js, and lets all others pass', async () => {
   expect(passed).toEqual(others);
 });
 
-it('ends a worker whose Observable goes on for a second after it was cancelled', async () => {
+it('ends a worker whose Observable continues for a second after it was cancelled', async () => {
   vi.useFakeTimers({ toFake: ['Date'] });
   const { port, received, end, call } = exposed();
   void call();
@@ -89,7 +89,7 @@ it('asks the last serializer first, and falls back to the one for errors', () =>
   expect(deserialize(sent)).toMatchObject({ name: 'RangeError', message: 'too far' });
 });
 
-it('moves nothing for arguments that only look like Transfer, or cannot be read', () => {
+it('transfers nothing for arguments that only resemble Transfer or cannot be read', () => {
   const buffer = new ArrayBuffer(1);
   const { proxy, revoke } = Proxy.revocable([], {});
   revoke();

@@ -22,7 +22,7 @@ it('grows while there are more tasks than workers, and shrinks after idleTimeout
   expect(valuesOf(log, 2)).toEqual([3, 3]);
 });
 
-it('starts nobody before the first task where min is 0, and keeps nobody after the last', async () => {
+it('with min: 0, has no workers before the first task or after the last', async () => {
   const pool = open({ size: { min: 0, max: 2 }, idleTimeout: 40 });
   expect(latest(pool.quorum$).members).toEqual([]);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
@@ -31,25 +31,25 @@ it('starts nobody before the first task where min is 0, and keeps nobody after t
   expect(await closed(pool)).toMatchObject({ done: 2, lostWorkers: 0 });
 });
 
-it('closes where nobody was ever started', async () => {
+it('closes although no worker was ever started', async () => {
   const pool = open({ size: { min: 0, max: 2 } });
   expect(await closed(pool)).toMatchObject({ pulled: 0, workers: [] });
 });
 
-it('needs nobody for a mission without tasks', async () => {
+it('starts no worker for a run without tasks', async () => {
   const { results, failure, status } = await mission([], { size: { min: 0, max: 2 } });
   expect(failure).toBeUndefined();
   expect(results).toEqual([]);
   expect(status).toMatchObject({ pulled: 0, workers: [] });
 });
 
-it('does a mission from nobody to nobody', async () => {
+it('scales from zero and back to zero during a run', async () => {
   const { results, failure } = await mission(echoes(200), { size: { min: 0, max: 3 } });
   expect(failure).toBeUndefined();
   expect(results).toHaveLength(200);
 });
 
-it('is told of a worker that cannot be started where there was nobody before', async () => {
+it('reports a startup failure when scaling from zero', async () => {
   const counter = sharedCells(1);
   const fails = { do: 'throw', message: 'no connection' };
   const setups = Object.fromEntries(Array.from({ length: 20 }, (_, at) => [at + 1, fails]));
@@ -57,7 +57,7 @@ it('is told of a worker that cannot be started where there was nobody before', a
   expect(failure?.error).toMatchObject({ name: 'SpawnError', cause: { message: 'no connection' } });
 });
 
-it('replaces a worker that a task has cost, if it is still needed', async () => {
+it('replaces a crashed worker if it is still needed', async () => {
   const pool = open({ size: { min: 0, max: 2 }, idleTimeout: 40 });
   const turns = [
     { do: 'exit', code: 1 },
@@ -68,7 +68,7 @@ it('replaces a worker that a task has cost, if it is still needed', async () => 
   expect(await closed(pool)).toMatchObject({ done: 21, retried: 1, lostWorkers: 1 });
 });
 
-it('does not let a worker go that has something to do', async () => {
+it('does not stop a busy worker', async () => {
   const pool = open({ size: { min: 1, max: 2 }, idleTimeout: 30 });
   const held = gate();
   const calls = [1, 2].map(() => pool.run({ do: 'waitThere', gate: held.cells }));

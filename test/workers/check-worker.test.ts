@@ -95,7 +95,7 @@ describe('a worker', () => {
   });
 });
 
-describe('refused as a worker, with advice:', () => {
+describe('rejected as a worker, with advice:', () => {
   test.each<[string, unknown, string]>([
     ['nothing', undefined, `worker is missing: pass ${WANTED}`],
     ['null', null, `worker is missing: pass ${WANTED}`],

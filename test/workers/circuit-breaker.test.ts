@@ -135,7 +135,7 @@ describe('a broken worker', () => {
     expect(await Promise.all(failedAt)).toEqual(new Array(calls).fill(expect.closeTo(ms, -3)));
   });
 
-  it.each([0, 20_000])('fails no task in an elastic crew of one, with %d ms between calls', async (ms) => {
+  it.each([0, 20_000])('fails no task in an elastic pool of one, with %d ms between calls', async (ms) => {
     const pool = open(firstIsBroken(0), { size: { min: 1, max: 4 } }, () => sleep(50));
     const failed: number[] = [];
     for (const task of range(20)) {
@@ -163,7 +163,7 @@ describe('a healthy worker', () => {
     expect(started).toBe(3);
   });
 
-  it('goes on with other tasks while a retry waits, and gets it if the other worker stays busy', async () => {
+  it('continues with other tasks while a retry waits, and gets it if the other worker stays busy', async () => {
     let failures = 1;
     const pool = open((task) => (task === 0 ? sleep(60_000) : task === 1 && failures-- > 0 ? fail() : Date.now()), {
       size: 2,
@@ -188,7 +188,7 @@ describe('a healthy worker', () => {
     expect(await settled(pool.run(1, { retry }), long)).toEqual([expect.closeTo(2_000, -3), 59]);
   });
 
-  it('gets a retry at once if it is the only one', async () => {
+  it('gets a retry immediately if it is the only one', async () => {
     const { letters } = await solveAll(
       open(() => fail(Date.now()), { size: 1 }),
       20,
@@ -199,7 +199,7 @@ describe('a healthy worker', () => {
   });
 });
 
-describe('a spoiled worker', () => {
+describe('a corrupt worker', () => {
   /** Task 10 spoils its worker, on which every task then fails. */
   function spoiledBy(spoil: (context: Parameters<Solver>[1]) => unknown): Solver {
     const spoiled = new Set<number>();
@@ -237,23 +237,26 @@ describe('a spoiled worker', () => {
     expect(deadLetters.next).toHaveBeenCalledOnce();
   });
 
-  it.each(['in a step', 'as it is closed'])('is made by a generator that traps after its timeout, %s', async (when) => {
-    const solve = spoiledBy(trap);
-    const pool = open(
-      async function* (task, context) {
-        try {
-          if (task === 10) await sleep(200);
-          yield task === 10 && when !== 'in a step' ? task : await solve(task, context);
-        } finally {
-          if (task === 10 && when !== 'in a step') await solve(task, context);
-        }
-      },
-      { size: 1 },
-    );
-    expect([(await solveAll(pool, 15, { timeout: 100 })).failed, started]).toEqual([[10], 2]);
-  });
+  it.each(['in a step', 'as it is closed'])(
+    'results from a generator that traps after its timeout, %s',
+    async (when) => {
+      const solve = spoiledBy(trap);
+      const pool = open(
+        async function* (task, context) {
+          try {
+            if (task === 10) await sleep(200);
+            yield task === 10 && when !== 'in a step' ? task : await solve(task, context);
+          } finally {
+            if (task === 10 && when !== 'in a step') await solve(task, context);
+          }
+        },
+        { size: 1 },
+      );
+      expect([(await solveAll(pool, 15, { timeout: 100 })).failed, started]).toEqual([[10], 2]);
+    },
+  );
 
-  it('does not repeat a task beside the trap that must not run twice', async () => {
+  it('does not repeat a task alongside the trap that must not run twice', async () => {
     const pool = open(spoiledBy(trap), { size: 1, concurrencyPerWorker: 2 });
     expect((await solveAll(pool, 14, { maxCrashes: 1 })).failed).toEqual([10, 11]);
   });
@@ -267,7 +270,7 @@ describe('a spoiled worker', () => {
     ['a base class', () => fail(new (class Special extends LibraryError {})()), [10]],
     ['a code', () => fail(Object.assign(new Error(), { code: 'E_BROKEN' })), [10]],
     ['not another class with the name of a trap', () => fail(new RuntimeError()), [10, 11, 12]],
-  ])('is made by %s', async (_, spoil, failed) => {
+  ])('results from %s', async (_, spoil, failed) => {
     useBatchesOf(8);
     const pool = open(spoiledBy(spoil), { size: 1, recycle: { onErrors: ['LibraryError', 'E_BROKEN'] } });
     expect((await solveAll(pool, 13)).failed).toEqual(failed);

@@ -18,7 +18,7 @@ function lame(file: URL, options = {}) {
 it.each([
   ['is missing', 'no-such.worker.mjs'],
   ['exits at its top', 'exits-at-start.worker.mjs'],
-])('goes on with one worker when the file of the other %s', async (_, file) => {
+])('continues with one worker when the file of the other %s', async (_, file) => {
   const pool = lame(fixture(file));
   await until(pool.status$, ({ lostWorkers }) => lostWorkers >= 3);
   const outcomes = await all(outcomesOn(pool, echoes(60)));
@@ -27,7 +27,7 @@ it.each([
   expect(await closed(pool)).toMatchObject({ phase: 'stopped', done: 60 });
 });
 
-it('goes on with one worker when the setup of the other never ends', async () => {
+it('continues with one worker when the setup of the other never ends', async () => {
   const counter = sharedCells(1);
   const never = { do: 'never' };
   const setups = { 2: never, 3: never, 4: never };

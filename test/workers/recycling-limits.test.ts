@@ -14,7 +14,7 @@ function shares(results: readonly unknown[]): number[] {
   return [...counts.values()];
 }
 
-it('with maxTasks: 1 each task has a worker of its own', async () => {
+it('with maxTasks: 1 each task has a dedicated worker', async () => {
   const pool = open({ size: 2, recycle: { maxTasks: 1 } });
   const results = await Promise.all(contexts(4).map((deed) => pool.run(deed)));
   expect(shares(results)).toEqual(new Array(4).fill(1));

@@ -42,7 +42,7 @@ test('recycled workers leave no worker behind in memory', async () => {
   expect(collected).toBeGreaterThanOrEqual(workers - 2);
 });
 
-test('workers that fail by themselves are given up, although each is to be recycled', async () => {
+test('stops replacing workers that fail on their own, although each is due for recycling', async () => {
   let failures = 0;
   const onBroadcast = (): void => {
     if (++failures < 20) throw new Error('no such setting');

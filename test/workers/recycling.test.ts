@@ -12,7 +12,7 @@ const atWork = (quorum: Quorum): number[] => workersIn(quorum, 'idle', 'busy');
 const isRenewed = (quorum: Quorum): boolean => atWork(quorum).filter((id) => id > 2).length === 2;
 const log = () => sharedCells(2);
 
-it('by tasks: the old one tears down; no task notices', async () => {
+it('recycles by task count, with teardown and without affecting tasks', async () => {
   const cells = log();
   const pool = open({ size: 2, queueCapacity: 1, recycle: { maxTasks: 10 }, workerData: { log: cells } });
   await until(pool.quorum$, (quorum) => atWork(quorum).length === 2);
@@ -29,7 +29,7 @@ it('by tasks: the old one tears down; no task notices', async () => {
   expect(read(cells, 1)).toBe(read(cells, 0));
 });
 
-it('by age, while nobody has anything to do', async () => {
+it('recycles by age while the pool is idle', async () => {
   const cells = log();
   const pool = open({ size: 2, recycle: { maxAge: 60 }, workerData: { log: cells } });
   await until(pool.quorum$, (quorum) => atWork(quorum).length === 2);
@@ -38,7 +38,7 @@ it('by age, while nobody has anything to do', async () => {
   expect(read(cells, 1)).toBe(read(cells, 0));
 });
 
-it('by heap, as soon as an answer tells of it', async () => {
+it('recycles by heap size as soon as a result reports it', async () => {
   const pool = open({ size: 1, recycle: { maxHeapMb: 60 } });
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
   await until(pool.quorum$, (quorum) => atWork(quorum).length === 1);
@@ -50,7 +50,7 @@ it('by heap, as soon as an answer tells of it', async () => {
   expect(await closed(pool)).toMatchObject({ lostWorkers: 0, retried: 0 });
 });
 
-it('lets the old one finish what it has', async () => {
+it('lets the old worker finish its tasks', async () => {
   const held = gate();
   const pool = open({ size: 1, concurrencyPerWorker: 2, recycle: { maxTasks: 2 } });
   const long = pool.run({ do: 'waitThere', gate: held.cells });
@@ -71,7 +71,7 @@ it('starts another replacement if the first one fails in setup', async () => {
   expect(await closed(pool)).toMatchObject({ done: 20, retried: 0, lostWorkers: 1 });
 });
 
-it('ends an old one by force that does not leave, which is no loss', async () => {
+it('terminates an old worker that does not exit, without counting a crash', async () => {
   const workerData = { teardown: { do: 'spin' } };
   const pool = open({ size: 1, stopTimeout: 50, recycle: { maxTasks: 1 }, workerData });
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
@@ -79,7 +79,7 @@ it('ends an old one by force that does not leave, which is no loss', async () =>
   expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
 });
 
-it('replaces an old one once when it dies on its way out', async () => {
+it('replaces an old worker only once if it crashes while exiting', async () => {
   const workerData = { teardown: { do: 'exit', code: 3 } };
   const pool = open({ size: 1, recycle: { maxTasks: 1 }, workerData });
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);

@@ -98,7 +98,7 @@ test('a long stream on another worker hides a deadlock for ten seconds at most',
   expect(starts).toEqual([0, 0, expect.closeTo(10_000, -2)]);
 });
 
-test('the head of an ordered stream gets a spare at once', async () => {
+test('the head of an ordered stream gets a spare immediately', async () => {
   const options = { ordered: true, retry: { count: 1, delay: 100 } };
   const starts = await workerStarts({}, (pool) => read(pool, ['rows after a retry', 'rows'], () => 0, options));
   expect(starts).toEqual([0, expect.closeTo(100, -1)]);

@@ -61,7 +61,7 @@ describe('when workers fail to start', () => {
   }
 
   it.each([3, { min: 0, max: 3 }])(
-    'calls fail soon, one worker at a time is tried, and the pool heals: size %o',
+    'calls fail fast, one worker is tried at a time, and the pool recovers: size %o',
     async (size) => {
       const db = database(false);
       const pool = open(db, { size, idleTimeout: 50 });
@@ -97,7 +97,7 @@ describe('when workers fail to start', () => {
     expect(workerCount(pool)).toBe(5);
   });
 
-  it('a loop that calls again at once lets the pool heal', async () => {
+  it('a loop that retries immediately lets the pool recover', async () => {
     const db = database(false);
     const pool = open(db);
     setTimeout(() => Object.assign(db, { isUp: true }), 2_000);
@@ -118,7 +118,7 @@ describe('when workers fail to start', () => {
     expect(await settle<unknown>('the calls', calls)).toMatchObject([{ value: 4 }, { value: [6] }]);
   });
 
-  it('a short crew is ready, warns again for each outage, and becomes whole', async () => {
+  it('a partially started pool is ready, warns for each outage, and returns to full size', async () => {
     const db = Object.assign(database(), { room: 1 });
     const pool = open(db);
     await settle('ready', [pool.waitUntilReady()]);
@@ -131,7 +131,7 @@ describe('when workers fail to start', () => {
     expect([workerCount(pool), told.length]).toEqual([3, 2]);
   });
 
-  it('streams and ready wait through a short outage, and fail after a long one', async () => {
+  it('streams and waitUntilReady() survive a short outage, and fail after a long one', async () => {
     const db = database(false);
     const pool = open(db, { recycle });
     setTimeout(() => Object.assign(db, { isUp: true }), 500);
@@ -192,7 +192,7 @@ describe('when workers fail to start', () => {
   });
 
   it.each([false, true])(
-    'close waits neither for the backoff nor for a probe, and settles ready: probe hangs %s',
+    'close waits for neither the backoff nor a probe, and settles waitUntilReady(): probe hangs %s',
     async (hangs) => {
       const db = database(false);
       const pool = open(db);

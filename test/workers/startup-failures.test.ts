@@ -34,7 +34,7 @@ it('asks whether the file calls exposeSolver when it ends without it', async () 
   );
 });
 
-it('asks the same of the worker that a function has made, and of a scheduler', async () => {
+it('gives the same hint for a worker from a factory and for a scheduler', async () => {
   const { failure } = await mission(tasks, { worker: () => new Worker(forgotten) });
   expect((failure?.error as Error | undefined)?.message).toContain('does the worker script call exposeSolver?');
   const { failure: ofScheduler } = await mission(fromThread<Deed>(forgotten));

@@ -6,7 +6,7 @@ import { warnings } from '../support/warnings.js';
 
 expectNothingLeftBehind();
 
-it('rejects ready at once, and for good, if the worker file is missing', async () => {
+it('rejects waitUntilReady() immediately and permanently if the worker file is missing', async () => {
   const pool = createPool(fixture('no-such.worker.mjs'), { size: 1 });
   await expect(pool.waitUntilReady()).rejects.toBeInstanceOf(SpawnError);
   await expect(pool.waitUntilReady()).rejects.toBeInstanceOf(SpawnError);

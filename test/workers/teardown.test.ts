@@ -41,7 +41,7 @@ it('delivers every result, then errors with the cause when a teardown leaves an 
 it.each([
   ['never ends', { do: 'never' }],
   ['never lets go of its thread', { do: 'spin' }],
-])('ends a worker by force whose teardown %s', async (_, teardown) => {
+])('terminates a worker whose teardown %s', async (_, teardown) => {
   const { results, status } = await mission(tasks, { stopTimeout: 50, workerData: { teardown } });
   expect(results.sort()).toEqual([1, 2]);
   expect(status).toMatchObject({ done: 2 });

@@ -20,7 +20,7 @@ function make(): Worker {
   return worker;
 }
 
-it('ends the worker that a function without parameters promises, and says what it must return', async () => {
+it('terminates the worker of an async factory, and explains what a factory must return', async () => {
   const pool = createPool((async () => make()) as never, { size: 1 });
   await expect(pool.run(1)).rejects.toMatchObject({
     name: 'SpawnError',

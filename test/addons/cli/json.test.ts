@@ -12,7 +12,7 @@ describe('a line of JSON', () => {
     '{"id":-1830000000000000001,"a":[9007199254740991,1.5e+300,5e-324,0.30000000000000004]}',
     '{"__proto__":18446744073709551615,"a\\\\":"\\",12345678901234567890.123456789"}',
     nested(1_000),
-  ])('comes back as it was: %.50s', (line) => {
+  ])('round-trips unchanged: %.50s', (line) => {
     expect(jsonLine(parseJson(line))).toBe(line);
   });
 
@@ -31,15 +31,15 @@ describe('a line of JSON', () => {
   });
 
   it.each(['1e400', '-1e-400', '99999999999999.99', '9007199254740993.0', '0.33333333333333333333'])(
-    'is refused with %s, which would change',
+    'is rejected with %s, which would change',
     (number) => expect(() => parseJson(`{"a": ${number}}`)).toThrow(`the number ${number} would become`),
   );
 
-  it('is refused if it is too deep', () => {
+  it('is rejected if it is too deep', () => {
     expect(() => parseJson(nested(1_001))).toThrow('nested more than 1000 levels deep');
   });
 
-  it.each([undefined, 'id'])('has a name of its own beside one with the next id (field %s)', (field) => {
+  it.each([undefined, 'id'])('gets a different id than a line with an adjacent id (field %s)', (field) => {
     const [a, b] = [1, 2].map((last) => taskIdentity(field)(parseJson(`{"id":183000000000000000${last}}`)));
     expect(a).not.toBe(b);
   });

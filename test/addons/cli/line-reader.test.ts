@@ -16,7 +16,7 @@ async function linesOf(bytes: Uint8Array, lengths: readonly number[]): Promise<u
   return lines;
 }
 
-it('gives the same lines, wherever the pieces of the stream end', async () => {
+it('yields the same lines regardless of chunk boundaries', async () => {
   const line = fc.string({ unit: 'grapheme' }).filter((text) => !/[\r\n\ufeff]/.test(text));
   const lengths = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 });
   const text = fc.record({

@@ -35,7 +35,7 @@ describe('a file that a resumed run appends to', () => {
     return readFileSync(path, 'utf8');
   }
 
-  it('loses the torn piece, wherever it was torn', () => {
+  it('drops a partially written record, wherever it was truncated', () => {
     for (let size = 4; size < 12; size++) expect(resumed(size)).toBe('old\nthree\n');
     expect(resumed(12)).toBe('old\none\ntwo\nthree\n');
   });
@@ -80,7 +80,7 @@ describe('the file of --output', () => {
     expect(readFileSync(opened(WHOLE).path, 'utf8')).toBe(WHOLE);
   });
 
-  it('is missed if it is deleted during the run', () => {
+  it('is reported as missing if it is deleted during the run', () => {
     const { path, file } = opened('');
     rmSync(path);
     expect(() => file.finish()).toThrow('was changed during the run');

@@ -70,7 +70,7 @@ describe('the arguments of rearguard run', () => {
     ['w tasks --nats a --queue q', '--queue takes no FILE: fill it with rearguard queue add'],
     ['w --nats a --queue q --dead f', '--dead is for files: a queue keeps its tasks and dead letters itself'],
     ['w --resume', '--resume needs --journal FILE'],
-  ])('are refused: %s', (line, message) => {
+  ])('are rejected: %s', (line, message) => {
     expect(() => read(line)).toThrow(new UsageError(message));
   });
 

@@ -60,7 +60,7 @@ it.each([
   }
 });
 
-it('a trial without beats proves nothing', () => {
+it('a trial without heartbeats is inconclusive', () => {
   const suspect = { name: 'task', ends: 2, runTime: 0, lifeMs: 1_000, chance: 0.001 };
   const trial = { ...NO_EVIDENCE, suspect, alone: 'task', trialAt: 500, leasedAt: 2_500 };
   expect([afterCrash(trial, 2_500).guilty, afterCrash(trial, 0).guilty]).toEqual([{ task: 3 }, {}]);

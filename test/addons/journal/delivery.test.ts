@@ -95,7 +95,7 @@ describe.each(Object.entries(WAYS))('with %s', (_, consume) => {
     await pool.close();
   });
 
-  it.each([3, 39])('the next run goes on with result %i if saving it throws', async (bad) => {
+  it.each([3, 39])('the next run continues with result %i if saving it throws', async (bad) => {
     const { pool, path, options, next } = job();
     const save: Save = async (result) => {
       if ((await turn(result)) === bad) throw new Error('no room');
@@ -124,7 +124,7 @@ it('a second pool acknowledges an input after its streamed results, child tasks 
   await pool.close();
 });
 
-it('calls of mapAsync that end out of turn count each by itself', async () => {
+it('mapAsync calls that finish out of order are acknowledged individually', async () => {
   const { pool, options, next } = job();
   const never = stuck<number>();
   const save = mapAsync((result: number) => (result % 10 === 5 ? never.pass(result) : turn(result)), {
@@ -135,7 +135,7 @@ it('calls of mapAsync that end out of turn count each by itself', async () => {
   await pool.close();
 });
 
-it('results in a buffer are taken with their batch, and those that are filtered out with the next', async () => {
+it('buffered results are acknowledged with their batch, and filtered results with the next one', async () => {
   const worker = inlineWorker((task: number) => task);
   const { pool, options, next } = job(undefined, {}, createPool(worker, { size: 1, queueCapacity: 1 }));
   const run = (bad?: number) =>
@@ -157,7 +157,7 @@ it('results in a buffer are taken with their batch, and those that are filtered 
   await pool.close();
 });
 
-it('a task with several results is taken with the last of them', async () => {
+it('a streaming task is acknowledged with its last result', async () => {
   const { pool, options, next } = job(function* (task: number) {
     yield* [task, task + 0.5];
   } as never);
@@ -166,7 +166,7 @@ it('a task with several results is taken with the last of them', async () => {
   await pool.close();
 });
 
-it('each result of a batch counts by itself', async () => {
+it('each result of a batch is acknowledged individually', async () => {
   useBatchesOf(8);
   const pool = createPool<number, number>(
     inlineWorker((task: number) => task),
@@ -194,7 +194,7 @@ it('loops that share an iterator each keep their own result', async () => {
   await pool.close();
 });
 
-it('the next run does not wait for an iterator that was left without a word', async () => {
+it('the next run does not wait for an abandoned iterator', async () => {
   const { pool, options, allStored } = job();
   const results = iterateOn(pool, TASKS, options);
   await results.next();

@@ -95,7 +95,7 @@ it('after a row was deleted, its task and its child tasks are executed again, an
   }
 });
 
-describe('a file that is no journal for this job is left as it is:', () => {
+describe("a file that is not this job's journal is left unchanged:", () => {
   it.each<[string, (path: string) => unknown, string]>([
     ['another format', (path) => writeFileSync(path, 'a,b,c\n1,2,3\n'), 'is not a rearguard journal'],
     ['a single byte', (path) => writeFileSync(path, '1'), 'is not a rearguard journal'],
@@ -130,7 +130,7 @@ describe('a file that is no journal for this job is left as it is:', () => {
   });
 });
 
-it('a file that is read and is no journal is an error that asks for one', async () => {
+it('reading a file that is not a journal fails with an explanation', async () => {
   const path = join(folder(), 'orders.ndjson');
   writeFileSync(path, '{"order":1}\n');
   const advice = 'is not a rearguard journal, or its header is corrupt: check the path';
@@ -173,7 +173,7 @@ it('a symbolic link is followed, also to a file that does not exist yet, and bot
 });
 
 describe('one run at a time', () => {
-  it('a second run in the same process is refused, and the first one goes on', async () => {
+  it('a second run in the same process is rejected, and the first one continues', async () => {
     const path = join(folder(), 'job.journal');
     const journal = fileJournal(path);
     const pool = createPool(

@@ -67,7 +67,7 @@ describe('a worker file', () => {
     expect(isSameJob(through('1/w.js'), through('1/other.js'))).toBe(false);
   });
 
-  it('may be mended and moved, and another one is refused, in any kind of pool', async () => {
+  it('may be edited and moved, but a different file is rejected, in any kind of pool', async () => {
     const home = folder();
     const kept = (project: string) => ({ journal: fileJournal(join(home, project, 'job.journal'), { id: String }) });
     const run = (project: string, word: string, scheduler: number[]) => {
@@ -87,7 +87,7 @@ describe('a worker file', () => {
   });
 });
 
-it('force keeps the outcomes, and gives the journal to the new job for good', async () => {
+it('force keeps the outcomes, and gives the journal to the new job permanently', async () => {
   const { run, path } = job();
   await run({ scheduler: numbered(1), journal: { job: 'May' } });
   expect((await run({ scheduler: numbered(2), journal: { job: 'June', force: true } })).ran).toEqual([1]);

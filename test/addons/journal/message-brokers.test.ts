@@ -67,8 +67,8 @@ function consumer(
 const answersOf = (messages: Message[]) => messages.map(({ answers }) => answers.join());
 const rightAnswers = (messages: Message[]) => messages.map(({ n }) => (n === BAD ? 'failed' : `${n}!`));
 
-describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered) => {
-  it('acknowledges messages that come again, and neither solves, saves nor emits them', async () => {
+describe.each([false, true])('a journal with a message broker (ordered: %s)', (ordered) => {
+  it('acknowledges redelivered messages without solving, saving or emitting them', async () => {
     const { pool, path, options, run, solved, saved, letters } = consumer({ ordered }, { queueCapacity: 3 });
     const [first, second, third] = [10, 30, 30].map((count) => upTo(count).map(messageOf)) as [[], [], []];
     expect(await run(first)).toHaveLength(9);
@@ -147,7 +147,7 @@ describe.each([false, true])('a journal beside a broker (ordered: %s)', (ordered
   });
 
   it.each([1_000, 'always'] as const)(
-    'gives back what a failing disk has not stored (syncInterval: %s)',
+    'returns what a failing disk has not stored (syncInterval: %s)',
     async (syncInterval) => {
       const { pool, path, run } = consumer({ ordered });
       await run([]);
@@ -188,7 +188,7 @@ it('ends the stream if onOutcome closes the pool after a write to the disk', asy
   await pool.close();
 });
 
-it('replay emits what comes again, and retryFailed solves a failed message again', async () => {
+it('replay emits redelivered messages, and retryFailed solves a failed message again', async () => {
   const { pool, run, solved } = consumer();
   await run([1, BAD].map(messageOf));
   expect(await run([1, BAD].map(messageOf), { replay: 'results', retryFailed: true })).toEqual(['saved 1!']);
@@ -196,7 +196,7 @@ it('replay emits what comes again, and retryFailed solves a failed message again
   await pool.close();
 });
 
-it('with payload alone, processResult gets each message that comes, and can acknowledge it', async () => {
+it('with withPayload alone, processResult receives each message and can acknowledge it', async () => {
   const processResult = (result: string, message: Message) => message.answer(result) ?? result;
   const { pool, run, solved } = consumer({ processResult, onOutcome: undefined } as never);
   const runs = [upTo(3), upTo(3)].map((numbers) => numbers.map(messageOf));
@@ -214,7 +214,7 @@ it('finds each of many outcomes', async () => {
   await pool.close();
 });
 
-it('fails a message whose id throws, and goes on', async () => {
+it('fails a message whose id throws, and continues', async () => {
   const { pool, run, letters } = consumer({ id: ({ n }) => (n === 2 ? JSON.parse('no id') : String(n)) });
   const messages = upTo(4).map(messageOf);
   await run(messages);
@@ -222,7 +222,7 @@ it('fails a message whose id throws, and goes on', async () => {
   await pool.close();
 });
 
-it('gives back the messages behind one whose id ends the stream', async () => {
+it('returns the messages behind one whose id ends the stream', async () => {
   const { pool, run } = consumer({ id: ({ n }) => n as never });
   const messages = upTo(2).map(messageOf);
   await expect(run(messages)).rejects.toThrow('the option id must return a string');
@@ -230,7 +230,7 @@ it('gives back the messages behind one whose id ends the stream', async () => {
   await pool.close();
 });
 
-it('messages that come again while the first is solved share its record', async () => {
+it('messages that are redelivered while the original runs share its record', async () => {
   const { pool, path, options, solved } = consumer();
   const messages = [1, 1, 2, BAD, BAD, 1, 2, BAD].map(messageOf);
   await lastValueFrom(pullFrom(messages).pipe(solveWith(forMessages(pool), options()), toArray()));

@@ -49,19 +49,19 @@ describe.each<[string, Options, number?]>([
 ])('after a crash, with %s', (_, options, batchSize) => {
   if (batchSize) beforeEach(() => useBatchesOf(batchSize));
 
-  it('a task is noted before it begins, and none is a suspect yet', async () => {
+  it('a task is recorded before it starts, and none is suspected yet', async () => {
     const { learned } = await afterACrash({}, options);
     expect(learned.get(0)?.careful).toBeGreaterThan(0);
     expect([...learned.values()].filter(({ suspect }) => suspect)).toEqual([]);
   });
 
-  it('as many tasks as were under way run alone, and the others do not', async () => {
+  it('as many tasks as were in flight run alone, and the others do not', async () => {
     const { learned } = await afterACrash({ open: 3 }, options);
     const suspects = [...learned.values()].flatMap(({ suspect }) => suspect?.name ?? []);
     expect([suspects, learned.size]).toEqual([['task "0"', 'task "1"', 'task "2"'], 20]);
   });
 
-  it('a guilty task fails without being run, and all others are done', async () => {
+  it('a poison task fails without running, and all other tasks complete', async () => {
     const { learned, letters, results } = await afterACrash({ open: 3, guilty: { 'task "1"': 3 } }, options);
     expect(letters.map(({ task }) => task)).toEqual([1]);
     expect(letters[0]?.error.message).toContain('task "1" kills the whole process');
@@ -74,7 +74,7 @@ it('what was noted for an earlier journal at the same path does not count', asyn
   expect(letters).toEqual([]);
 });
 
-it('a task that runs alone does not hold back for good those that it waits for', async () => {
+it('a task that runs in isolation does not permanently block the tasks that it waits for', async () => {
   let release = (_: number): void => undefined;
   const second = new Promise<number>((resolve) => (release = resolve));
   const worker = inlineWorker<number, number>((task) => {

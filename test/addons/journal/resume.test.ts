@@ -38,7 +38,7 @@ const KINDS = {
 };
 
 describe.each(Object.entries(KINDS))('a job that was killed, by %s', (_name, kind) => {
-  it('goes on with the tasks that have no outcome', async () => {
+  it('continues with the tasks that have no outcome', async () => {
     const { run, path } = job(kind);
     const first = await run({ killAfter: 3 });
     expect(first.results).toEqual(['0!', '1!', '2!']);
@@ -68,8 +68,8 @@ const slowly = async (task: Task, turns = 20): Promise<string> => {
 describe.each([
   ['from', { scheduler: numbered(8) }],
   ['id', { scheduler: numbered(8)(0), id: String }],
-])('a job that was killed and knows its tasks by %s', (_name, kind) => {
-  it('goes on with child tasks, and never finds them twice', async () => {
+])('a job that was killed and identifies its tasks by %s', (_name, kind) => {
+  it('continues with child tasks, and never finds them twice', async () => {
     const solve: Solve<Task, unknown> = (task, { enqueue }) => {
       if (task === 1 || task === 'child of 1') enqueue(`child of ${task}`);
       return task;
@@ -105,7 +105,7 @@ describe.each([
     expect(again.ran).toEqual([]);
   });
 
-  it('gives the results of a task with several all or not at all', async () => {
+  it('delivers the results of a streaming task atomically', async () => {
     const solve: Solve<Task, unknown> = function* (task) {
       for (const part of ['a', 'b', 'c'].slice(0, Number(task) % 4)) yield `${task}${part}`;
     };
@@ -122,7 +122,7 @@ describe.each([
     expect((await records(path)).map(({ results }) => results.length)).toEqual([0, 1, 2, 3, 0, 1, 2, 3]);
   });
 
-  it('passes over dead letters, or gives them another chance', async () => {
+  it('skips dead letters, or gives them another chance', async () => {
     let isBroken = true;
     const solve = (task: Task) => {
       if (isBroken && Number(task) % 3 === 1) throw new TypeError(`no ${task}`);
@@ -221,7 +221,7 @@ describe.each([
   });
 });
 
-describe('every way to consume goes on', () => {
+describe('every kind of consumer can resume', () => {
   const open = () =>
     createPool(
       inlineWorker((task: number) => ({ task, half: task / 2 })),
@@ -234,7 +234,7 @@ describe('every way to consume goes on', () => {
   const tasks = [...Array(9).keys()];
   const halves = (values: { half: number }[]) => values.map(({ half }) => half);
 
-  it('iterate', async () => {
+  it('for await', async () => {
     const pool = open();
     const kept = options();
     const first: { half: number }[] = [];
@@ -261,7 +261,7 @@ describe('every way to consume goes on', () => {
   });
 });
 
-describe('a stream that could not go on is refused at once:', () => {
+describe('a stream that could not be resumed is rejected immediately:', () => {
   const journal = fileJournal('never made');
   const worker = inlineWorker((task: number) => task);
   it.each<[string, object, RegExp]>([
@@ -294,7 +294,7 @@ describe('a stream that could not go on is refused at once:', () => {
   });
 });
 
-describe('what the consumer has taken is written down', () => {
+describe('consumed results are recorded', () => {
   const tasks = [...Array(100).keys()];
   const open = () =>
     createPool(
@@ -328,7 +328,7 @@ describe('what the consumer has taken is written down', () => {
     await pool.close();
   });
 
-  it('in few words, however many results wait for it', async () => {
+  it('compactly, however many results are buffered', async () => {
     const path = join(folder(), 'job.journal');
     const pool = createPool(
       inlineWorker((task: number) => task),
@@ -371,7 +371,7 @@ describe('what the consumer has taken is written down', () => {
     expect(process.listeners('exit')).toEqual(before);
   });
 
-  it('but not the result that a loop is at work on', async () => {
+  it('except for the result that a loop is still processing', async () => {
     const path = join(folder(), 'job.journal');
     const pool = open();
     let left: number[] = [];
@@ -396,7 +396,7 @@ it('two tasks with one id end the run with an error that names it', async () => 
   expect(results).toEqual(['a!', 'b!']);
 });
 
-it('a job with one long task behind goes on without pulling what is done', async () => {
+it('a job with one long task behind continues without pulling what is done', async () => {
   const pulled: number[] = [];
   const scheduler = function* (from: number) {
     for (let n = from; n < 20_000; n++) {
@@ -413,7 +413,7 @@ it('a job with one long task behind goes on without pulling what is done', async
   expect(pulled.length).toBeLessThan(5_000);
 });
 
-it('a consumer that leaves while old results come again stops that, and nothing is lost', async () => {
+it('unsubscribing during a replay stops it without losing results', async () => {
   const { run } = job({ scheduler: numbered(6_000), batchSize: 512 });
   await run();
   const journal = { replay: 'results' } as const;

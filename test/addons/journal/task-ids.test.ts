@@ -65,7 +65,7 @@ describe('a task without an id', () => {
   });
 });
 
-it('an id that is no string from the start is an error of the option', async () => {
+it('an id option that returns a non-string for the first task is an option error', async () => {
   const { error, letters } = await job({ id: (task) => task as never, scheduler: [1, 2] }).run();
   expect([String(error), letters]).toEqual([expect.stringContaining('id must return a string: it returned 1'), []]);
 });

@@ -3,7 +3,7 @@ import { fromText, toText } from '../../../src/addons/journal/values/value-text.
 
 const there = (value: unknown): unknown => fromText(JSON.parse(toText(value)));
 
-describe('what JSON can hold stays as it is', () => {
+describe('JSON values are stored unchanged', () => {
   it.each([0, -1.5, 1e300, 'ä\n\u2028"', true, null, [], {}, [1, [2, { a: null }]], { $packed: 1, b: 2 }])(
     '%j',
     (value) => {
@@ -13,7 +13,7 @@ describe('what JSON can hold stays as it is', () => {
   );
 });
 
-describe('what JSON cannot hold comes back as well', () => {
+describe('values that JSON cannot represent also round-trip', () => {
   const cycle: { self?: unknown } = {};
   cycle.self = cycle;
   it.each<[string, unknown]>([
@@ -56,6 +56,6 @@ it.each<[string, unknown]>([
   ['a shared buffer', new SharedArrayBuffer(1)],
   ['a function', () => 1],
   ['a symbol', Symbol('s')],
-])('%s is refused', (_, value) => {
+])('%s is rejected', (_, value) => {
   expect(() => toText(value)).toThrow();
 });

@@ -148,7 +148,7 @@ it('a packed value of this format can be read', () => {
   });
 });
 
-describe('what cannot be stored fails its own task, and no other', () => {
+describe('a value that cannot be stored fails only its own task', () => {
   const shared = { memory: new SharedArrayBuffer(8) };
   const refused = (root: string) =>
     `DataCloneError: ${root}.memory is a SharedArrayBuffer, which cannot be sent to a journal`;

@@ -35,8 +35,8 @@ const tasks = (leasedAt: number, count: number): Task[] => Array.from({ length: 
 const pass = (ms: number): void => void vi.advanceTimersByTime(ms);
 const loss = { reason: 'exited', exitCode: 1, cause: undefined };
 
-describe('when attempts have run', () => {
-  it('is told from the end of their batch, one after the other', () => {
+describe('the timeline of attempts', () => {
+  it('is reconstructed sequentially from the end of their batch', () => {
     const { observer, runs } = observed();
     observer.workerReady(1);
     pass(100);
@@ -47,7 +47,7 @@ describe('when attempts have run', () => {
     ]);
   });
 
-  it('is at the same time, if they took longer together than there was time', () => {
+  it('overlaps attempts whose total duration exceeds the elapsed time', () => {
     const { observer, runs } = observed();
     observer.workerReady(1);
     pass(50);
@@ -95,7 +95,7 @@ describe('when attempts have run', () => {
     expect(Math.max(...(runs[0]?.attempts ?? []).map(({ lane }) => lane))).toBe(1);
   });
 
-  it('begins anew for each run', () => {
+  it('begins again for each run', () => {
     const { observer, runs } = observed();
     observer.opened();
     observer.phase('stopped');

@@ -24,7 +24,7 @@ it.each([
   ['the caller of a package', [PACKAGE, '/app/a.js:3:4'], '/app/a.js:3:4'],
   ['a package that nobody is seen to call', [POOL, PACKAGE], '/app/node_modules/yaml/index.js:1:2'],
   ['nothing of the pool', [POOL], undefined],
-])('the place of an error: %s', (_, frames, place) => {
+])('the location of an error: %s', (_, frames, place) => {
   expect(errorPlace(failed(thrownAt(frames)))).toBe(place);
 });
 
@@ -37,7 +37,7 @@ it('is that of a cause, if the error has none', () => {
   expect(errorPlace(failed(thrownAt([], 'no', thrownAt(['/app/a.js:3:4']))))).toBe('/app/a.js:3:4');
 });
 
-it('is unknown for what is no error, and for causes in a circle', () => {
+it('is unknown for non-errors and circular causes', () => {
   const circle = thrownAt([]);
   circle.cause = circle;
   expect([failed('text'), failed(undefined), failed(circle)].map(errorPlace)).toEqual([

@@ -63,7 +63,7 @@ describe('spans', () => {
     expect(spans()).toHaveLength(4);
   });
 
-  it('of a stream join the trace of who subscribed, one for each task', async () => {
+  it('of a stream join the trace of the subscriber, one per task', async () => {
     const pool$ = workerPool({ scheduler: ['a', 'b', 'c'], worker, size: 1 });
     instrument(pool$);
     const { traceId, spanId, value } = await within('subscriber', () => all(pool$));
@@ -75,7 +75,7 @@ describe('spans', () => {
     expect(spans().map(({ attributes }) => attributes['rearguard.task.attempt'])).toEqual([1, 1, 1]);
   });
 
-  it('of batches are one for what is handed out together', async () => {
+  it('of batches cover all tasks that are dispatched together', async () => {
     useBatchesOf(3);
     const pool$ = workerPool({ scheduler: [...'abcdef'], worker, size: 1 });
     instrument(pool$, { spans: 'batch' });
@@ -90,7 +90,7 @@ describe('spans', () => {
     expect(new Set(actual).size).toBeLessThan(6);
   });
 
-  it('of attempts that fail say so, each one', async () => {
+  it('record each failed attempt', async () => {
     const pool = createPool(worker, { size: 1 });
     instrument(pool);
     await expect(pool.run('throw', { retry: 1 })).rejects.toThrow('as told');
@@ -111,7 +111,7 @@ describe('spans', () => {
     });
   });
 
-  it('are none where none are wanted, and none once it was ended', async () => {
+  it('are not created when disabled, or after instrumentation has ended', async () => {
     const pool = createPool(worker, { size: 1 });
     instrument(pool, { spans: 'none' });
     const end = instrument(pool);
@@ -164,7 +164,7 @@ it.each([
   [{ spans: 'all' }, 'spans must be one of task, batch, none: got "all"'],
   [{ tracer: {} }, 'tracer must be a Tracer of @opentelemetry/api: got {}'],
   [{ nam: 'x' }, 'unknown option "nam": did you mean "name"?'],
-])('refuses %o', (options, message) => {
+])('rejects %o', (options, message) => {
   const pool$ = workerPool({ scheduler: [], worker });
   expect(() => instrument({ status$: pool$.status$ })).toThrow(
     'pool must be the return value of createPool or workerPool',

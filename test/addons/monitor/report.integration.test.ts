@@ -39,7 +39,7 @@ it('outcomes from a journal are counted, and no worker is drawn for them', async
   expect(readFileSync(events, 'utf8').match(/"ph":"X"/g)).toHaveLength(1);
 });
 
-it('report refuses wrong options', () => {
+it('report rejects invalid options', () => {
   const pool$ = workerPool({ scheduler: [1], worker: inlineWorker((task: number) => task) });
   const page = join(temporaryFolder(), 'run.html');
   expect(() => report(pool$, page, { earlier: { done: -1, failed: 0 } })).toThrow('earlier must be { done, failed }');

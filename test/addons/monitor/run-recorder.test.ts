@@ -26,8 +26,8 @@ function recordOf(attempts: Iterable<Attempt>, ms: number): RunRecord {
 
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
 
-describe('what is kept of a run', () => {
-  it('is everything, if there is little', () => {
+describe('the recording of a run', () => {
+  it('is complete for a small run', () => {
     const failure = { attempt: 2, error: new Error('no'), runTime: 3, workerId: 1 };
     const { bars, failures, slowest, done, failed, lanes } = recordOf(
       [
@@ -69,7 +69,7 @@ describe('what is kept of a run', () => {
   });
 });
 
-describe('a series over time', () => {
+describe('a time series', () => {
   it('keeps its sums while its buckets grow', () => {
     const series = new TimeSeries();
     for (let at = 0; at < 10_000; at += 10) series.add('some', at, 1);

@@ -69,7 +69,7 @@ describe('the display', () => {
     expect(to.text()).toMatch(/late\n$/);
   });
 
-  it('tells how far, who works and what went wrong, with a line of the user', () => {
+  it('shows progress, worker activity, failures and a custom line', () => {
     const to = terminal(120);
     const { progress } = shown(to, { unit: 'file', details: () => 'a line of mine' });
     vi.advanceTimersByTime(80);
@@ -112,7 +112,7 @@ describe('the display', () => {
     progress.end();
   });
 
-  it('counts where the end is not known, and says what is not to be expected', () => {
+  it('shows counts when the total is unknown, and flags unusual conditions', () => {
     const to = terminal(80);
     const { status$, progress } = shown(to, {}, { ...RUNNING, total: undefined, remainingTime: undefined, failed: 0 });
     vi.advanceTimersByTime(80);
@@ -168,7 +168,7 @@ describe('the display', () => {
     expect(to.text().trimEnd().split('\n').at(-1)).toBe('!  8 tasks in 2.0s  4/s  ○ 32 cancelled');
   });
 
-  it('sums up when the pool has stopped, and shows no more', async () => {
+  it('prints a summary when the pool stops, then stops drawing', async () => {
     const to = terminal(80);
     const { status$ } = shown(to);
     vi.advanceTimersByTime(2_000);
@@ -183,7 +183,7 @@ describe('the display', () => {
     expect(status$.observed).toBe(false);
   });
 
-  it('goes without a word where it is to be cleared', () => {
+  it('prints nothing at the end if it is configured to clear', () => {
     const to = terminal(80);
     const { progress } = shown(to, { clear: true });
     vi.advanceTimersByTime(80);
@@ -193,7 +193,7 @@ describe('the display', () => {
     expect(to.written.length).toBeGreaterThan(drawn);
   });
 
-  it('lets lines through above it', () => {
+  it('prints other output above itself', () => {
     const to = terminal(80);
     const { progress } = shown(to);
     vi.advanceTimersByTime(80);
@@ -215,7 +215,7 @@ describe('the display', () => {
     expect(process.listeners('warning')).toEqual(before);
   });
 
-  it('waits for a mission that has not begun', () => {
+  it('waits for a workerPool that has not started', () => {
     const to = terminal(80);
     const { status$, progress } = shown(to, {}, INITIAL_STATUS);
     vi.advanceTimersByTime(10_000);
@@ -227,12 +227,12 @@ describe('the display', () => {
   });
 });
 
-describe('elsewhere', () => {
+describe('without an interactive terminal', () => {
   it.each([
     ['in a pipe', {}, {}],
     ['on a terminal of a CI', { isTTY: true, hasColors: () => true }, { CI: 'true' }],
     ['on a dumb terminal', { isTTY: true }, { TERM: 'dumb' }],
-  ])('%s it is a plain line now and then, and one in the end', async (_where, options, environment) => {
+  ])('%s it prints a plain line periodically and at the end', async (_where, options, environment) => {
     for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
     const to = screen(options);
     const { status$ } = shown(to, { unit: ['entry', 'entries'], details: () => 'mine' });
@@ -253,7 +253,7 @@ it.each([
   [{ unit: 5 }, 'unit must be a string, or an array of the singular and the plural: got 5'],
   [{ screen: {} }, 'screen must be an object with a write method: got {}'],
   [{ clean: true }, 'unknown option "clean": did you mean "clear"?'],
-])('refuses %o', (options, message) => {
+])('rejects %o', (options, message) => {
   const status$ = new BehaviorSubject(INITIAL_STATUS);
   expect(() => showProgress({ status$ }, options as ProgressOptions)).toThrow(message);
   expect(status$.observed).toBe(false);

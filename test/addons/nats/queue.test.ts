@@ -144,7 +144,7 @@ it.for([
   { loop: 'workerPool', ordered: true },
   { loop: 'iterate', ordered: false },
   { loop: 'iterate', ordered: true },
-])('keeps what waits for a slow loop, and gives it back at a break: %o', async ({ loop, ordered }) => {
+])('holds buffered tasks for a slow loop, and requeues them on break: %o', async ({ loop, ordered }) => {
   const { queue } = await queueOf(numbers(60), { ackWait: 500 });
   const pool = createPool(sleeper(1), { size: 2 });
   ends.push(() => pool.close());
@@ -177,7 +177,7 @@ it.for([
   expect([rest.values.length, Math.max(...rest.values), warnings]).toEqual([55, 2, []]);
 });
 
-it.for(['take', 'mapAsync', 'terminate', 'close'])('gives back the results that are dropped: %s', async (how) => {
+it.for(['take', 'mapAsync', 'terminate', 'close'])('returns the results that are dropped: %s', async (how) => {
   const { queue } = await queueOf(numbers(60), { ackWait: 3_600_000 });
   const pool$ = workerPool({ ...queue.consume(sleeper(1)), size: 2 });
   const saved$ = how === 'take' ? pool$ : pool$.pipe(mapAsync((n) => wait(1_000).then(() => n), { concurrency: 1 }));
@@ -191,7 +191,7 @@ it.for(['take', 'mapAsync', 'terminate', 'close'])('gives back the results that 
   expect(inQueue()).toEqual([]);
 });
 
-it('acknowledges a task with several results after the last of them', async () => {
+it('acknowledges a task with streaming results after the last of them', async () => {
   const { queue } = await queueOf([7]);
   const worker = inlineWorker(function* (n: number) {
     yield* [n, n, n];
@@ -222,7 +222,7 @@ it.for([1, 2])('ends when the queue is empty although operators keep results: %i
   expect([inQueue(), runs.map(({ end }) => end)]).toEqual([[], runs.map(() => 'complete')]);
 });
 
-it('finishes its task in a drain, and gives back what an open fetch still brings', async () => {
+it('finishes its task during a drain, and requeues messages from a pending fetch', async () => {
   const { queue } = await queueOf([0], { ackWait: 3_600_000 });
   const pool$ = workerPool({ ...queue.consume(sleeper(500)), size: 2 });
   const first = watch(pool$);
@@ -233,7 +233,7 @@ it('finishes its task in a drain, and gives back what an open fetch still brings
   expect([first.values, second.values]).toEqual([[0], [1]]);
 });
 
-it.for(['terminate', 'signal', 'close'])('makes no dead letter of a task that was only given back: %s', async (how) => {
+it.for(['terminate', 'signal', 'close'])('makes no dead letter of a task that was only returned: %s', async (how) => {
   const options = { maxDeliveries: 2, ackWait: 3_600_000 };
   const { queue, counts } = await queueOf([0, 1], options);
   for (const _ of numbers(4)) {
@@ -250,7 +250,7 @@ it.for(['terminate', 'signal', 'close'])('makes no dead letter of a task that wa
   expect(server.streams.get('RG_q_DEAD')?.messages).toEqual([]);
 });
 
-it('makes a dead letter of a task that ends each stream, and of none beside it', async () => {
+it('makes a dead letter of a task that ends each stream, and of none alongside it', async () => {
   const { queue, letters } = await queueOf([0, 1, 2], { maxDeliveries: 2 });
   const key = ({ data }: { data: number }) => {
     if (data === 1) throw new Error('no key');
@@ -301,7 +301,7 @@ it('says only once that the server does not answer at all', async () => {
   await after(5_000, added);
 });
 
-it('says within 5 s that it waits, goes on afterwards, and does not repeat a task that it still runs', async () => {
+it('says within 5 s that it waits, continues afterwards, and does not repeat a task that it still runs', async () => {
   const { queue } = await queueOf([0], { ackWait: 4_000 });
   const run = watch(workerPool({ ...queue.consume(sleeper(12_000)), size: 4 }));
   await pass(100);
@@ -337,7 +337,7 @@ it('ends calls and consumers when it is closed, and a call when its signal is ab
   expect(run.end).toMatchObject({ name: 'ConnectionError' });
 });
 
-it('refuses wrong options and tasks', async () => {
+it('rejects invalid options and tasks', async () => {
   const wrong = [{ name: 'a.b' }, { maxDeliveries: 1 }, { subject: 'a.*' }, { codec: {} }, { connection: '' }];
   for (const option of wrong)
     expect(() => createNatsQueue({ connection: 'nats://a', name: 'q', ...option } as never)).toThrow(OptionError);
@@ -356,7 +356,7 @@ it('takes the serializer of the pool as its codec', async () => {
   expect([run.end, cents]).toEqual(['complete', [1, 2]]);
 });
 
-it('refuses a task that JSON would change', async () => {
+it('rejects a task that JSON would change', async () => {
   const { queue, counts } = await queueOf([{ a: undefined, b: [null, '', false, 0.5], '': {} }] as never);
   for (const value of [Buffer.from('a'), new Date(0), new Map(), 1n, NaN, () => 1, [undefined], { toJSON: () => 1 }])
     for (const task of [value, { in: [value] }])
@@ -365,7 +365,7 @@ it('refuses a task that JSON would change', async () => {
   expect(await counts()).toEqual({ ...EMPTY, waiting: 1 });
 });
 
-it('refuses a subject that its stream does not store', async () => {
+it('rejects a subject that its stream does not store', async () => {
   server.streams.set('OWN', { config: { subjects: ['a.*', 'b.>'] }, messages: [] });
   const endOf = async (subject: string) => {
     const { queue } = await queueOf([], { stream: 'OWN', subject });
@@ -409,7 +409,7 @@ it('from a shell, makes dead letters of a task without its key and of a result t
   ]);
 });
 
-it('does not take the word of a cluster that it has a task, if that has no sequence', async () => {
+it('does not trust a publish acknowledgement that has no sequence number', async () => {
   const { queue } = await queueOf([]);
   const { publish } = server.js;
   vi.spyOn(server.js, 'publish').mockImplementation(
@@ -422,7 +422,7 @@ it('does not take the word of a cluster that it has a task, if that has no seque
   expect(await after(100, queue.counts())).toEqual({ ...EMPTY, waiting: 1 });
 });
 
-it('gives a codec bytes of its own, which it may view from their start and change', async () => {
+it('gives a codec a private, mutable copy of the bytes at offset zero', async () => {
   const codec = {
     encode: (n: number) => new Uint8Array(Float64Array.of(n).buffer).reverse(),
     decode: (body: Uint8Array) => new Float64Array(body.reverse().buffer)[0] as number,
@@ -435,7 +435,7 @@ it('gives a codec bytes of its own, which it may view from their start and chang
   expect(await letters()).toMatchObject([{ data: 0.1, error: { message: '0.1' }, bytes }]);
 });
 
-it('refuses a promise from its codec, and leaves no rejection unhandled', async () => {
+it('rejects a promise from its codec, and leaves no rejection unhandled', async () => {
   const rejected = () => Promise.reject(new Error('not now')) as never;
   const codec = { encode: (n: number) => (n === 2 ? rejected() : String(n)), decode: rejected };
   const message = 'codec must be synchronous, got a promise';
@@ -446,7 +446,7 @@ it('refuses a promise from its codec, and leaves no rejection unhandled', async 
   expect(await letters()).toMatchObject([{ data: undefined, error: { message } }]);
 });
 
-it('tells of a task that cannot be added while its source is silent, and reads no further', async () => {
+it('reports a task that cannot be added while its source is silent, and reads no further', async () => {
   const { queue } = await queueOf([]);
   vi.spyOn(server.js, 'publish').mockRejectedValueOnce(new RangeError('too large'));
   const seen: unknown[] = [];
@@ -464,13 +464,13 @@ it('tells of a task that cannot be added while its source is silent, and reads n
   expect([seen, inQueue()]).toEqual([['too large', 'closed'], [1]]);
 });
 
-it('does not take a text for a list of tasks', async () => {
+it('does not treat a string as a list of tasks', async () => {
   const { queue } = await queueOf([]);
   for (const tasks of ['abc', { n: 1 }, undefined])
     await expect(after(100, queue.addAll(tasks as never))).rejects.toThrow('tasks must be an array');
 });
 
-it('goes on after an outage with a consumer that allows only short fetches', async () => {
+it('continues after an outage with a consumer that allows only short fetches', async () => {
   const { queue } = await queueOf([0]);
   const config = { ack_policy: 'explicit', ack_wait: 1e10, max_expires: 1.5e9 };
   await after(10, server.jsm.consumers.add('RG_q_TASKS', config));

@@ -246,7 +246,7 @@ it('deletes the objects of large tasks and results', async () => {
   expect([stored.mock.calls.length, server.objects.size]).toEqual([2, 0]);
 });
 
-it('warns of a message that it cannot read, and goes on', async () => {
+it('warns of a message that it cannot read, and continues', async () => {
   await machine((n) => n).serving.ready;
   void new MemoryClient().publish('rearguard.remote.jobs.machines', Buffer.from('garbage'));
   expect(await settled(solveAll(1))).toEqual([0]);

@@ -6,7 +6,7 @@ describe('the server', () => {
     expect(() => checkServerVersion(version, 'here')).not.toThrow();
   });
 
-  it.each(['2.9.10', '2.10.26', '1.99.99', '', 'what'])('is refused where it is %j', (version) => {
+  it.each(['2.9.10', '2.10.26', '1.99.99', '', 'what'])('is rejected where it is %j', (version) => {
     expect(() => checkServerVersion(version, '10.0.0.1:4222')).toThrow(
       `nats-server ${version} at 10.0.0.1:4222 is too old`,
     );

@@ -9,7 +9,7 @@ function warnings(): string[] {
   return said;
 }
 
-it('says once of each outage that the server does not answer', async () => {
+it('warns once per outage that the server is not responding', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const said = warnings();

@@ -9,14 +9,14 @@ import { expect, it } from 'vitest';
 /** Emits as a message of an inline worker arrives: before the other timers of its frame. */
 const messageAt = (frame: number) => timer(frame).pipe(observeOn(asapScheduler));
 
-it.each([5, 100])('a pool whose solver hangs can be left in frame %i', (frame) => {
+it.each([5, 100])('a pool whose solver hangs can be unsubscribed from in frame %i', (frame) => {
   new TestScheduler((actual, expected) => expect(actual).toEqual(expected)).run(({ expectObservable }) => {
     const pool$ = workerPool({ worker: inlineWorker(() => new Promise(() => undefined)), size: 1, scheduler: [1] });
     expectObservable(pool$.pipe(takeUntil(timer(frame)))).toBe(`${frame}ms |`);
   });
 });
 
-it('the status can be left in the frame of its next sample', () => {
+it('status$ can be unsubscribed from in the frame of its next sample', () => {
   new TestScheduler((actual, expected) => expect(actual).toEqual(expected)).run(({ expectObservable }) => {
     const worker = inlineWorker((task: string) => timer(150).pipe(map(() => task)));
     const pool$ = workerPool({ worker, size: 1, scheduler: ['a'] });

@@ -63,13 +63,13 @@ test.each<[string, unknown, string]>([
     'unknown option "faults[1].wroker": did you mean "faults[1].worker"?',
   ],
   ['a misspelt option', { fault: [] }, 'unknown option "fault": did you mean "faults"?'],
-])('refuses %s, with advice', (_, options, message) => {
+])('rejects %s, with advice', (_, options, message) => {
   const call = () => inlineWorker(solve, {}, options as InlineWorkerOptions);
   expect(call).toThrow(OptionError);
   expect(call).toThrow(message);
 });
 
-test('refuses a misspelt hook where it is called', () => {
+test('rejects a misspelt hook where it is called', () => {
   const call = () => inlineWorker(solve, { tearDown() {} } as never);
   expect(call).toThrow(OptionError);
   expect(call).toThrow('unknown option "hooks.tearDown": did you mean "hooks.teardown"?');

@@ -34,7 +34,7 @@ describe('workerPool in virtual time', () => {
   });
 });
 
-it('a pool of inline workers lets a slow iterable go on although timers are frozen', async () => {
+it('a pool of inline workers lets a slow iterable continue although timers are frozen', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   onTestFinished(() => void vi.useRealTimers());
   let ms = 0;

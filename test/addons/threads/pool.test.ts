@@ -87,7 +87,7 @@ it('leaves no listener of threads.js for signals', () => {
 });
 
 describe('as in threads.js', () => {
-  it('tells the life of a task in events, and then completes', async () => {
+  it('emits the lifecycle events of a task, then completes', async () => {
     const { pool, workers, events, next } = open(2);
     expect(workers).toHaveLength(2);
     await next('initialized');
@@ -132,7 +132,7 @@ describe('as in threads.js', () => {
     expect(seen('taskCompleted')).toHaveLength(5);
   });
 
-  it('refuses a task beyond maxQueuedJobs, even while its workers start, until one is cancelled', async () => {
+  it('rejects a task beyond maxQueuedJobs, even while its workers start, until one is cancelled', async () => {
     await using opened = open({ size: 1, maxQueuedJobs: 1 });
     const queue = () => opened.pool.queue(() => undefined);
     const [, waiting] = [queue(), queue()];
@@ -167,7 +167,7 @@ describe('as in threads.js', () => {
   });
 
   it.each(['completed', 'settled'] as const)(
-    '%s waits for tasks to come, unless it may resolve at once',
+    '%s waits for tasks to come, unless it may resolve immediately',
     async (how) => {
       await using opened = open(1);
       const { pool, seen } = opened;
@@ -230,7 +230,7 @@ describe('terminate', () => {
     expect(workers[0]?.isTerminated).toBe(true);
   });
 
-  it('by force settles all tasks, their calls, and all who wait for them', async () => {
+  it('with force settles all tasks, their calls and all pending promises', async () => {
     const { pool, next, events } = open(1);
     let call!: PromiseLike<unknown>;
     const tasks = [1, 2].map(() => pool.queue((echo) => (call = errorOf(echo('never')))));
@@ -356,11 +356,11 @@ describe('a start that fails', () => {
     expect(starts).toBeLessThanOrEqual(3);
   });
 
-  it('throws at once if the file is missing', () => {
+  it('throws immediately if the file is missing', () => {
     expect(() => Pool(() => spawn(new Worker('./missing.js')), 2)).toThrow('Cannot find module');
   });
 
-  it('fails the tasks that wait while no worker can be replaced, and heals', async () => {
+  it('fails queued tasks while no worker can be replaced, then recovers', async () => {
     const warn = silenceWarnings();
     let isDown = false;
     let worker!: PageWorker;
@@ -386,7 +386,7 @@ it.each([
   [{ concurrency: '2' }, 'concurrency must be a positive number: got "2"'],
   [{ maxQueuedJobs: -1 }, 'maxQueuedJobs must be a non-negative number: got -1'],
   [{ sizes: 2 }, 'did you mean "size"?'],
-])('refuses the options %j', (options, message) => {
+])('rejects the options %j', (options, message) => {
   const make = () => Pool(real, options as PoolOptions);
   expect(make).toThrow(OptionError);
   expect(make).toThrow(message);

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { ArrayQueue } from '../../../src/base/collections/array-queue.js';
 import { runs } from '../../support/property-runs.js';
 
-it('gives back what it was given, in order, whatever comes between', () => {
+it('is first in, first out under any sequence of operations', () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('push' as const), count: fc.nat(3000) }),
     fc.record({ kind: fc.constant('take' as const), count: fc.nat(3000) }),
@@ -51,7 +51,7 @@ it('takes the oldest of many without moving the others', () => {
   expect(values.takeUpTo(2)).toEqual([200_000, 200_001]);
 });
 
-it('does not keep alive what was taken', () => {
+it('does not retain dequeued values', () => {
   const values = new ArrayQueue<object>();
   for (let n = 0; n < 10; n++) values.push({ n });
   values.takeUpTo(4);

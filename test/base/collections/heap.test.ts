@@ -33,7 +33,7 @@ const ascending = (ranks: readonly number[]): number[] => ranks.toSorted((a, b) 
 const ranks = fc.array(fc.integer({ min: 0, max: 99 }), { maxLength: 60, size: 'max' });
 
 describe('a heap', () => {
-  test('gives out what goes before all others, whatever order it was given', () => {
+  test('pops the first value in sort order, regardless of insertion order', () => {
     fc.assert(
       fc.property(ranks, (given) => {
         expect(drained(heapOf(given)[0])).toEqual(ascending(given));
@@ -42,7 +42,7 @@ describe('a heap', () => {
     );
   });
 
-  test('stays in order whatever is removed from its middle, and tells each value where it is', () => {
+  test('stays ordered after arbitrary removals, and tracks the index of each value', () => {
     fc.assert(
       fc.property(ranks, fc.nat(99), (given, limit) => {
         const [heap, values] = heapOf(given);
@@ -58,7 +58,7 @@ describe('a heap', () => {
     );
   });
 
-  test('takes a value to its new place when that has changed', () => {
+  test('repositions a value whose sort key has changed', () => {
     fc.assert(
       fc.property(ranks, fc.infiniteStream(fc.nat(99)), (given, news) => {
         const [heap, values] = heapOf(given);
@@ -72,7 +72,7 @@ describe('a heap', () => {
     );
   });
 
-  test('gives up everything in order, and is empty then', () => {
+  test('drains all values in order', () => {
     const [heap] = heapOf([3, 1, 2]);
     expect(heap.clear()).toEqual([1, 2, 3].map((rank) => ({ rank, at: -1 })));
     expect(heap.size).toBe(0);

@@ -5,11 +5,11 @@ import { taskOf } from '../../dispatch/queue/make-task.js';
 
 const task = (id: number) => taskOf({ id });
 
-it('knows nothing at first', () => {
+it('is initially empty', () => {
   expect(new DurationHistogram().read()).toBeUndefined();
 });
 
-it('tells percentiles of a microsecond and of a day alike, at most 5 % too much', () => {
+it('overestimates percentiles by at most 5 % from a microsecond to a day', () => {
   const times = new DurationHistogram();
   for (let ms = 0.001; ms < 86_400_000; ms *= 1.001) times.record(ms);
   const read = times.read();
@@ -25,7 +25,7 @@ it('tells percentiles of a microsecond and of a day alike, at most 5 % too much'
   expect(read?.max).toBeCloseTo(86_400_000, -6);
 });
 
-it.each([0, 0.0001, 5, 2 ** 40])('never says more than the most, which is told exactly: %d', (ms) => {
+it.each([0, 0.0001, 5, 2 ** 40])('never exceeds the maximum, which is exact: %d', (ms) => {
   const times = new DurationHistogram();
   times.record(ms, 3);
   expect(times.read()).toMatchObject({ max: ms });

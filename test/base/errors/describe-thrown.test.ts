@@ -10,6 +10,6 @@ test.each([
   [{ text: 'x'.repeat(500) }, `{"text":"${'x'.repeat(191)}…`],
   [{ big: 1n }, 'a value that cannot be converted to a string'],
   [Symbol('s'), 'Symbol(s)'],
-])('there is a line of text for whatever was thrown: %#', (thrown, text) => {
+])('describes any thrown value in one line: %#', (thrown, text) => {
   expect(describeThrown(thrown)).toBe(text);
 });

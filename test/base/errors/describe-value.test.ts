@@ -34,7 +34,7 @@ describe('a value in a message', () => {
     expect(describeValue(value)).toBe(text);
   });
 
-  test('is named as unreadable when it resists', () => {
+  test('is described as unreadable if inspecting it throws', () => {
     const hostile = {
       get size() {
         throw new Error('hostile');
@@ -44,7 +44,7 @@ describe('a value in a message', () => {
       expect(describeValue(value)).toBe('a value that cannot be read');
   });
 
-  test('is cut when it is long, in one line', () => {
+  test('is truncated to one line when it is long', () => {
     for (const value of [
       long,
       [long, long],

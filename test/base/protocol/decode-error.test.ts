@@ -28,7 +28,7 @@ describe('in a worker an error arrives', () => {
   });
 });
 
-describe('no class is made of', () => {
+describe('no class is restored for', () => {
   test.each(['Object', 'Map', 'Array', 'parseInt', 'globalThis', 'undefined', '', 'NoSuchError', '__proto__'])(
     'the name %s',
     (name) => {
@@ -36,7 +36,7 @@ describe('no class is made of', () => {
     },
   );
 
-  test('the name of one that cannot be made from nothing', () => {
+  test('the name of a class whose constructor requires arguments', () => {
     class NeedyError extends Error {
       constructor(options: { deep: { text: string } }) {
         super(options.deep.text);

@@ -210,7 +210,7 @@ describe('an AggregateError arrives', () => {
   });
 });
 
-describe('what is no error arrives as it is:', () => {
+describe('a non-error arrives unchanged:', () => {
   test.each([
     undefined,
     null,
@@ -261,7 +261,7 @@ describe('what cannot be cloned arrives as a NonError that shows it:', () => {
   });
 });
 
-test('of a property that a clone would empty, what can be said of it', () => {
+test('a description of a property that cloning would empty', () => {
   const error = errorAcross(
     Object.assign(new Error('broken'), {
       url: new URL('http://a.test/'),
@@ -289,7 +289,7 @@ test('what a SuppressedError suppressed', () => {
   expect(Object.keys(arrived)).toEqual([]);
 });
 
-describe('an error with parts that cannot travel arrives without them:', () => {
+describe('an error arrives without its uncloneable parts:', () => {
   test('functions, symbols, throwing getters', () => {
     const thrown = hostile(Object.assign(new Error('broken'), { kept: 1, retry() {}, tag: Symbol('t') }), 'secret');
     expect({ ...errorAcross(thrown) }).toStrictEqual({ kept: 1 });
@@ -336,7 +336,7 @@ describe('an error with parts that cannot travel arrives without them:', () => {
     expect(arrived.list[2]).toBeInstanceOf(RangeError);
   });
 
-  test('a property that nothing can be made of', () => {
+  test('a property that cannot be represented at all', () => {
     const error = errorAcross(
       Object.assign(new Error('broken'), { gone: revoked({}), bad: hostile({}, 'x'), kept: 1 }),
     );
@@ -357,7 +357,7 @@ describe('an error with parts that cannot travel arrives without them:', () => {
     expect(errorAcross(Object.assign(new TypeError('x'), { stack: undefined })).stack).toBe('TypeError: x');
   });
 
-  test('a name that is no string gives way to the class', () => {
+  test('a non-string name is replaced by the class name', () => {
     expect(errorAcross(Object.assign(new TypeError('x'), { name: 5 })).name).toBe('TypeError');
     expect(errorAcross(Object.assign(new TypeError('x'), { name: '' })).name).toBe('TypeError');
   });
@@ -419,7 +419,7 @@ describe('an unusual error arrives as an error:', () => {
   });
 });
 
-test('an error that has travelled can travel again', () => {
+test('a decoded error can be encoded again', () => {
   const thrown = Object.assign(new RangeError('outer', { cause: new TypeError('inner') }), { at: new Date(3) });
   expect(across(across(thrown))).toStrictEqual(across(thrown));
 });

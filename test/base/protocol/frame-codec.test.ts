@@ -38,6 +38,6 @@ test.each<DownFrame>([
   { type: 'abort', leases: [1], reason: [] },
   { type: 'stop', abort: undefined },
   { type: 'broadcast', message: [Buffer.from('a')] },
-])('so does a frame of another kind: $type', (frame) => {
+])('other frames round-trip too: $type', (frame) => {
   expect(arrive(frame)).toStrictEqual(frame);
 });

@@ -68,11 +68,11 @@ function sent(...results: readonly [runTime: number, timed: boolean][]): UpFrame
   return line.frames[0];
 }
 
-test('tells only how long all of them took where no time is wanted', () => {
+test('reports only the total duration if per-task timing is disabled', () => {
   expect(sent([3, false], [5, false])).toMatchObject({ runTime: 8, times: undefined });
 });
 
-test('has a time for each result once one is wanted, whatever the order of streams that want none', () => {
+test('times each result once any stream requests it, regardless of stream order', () => {
   expect(sent([3, true], [5, false], [7, true])).toMatchObject({ runTime: 15, times: [3, 5, 7] });
   expect(sent([3, false], [5, false], [7, true], [1, false])).toMatchObject({ runTime: 16, times: [4, 4, 7, 1] });
 });
@@ -81,7 +81,7 @@ test('counts the time of a long task that follows tiny ones, which are timed in 
   expect(sent([0, false], [0, false], [0, false], [9, false])).toMatchObject({ runTime: 9 });
 });
 
-test('results that travel alone, but arrive together, make one frame', () => {
+test('results that are sent separately but arrive together form one frame', () => {
   const line = new Line();
   for (const lease of [0, 1, 2]) line.result(lease, new ArrayBuffer(2 ** 14));
   expect(line.underWay).toHaveLength(3);
@@ -89,7 +89,7 @@ test('results that travel alone, but arrive together, make one frame', () => {
   expect(line.frames).toMatchObject([{ leases: 0, values: { length: 3 } }]);
 });
 
-test('what waits is found at the second look, not at the first', () => {
+test('pending results are collected on the second poll, not the first', () => {
   const line = new Line();
   line.result(0, 'a');
   line.outbox.publish();
@@ -99,7 +99,7 @@ test('what waits is found at the second look, not at the first', () => {
   expect(line.entries).toEqual([[0, 'a']]);
 });
 
-test('a worker that still adds answers is left alone until the third look', () => {
+test('a worker that is still adding results is not collected from until the third poll', () => {
   const line = new Line();
   const found = ['a', 'b', 'c'].map((value, lease) => {
     line.result(lease, value);
@@ -126,7 +126,7 @@ test('nothing is collected that the worker writes over while it is copied', () =
   expect(line.entries).toEqual([[0, 'a']]);
 });
 
-test('what outgrows the shared memory is sent at once', () => {
+test('what outgrows the shared memory is sent immediately', () => {
   const line = new Line();
   for (let lease = 0; lease < 7; lease++) line.result(lease, new Uint8Array(10_000));
   expect(line.underWay).toHaveLength(1);

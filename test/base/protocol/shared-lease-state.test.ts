@@ -17,8 +17,8 @@ function shared(places: number): LeaseBlock {
   return block;
 }
 
-describe('what runs', () => {
-  test('is what was begun and has not ended, in the order of the places, with its time', () => {
+describe('the list of running leases', () => {
+  test('contains started, unfinished leases in slot order, with their times', () => {
     const block = shared(3);
     expect(runningLeases(block)).toEqual([]);
     markStarted(block, 2, 7, 100);
@@ -43,7 +43,7 @@ describe('what runs', () => {
     expect(runningLeases(block)).toEqual([{ tag: tagOf(8), since: 300 }]);
   });
 
-  test('is unknown where no memory is shared, and nobody minds', () => {
+  test('is unavailable without shared memory, which causes no error', () => {
     markStarted(undefined, 0, 1, 0);
     markAborted(undefined, [1]);
     markEnded(undefined, 0);
@@ -65,7 +65,7 @@ describe('what runs', () => {
 
 describe('a tag', () => {
   test.each([0, 1, MOST - 1, MOST, MOST + 1, 2 ** 32 - 1, 2 ** 32, 2 ** 40, Number.MAX_SAFE_INTEGER])(
-    'of lease %d fits a cell and is never nothing',
+    'of lease %d fits in a cell and is never zero',
     (lease) => {
       expect(tagOf(lease)).toBeGreaterThan(0);
       expect(tagOf(lease)).toBeLessThanOrEqual(MOST);
@@ -75,14 +75,14 @@ describe('a tag', () => {
     },
   );
 
-  test('begins anew after two billion leases, each of its neighbours with another', () => {
+  test('wraps around after two billion leases, keeping adjacent tags distinct', () => {
     expect(tagOf(MOST - 1)).toBe(MOST);
     expect(tagOf(MOST)).toBe(1);
     const around = Array.from({ length: 2_000 }, (_, i) => tagOf(MOST - 1_000 + i));
     expect(new Set(around).size).toBe(around.length);
   });
 
-  test('is called off across that seam as anywhere else', () => {
+  test('can be cancelled across the wraparound', () => {
     const block = shared(2);
     markStarted(block, 0, MOST - 1, 0);
     markStarted(block, 1, MOST, 0);
@@ -108,8 +108,8 @@ describe('elapsed time', () => {
   });
 });
 
-describe('a lease is called off', () => {
-  test('if it is named, or if none are, and runs', () => {
+describe('a lease is cancelled', () => {
+  test('if it is running and is listed, or if no list is given', () => {
     const block = shared(3);
     markStarted(block, 0, 5, 0);
     markStarted(block, 1, 6, 0);
@@ -122,7 +122,7 @@ describe('a lease is called off', () => {
     expect(isAborted(block, 2, 7)).toBe(false);
   });
 
-  test('not if it has ended, nor is the next in its place', () => {
+  test('unless it has ended, which does not affect the next lease in its slot', () => {
     const block = shared(1);
     markStarted(block, 0, 5, 0);
     markEnded(block, 0);
@@ -134,7 +134,7 @@ describe('a lease is called off', () => {
     expect(isAborted(block, 0, 6)).toBe(false);
   });
 
-  test('only in its own time: the next in its place is not, even if it begins in the middle of the call', () => {
+  test('without affecting a lease that takes over its slot during the call', () => {
     const block = shared(1);
     markStarted(block, 0, 5, 0);
     markAborted(block, [5]);

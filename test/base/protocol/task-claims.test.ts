@@ -14,7 +14,7 @@ function bothSides(): { link: RevocableTasks; worker: TaskClaims } {
   return { link: new RevocableTasks(shared), worker: new TaskClaims(shared) };
 }
 
-test('the last tasks are taken back first, across batches, and none that was begun', () => {
+test('the last tasks are reclaimed first, across batches, and none that was started', () => {
   const { link, worker } = bothSides();
   link.add(0, 3);
   link.add(3, 2);
@@ -25,14 +25,14 @@ test('the last tasks are taken back first, across batches, and none that was beg
   expect([worker.claim(2), worker.claim(3)]).toEqual([false, false]);
 });
 
-test('any number of batches can be taken back', () => {
+test('any number of batches can be reclaimed', () => {
   const { link, worker } = bothSides();
   for (let lease = 0; lease < 500; lease++) link.add(lease, 1);
   worker.claim(0);
   expect(link.revoke(Number.POSITIVE_INFINITY)).toHaveLength(499);
 });
 
-test('nothing more is taken back while the worker has not read the revocations that fill the ring', () => {
+test('nothing more is reclaimed while the worker has not read the revocations that fill the ring', () => {
   const { link, worker } = bothSides();
   for (let first = 0; first < 3_000; first += 1_000) {
     link.add(first, 1_000);
@@ -79,7 +79,7 @@ test.each([
   ['a batch follows one that was taken back in part', 0, [round(2, 1), round(1, 2)]],
   ['the leases outgrow a cell', 2 ** 31 - 2, [round(2), round(2, 3)]],
 ])(
-  'in every order of single loads and stores, each task is either begun or given back, once: %s',
+  'in every order of single loads and stores, each task is either started or returned, once: %s',
   (_, start, script) => {
     let end = start;
     const batches = script.map(({ size, counts }) => {
@@ -123,7 +123,7 @@ test.each([
   },
 );
 
-test('a revocation that the worker meets at once says that more may follow', () => {
+test('a revocation that the worker meets immediately says that more may follow', () => {
   const shared = new ThreadMemory(createSharedBuffer() as SharedArrayBuffer);
   const worker = new TaskClaims(shared);
   const link = new RevocableTasks({

@@ -43,7 +43,7 @@ function failing(value: unknown): Error | undefined {
   }
 }
 
-describe('refused, by the check or by the clone itself, as the runtime has it', () => {
+describe('values rejected by the check or by the clone, depending on the runtime', () => {
   test.each<[string, unknown]>([
     ['URL', new URL('http://a.test/')],
     ['URLSearchParams', new URLSearchParams('a=1')],
@@ -75,7 +75,7 @@ describe('refused, by the check or by the clone itself, as the runtime has it', 
   });
 });
 
-describe('taken', () => {
+describe('accepted values', () => {
   test.each<[string, unknown]>([
     ['an instance with public fields', new Point()],
     ['an empty object', {}],
@@ -124,7 +124,7 @@ describe('paths', () => {
     ['task.list[1].f is a function', { list: [0, { f: () => 1 }] }],
     ['task.get("p") is a Promise', new Map([['p', Promise.resolve()]])],
     ['task.s is a symbol', { s: Symbol('x') }],
-  ])('of what the clone refuses: %s', (message, value) => {
+  ])('of what the clone rejects: %s', (message, value) => {
     const error = failing(value);
     expect(error?.message).toBe(`${message}, which cannot be cloned`);
   });
@@ -136,8 +136,8 @@ describe('paths', () => {
   });
 });
 
-describe('the walk', () => {
-  test('ends where values lead to themselves', () => {
+describe('the traversal', () => {
+  test('terminates on circular references', () => {
     const loop: Record<string, unknown> = { a: [] };
     loop.self = loop;
     (loop.a as unknown[]).push(loop);
@@ -174,13 +174,13 @@ describe('the walk', () => {
     expect(findCloneLoss(rows.with(11_000, new Headers()))).toBeUndefined();
   });
 
-  test('leaves out what moves', () => {
+  test('skips transferred objects', () => {
     const stream = new ReadableStream();
     expect(findCloneLoss({ stream }, [stream])).toBeUndefined();
   });
 });
 
-test('what is made of types that structured clone knows is never refused, and arrives equal', () => {
+test('what is made of types that structured clone knows is never rejected, and arrives equal', () => {
   const known = fc.anything({
     withBigInt: true,
     withDate: true,

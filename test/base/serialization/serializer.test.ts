@@ -53,7 +53,7 @@ describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (
     await pool.close();
   });
 
-  it('brings instances across in tasks, results, child tasks and reports', async () => {
+  it('preserves class instances in tasks, results, child tasks and progress reports', async () => {
     const reports: unknown[] = [];
     const tasks = ['result', 'several', 'child', 'report'].map((way, at) => ({ way, value: order(10 + at) }));
     const results = await all(solveOn(pool, tasks, { ordered: true, onProgress: (value) => reports.push(value) }));
@@ -67,7 +67,7 @@ describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (
     expect(((await pool.run({ way: 'heard' })) as unknown[]).map(centsOf)).toEqual([1, 2]);
   });
 
-  it('gives buffers that are copied or moved, and that share nothing', async () => {
+  it('produces independent buffers that are copied or transferred', async () => {
     const tasks = [10, 10, 200_000].flatMap((size, fill) =>
       ['result', 'moved'].map((way) => ({ way, value: { bytes: Buffer.alloc(size, fill) } })),
     );
@@ -176,7 +176,7 @@ describe.each(['encode', 'decode'] as const)('a promise from %s, only for some v
   });
 });
 
-describe('bytes that it writes over', () => {
+describe('a buffer that the serializer reuses', () => {
   const scratch = Buffer.alloc(64);
   const text = (bytes: ArrayBufferLike) => JSON.parse(Buffer.from(bytes).toString());
   it.each<[string, unknown, Serializer['decode']]>([
@@ -193,7 +193,7 @@ describe('bytes that it writes over', () => {
   });
 });
 
-it('what it leaves as it is can be moved, and is checked', async () => {
+it('values that it passes through can be transferred, and are checked', async () => {
   const serializer: Serializer = { encode: (value) => [value], decode: ([value]: unknown[]) => value };
   const worker = inlineWorker((port: unknown) => (port as { close(): void }).close(), { serializer });
   await using pool = createPool(worker, { size: 1, serializer });
@@ -251,14 +251,14 @@ describe('a pool and a worker that disagree', () => {
     for (const [data] of setup.mock.calls) expect(data).toEqual({ a: 1 });
   });
 
-  it('a worker of threads.js has its own', async () => {
+  it('a threads.js worker has its own', async () => {
     const worker = fixture('threads-js/money.worker.mjs');
     await expect(all(workerPool({ worker, scheduler: [1], size: 1, serializer }))).rejects.toThrow(
       'use registerSerializer, or exposeSolver',
     );
   });
 
-  it('both refuse what is no serializer', () => {
+  it('both sides reject an invalid serializer', () => {
     for (const encode of [async () => '', () => Promise.reject(new Error('not now'))])
       expect(() => createPool(file, { serializer: { ...json, encode }, workerData: 1 })).toThrow(
         'serializer must synchronously encode any plain data',
@@ -304,7 +304,7 @@ describe('a journal', () => {
     }
   });
 
-  it('goes on after a task that has failed because it cannot be decoded', async () => {
+  it('continues after a task that has failed because it cannot be decoded', async () => {
     const path = join(temporaryFolder(), 'orders.jsonl');
     const scheduler = (from: number) => [new Fuse(1), 7].map((value) => ({ way: 'result', value })).slice(from);
     await all(run(path, { scheduler }));

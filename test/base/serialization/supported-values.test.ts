@@ -13,7 +13,7 @@ const WAYS = {
   processes: () => open({ size: 1, isolation: 'process' }),
 };
 
-it.each(Object.entries(WAYS))('the table of the guide is true for %s', async (column, openWay) => {
+it.each(Object.entries(WAYS))('the table in the guide is true for %s', async (column, openWay) => {
   await using pool = await openWay();
   expect(await whatTravels((value) => pool.run({ do: 'echo', value }))).toEqual(travelColumn(column));
 });
@@ -23,7 +23,7 @@ it('inline workers get what threads get', async () => {
   expect(await whatTravels((value) => pool.run({ value }))).toEqual(travelColumn('threads'));
 });
 
-it('a result that cannot travel from a process fails its task once, with its path', async () => {
+it('a result that a process cannot serialize fails its task once, with its path', async () => {
   await using pool = await WAYS.processes();
   await expect(pool.run({ do: 'blob' })).rejects.toMatchObject({
     attempts: 1,
@@ -32,7 +32,7 @@ it('a result that cannot travel from a process fails its task once, with its pat
 });
 
 describe.each(['thread', 'process'] as const)('workerData of a %s', (isolation) => {
-  it('travels as a task does, and is what it was when the pool was opened', async () => {
+  it('is serialized like a task, at the time the pool is created', async () => {
     const workerData = { bytes: Buffer.from('hi') };
     await using pool = open({ size: 1, isolation, workerData });
     workerData.bytes.fill(0);
@@ -40,7 +40,7 @@ describe.each(['thread', 'process'] as const)('workerData of a %s', (isolation) 
   });
 });
 
-it('workerData and messages that cannot reach a process are refused at the call', async () => {
+it('workerData and messages that cannot reach a process are rejected at the call', async () => {
   const value = { content: new Blob(['a']) };
   const why = 'content is a Blob, which cannot be sent to another process';
   expect(() => open({ isolation: 'process', workerData: value })).toThrow(`workerData.${why}`);

@@ -27,7 +27,7 @@ it.each([
   expect(letters[0]?.task).toBe(task);
 });
 
-it('lets all through that clones in some form', async () => {
+it('accepts every value that can be cloned in some form', async () => {
   const tasks = [{ do: 'emptied' }, { do: 'echo', value: [new AbortController().signal] }];
   const { results, failure } = await mission(tasks);
   expect(failure).toBeUndefined();

@@ -57,7 +57,7 @@ const record = fc.dictionary(
 );
 
 describe('values in one message', () => {
-  it('arrive as if each was cloned alone, whichever of them are refused', () => {
+  it('arrive as if each was cloned alone, whichever of them are rejected', () => {
     const refused = fc.record({ a: record, fresh: anything, b: fc.constant(() => 1) });
     const values = fc.array(fc.oneof(anything, record, record, text, refused).map((value) => ({ value })));
     fc.assert(
@@ -70,7 +70,7 @@ describe('values in one message', () => {
     );
   });
 
-  it('keep texts that come again, also after a value that was refused or written twice', () => {
+  it('keep strings that come again, also after a value that was rejected or written twice', () => {
     // Many of these have the same slot.
     const word = fc.string({ unit: fc.constantFrom('a', 'b', 'Ā'), maxLength: 6 });
     const value = fc.record(
@@ -93,7 +93,7 @@ describe('values in one message', () => {
   });
 });
 
-describe('keys that come often', () => {
+describe('frequently used keys', () => {
   const often = <V>(value: V): V[] => new Array(120).fill(value);
 
   it.each([
@@ -116,7 +116,7 @@ describe('keys that come often', () => {
     );
   });
 
-  it('get no code if one is no string, or would set the prototype', () => {
+  it('get no generated code if one is not a string or would set the prototype', () => {
     // In Deno, Object.prototype has no `__proto__`, but a literal still knows it.
     for (const key of ['__proto__', ['a'], 1]) expect(compileRecord(['b', key as string])).toBeUndefined();
   });
@@ -132,7 +132,7 @@ describe('keys that come often', () => {
     }
   });
 
-  it('get their code once, until many others have come', () => {
+  it('have their code generated once, until many other keys evict it', () => {
     const compile = vi.fn(compileRecord);
     const cache = new ReaderCache(compile);
     for (const point of often({ x: 1, y: 2 })) new ValueReader(pack(point), cache).read();
@@ -295,7 +295,7 @@ it('a loop that packs values keeps none of their memory', () => {
   expect(used() - before).toBeLessThan(5_000_000);
 });
 
-it('a Buffer stays one, wherever it is, and takes nothing of its pool along', () => {
+it('a Buffer stays a Buffer at any depth, without copying the Buffer pool', () => {
   const error = copy(
     new Error('a', { cause: new Map([[1, Object.assign(new Tagged(), { bytes: Buffer.from('hi') })]]) }),
   );
@@ -315,7 +315,7 @@ it.each([
   expect(() => copy({ list: [part] }, { remote: 'another process' })).toThrow(`task.list[0] is ${why}`);
 });
 
-it('a long path is shown by its ends', () => {
+it('a long path is abbreviated in the middle', () => {
   const chain = Array.from({ length: 5_000 }).reduce((next) => ({ next }), { last: () => 1 });
   expect(() => copy(chain)).toThrow(`task${'.next'.repeat(6)}…${'.next'.repeat(5)}.last is a function`);
 });
@@ -327,7 +327,7 @@ it('a message whose end is missing cannot be read', () => {
   for (let end = 0; end < bytes.length; end++) expect(() => unpack(bytes.subarray(0, end))).toThrow(RangeError);
 });
 
-it('buffers are moved from 128 KiB on, and so is what cannot be copied', () => {
+it('transfers buffers of 128 KiB or more, and objects that cannot be copied', () => {
   const [small, large] = [new ArrayBuffer(2 ** 17 - 1), new ArrayBuffer(2 ** 17)];
   const stream = new ReadableStream();
   expect(toTransfer([small, new SharedArrayBuffer(2 ** 20)])).toBeUndefined();

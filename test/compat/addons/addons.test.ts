@@ -29,7 +29,7 @@ const FOR_THREADS = [
 const FOR_PROCESSES = ['lmdb', 'zeromq'];
 
 describe.each(FOR_THREADS)('while %s works', (addon) => {
-  it('its worker can be given up after a time limit, and is replaced', async () => {
+  it('its worker is replaced after a timeout', async () => {
     expect(await giveUp(addon, 'time-out')).toMatchObject({
       error: 'TaskTimeoutError',
       next: 'answers',
@@ -43,7 +43,7 @@ describe.each(FOR_THREADS)('while %s works', (addon) => {
   });
 });
 
-it.each(FOR_PROCESSES)('while %s works, its worker can be given up if it is a process', async (addon) => {
+it.each(FOR_PROCESSES)('while %s works, its worker can be terminated if it is a process', async (addon) => {
   const expected = { error: 'TaskTimeoutError', next: 'answers', lostWorkers: 1 };
   expect(await giveUp(addon, 'time-out', 'process')).toMatchObject(expected);
 });

@@ -5,7 +5,7 @@ import { keepsThePromises } from './promises.js';
 
 const { url, queue } = keepsThePromises(postgreSql);
 
-it('with an offset: a run after kill -9 goes on at the first row that is not saved', async () => {
+it('with an offset: a run after kill -9 continues at the first row that is not saved', async () => {
   const consumers = new Consumers();
   const startOne = (saves: number) => consumers.start('offset.js', { BROKER_URL: url() }, saves);
   // Row 30 fails long before its turn, and must not move the offset.

@@ -124,7 +124,7 @@ export function keepsThePromises(broker: Broker): { url(): string; queue(): Insp
     expect(ids(MESSAGES).filter((id) => consumers.saved.get(id) !== wordsOf(id))).toEqual([]);
   });
 
-  it('a drain gives back the waiting messages at once, and finishes those that run', async () => {
+  it('a drain returns the waiting messages immediately, and finishes those that run', async () => {
     const consumers = new Consumers();
     const hold = join(consumers.home, 'hold');
     writeFileSync(hold, '');
@@ -141,7 +141,7 @@ export function keepsThePromises(broker: Broker): { url(): string; queue(): Insp
     expect(await queue.unacknowledged()).toBe(1_000 - consumers.saved.size);
   });
 
-  it('with the worker and the save of the guide: what fails is put aside, and the run goes on', async () => {
+  it('with the worker and the save in the guide: what fails is dead-lettered, and the run continues', async () => {
     const home = projectOfGuide();
     const bad = ['no JSON', '{"id":9}'];
     await queue.publish([...bad, bodyOf(1)]);

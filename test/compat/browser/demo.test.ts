@@ -97,7 +97,7 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     expect(colours).toBeGreaterThan(100);
   });
 
-  test('a worker that is killed is replaced, and a poisoned tile is given up; the picture is drawn all the same', async () => {
+  test('the picture completes although a worker is killed and a poisoned tile fails', async () => {
     await drawn();
     await appears('.member[data-state=lost]', () => page.keyboard.press('k'));
     await page.locator('canvas').press('+');
@@ -187,7 +187,7 @@ describe.each(ways.filter(({ browser: name, isolated }) => name === 'chromium' &
     await drawn();
   });
 
-  test('nothing moves by itself where that is not wanted', async () => {
+  test('respects the preference for reduced motion', async () => {
     const moving = await page.evaluate(
       () =>
         [...document.querySelectorAll('*')].filter((each) => {

@@ -8,7 +8,7 @@ const ways: [string, () => Promise<Served>][] = [
   ['from a dev server', () => serveExampleDev('docs/snippets/vite')],
 ];
 
-test.each(ways)('the example of the guide counts the primes below a million, %s', async (_, serve) => {
+test.each(ways)('the example in the guide counts the primes below a million, %s', async (_, serve) => {
   const served = await serve();
   try {
     await countsPrimes(BROWSER, served);

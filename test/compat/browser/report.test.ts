@@ -97,7 +97,7 @@ test.each([390, 1280])('the histogram has durations on its axis that do not touc
   expect(boxes.filter(({ left }, i) => left <= (boxes[i - 1]?.right ?? 0))).toEqual([]);
 });
 
-test('failures come first, and the timeline tells of them', async () => {
+test('failures come first, and the timeline reports them', async () => {
   const { page } = await open('many', { viewport: { width: 1280, height: 800 } });
   expect(await page.locator('h2').first().innerText()).toBe('Failed');
   expect(await page.locator('.failure', { hasText: '</script><i>no' }).innerText()).toMatch(
@@ -117,7 +117,7 @@ test('the report of a run without tasks says so', async () => {
 });
 
 describe.each(Object.keys(PAGES))('the report of a run with %s tasks', (name) => {
-  test.each(looks)('can be read by everybody, $colorScheme, $width px wide', async (look) => {
+  test.each(looks)('is accessible, $colorScheme, $width px wide', async (look) => {
     const { page, errors } = await open(name, look);
     await page.addScriptTag({ path: AXE });
     const violations = await page.evaluate(async () => {

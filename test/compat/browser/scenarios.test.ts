@@ -148,7 +148,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('ordered')).toEqual({ count: 2_000, inOrder: true });
   });
 
-  test("the browser's own Observable takes results, and ends the pool when it leaves", async () => {
+  test('a native Observable receives results, and stops the pool on unsubscribe', async () => {
     expect(await run('platformObservable')).toEqual(variant.browser === 'chromium' ? [0, 1, 2] : undefined);
   });
 
@@ -156,26 +156,26 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('childTasks')).toBe(1_023);
   });
 
-  test('several results of one task arrive in order', async () => {
+  test('streaming results of one task arrive in order', async () => {
     expect(await run('several')).toEqual({ count: 500, inOrder: true });
   });
 
-  test('a scheduler runs in a worker of its own', async () => {
+  test('a scheduler runs in a dedicated worker', async () => {
     expect(await run('scheduler')).toBe(12_497_500);
   });
 
-  test('transform() stands between two web streams', async () => {
+  test('a pool connects two web streams', async () => {
     expect(await run('webStreams')).toEqual({ count: 1_000, sum: 499_500 });
   });
 
-  test('the table of what travels is true', async () => {
+  test('the table of supported values is accurate', async () => {
     const cells = await run('travels', /WebAssembly|Content.Security/);
     expect(travelColumn('browsers')).toMatchObject(cells);
     // A page has no Buffer, and may lack shared memory, keys and WebAssembly.
     expect(Object.keys(cells).length).toBeGreaterThanOrEqual(10);
   });
 
-  test('a result is what it was when it was returned', async () => {
+  test('a result is captured at the time it is returned', async () => {
     expect(await run('reusesResult')).toBe(0);
   });
 
@@ -183,11 +183,11 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('passesLongTask')).toBe(variant.isolated ? 80 : 0);
   });
 
-  test('a buffer moves there and back', async () => {
+  test('a buffer is transferred in both directions', async () => {
     expect(await run('transferred')).toEqual({ left: 0, came: 1 << 20, byte: 7 });
   });
 
-  test('everybody is on the roll, tears down, and has stopped at the end', async () => {
+  test('every member joins the quorum, tears down and stops', async () => {
     expect(await run('quorum')).toEqual({
       members: ['scheduler', 'worker', 'worker'],
       allStopped: true,
@@ -203,11 +203,11 @@ describe.each(variants)('$browser, from $name', (variant) => {
     });
   });
 
-  test('an error that nobody catches ends the worker, and is known', async () => {
+  test('an uncaught error ends the worker and is reported', async () => {
     expect(await run('throwsOutside')).toEqual(onceLost(1, [lost('outside', { cause: odd('outside') })]));
   });
 
-  test('a rejection that nobody handles ends the worker, and is known', async () => {
+  test('an unhandled rejection ends the worker and is reported', async () => {
     expect(await run('rejectsOutside', FIREFOX_REJECTION)).toEqual(
       onceLost(1, [lost('rejected', { cause: odd('rejected') })]),
     );
@@ -217,7 +217,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('closes')).toEqual(onceLost(1, [lost('went away')]));
   });
 
-  test('a task that closes its worker each time is given up after maxCrashes', async () => {
+  test('a task that always closes its worker fails after maxCrashes', async () => {
     expect(await run('closesThrice')).toEqual(onceLost(3, [lost('went away')]));
   });
 
@@ -251,7 +251,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('loops')).toEqual({ error: overdue, next: 'next', lostWorkers: 1 });
   });
 
-  test('a loop that looks is told through shared memory; without it, its worker is replaced', async () => {
+  test('a polling loop sees cancellation through shared memory; without it, its worker is replaced', async () => {
     expect(await run('spins')).toEqual({ error: overdue, next: 'next', lostWorkers: variant.isolated ? 0 : 1 });
   });
 
@@ -268,7 +268,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
     });
   });
 
-  test('a file that throws is a SpawnError that says what', async () => {
+  test('a file that throws causes a SpawnError with the reason', async () => {
     expect(await run('throwingFile')).toMatchObject({
       name: 'SpawnError',
       cause: { message: expect.stringContaining('RangeError: not today') },
@@ -290,11 +290,11 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('namedSolvers')).toEqual([4, -2]);
   });
 
-  test('unsubscribing lets everybody go', async () => {
+  test('unsubscribing stops all workers', async () => {
     expect(await run('unsubscribes')).toBe('left');
   });
 
-  test('a call that is cancelled rejects with the reason, and its worker goes on', async () => {
+  test('a call that is cancelled rejects with the reason, and its worker continues', async () => {
     expect(await run('cancelsCall')).toEqual({
       error: expect.objectContaining({ message: 'changed my mind' }),
       next: 'still here',

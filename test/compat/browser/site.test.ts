@@ -50,7 +50,7 @@ afterAll(async () => {
 });
 afterEach(() => Promise.all(browser.contexts().map((context) => context.close())));
 
-test('no link leads nowhere: not to a page, a picture, or a place in a page', async () => {
+test('has no broken links to pages, images or anchors', async () => {
   // The link checker of the examples, on its own documentation.
   const checked = await runExample('examples/crawl/main.js', join(HOME, 'dist'));
   expect(checked.stdout).toMatch(/ pages, \d+ links, 0 broken, /);
@@ -80,7 +80,7 @@ const looks = (['light', 'dark'] as const).flatMap((colorScheme) =>
 );
 
 describe.each(Object.entries(PAGES))('%s', (_, path) => {
-  test.each(looks)('can be read by everybody, $colorScheme, $width px wide', async (look) => {
+  test.each(looks)('is accessible, $colorScheme, $width px wide', async (look) => {
     const page = await open(path, look);
     await page.addScriptTag({ path: AXE });
     const violations = await page.evaluate(async (values) => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { serveSmallApp } from './support/small-app.js';
 
-test('a worker of threads.js runs in a page, by its URL and by a factory', async () => {
+test('a threads.js worker runs in a page, by its URL and by a factory', async () => {
   const { url, page } = await serveSmallApp('threads-js');
   await page.goto(url);
   const expected = {

@@ -91,7 +91,7 @@ describe.each(BUNDLERS)('$name', ({ folder }) => {
     built = await buildAlone(home, folder, alone);
   });
 
-  it('builds a page that runs, with the half for browsers', () => openBuilt(join(built, 'page')));
+  it('builds a working page with the browser build', () => openBuilt(join(built, 'page')));
 
   it.each(['module', 'commonjs'])('builds a program for Node that runs, as %s', (format) =>
     runBuilt(join(built, format)),
@@ -136,7 +136,7 @@ describe('the dev server of Vite', () => {
     app = copyExample(home, 'vite');
   });
 
-  it('serves a page that runs, with the half for browsers', async () => {
+  it('serves a working page with the browser build', async () => {
     // In a process of its own: Vite's `close()` can wait for ever while it bundles dependencies.
     const program = fileURLToPath(new URL('./vite-dev-page.mjs', import.meta.url));
     const server = spawn(process.execPath, [program], { cwd: app, stdio: ['ignore', 'pipe', 'inherit'] });

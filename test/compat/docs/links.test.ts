@@ -33,7 +33,7 @@ function complaint(page: string, link: string): string | undefined {
 }
 
 describe.each(PAGES)('%s', (page) => {
-  it('has no link that leads nowhere', () => {
+  it('has no broken links', () => {
     const complaints = linksOf(read(page)).map((link) => complaint(page, link));
     expect(complaints.filter((one) => one !== undefined)).toEqual([]);
   });

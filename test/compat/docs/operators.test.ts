@@ -35,7 +35,7 @@ it('knows every operator and creation function of RxJS', () => {
   expect(HOLD_NOTHING.filter((name) => !names.includes(name))).toEqual([]);
 });
 
-it('runs each pipe to its end, so none is bounded only because it stands still', () => {
+it('runs each pipe to its end, so none is bounded only because it stalls', () => {
   const isThrough = ({ made, ending }: Measure): boolean => made >= VALUES && ending === 'complete';
   expect([...measures].filter(([, { sudden, paced }]) => !isThrough(sudden) || !isThrough(paced))).toEqual([]);
 });

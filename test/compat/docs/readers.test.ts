@@ -40,7 +40,7 @@ it('Readable.from pauses a pool, and ends it', async () => {
   expect(source.pulled).toBeLessThan(100);
 });
 
-it('RxJS 9 takes results, and ends the pool when it leaves', async () => {
+it('RxJS 9 receives results, and stops the pool on unsubscribe', async () => {
   const { source, results$ } = countedPool();
   expect(await Observable.from(results$).take(3).toArray()).toEqual([0, 1, 2]);
   await waitUntil(() => source.isClosed);
@@ -56,6 +56,6 @@ it('RxJS 9 does not pause a pool', async () => {
   expect(source.pulled).toBe(TASKS);
 });
 
-it('RxJS 9 refuses a plain Observable of RxJS 7', () => {
+it('RxJS 9 rejects a plain Observable of RxJS 7', () => {
   expect(() => Observable.from(of(1) as never)).toThrow(TypeError);
 });

@@ -30,7 +30,7 @@ test('visits every page once, however many lead to it, and finds nothing wrong',
   expect(code).toBe(0);
 });
 
-test('prints links to files and places that are not there', async () => {
+test('prints links to missing files and anchors', async () => {
   const folder = site({
     'index.html': link('a.html', 'gone.html', 'a.html#nowhere', '../outside.html'),
     'a.html': '<img src="picture.png">',

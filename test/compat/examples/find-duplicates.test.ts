@@ -101,7 +101,7 @@ describe('find-duplicates', () => {
     expect(exitCode).toBe(0);
   });
 
-  test('lists what cannot be opened and goes on', async () => {
+  test('lists what cannot be opened and continues', async () => {
     const root = temporaryFolder();
     write(root, 'fine.txt', 'fine');
     unreadable(root);
@@ -189,7 +189,7 @@ describe('find-duplicates', () => {
     ['no rows', ['--top', 'none'], '--top must be an integer from 1 to 1000: got "none"'],
     ['an unknown option', ['--loud'], "Unknown option '--loud'"],
     ['an option without its value', ['--workers'], "Option '-w, --workers <value>' argument missing"],
-  ])('refuses %s in one line', async (_what, args, message) => {
+  ])('rejects %s in one line', async (_what, args, message) => {
     const { code, stdout, stderr } = await runExample(MAIN, ...args);
     expect({ code, stdout, stderr }).toEqual({ code: 2, stdout: '', stderr: `find-duplicates: ${message}\n` });
   });
@@ -210,7 +210,7 @@ describe('find-duplicates', () => {
   });
 });
 
-test('a killed scan goes on where it was', async () => {
+test('a killed scan continues where it was', async () => {
   const root = temporaryFolder();
   for (let i = 0; i < 30; i++) write(root, `${i}.txt`, 'as it was');
   const endless = join(root, 'endless.bin');
@@ -335,7 +335,7 @@ describe('Ctrl-C', () => {
     expect(code).toBe(130);
   });
 
-  test('pressed twice ends the process at once', async () => {
+  test('pressed twice ends the process immediately', async () => {
     // The same handler, in a process whose work never stops.
     const module = JSON.stringify(new URL('build/examples/find-duplicates/interrupt.js', `file://${ROOT}/`).href);
     const stubborn = `

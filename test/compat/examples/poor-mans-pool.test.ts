@@ -57,13 +57,13 @@ describe("poor man's pool", () => {
   test.each([
     [['--seed', 'x'], '--seed must be an integer from 0: got "x"\n'],
     [['--workers', '0'], '--workers must be an integer from 1: got "0"\n'],
-  ])('refuses %j in one line', async (args, message) => {
+  ])('rejects %j in one line', async (args, message) => {
     const { code, stderr, stdout } = await runExample('examples/poor-mans-pool/main.js', ...args);
     expect({ code, stderr, stdout }).toEqual({ code: 2, stderr: message, stdout: '' });
   });
 });
 
-test('the cost of the pool is told for five runs, each ended without a poll', async () => {
+test('reports the pool overhead for five runs, each of which ends without polling', async () => {
   const { code, stdout, stderr } = await runExample('examples/poor-mans-pool/cost.js');
   const line = /^[\d,]{5,} tasks a second, first result after \d+ ms, end (\d+) ms after the last result$/;
   const ends = stdout

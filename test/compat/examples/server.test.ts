@@ -31,7 +31,7 @@ describe('the HTTP endpoint', () => {
     );
   });
 
-  test('tells whose fault it is', async () => {
+  test('distinguishes client errors from server errors', async () => {
     const { url } = await startServer('--workers', '1');
     expect(await ask(`${url}/factors/1001`)).toEqual({ status: 200, body: { of: '1001', primes: ['7', '11', '13'] } });
     expect(await ask(`${url}/factors/x`)).toEqual({ status: 400, body: HINT });
@@ -42,7 +42,7 @@ describe('the HTTP endpoint', () => {
     expect(await ask(`${url}/factors/1`)).toEqual({ status: 422, body: none });
   });
 
-  test('gives up what takes too long', async () => {
+  test('times out slow requests', async () => {
     const { url } = await startServer('--limit', '0.1');
     expect(await ask(`${url}/factors/${HOPELESS}`)).toEqual({ status: 504, body: { error: 'not done within 0.1 s' } });
   });
@@ -56,7 +56,7 @@ describe('the HTTP endpoint', () => {
     expect(await ask(`${url}/factors/15`)).toEqual({ status: 200, body: { of: '15', primes: ['3', '5'] } });
   });
 
-  test('on SIGTERM answers what it was asked, takes no more and ends', async () => {
+  test('on SIGTERM answers pending requests, accepts no more and exits', async () => {
     const { url, until, signal, ended } = await startServer('--workers', '1', '--limit', '100');
     const slow = ask(`${url}/factors/1000000000000037`);
     await until('stdout', /factoring 1000000000000037\n/);

@@ -5,7 +5,7 @@ test.each([
   ['SIGTERM', 143],
   ['SIGINT', 130],
 ] as const)(
-  'at %s the example of the guide drains, and the process ends by itself with code %i',
+  'at %s the example in the guide drains, and the process ends by itself with code %i',
   async (signal, code) => {
     const example = startExample('docs/snippets/guides/shutdown.js');
     await example.until('stdout', /^working$/m);
@@ -18,7 +18,7 @@ test.each([
   },
 );
 
-test('at SIGTERM the pipeline of the guide flushes its buffer, and saves every finished result', async () => {
+test('at SIGTERM the pipeline in the guide flushes its buffer, and saves every finished result', async () => {
   const example = startExample('docs/snippets/guides/pipeline-shutdown.js');
   await example.until('stdout', /^working$/m);
   example.signal('SIGTERM');

@@ -177,7 +177,7 @@ describe('the package', () => {
 });
 
 describe.each(WAYS)('in a process that %ss it %j', (how, options) => {
-  test.each(Object.keys(NAMES))('%s has its names', async (specifier) => {
+  test.each(Object.keys(NAMES))('%s has the expected exports', async (specifier) => {
     const names = JSON.parse(await node(...options, 'names.mjs', how, specifier)) as string[];
     expect(NAMES[specifier]?.filter((name) => !names.includes(name))).toEqual([]);
     expect(names).not.toEqual([]);
@@ -269,7 +269,7 @@ describe('without the packages that an optional part needs', () => {
   });
 });
 
-describe('a mission', () => {
+describe('a workerPool', () => {
   test('runs from an ES module, and the process ends by itself', async () => {
     expect(await node('mission.mjs')).toBe('1 4 9');
   });

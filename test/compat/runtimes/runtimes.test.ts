@@ -66,7 +66,7 @@ describe.concurrent.each(RUNTIMES.map(({ name }) => name))('%s', (runtime) => {
   });
 });
 
-it('every promise that is left out with processes is one of its file', () => {
+it('every check that is excluded for processes exists in its file', () => {
   for (const [file, leftOut] of onlyForThreads) expect(names.get(file)).toEqual(expect.arrayContaining(leftOut));
 });
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { markTasks, NO_KEY } from '../../../src/base/task-attributes.js';
 
-test('nobody is asked where there is neither key nor priority', () => {
+test('computes nothing if neither key nor priority is set', () => {
   expect(markTasks({})).toBeUndefined();
 });
 
@@ -13,7 +13,7 @@ test('tasks have the key and the priority that the options say', () => {
   ]);
 });
 
-test('what is not said is no key, and priority 0', () => {
+test('defaults to no key and priority 0', () => {
   expect(markTasks({ priority: () => 3 })?.(['a'])).toEqual([{ key: NO_KEY, priority: 3 }]);
   expect(markTasks({ key: () => undefined })?.(['a'])).toEqual([{ key: undefined, priority: 0 }]);
 });
@@ -23,7 +23,7 @@ test.each([
   [Number.POSITIVE_INFINITY, 'Infinity'],
   ['7', '"7"'],
   [undefined, 'undefined'],
-])('%s is no priority', (given, shown) => {
+])('%s is not a valid priority', (given, shown) => {
   const marks = markTasks({ priority: () => given as number });
   expect(() => marks?.(['a'])).toThrow(`priority must return a finite number: got ${shown}`);
 });

@@ -20,7 +20,7 @@ function queueOf(tasks: readonly Task[], kind: { ranked?: boolean; ordered?: boo
 const keysIn = (queue: KeyedQueue): number => Reflect.get(queue, 'limits').groups.size;
 
 describe('a queue with keys', () => {
-  test('gives out one task of each key at a time, in the order they came', () => {
+  test('dequeues one task per key at a time, in arrival order', () => {
     const tasks = keyed('a', 'a', 'b', 'a', 'b');
     const queue = queueOf(tasks);
     expect(queue).toMatchObject({ size: 5, ready: 2 });
@@ -33,7 +33,7 @@ describe('a queue with keys', () => {
     expect(ids(queue.take(9, 9))).toEqual([3, 4]);
   });
 
-  test('sorts a task whose key comes free in where it was pulled', () => {
+  test('restores a task to its pull order when its key is released', () => {
     const tasks = keyed('a', 'a', 'b', 'c');
     const queue = queueOf(tasks);
     expect(ids(queue.take(1, 9))).toEqual([0]);
@@ -41,7 +41,7 @@ describe('a queue with keys', () => {
     expect(ids(queue.take(9, 9))).toEqual([1, 2, 3]);
   });
 
-  test('holds up nobody that has no key', () => {
+  test('does not block tasks without a key', () => {
     const queue = queueOf([taskOf({ id: 0 }), taskOf({ id: 1 })]);
     expect(ids(queue.take(9, 9))).toEqual([0, 1]);
     expect(keysIn(queue)).toBe(0);
@@ -73,7 +73,7 @@ describe('a queue with keys', () => {
     expect(ids(queue.take(9, 9))).toEqual([1]);
   });
 
-  test('frees a key only for the one that has it', () => {
+  test('releases a key only for the task that holds it', () => {
     const tasks = keyed('a', 'a', 'a');
     const queue = queueOf(tasks);
     queue.take(1, 1);
@@ -92,7 +92,7 @@ describe('a queue with keys', () => {
     expect(ids(queue.take(9, 9))).toEqual([1]);
   });
 
-  test('gives up everything when it is cleared, those that wait for their key too', () => {
+  test('returns all tasks when cleared, including those that wait for their key', () => {
     const queue = queueOf(keyed('a', 'a', 'b', 'b', 'a'));
     const running = queue.take(1, 1);
     expect(ids(queue.clear()).sort()).toEqual([1, 2, 3, 4]);
@@ -116,7 +116,7 @@ describe('a queue with keys', () => {
     expect(keysIn(queue)).toBe(0);
   });
 
-  test('stands a key with 50,000 tasks', () => {
+  test('handles a key with 50,000 tasks', () => {
     const queue = queueOf([]);
     for (let id = 0; id < 50_000; id++) queue.push(taskOf({ id, key: 'hot' }));
     const order: number[] = [];
@@ -128,8 +128,8 @@ describe('a queue with keys', () => {
   });
 });
 
-describe('a queue with keys whose results are to come in order', () => {
-  test('counts who is overtaken among those that keep a place', () => {
+describe('a keyed queue with ordered results', () => {
+  test('reserves result capacity for overtaken tasks', () => {
     const tasks = keyed('a', 'a', 'a', 'b', 'c');
     const queue = queueOf(tasks, { ordered: true });
     // Task 0 takes one place. Task 3 needs its own place and those of tasks 1 and 2.
@@ -144,7 +144,7 @@ describe('a queue with keys whose results are to come in order', () => {
     expect(queue.returned).toBe(1);
   });
 
-  test('lets what was put back go first where the next new one does not find room', () => {
+  test('dequeues requeued tasks first if there is no capacity for a new task', () => {
     const tasks = keyed('a', 'a', 'a', 'b');
     const queue = queueOf(tasks, { ordered: true });
     queue.putBack(queue.take(1, 1));
@@ -153,7 +153,7 @@ describe('a queue with keys whose results are to come in order', () => {
     expect(queue.peek(3)?.id).toBe(3);
   });
 
-  test('keeps no place for one that was removed', () => {
+  test('reserves no capacity for a removed task', () => {
     const tasks = keyed('a', 'a', 'a', 'b');
     const queue = queueOf(tasks, { ordered: true });
     queue.take(1, 1);
@@ -165,7 +165,7 @@ describe('a queue with keys whose results are to come in order', () => {
   });
 
   /** Simulates a run with ordered results. Each result is consumed as soon as it is next in order. */
-  test('never holds more results than there are places, and always gets on', () => {
+  test('never exceeds the result capacity, and always makes progress', () => {
     const script = fc.record({
       keys: fc.array(fc.integer({ min: 0, max: 3 }), { minLength: 1, maxLength: 40 }),
       places: fc.integer({ min: 1, max: 5 }),

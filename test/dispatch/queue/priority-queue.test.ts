@@ -17,7 +17,7 @@ function queueOf(...tasks: Task[]): PriorityQueue {
 const taken = (queue: PriorityQueue, fresh = 100): number[] => ids(queue.take(100, fresh));
 
 describe('a queue with priorities', () => {
-  test('gives out higher levels first, and those of one level in pull order', () => {
+  test('dequeues higher priorities first, and equal priorities in pull order', () => {
     expect(taken(queueOf(ranked(0, 1), ranked(1, 5), ranked(2, 1), ranked(3, 5), ranked(4, -3)))).toEqual([
       1, 3, 0, 2, 4,
     ]);
@@ -29,7 +29,7 @@ describe('a queue with priorities', () => {
     expect(taken(queueOf(ranked(0, 0, 0), ranked(1, 0.5, 501)))).toEqual([0, 1]);
   });
 
-  test('starves nobody, however many higher ones keep coming', () => {
+  test('starves no task, however many higher-priority tasks arrive', () => {
     const queue = queueOf(ranked(0, 0, 0));
     let now = 0;
     for (let id = 1; !queue.take(1, 1).some((task) => task.id === 0); id++) {
@@ -47,7 +47,7 @@ describe('a queue with priorities', () => {
     expect(taken(queue)).toEqual([2, 0, 1]);
   });
 
-  test('gives out without room for new ones only what was put back, in its order', () => {
+  test('dequeues only requeued tasks, in order, when there is no capacity for new ones', () => {
     const queue = queueOf(ranked(0, 9), ranked(1, 8));
     queue.putBack([ranked(3, 1), ranked(2, 2)]);
     expect(queue.peek(0)?.id).toBe(2);
@@ -58,7 +58,7 @@ describe('a queue with priorities', () => {
     expect(taken(queue, 1)).toEqual([1]);
   });
 
-  test('gives a suspect out alone, whoever stands before or behind it', () => {
+  test('dequeues a task suspected of a crash in isolation', () => {
     const queue = queueOf(ranked(0, 9), ranked(3, 1));
     queue.putBack([ranked(1, 5, 0, true), ranked(2, 4, 0, true)]);
     expect(taken(queue)).toEqual([0]);

@@ -4,7 +4,7 @@ import { error, marbles, noX, project, upper, WAYS } from './four-ways.js';
 
 describe.each(WAYS)('%s in a chain', (_, solve) => {
   it(
-    'hands on that the subscriber has left, between operators that only pass on',
+    'propagates unsubscription through pass-through operators',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a--b---c----|');
       const a = cold<string>('     --i---j---k---|');
@@ -21,7 +21,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'take() after it lets go of the source and of what runs with the last result that it takes',
+    'a downstream take() unsubscribes from the source and running tasks with its last result',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a--b---c----|');
       const a = cold<string>('     --i---j---k---|');
@@ -35,7 +35,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'take(1) after it takes one of several results of one frame',
+    'take(1) after it takes one of streaming results of one frame',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-(ab)-c|');
       const a = cold<string>('     (ij)---k|');
@@ -49,7 +49,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'take(1) after it, over a synchronous source: no second task is begun',
+    'take(1) after it, over a synchronous source: no second task is started',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const a = cold<string>('  --i--j|');
       const b = cold<string>('  x|');
@@ -71,7 +71,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'takeUntil() after it lets go of the source and of what runs in the frame of its notice',
+    'a downstream takeUntil() unsubscribes from the source and running tasks when notified',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a--b---c----|');
       const a = cold<string>('     --i---j---k---|');
@@ -86,7 +86,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'takeUntil() before it ends the source alone: what was pulled is finished',
+    'an upstream takeUntil() ends only the source, and pulled tasks finish',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a--b---c----|');
       const a = cold<string>('     --i---j-|');
@@ -99,7 +99,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'inside of switchMap() it is left for the next in the frame in which that comes',
+    'is unsubscribed from by switchMap() in the frame of the next value',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const outer = hot('    -x------y------|');
       const source = cold<string>('-a-b---|');
@@ -128,7 +128,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'shared: who comes after the end begins another',
+    'shared: a subscriber after completion starts a new subscription',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('-a-|');
       const shared$ = solve(source, upper, { size: 1 }).pipe(share());
@@ -139,7 +139,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'with retry() after it is begun again in the frame of its error, with the same pool or another crew',
+    'is restarted by retry() in the frame of its error, with the same pool or new workers',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('-a-x-|');
       const expected = '           -A--A-#';
@@ -150,7 +150,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'with repeat() after it is begun again in the frame of its end, with the same pool or another crew',
+    'is restarted by repeat() in the frame of its completion, with the same pool or new workers',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('-a-|');
       const expected = '           -A--A-|';
@@ -160,7 +160,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'twice: the results of one are the tasks of the next, and its leaving reaches the source through both',
+    'can be chained, and unsubscription reaches the source through both stages',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a--b------|');
       const a = cold<string>('     --i---j---k---|');

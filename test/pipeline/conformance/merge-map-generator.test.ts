@@ -17,7 +17,7 @@ function counting(count: number, log: string[], end: () => void = () => undefine
 const VALUES = { a: 'a0', b: 'a1', c: 'a2', x: 'b0', y: 'b1', z: 'b2' };
 
 describe.each(WAYS)('a generator as the solver of %s', (_, solve) => {
-  it('gives its results in the frame of its task, in order, and what it returns is none', () => {
+  it('emits its results in order in the frame of its task, and ignores its return value', () => {
     const log: string[] = [];
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a----b----|');
@@ -53,7 +53,7 @@ describe.each(WAYS)('a generator as the solver of %s', (_, solve) => {
     expect(log).toEqual(['a closed']);
   });
 
-  it('that throws after its results, where failed tasks are put aside: the next begins', () => {
+  it('that throws after its results, where failed tasks are dead-lettered: the next begins', () => {
     const log: string[] = [];
     marbles(({ hot, expectObservable }) => {
       const source = hot<string>('-a----b-----|');

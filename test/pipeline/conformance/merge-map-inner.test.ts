@@ -4,7 +4,7 @@ import { error, marbles, noX, project, WAYS } from './four-ways.js';
 
 describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   it(
-    'come as they are made, of all tasks that run',
+    'are merged from all running tasks as they are produced',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a---b---c---|');
       const a = cold<string>('     i---j---k---l---|');
@@ -20,7 +20,7 @@ describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   );
 
   it(
-    'come at once where they are made at once',
+    'are emitted synchronously if they are produced synchronously',
     marbles(({ hot, expectObservable }) => {
       const source = hot<string>('--a----b-|');
       const expected = '          --(ijk)x-|';
@@ -29,7 +29,7 @@ describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   );
 
   it(
-    'may be none: the task is done all the same',
+    'may be empty, and the task still completes',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a-b-|');
       const b = cold<string>('       ----|');
@@ -40,7 +40,7 @@ describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   );
 
   it(
-    'never end: neither does the result, and the other workers go on',
+    'never end: neither does the result, and the other workers continue',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a-b-c--|');
       const a = cold<string>('     i');
@@ -52,7 +52,7 @@ describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   );
 
   it(
-    'never end in the only place: what comes after it waits',
+    'never complete in the only slot: later tasks wait',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a-b--|');
       const a = cold<string>('     i');
@@ -65,7 +65,7 @@ describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   );
 
   it(
-    'break off: errors in that frame, leaving the source and the other tasks',
+    'error: the output errors in that frame, and unsubscribes from the source and other tasks',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a---b-----c---|');
       const a = cold<string>('     --i--j---k---|');
@@ -82,7 +82,7 @@ describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   );
 
   it(
-    'break off where failed tasks are put aside: the others go on',
+    'error with deadLetters: the other tasks continue',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const deadLetters = new Subject<unknown>();
       const source = hot<string>('-a---b-----c---|');
@@ -103,7 +103,7 @@ describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   );
 
   it(
-    'break off at once after two: these are delivered first',
+    'error synchronously after two values: those are delivered first',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a-b-|');
       const broken = throwError(() => new RangeError('no'));
@@ -115,7 +115,7 @@ describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   );
 
   it(
-    'break off in every task, all put aside: completes without a value',
+    'error in every task with deadLetters: the output completes empty',
     marbles(({ hot, cold, expectObservable }) => {
       const deadLetters = new Subject<{ task: string }>();
       const source = hot<string>('-a-b-|');
@@ -129,7 +129,7 @@ describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   );
 
   it(
-    'break off after the source has: the error of the task is told, which came before the end',
+    'error after the source has errored: the task error is reported',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a-#');
       const a = cold<string>('     -i---#');
@@ -141,7 +141,7 @@ describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   );
 
   it(
-    'are not made, for the solver throws: errors in that frame',
+    'are absent because the solver throws: the output errors in that frame',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a-x-b-|');
       const expected = '          -A-#';
@@ -152,7 +152,7 @@ describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   );
 
   it(
-    'are not made, and failed tasks are put aside: the others go on',
+    'are absent and the task is dead-lettered: the other tasks continue',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const deadLetters = new Subject<{ task: string }>();
       const source = hot<string>('-a-x-b-x-|');

@@ -4,7 +4,7 @@ import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { error, marbles, project, WAYS } from './four-ways.js';
 
-describe.each(WAYS)('the places of %s', (_, solve) => {
+describe.each(WAYS)('the slots of %s', (_, solve) => {
   it.each<[string, PoolOptions, string, string, string]>([
     ['one: one after the other', { size: 1 }, '                 --i---j------k-|', '-----^----!', '----------^----!'],
     ['two workers: two side by side', { size: 2 }, '            -ji-----k-|', '^----!', '-----^----!'],
@@ -26,7 +26,7 @@ describe.each(WAYS)('the places of %s', (_, solve) => {
   });
 
   it(
-    'are taken again in the frame in which they become free, by what waits longest',
+    'are refilled with the oldest task in the frame in which they become free',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-abcd----|');
       const a = cold<string>('     ------i|');
@@ -78,7 +78,7 @@ describe.each(WAYS)('the order of %s', (_, solve) => {
   );
 
   it(
-    'gives up what is held when a task fails for good',
+    'discards buffered results when a task fails permanently',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('abx---|', TASKS);
       const expected = '           ----#';
@@ -99,7 +99,7 @@ describe.each(WAYS)('the order of %s', (_, solve) => {
   );
 
   it(
-    'holds among several results a task: those of a later one wait until the first has ended',
+    'applies to streaming results: a later task waits until the first has ended',
     marbles(({ cold, expectObservable }) => {
       const source = cold<string>('ab|');
       const a = cold<string>('     i--j|');

@@ -19,7 +19,7 @@ const aborting = (make: (signal: AbortSignal) => Observable<string>): Observable
   return make(controller.signal).pipe(tap(() => controller.abort('enough')));
 };
 
-describe.each(WAYS)('more than %s can take', (_, solve) => {
+describe.each(WAYS)('overflow in %s', (_, solve) => {
   it.each<[string, Overflow | undefined, string, string]>([
     ['waits: there is no limit by default', undefined, '         ---a--b--c--d--(e|)', '^------!'],
     ['waits: without a limit', { strategy: 'buffer' }, '                 ---a--b--c--d--(e|)', '^------!'],
@@ -39,7 +39,7 @@ describe.each(WAYS)('more than %s can take', (_, solve) => {
   });
 
   it(
-    'is no more than it can take once some are settled',
+    'does not occur once some tasks have settled',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('abc---d--e|');
       const expected = '           ---a--b--c--d--(e|)';
@@ -65,7 +65,7 @@ describe.each(WAYS)('more than %s can take', (_, solve) => {
 describe.each<[string, (tasks: Iterable<string>, options?: SolveOptions<string, string>) => Observable<string>]>([
   ['workerPool()', (scheduler, options) => workerPool({ ...crew, ...options, scheduler, worker: slow })],
   ['pullFrom() and solveWith(pool)', (tasks, options) => solveOn(createPool(slow, crew), tasks, options)],
-])('from what can be asked, %s pulls no more', (_, solve) => {
+])('from a pull source, %s pulls no more', (_, solve) => {
   /** Yields ten letters and logs those that were pulled. */
   function* letters(log: string[]): Generator<string> {
     try {
@@ -82,7 +82,7 @@ describe.each<[string, (tasks: Iterable<string>, options?: SolveOptions<string, 
     [1, '---(a|)', 'ab'],
     [2, '---a--(b|)', 'abc'],
     [3, '---a--b--(c|)', 'abcd'],
-  ])('than queue and places hold, with take(%i)', (count, expected, pulled) => {
+  ])('than the queue and slots hold, with take(%i)', (count, expected, pulled) => {
     const log: string[] = [];
     marbles(({ expectObservable }) => {
       expectObservable(solve(letters(log)).pipe(take(count))).toBe(expected);
@@ -109,7 +109,7 @@ describe.each<[string, (tasks: Iterable<string>, options?: SolveOptions<string, 
     expect(log).toEqual(['a', 'b', 'return']);
   });
 
-  it('with take(0): nothing, it is not even begun', () => {
+  it('with take(0): nothing, it is not even started', () => {
     const log: string[] = [];
     marbles(({ expectObservable }) => {
       expectObservable(solve(letters(log)).pipe(take(0))).toBe('|');

@@ -5,7 +5,7 @@ import { error, marbles, noX, project, upper, WAYS } from './four-ways.js';
 /** Runs the answer to each result, which acts on the source of the stream. */
 const answering = (answers: Readonly<Record<string, () => void>>) => tap((result: string) => answers[result]?.());
 
-describe.each(WAYS)('%s, answered into its own source', (_, solve) => {
+describe.each(WAYS)('%s with feedback into its own source', (_, solve) => {
   it(
     'solves what is pushed from within next',
     marbles(({ cold, expectObservable }) => {
@@ -64,7 +64,7 @@ describe.each(WAYS)('%s, answered into its own source', (_, solve) => {
   );
 
   it(
-    'solves what a dead letter is answered with',
+    'solves a task that is pushed in response to a dead letter',
     marbles(({ cold, expectObservable }) => {
       const source = new Subject<string>();
       cold<string>('     -x--c-|').subscribe(source);
@@ -104,7 +104,7 @@ describe.each(WAYS)('%s, answered into its own source', (_, solve) => {
   );
 
   it(
-    'errors in the frame in which next aborts its signal, and lets go of everything',
+    'errors in the frame in which next aborts its signal, and releases everything',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const controller = new AbortController();
       const source = hot<string>('-a-b---c-|');

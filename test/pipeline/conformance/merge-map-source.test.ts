@@ -3,7 +3,7 @@ import { error, marbles, project, upper, WAYS } from './four-ways.js';
 
 describe.each(WAYS)('the source of %s', (_, solve) => {
   it(
-    'is empty: completes at once',
+    'is empty: completes immediately',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('|');
       expectObservable(solve(source, upper, { size: 1 })).toBe('|');
@@ -31,7 +31,7 @@ describe.each(WAYS)('the source of %s', (_, solve) => {
   );
 
   it(
-    'throws at once: errors with a SourceError',
+    'throws immediately: errors with a SourceError',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('#', undefined, 'broken');
       const failure = error('SourceError', { cause: 'broken' });
@@ -41,7 +41,7 @@ describe.each(WAYS)('the source of %s', (_, solve) => {
   );
 
   it(
-    'throws later: errors then, if nothing is on',
+    'throws later: errors at that time if no task is running',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('-a--b---#');
       const expected = '           -A--B---#';
@@ -124,7 +124,7 @@ describe.each(WAYS)('the source of %s', (_, solve) => {
   );
 
   it(
-    'has completed before the subscription: completes at once',
+    'has completed before the subscription: completes immediately',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a-|');
       const late = '              -----^';

@@ -24,18 +24,21 @@ const CALLED_AFTER_FAILURE: [string, Options][] = [
   ['deadLetters.next', { deadLetters: { next: ({ task }) => unlessX(task, undefined) } }],
 ];
 
-describe.each(WAYS)('what %s calls', (_, solve) => {
-  it.each(CALLED)('throws: %s. Errors with it in that frame, leaving the source and what runs', (_option, options) => {
-    marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
-      const source = hot<string>('-a---x---c--|');
-      const a = cold<string>('     i---------j---|');
-      const x = of('x');
-      const expected = '          -i---#';
-      expectObservable(solve(source, project({ a, x }), { size: 2 }, options)).toBe(expected, undefined, thrown);
-      expectSubscriptions(source.subscriptions).toBe('^----!');
-      expectSubscriptions(a.subscriptions).toBe('     -^---!');
-    })();
-  });
+describe.each(WAYS)('a callback of %s', (_, solve) => {
+  it.each(CALLED)(
+    'throws: %s. The output errors in that frame, and unsubscribes from the source and tasks',
+    (_option, options) => {
+      marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
+        const source = hot<string>('-a---x---c--|');
+        const a = cold<string>('     i---------j---|');
+        const x = of('x');
+        const expected = '          -i---#';
+        expectObservable(solve(source, project({ a, x }), { size: 2 }, options)).toBe(expected, undefined, thrown);
+        expectSubscriptions(source.subscriptions).toBe('^----!');
+        expectSubscriptions(a.subscriptions).toBe('     -^---!');
+      })();
+    },
+  );
 
   it.each(CALLED_AFTER_FAILURE)(
     'throws: %s. Errors with it, not with what the task failed with',
@@ -55,18 +58,21 @@ describe.each(WAYS)('what %s calls', (_, solve) => {
   it.each<[string, string, Options]>([
     ['retry.delay', 'retry.delay', { retry: { count: 1, delay: () => -1 } }],
     ['priority', 'priority', { priority: (task) => (task === 'x' ? Number.NaN : 0) }],
-  ])('returns what is none: %s. Errors with an OptionError in that frame', (_option, option, options) => {
-    marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
-      const source = hot<string>('-a---x---c--|');
-      const a = cold<string>('     i---------j---|');
-      const x = throwError(() => new Error('of the solver'));
-      const expected = '          -i---#';
-      const failure = error('OptionError', { option });
-      expectObservable(solve(source, project({ a, x }), { size: 2 }, options)).toBe(expected, undefined, failure);
-      expectSubscriptions(source.subscriptions).toBe('^----!');
-      expectSubscriptions(a.subscriptions).toBe('     -^---!');
-    })();
-  });
+  ])(
+    'returns an invalid value: %s. The output errors with an OptionError in that frame',
+    (_option, option, options) => {
+      marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
+        const source = hot<string>('-a---x---c--|');
+        const a = cold<string>('     i---------j---|');
+        const x = throwError(() => new Error('of the solver'));
+        const expected = '          -i---#';
+        const failure = error('OptionError', { option });
+        expectObservable(solve(source, project({ a, x }), { size: 2 }, options)).toBe(expected, undefined, failure);
+        expectSubscriptions(source.subscriptions).toBe('^----!');
+        expectSubscriptions(a.subscriptions).toBe('     -^---!');
+      })();
+    },
+  );
 
   it(
     'throws at the first task, in the frame of the subscription',
@@ -79,7 +85,7 @@ describe.each(WAYS)('what %s calls', (_, solve) => {
   );
 
   it(
-    'throws what is no Error, undefined even: that is the error',
+    'throws a non-Error, even undefined: the output errors with that value',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const processResult = (): never => {
         throw undefined;
@@ -93,7 +99,7 @@ describe.each(WAYS)('what %s calls', (_, solve) => {
   );
 
   it(
-    'makes what cannot be cloned: the task has failed',
+    'returns an uncloneable value: the task fails',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const deadLetters = new Subject<unknown>();
       const worker = inlineWorker((task: string) => (task === 'x' ? ((() => task) as never) : task));

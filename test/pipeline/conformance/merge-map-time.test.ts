@@ -9,7 +9,7 @@ const attempts = (
   second: Readonly<Record<string, Observable<string>>>,
 ) => inlineWorker((task: string, { attempt }) => (attempt === 1 ? first : second)[task] as Observable<string>);
 
-describe.each(WAYS)('another attempt of %s', (_, solve) => {
+describe.each(WAYS)('a retry in %s', (_, solve) => {
   it('comes after the delay, and skips the results that were delivered', () => {
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a---|');
@@ -24,7 +24,7 @@ describe.each(WAYS)('another attempt of %s', (_, solve) => {
   });
 
   it(
-    'is not had after the last: errors with the number of them',
+    'does not follow the last attempt: the error has the attempt count',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-x-a--------|');
       const expected = '          ---A------#';
@@ -36,7 +36,7 @@ describe.each(WAYS)('another attempt of %s', (_, solve) => {
   );
 
   it(
-    'is not had where it is not worth it: errors at once',
+    'does not happen if shouldRetry declines: the output errors immediately',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-x-a-|');
       const retry = { count: 2, delay: 3, shouldRetry: (thrown: unknown) => !(thrown instanceof RangeError) };
@@ -46,7 +46,7 @@ describe.each(WAYS)('another attempt of %s', (_, solve) => {
   );
 
   it(
-    'is not had once the subscriber has left',
+    'does not happen after unsubscription',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a---------|');
       const first = cold<string>(' -i#');
@@ -60,7 +60,7 @@ describe.each(WAYS)('another attempt of %s', (_, solve) => {
   );
 
   it(
-    'is not had once another task has failed for good',
+    'does not happen after another task has failed permanently',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a---b-----|');
       const first = cold<string>(' -i#');
@@ -75,7 +75,7 @@ describe.each(WAYS)('another attempt of %s', (_, solve) => {
   );
 
   it(
-    'leaves its place to others meanwhile',
+    'frees its slot during the delay',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-(ab)|');
       const first = cold<string>(' -#');
@@ -92,9 +92,9 @@ describe.each(WAYS)('another attempt of %s', (_, solve) => {
 
 const hanging = inlineWorker((task: string) => (task === 'h' ? new Promise<string>(() => {}) : task));
 
-describe.each(WAYS)('the time limit of %s', (_, solve) => {
+describe.each(WAYS)('the timeout of %s', (_, solve) => {
   it(
-    'errors, and lets go of everything in that frame',
+    'errors, and releases everything in that frame',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a-b-------|');
       const a = cold<string>('     --i---j|');
@@ -110,7 +110,7 @@ describe.each(WAYS)('the time limit of %s', (_, solve) => {
   );
 
   it(
-    'puts the task aside and leaves its place to the next, where failed tasks are put aside',
+    'with deadLetters, dead-letters the task and frees its slot',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const deadLetters = new Subject<unknown>();
       const source = hot<string>('-(ab)----------|');
@@ -128,7 +128,7 @@ describe.each(WAYS)('the time limit of %s', (_, solve) => {
   );
 
   it(
-    'is of one attempt from its begin: not of waiting for a place, for the source or for another attempt',
+    'applies per attempt, excluding waits for a slot, the source or a retry',
     marbles(({ hot, cold, expectObservable }) => {
       const source = hot<string>('-(ab)---------c-------|');
       const first = cold<string>(' ---#');
@@ -158,7 +158,7 @@ describe.each(WAYS)('the time limit of %s', (_, solve) => {
   );
 
   it(
-    'of a solver that does not give up: its worker is replaced after gracePeriod, and does the next',
+    'replaces the worker after gracePeriod if the solver ignores it, then runs the next task',
     marbles(({ hot, expectObservable }) => {
       const source = hot<string>('-(hb)--|');
       const expected = '          ---------(b|)';

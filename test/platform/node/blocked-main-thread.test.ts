@@ -9,7 +9,7 @@ expectNothingLeftBehind();
 /** Blocks the main thread, as a debugger, a long garbage collection or a busy program start does. */
 const standStill = (ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
-it('while a worker starts: it is not late', async () => {
+it('does not time out a starting worker', async () => {
   const pool = open({ size: 2, startTimeout: 2_000 });
   const call = pool.run({ do: 'echo', value: 1 });
   standStill(5_000);
@@ -17,7 +17,7 @@ it('while a worker starts: it is not late', async () => {
   expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
 });
 
-it('while a worker runs a task that ends in time: it is done', async () => {
+it('does not time out a task that finishes in time', async () => {
   const held = gate();
   const pool = open({ size: 1 });
   const call = pool.run({ do: 'gate', gate: held.cells, value: 'done' }, { timeout: 1_400 });
@@ -28,7 +28,7 @@ it('while a worker runs a task that ends in time: it is done', async () => {
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, lostWorkers: 0 });
 });
 
-it('while a task waits to be begun: its worker is not stuck', async () => {
+it('does not treat a worker with an unstarted task as stuck', async () => {
   const pool = open({ size: 1 });
   expect(await pool.run({ do: 'echo', value: 0 })).toBe(0);
   const call = pool.run({ do: 'echo', value: 1 }, { timeout: 1_400 });
@@ -37,7 +37,7 @@ it('while a task waits to be begun: its worker is not stuck', async () => {
   expect(await closed(pool)).toMatchObject({ done: 2, failed: 0, lostWorkers: 0 });
 });
 
-it('while a cancelled task is given up within its time: its worker stays', async () => {
+it('keeps a worker whose cancelled task stops in time', async () => {
   const held = gate();
   const pool = open({ size: 1, gracePeriod: 1_000 });
   const call = expect(pool.run({ do: 'untilAborted', gate: held.cells }, { timeout: 20 })).rejects.toMatchObject({
@@ -50,7 +50,7 @@ it('while a cancelled task is given up within its time: its worker stays', async
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 0 });
 });
 
-it('while workers tear down: they are not ended by force', async () => {
+it('while workers tear down: they are not forcibly terminated', async () => {
   const torn = sharedCells(2);
   const pool = open({ size: 2, stopTimeout: 100, workerData: { log: torn, teardown: { do: 'busy', ms: 60 } } });
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === 2);
@@ -60,7 +60,7 @@ it('while workers tear down: they are not ended by force', async () => {
   expect(read(torn, 1)).toBe(2);
 });
 
-it('while an old worker is recycled: it is not ended by force', async () => {
+it('while an old worker is recycled: it is not forcibly terminated', async () => {
   const onExit = gate();
   const workerData = { onExit: onExit.cells, teardown: { do: 'busy', ms: 60 } };
   const pool = open({ size: 1, stopTimeout: 100, recycle: { maxTasks: 1 }, workerData });

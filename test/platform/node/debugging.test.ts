@@ -51,7 +51,7 @@ describe('the port of a worker process', () => {
   });
 });
 
-it('keeps the time limits, and says nothing, without a debugger', () => {
+it('keeps the timeouts, and says nothing, without a debugger', () => {
   const warn = vi.spyOn(process, 'emitWarning');
   expect(debugging.suspends('timeout')).toBe(false);
   debugging.warnOfForce();

@@ -22,7 +22,7 @@ function told(name: string): Message[] {
   return messages;
 }
 
-it('tell of the start and the end of every task, with its running time', async () => {
+it('report the start and the end of every task, with its running time', async () => {
   const starts = told('task:start');
   const ends = told('task:end');
   await mission(echoes(50));
@@ -36,7 +36,7 @@ it('tell of the start and the end of every task, with its running time', async (
   for (const { runTime } of ends) expect(runTime).toBeGreaterThanOrEqual(0);
 });
 
-it('tell of attempts that fail, and of tasks that do', async () => {
+it('report attempts that fail, and of tasks that do', async () => {
   const [retries, failures, ends] = [told('task:retry'), told('task:failed'), told('task:end')];
   const pool = open({ size: 1 });
   await expect(pool.run({ do: 'no such deed' }, { retry: 2 })).rejects.toThrow();
@@ -49,7 +49,7 @@ it('tell of attempts that fail, and of tasks that do', async () => {
   expect(ends).toEqual([]);
 });
 
-it('tell of tasks that are cancelled', async () => {
+it('report tasks that are cancelled', async () => {
   const cancelled = told('task:cancelled');
   const pool = open({ size: 1 });
   pool.pause();
@@ -61,7 +61,7 @@ it('tell of tasks that are cancelled', async () => {
   expect(cancelled).toMatchObject([{ index: 0, reason: 'not wanted' }]);
 });
 
-it('tell of workers that come, are lost, and stop, and of the phases of the pool', async () => {
+it('report workers that come, are lost, and stop, and of the phases of the pool', async () => {
   const [ready, lost, stopped, phases] = [
     told('worker:ready'),
     told('worker:lost'),

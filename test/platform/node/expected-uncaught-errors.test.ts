@@ -37,8 +37,8 @@ function scene({ others = false } = {}) {
   return { expectUncaught, listeners, rethrown, words, time, written, uncaught: (e: unknown) => listeners[0]?.(e) };
 }
 
-describe('errors that are no crash', () => {
-  it('are told of once each at the end, with those that they caused, by one listener', () => {
+describe('expected uncaught errors', () => {
+  it('are each reported once at the end, with the errors they caused, by one listener', () => {
     const { expectUncaught, listeners, rethrown, words, uncaught } = scene();
     expect(listeners).toHaveLength(0);
     const one = new Error('one');
@@ -52,7 +52,7 @@ describe('errors that are no crash', () => {
     expect(rethrown).toEqual([]);
   });
 
-  it('are no others: those end the process as if nobody listened', () => {
+  it('do not stop other errors from ending the process', () => {
     for (const other of [new Error('else'), undefined, 'text', { cause: null }]) {
       const { expectUncaught, listeners, rethrown, uncaught } = scene();
       expectUncaught(new Error('one'));
@@ -62,7 +62,7 @@ describe('errors that are no crash', () => {
     }
   });
 
-  it('leave others to those who listen to them', () => {
+  it('leave other errors to their listeners', () => {
     const { expectUncaught, listeners, rethrown, uncaught } = scene({ others: true });
     expectUncaught(new Error('one'));
     uncaught(new Error('else'));
@@ -70,7 +70,7 @@ describe('errors that are no crash', () => {
     expect(listeners).toHaveLength(1);
   });
 
-  it('leave no listener behind: they are told of a moment after the last of them can come', () => {
+  it('are reported shortly after the last one can occur, and leave no listener', () => {
     const { expectUncaught, listeners, written, time, uncaught } = scene();
     const one = new Error('one');
     const releaseOne = expectUncaught(one);
@@ -95,7 +95,7 @@ describe('errors that are no crash', () => {
     expect(listeners).toHaveLength(0);
   });
 
-  it('end a search in a circle of causes', () => {
+  it('handle circular causes', () => {
     const { expectUncaught, rethrown, uncaught } = scene();
     expectUncaught(new Error('one'));
     const circle = new Error('circle');

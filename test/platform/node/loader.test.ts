@@ -39,7 +39,7 @@ describe('the exports of a module', () => {
     expect(await call(module, 4, solver)).toBe(8);
   });
 
-  it('are no solvers if they are classes or values', async () => {
+  it('are not solvers if they are classes or values', async () => {
     expect(await plainModule({ Scale, default: new Map(), size: 3, 'module.exports': double })).toBeUndefined();
     await expect(call({ size: Promise.resolve(3) }, 1, 'size')).rejects.toThrow('"size" must be a function');
     await expect(call({ double }, 1, 'half')).rejects.toThrow('no solver "half"');
@@ -53,7 +53,7 @@ describe('the exports of a module', () => {
     expect([setup.mock.calls, teardown.mock.calls, offer]).toEqual([[['data']], [[]], ['setup', 'teardown', '']]);
   });
 
-  it('are no hooks if they lack their argument', async () => {
+  it('are not hooks if they lack their argument', async () => {
     const [setup, teardown] = [vi.fn((_config) => undefined), vi.fn()];
     const { hooks } = foreignSolver((await plainModule({ setup, teardown })) as Foreign);
     hooks.setup?.(undefined);
@@ -61,7 +61,7 @@ describe('the exports of a module', () => {
     expect([setup.mock.calls, teardown.mock.calls]).toEqual([[], []]);
   });
 
-  it('get several arguments with spread', async () => {
+  it('receive several arguments with spreadArgs', async () => {
     expect(await call({ default: Math.max }, [1, 3, 2], undefined, true)).toBe(3);
     await expect(call({ default: Math.max }, 'ab', undefined, true)).rejects.toThrow('an array of arguments: got "ab"');
   });
@@ -73,7 +73,7 @@ describe('the exports of a module', () => {
   });
 });
 
-it('takes a call for that of a file, unless the top level of another makes it', () => {
+it('attributes a call to the worker file, unless it comes from the top level of another module', () => {
   const file = new URL(import.meta.url);
   const from = (filename: string) => compileFunction('return call()', ['call'], { filename })(() => isOwnCall(file));
   expect([from(fileURLToPath(file)), from(process.execPath), isOwnCall(file)]).toEqual([true, false, true]);

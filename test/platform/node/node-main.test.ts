@@ -8,7 +8,7 @@ import * as workerClock from '../../../src/platform/node/worker-clock.js';
 const timers = (): number => getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
 
 describe('the clock of this thread', () => {
-  it('can be told from another thread, whose own began later, even if the time of day was changed in between', async () => {
+  it('can be read from a thread that started later, even if the system time has changed', async () => {
     const tell = `
       const { parentPort } = require('node:worker_threads');
       parentPort.postMessage({ now: performance.now(), origin: Number(process.hrtime.bigint()) / 1e6 - performance.now() });`;
@@ -19,7 +19,7 @@ describe('the clock of this thread', () => {
     expect(told).toBeLessThan(now() + 1);
   });
 
-  it('can be told from the clock that workers use', () => {
+  it('can be derived from the worker clock', () => {
     const before = now();
     const told = workerClock.now() + (workerClock.clockOrigin() - clockOrigin());
     expect(told).toBeGreaterThan(before - 1);
@@ -35,7 +35,7 @@ describe('a timer in the background', () => {
     callOff();
   });
 
-  it('fires, unless it is called off', async () => {
+  it('fires, unless it is cancelled', async () => {
     const fired: string[] = [];
     background(() => fired.push('called off'), 0)();
     await new Promise<void>((resolve) => {

@@ -74,7 +74,7 @@ describe.each(['thread', 'process'] as const)('a plain module in a %s', (isolati
   });
 });
 
-it('does not wait for a plain function at a time limit or at terminate', async () => {
+it('does not wait for a plain function at a timeout or at terminate', async () => {
   const pool = open(plain);
   await expect(pool.solver('spin').run(gate().cells, { timeout: 5 })).rejects.toBeInstanceOf(TaskTimeoutError);
   const spins = gate();
@@ -87,7 +87,7 @@ it('does not wait for a plain function at a time limit or at terminate', async (
   expect(await call).toBe('cancelled');
 });
 
-it('takes what Piscina.move returns: a call moves it, and a stream copies it', async () => {
+it('accepts Piscina.move: a call transfers the value, and a stream copies it', async () => {
   const move = (bytes: Uint8Array) => ({
     [Symbol.for('Piscina.transferable')]: bytes.buffer,
     [Symbol.for('Piscina.valueOf')]: bytes,
@@ -124,7 +124,7 @@ it.each([
   expect(await open(worker).run(4)).toBe(5);
 });
 
-it('moves nothing to a worker that is about to be ended', async () => {
+it('transfers nothing to a worker that is about to be terminated', async () => {
   const pool = open(plain, { concurrencyPerWorker: 2 });
   const [spins, controller, bytes] = [gate(), new AbortController(), new Uint8Array(2 ** 18)];
   pool
@@ -150,7 +150,7 @@ it('fails with the reason of a promise of a handler', async () => {
   await expect(pool.run(1)).rejects.toMatchObject({ name: 'SpawnError', cause: { message: 'no model' } });
 });
 
-describe('spread', () => {
+describe('spreadArgs', () => {
   it('works in the command, where a task that is no array fails', async () => {
     const args = ['run', fileURLToPath(plain), '--spread', '--size', '1'];
     const { code, stdout, stderr } = await runCommand(args, '[1,2]\n3\n');
@@ -165,7 +165,7 @@ describe('spread', () => {
     await pool.close();
   });
 
-  it('is refused by a worker that calls exposeSolver', async () => {
+  it('is rejected by a worker that calls exposeSolver', async () => {
     expect(() => createPool(spreadArgs(exposeSolver(String)))).toThrow('spreadArgs must be omitted');
     const error = await open(spreadArgs(own))
       .run([1])

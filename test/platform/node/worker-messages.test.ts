@@ -14,7 +14,7 @@ function open(receive: (message: number, hasMore?: boolean) => void) {
   return { exit: () => events.exit(0), remote: port2 };
 }
 
-it('lets the event loop turn, though each message has the next one behind it', async () => {
+it('yields to the event loop during a continuous stream of messages', async () => {
   const turns: number[] = [];
   let turn = 0;
   const { exit, remote } = open(() => {
@@ -39,7 +39,7 @@ it('keeps the order of messages, and runs the microtasks between them', async ()
 });
 
 it.each([0, 1, 2, 3])(
-  'tells of a message with natives that another such is behind it, after %i others',
+  'reports a message with natives that another such is behind it, after %i others',
   async (count) => {
     const told: boolean[] = [];
     const { exit, remote } = open((_message, hasMore = false) => told.push(hasMore));

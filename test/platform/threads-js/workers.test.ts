@@ -44,7 +44,7 @@ const WAYS = {
   factory: (url: URL) => ({ worker: () => new Worker(url) }),
 };
 
-describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js, by %s', (way) => {
+describe.each(['thread', 'process', 'factory'] as const)('a threads.js worker, by %s', (way) => {
   const open = (name: string, { spread, ...options }: PoolOptions & { spread?: true } = {}): Pool<unknown, unknown> => {
     const { worker, ...rest } = WAYS[way](file(name));
     return createPool<readonly unknown[], unknown>(spread ? spreadArgs<unknown, unknown>(worker) : worker, {
@@ -99,7 +99,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
       expect(await all(solve('invert', Transfer(new ArrayBuffer(1))))).toEqual([Uint8Array.of(255).buffer]);
     });
 
-    it('moves a port there and back, unless it would leave the process', async () => {
+    it('transfers a port in both directions, but not across processes', async () => {
       const { port1, port2 } = new MessageChannel();
       const call = run('reply', 'hello', Transfer(port2));
       if (way === 'process') expect(await causeOf(call)).toMatchObject({ name: 'DataCloneError' });
@@ -150,7 +150,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
       expect(counts).toEqual([...counts.keys()]);
     });
 
-    it('keeps a Subject open beside other calls, and unsubscribes in the same worker', async () => {
+    it('keeps a Subject open alongside other calls, and unsubscribes in the same worker', async () => {
       const who = await run('who');
       const publish = (value: unknown) => value === 'listening' && void run('publish', 0);
       expect(await all(solve('news').pipe(tap(publish), take(2)))).toEqual(['listening', 0]);
@@ -188,7 +188,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
   describe('that fails', () => {
     expectNothingLeftBehind();
 
-    it('names the uncaught error, ends a call that hangs, and goes on', async () => {
+    it('names the uncaught error, ends a call that hangs, and continues', async () => {
       const pool = open('faults.worker.mjs');
       await expect(pool.solver('always').run('uncaught', { maxCrashes: 1 })).rejects.toMatchObject({
         name: 'WorkerLostError',
@@ -209,7 +209,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a worker of threads.js
   });
 });
 
-describe('beside threads.js', () => {
+describe('alongside threads.js', () => {
   expectNothingLeftBehind();
 
   it('takes such a file in solveWith', async () => {
@@ -252,7 +252,7 @@ describe('beside threads.js', () => {
     expect(await all(next$)).toEqual([2]);
   });
 
-  it('fails the task if a serializer cannot read one of several results', async () => {
+  it('fails the task if a serializer cannot read one of streaming results', async () => {
     const pool = createPool(file('faults.worker.mjs'), { size: 1 });
     const seen: unknown[] = [];
     const results$ = pullFrom([['not for reading', 'later']]).pipe(solveWith(pool.solver('each'), { maxCrashes: 1 }));

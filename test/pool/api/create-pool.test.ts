@@ -20,7 +20,7 @@ it('run resolves with the result and rejects with the error', async () => {
   expect(await Promise.all(echoes(200).map((task) => pool.run(task)))).toEqual([...Array(200).keys()]);
 });
 
-it('works through several streams and calls at once', async () => {
+it('works through several streams and calls immediately', async () => {
   await using pool = open();
   const [one, two, call] = await Promise.all([
     all(solveOn(pool, echoes(300))),
@@ -41,7 +41,7 @@ it('an endless stream does not starve a call', async () => {
   await pool.close();
 });
 
-it('outcomes tells of every task what became of it, and goes on after a failure', async () => {
+it('onOutcome reports every task, and the stream continues after a failure', async () => {
   await using pool = open();
   const tasks: Deed[] = [
     { do: 'echo', value: undefined },
@@ -74,7 +74,7 @@ it('solve is cold: each subscription is a stream of its own', async () => {
   expect((await Promise.all([all(values$), all(values$)])).map((values) => values.length)).toEqual([10, 10]);
 });
 
-it('close() finishes what was accepted, delivers what was pulled of an endless stream, and refuses what comes after', async () => {
+it('close() finishes what was accepted, delivers what was pulled of an endless stream, and rejects what comes after', async () => {
   const pool = open({ queueCapacity: 16 });
   let pulled = 0;
   const results: unknown[] = [];
@@ -116,7 +116,7 @@ it('terminate() cancels what runs and what waits, with its reason', async () => 
   expect(latest(pool.status$).cancelled).toBe(4);
 });
 
-it('terminate() ends a worker that does not give way within stopTimeout', async () => {
+it('terminate() ends a worker that does not stop within stopTimeout', async () => {
   const pool = open({ stopTimeout: 50 });
   const held = gate();
   const call = pool.run({ do: 'gate', gate: held.cells });
@@ -158,7 +158,7 @@ it('cancels a stream by its signal', async () => {
   await expect(all(solveOn(pool, echoes(3), { signal: AbortSignal.abort('never') }))).rejects.toBe('never');
 });
 
-it('solveWith solves on a pool, or with a crew of its own', async () => {
+it('solveWith uses an existing pool or dedicated workers', async () => {
   await using pool = open();
   expect(await all(from(echoes(20)).pipe(solveWith(pool)))).toHaveLength(20);
   expect(await all(from(echoes(20)).pipe(solveWith(anyWorker, { size: 1 })))).toHaveLength(20);
@@ -175,7 +175,7 @@ it('tells a task its attempt, id and worker', async () => {
   });
 });
 
-it('gives every worker the setup data', async () => {
+it('passes workerData to every worker', async () => {
   await using pool = open({ workerData: { answer: 42 } });
   expect(await pool.run({ do: 'data' })).toEqual({ answer: 42 });
 });
@@ -199,7 +199,7 @@ it('calls next in the async context of the subscriber', async () => {
   expect([...seen]).toEqual(['mine']);
 });
 
-it('close() does not wait for a solver that goes on with a cancelled task', async () => {
+it('close() does not wait for a solver that continues with a cancelled task', async () => {
   const pool = open({ size: 1, stopTimeout: 50 });
   const held = gate();
   const controller = new AbortController();
@@ -212,7 +212,7 @@ it('close() does not wait for a solver that goes on with a cancelled task', asyn
   expect(latest(pool.quorum$).allStopped).toBe(true);
 });
 
-it('rejects for wrong options of a task, and refuses wrong options of solveWith at the call', async () => {
+it('rejects for invalid options of a task, and rejects invalid options of solveWith at the call', async () => {
   await using pool = open({ size: 1 });
   await expect(pool.run({ do: 'echo', value: 1 }, { signl: undefined } as never)).rejects.toMatchObject({
     option: 'signl',

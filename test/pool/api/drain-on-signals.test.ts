@@ -75,7 +75,7 @@ describe('drainOnSignals', () => {
     ]);
   });
 
-  it('takes the same signal within a tenth of a second for an echo: npm passes on what the terminal has sent already', () => {
+  it('ignores a repeated signal within 100 ms, because npm forwards terminal signals', () => {
     const { send, log, pass } = scene();
     send('SIGINT');
     pass(99);
@@ -88,7 +88,7 @@ describe('drainOnSignals', () => {
     ]);
   });
 
-  it('terminates when the time is over, not before', () => {
+  it('terminates at the timeout, not before', () => {
     const { send, log, pass } = scene();
     pass(5_000);
     send('SIGTERM');
@@ -98,7 +98,7 @@ describe('drainOnSignals', () => {
     expect(log.slice(2)).toEqual(['terminate: AbortError: the pool was not drained within 1000 ms of SIGTERM']);
   });
 
-  it('listens once to each of the signals it is given, while the pool is on', () => {
+  it('adds one listener per signal while the pool is active', () => {
     const { isOn$, listening } = scene({ isOn: false, signals: ['SIGHUP', 'SIGHUP', 'SIGINT'] });
     expect(listening()).toEqual([]);
     isOn$.next(true);
@@ -116,7 +116,7 @@ describe('drainOnSignals', () => {
     expect(log).toEqual(['exit code 143', 'drain']);
   });
 
-  it('begins anew with a new run', () => {
+  it('begins again with a new run', () => {
     const { isOn$, send, pass, log } = scene();
     send('SIGTERM');
     isOn$.next(false);
@@ -151,7 +151,7 @@ it('listens for a pool until that is gone, also if it ended by itself', async ()
   expect(listeners()).toBe(before);
 });
 
-it('listens for a mission during each of its runs', async () => {
+it('listens for a workerPool during each of its runs', async () => {
   const before = listeners();
   const pool$ = workerPool({ scheduler: [1, 2, 3], worker: solver, size: 1 });
   const uninstall = drainOnSignals(pool$);
@@ -174,7 +174,7 @@ it('listens for a mission during each of its runs', async () => {
   uninstall();
 });
 
-it('listens on while a mission is parting that nobody is subscribed to any more', async () => {
+it('keeps listening while a workerPool without subscribers shuts down', async () => {
   const before = listeners();
   const pool$ = workerPool({ scheduler: NEVER, worker: solver, size: 1 });
   const uninstall = drainOnSignals(pool$);
@@ -186,7 +186,7 @@ it('listens on while a mission is parting that nobody is subscribed to any more'
   uninstall();
 });
 
-it('refuses wrong options and installs nothing', () => {
+it('rejects invalid options and installs nothing', () => {
   const before = listeners();
   const pool$ = workerPool({ scheduler: [1], worker: solver });
   const wrong: [unknown, string][] = [
@@ -205,7 +205,7 @@ it('refuses wrong options and installs nothing', () => {
   expect(listeners()).toBe(before);
 });
 
-it('refuses what is not one pool, and says to call it for each', () => {
+it('rejects what is not one pool, and says to call it for each', () => {
   const pool$ = workerPool({ scheduler: [1], worker: inlineWorker((task: number) => task) });
   for (const wrong of [[pool$, pool$], undefined, null, pool$.pipe(take(1)), {}]) {
     expect(() => drainOnSignals(wrong as never)).toThrow(OptionError);

@@ -25,7 +25,7 @@ describe.each(['thread', 'process'] as const)('in a %s', (isolation) => {
 });
 
 describe('a journal', () => {
-  it('does not go on with another solver', async () => {
+  it('does not continue with another solver', async () => {
     const path = join(folder(), 'journal');
     const worker = inlineWorker({ a: (n: number) => n, b: (n: number) => -n });
     const run = (solver: 'a' | 'b') =>

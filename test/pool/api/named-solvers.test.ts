@@ -43,7 +43,7 @@ test.each([
   ['doubled', 'solver must be one of double, parse, countDown: got "doubled"; did you mean "double"?'],
   ['toString', 'solver must be one of double, parse, countDown: got "toString"'],
   [undefined, 'solver is missing: pass one of double, parse, countDown to pool.solver(), namedSolver() or --solver'],
-])('the name %s is refused before and after a worker has started, and other tasks go on', async (name, message) => {
+])('the name %s is rejected before and after a worker has started, and other tasks continue', async (name, message) => {
   const pool = open();
   const selected = (name ? pool.solver(name as 'double') : pool) as Pool<unknown, unknown>;
   for (let round = 0; round < 2; round++) {
@@ -57,7 +57,7 @@ test.each([
   }
 });
 
-test('a name is refused if the only solver has none, and in the options of run', async () => {
+test('a name is rejected if the only solver has none, and in the options of run', async () => {
   const solve = vi.fn();
   await expect(all(workerPool({ scheduler: [1], worker: namedSolver(inlineWorker(solve), 'a') }))).rejects.toThrow(
     'solver must be omitted',
@@ -67,7 +67,7 @@ test('a name is refused if the only solver has none, and in the options of run',
   await expect(double.run(1, { name: 'parse' } as never)).rejects.toThrow('pool.solver(name)');
 });
 
-test.each([{}, null, solvers.double, { a: 1 }, { '': solvers.double }])('exposeSolvers refuses %j', (given) => {
+test.each([{}, null, solvers.double, { a: 1 }, { '': solvers.double }])('exposeSolvers rejects %j', (given) => {
   expect(() => exposeSolvers(given as never)).toThrow(/^exposeSolvers: /);
 });
 

@@ -82,7 +82,7 @@ it('compares a function that makes workers by its text', async () => {
   await closed(pool);
 });
 
-it('refuses what does not open a pool', async () => {
+it('rejects what does not open a pool', async () => {
   const other = createPool<Deed, unknown>(pathToFileURL(file), { size: 1 });
   expect(() => sharedPool('', () => other)).toThrow('name must be the name of a pool: got ""');
   expect(() => sharedPool('other', () => other)).toThrow(OptionError);

@@ -28,7 +28,7 @@ test.each<[string, (id: number) => unknown, (payload: never) => unknown]>([
   ['a view inside a new object', (id) => ({ view: floats.fill(id) }), ({ view }: { view: Float64Array }) => view[0]],
   ['an object', (id) => Object.assign(row, { id }), ({ id }: typeof row) => id],
   ['a Map', (id) => map.set('id', id), (entries: typeof map) => entries.get('id')],
-])('payload may reuse %s', async (_, payload, decode) => {
+])('withPayload may reuse %s', async (_, payload, decode) => {
   useBatchesOf(16);
   const pool = createPool(
     inlineWorker((value: unknown) => decode(value as never)),
@@ -42,7 +42,7 @@ test.each<[string, (id: number) => unknown, (payload: never) => unknown]>([
 });
 
 test.each([true, false])(
-  'payload runs once per attempt, also for tasks that move to another worker (shared memory: %s)',
+  'withPayload selects once per attempt, also for reassigned tasks (shared memory: %s)',
   (hasSharedMemory) =>
     inVirtualTime(
       async () => {

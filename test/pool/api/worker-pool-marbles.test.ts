@@ -9,8 +9,8 @@ function marbles(test: (helpers: Parameters<Parameters<TestScheduler['run']>[0]>
 }
 const upper = inlineWorker((letter: string) => letter.toUpperCase());
 
-describe('a mission over an Observable, in virtual time', () => {
-  it('solves what comes, and completes when the scheduler has and everybody has stopped', () =>
+describe('a workerPool over an Observable, in virtual time', () => {
+  it('solves each task, and completes after the scheduler completes and all workers stop', () =>
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const scheduler = cold<string>('--a-b---c|');
       const expected = '       --A-B---C|';
@@ -40,7 +40,7 @@ describe('a mission over an Observable, in virtual time', () => {
       expectSubscriptions(scheduler.subscriptions).toBe('                 ^--!');
     }));
 
-  it('lets go of the scheduler when the subscriber leaves', () =>
+  it('releases the scheduler when the subscriber leaves', () =>
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const scheduler = hot<string>('-a-b-c-d-|');
       const leave = '        ----!';

@@ -83,7 +83,7 @@ it('starts a new run after the end if the scheduler can start again', async () =
   expect(latest(pool$.status$)).toMatchObject({ pulled: 5, done: 5 });
 });
 
-it('refuses a second run of a scheduler that can be read only once', async () => {
+it('rejects a second run of a scheduler that can be read only once', async () => {
   const pool$ = workerPool({ scheduler: echoes(5).values(), worker: anyWorker, size: 1 });
   expect(await all(pool$)).toHaveLength(5);
   const { failure } = await report(pool$);
@@ -95,7 +95,7 @@ it('consecutive runs leave the process as it was', async () => {
   for (let run = 0; run < 2; run++) expect((await mission(echoes(100))).results).toHaveLength(100);
 });
 
-it('moves what transfer and transferList name', async () => {
+it('transfers the buffers listed by transfer and transferList', async () => {
   const buffer = new ArrayBuffer(200_000);
   const { results } = await mission([{ do: 'byteLength', buffer }], {
     transferList: (task) => [task.buffer as ArrayBuffer],

@@ -23,7 +23,7 @@ describeContract((hire) => {
     expect(latest(pool.status$)).toMatchObject({ phase: 'running', done: 300 });
   });
 
-  it('reports outcomes with their facts', async () => {
+  it('reports outcomes with their metadata', async () => {
     const tasks: Job[] = [{ n: 7 }, { n: 8, fault: 'throw' }];
     const facts = { workerId: expect.any(Number), waitTime: expect.any(Number), runTime: expect.any(Number) };
     expect(await all(outcomesOn(hire().open(), tasks, { retry: 1 }))).toEqual([
@@ -83,7 +83,7 @@ describeContract((hire) => {
     expect(crew.all('start')).toEqual([2, 1, 0]);
   });
 
-  it('refuses calls beyond maxQueue until there is room', async () => {
+  it('rejects calls beyond maxQueue until there is capacity', async () => {
     const crew = hire();
     const pool = crew.open({ maxQueue: 1 });
     const first = pool.run({ n: 0, gate: 1 });
@@ -111,7 +111,7 @@ describeContract((hire) => {
     expect(await pool.run({ n: 2, answer: 'heard', fault: 'exit', times: 1 })).toEqual(['a', 'b']);
   });
 
-  it('finishes what it has accepted on close, and refuses the rest', async () => {
+  it('finishes what it has accepted on close, and rejects the rest', async () => {
     const pool = hire().open({ queueCapacity: 4 });
     const [call, stream] = [pool.run({ n: 9 }), solveAll(pool, endlessJobs()).catch((error) => error)];
     await pool.close();
@@ -130,7 +130,7 @@ describeContract((hire) => {
     await crew.seen('abort');
   });
 
-  it('lets a call say how many workers it may lose', async () => {
+  it('accepts maxCrashes per call', async () => {
     const pool = hire().open();
     await expect(pool.run({ n: 0, fault: 'exit', times: 1 }, { maxCrashes: 1 })).rejects.toMatchObject({
       name: 'WorkerLostError',

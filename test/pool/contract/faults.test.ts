@@ -33,7 +33,7 @@ describeContract((hire) => {
     ]);
   });
 
-  it('gives up a task that has lost maxCrashes workers, but not those that ran beside it', async () => {
+  it('fails a task after maxCrashes crashes, but not the concurrent tasks', async () => {
     const crew = hire({ concurrencyPerWorker: 2 });
     const deadLetters = letterBox();
     const tasks: Job[] = [
@@ -57,7 +57,7 @@ describeContract((hire) => {
     expect(status.dropped).toBe(strategy === 'error' ? 1 : 50 - results.length);
   });
 
-  it('goes on if a next handler throws', async ({ onTestFinished }) => {
+  it('continues if a next handler throws', async ({ onTestFinished }) => {
     const reported: unknown[] = [];
     config.onUnhandledError = (error) => reported.push(error);
     onTestFinished(() => {
@@ -86,7 +86,7 @@ describeContract((hire) => {
     expect((await report(pool$)).failure?.error).toBeInstanceOf(TaskError);
   });
 
-  it('refuses a wrong option at the call', () => {
+  it('rejects an invalid option at the call', () => {
     const { mission, open } = hire();
     expect(() => mission([], { queueCapacity: 0 })).toThrow('queueCapacity must be a positive integer: got 0');
     expect(() => mission([], { ordered: true, priority: () => 1 })).toThrow(OptionError);

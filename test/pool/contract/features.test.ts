@@ -96,7 +96,7 @@ describeContract((hire) => {
   it.each([
     ['rate', { rate: { limit: 4, interval: HOUR } }],
     ['perKey.rate', { key: parity, perKey: { rate: { limit: 2, interval: HOUR } } }],
-  ])('hands out no more than %s allows', async (_, options) => {
+  ])('dispatches no more than %s allows', async (_, options) => {
     const pool$ = hire({ concurrencyPerWorker: 2 }).mission(jobs(10), options);
     const subscription = pool$.subscribe();
     expect(await until(pool$.status$, ({ done }) => done >= 4)).toMatchObject({ done: 4, queued: 6 });

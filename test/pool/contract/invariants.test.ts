@@ -71,7 +71,7 @@ describeContract((hire) => {
     expect(sorted((await ended).results)).toEqual(range(400));
   });
 
-  it('still takes tasks back after a worker has begun all that it was asked for', async () => {
+  it('still takes tasks back after a worker has started all that it was asked for', async () => {
     useBatchesOf(50);
     const crew = hire({ size: 2 });
     let gate = 1;
@@ -122,7 +122,7 @@ describeContract((hire) => {
     expect(scheduler.released).toBe(1);
   });
 
-  it('hands nothing out during a pause', async () => {
+  it('dispatches nothing while paused', async () => {
     const pool$ = hire().mission(jobs(3));
     pool$.pause();
     const ended = report(pool$);
@@ -132,7 +132,7 @@ describeContract((hire) => {
     expect((await ended).results).toEqual(range(3));
   });
 
-  it('shares a run among subscribers, and starts anew after it has ended or was left', async () => {
+  it('shares a run among subscribers, and starts again after it has ended or was left', async () => {
     const crew = hire();
     const pool$ = crew.mission(() => jobs(3));
     expect(await Promise.all([all(pool$), all(pool$)])).toEqual([range(3), range(3)]);

@@ -87,27 +87,27 @@ const SOLVE_DEFAULTS = {
 };
 
 describe('defaults', () => {
-  test('stand where nothing is given', () => {
+  test('apply to omitted options', () => {
     expect(pool(undefined)).toStrictEqual(POOL_DEFAULTS);
     expect(pool({})).toStrictEqual(POOL_DEFAULTS);
     expect(solve(undefined)).toStrictEqual(SOLVE_DEFAULTS);
     expect(solve({})).toStrictEqual(SOLVE_DEFAULTS);
   });
 
-  test('stand where undefined is given', () => {
+  test('apply to undefined options', () => {
     const undefinedOnes = (options: object) =>
       Object.fromEntries(Object.keys(options).map((name) => [name, undefined]));
     expect(pool(undefinedOnes(POOL_DEFAULTS))).toStrictEqual(POOL_DEFAULTS);
     expect(solve(undefinedOnes(SOLVE_DEFAULTS))).toStrictEqual(SOLVE_DEFAULTS);
   });
 
-  test('are not disturbed by the options beside them', () => {
+  test('are unaffected by other options', () => {
     expect(pool({ concurrencyPerWorker: 8 })).toStrictEqual({ ...POOL_DEFAULTS, concurrencyPerWorker: 8 });
   });
 });
 
-describe('good options', () => {
-  test('a size is the least and the most', () => {
+describe('valid options', () => {
+  test('a numeric size sets both the minimum and the maximum', () => {
     expect(pool({ size: 3 }).size).toStrictEqual({ min: 3, max: 3 });
     expect(pool({ size: { min: 1, max: 8 } }).size).toStrictEqual({ min: 1, max: 8 });
     expect(pool({ size: { min: 2, max: 2 } }).size).toStrictEqual({ min: 2, max: 2 });
@@ -170,7 +170,7 @@ describe('good options', () => {
     expect(solve({ deadLetters }).deadLetters).toBe(deadLetters);
   });
 
-  test('a retry without delay and when is at once and always', () => {
+  test('a retry without delay and shouldRetry is immediate and unconditional', () => {
     expect(solve({ retry: { count: 2 } }).retry).toStrictEqual({ count: 2, delay: 0, shouldRetry: undefined });
     expect(solve({ retry: { count: 2, delay: 0 } }).retry).toMatchObject({ delay: 0 });
   });
@@ -211,7 +211,7 @@ const POOL_NAMES =
 const SOLVE_NAMES =
   'deadLetters, processResult, transferList, signal, maxCrashes, timeout, retry, ordered, key, perKey, priority, processConcurrency, journal, onProgress, onInterrupted, onOutcome';
 
-describe('a wrong option of a pool is refused with its name, what is allowed and what was given', () => {
+describe('an invalid option of a pool is rejected with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([
     [{ size: 0 }, 'size', `${SIZE} 0`],
     [{ size: -1 }, 'size', `${SIZE} -1`],
@@ -326,7 +326,7 @@ describe('a wrong option of a pool is refused with its name, what is allowed and
 });
 
 // These are not in the table because vitest cannot print them.
-test('an option of a pool that cannot be read is refused', () => {
+test('an option of a pool that cannot be read is rejected', () => {
   const unreadable: [unknown, string][] = [
     [revoked(), 'options'],
     [{ size: revoked() }, 'size'],
@@ -339,7 +339,7 @@ test('an option of a pool that cannot be read is refused', () => {
   }
 });
 
-describe('a wrong option of a stream is refused with its name, what is allowed and what was given', () => {
+describe('an invalid option of a stream is rejected with its name, what is allowed and what was given', () => {
   test.each<[unknown, string, string]>([
     [
       { deadLetters: null },
@@ -421,17 +421,17 @@ describe('the options of one task', () => {
       'unknown option "colour": valid options are signal, timeout, retry, transferList, key, priority, queueTimeout, maxCrashes, onProgress',
     ],
     [null, 'options', 'options must be an object: got null'],
-  ])('are refused when wrong: %o', (options, option, message) => {
+  ])('are rejected when wrong: %o', (options, option, message) => {
     expect(refused(() => task(options))).toMatchObject({ option, message });
   });
 });
 
-describe('an object of a class in place of the options', () => {
+describe('a class instance as the options', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
   const TASK =
     'options must be an object with any of signal, timeout, retry, transferList, key, priority, queueTimeout, maxCrashes, onProgress: got an instance of';
 
-  test('is refused if it has none of them', () => {
+  test('is rejected if it has none of them', () => {
     expect(refused(() => task(AbortSignal.abort())).message).toBe(`${TASK} AbortSignal`);
     expect(refused(() => task(new Map([['timeout', 5]]))).message).toBe(`${TASK} Map`);
     expect(refused(() => task(Promise.resolve({ timeout: 5 }))).message).toBe(`${TASK} Promise`);
@@ -454,14 +454,14 @@ describe('an object of a class in place of the options', () => {
     for (const options of [new Fields(), new Getter(), new Heir()]) expect(task(options).timeout).toBe(5);
   });
 
-  test('is not what other realms and objects without a prototype are', () => {
+  test('is distinguished from cross-realm and null-prototype objects', () => {
     expect(task(runInNewContext('({ timeout: 5 })')).timeout).toBe(5);
     expect(task(runInNewContext('({})')).timeout).toBeUndefined();
     expect(task(Object.create(null)).timeout).toBeUndefined();
   });
 });
 
-describe('the options of a mission', () => {
+describe('the options of a workerPool', () => {
   const url = new URL('file:///solve.worker.js');
 
   test('are those of pool and stream, with scheduler and worker', () => {
@@ -508,23 +508,23 @@ describe('the options of a mission', () => {
       'worker',
       'worker must be a URL with file: or data: (not ftp:): got "ftp://host/solve.js"',
     ],
-  ])('are refused as theirs are: %o', (options, option, message) => {
+  ])('are rejected as theirs are: %o', (options, option, message) => {
     expect(refused(() => mission(options))).toMatchObject({ option, message });
   });
 
-  test('of an unreadable worker are refused as an option', () => {
+  test('of an unreadable worker are rejected as an option', () => {
     const error = refused(() => mission({ scheduler: [], worker: revoked() }));
     expect(error).toMatchObject({ option: 'worker', message: 'worker cannot be read' });
   });
 });
 
-test('the refused value comes along', () => {
+test('the error includes the rejected value', () => {
   const given = { min: '1', max: 2 };
   expect(refused(() => pool({ size: given })).given).toBe('1');
   expect(refused(() => pool({ isolation: given })).given).toBe(given);
 });
 
-test('whatever is given is accepted or refused with an OptionError', () => {
+test('whatever is given is accepted or rejected with an OptionError', () => {
   const names = [...Object.keys(POOL_DEFAULTS), ...Object.keys(SOLVE_DEFAULTS), 'scheduler', 'worker'];
   const anything = fc.anything({
     withBigInt: true,

@@ -51,7 +51,7 @@ test.each([
     'setup, teardown and onBroadcast are hooks: the second argument of exposeSolver in the worker file',
   ],
   ['createPool', 'argv', 'set it in a worker factory: () => new Worker(url, { … })'],
-])('%s answers %s with what is meant', async (place, name, advice) => {
+])('%s suggests the correct option for %s', async (place, name, advice) => {
   const given = new Promise((resolve) => resolve(places[place]?.({ [name]: 1 })));
   await expect(given).rejects.toMatchObject({
     name: 'OptionError',
@@ -60,6 +60,6 @@ test.each([
   });
 });
 
-test('functions that are no pools have names of their own', () => {
+test('functions other than pools have their own option names', () => {
   expect(optionHint('signal', ['signals', 'timeout'])).toBeUndefined();
 });

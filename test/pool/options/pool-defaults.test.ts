@@ -28,7 +28,7 @@ it('a timeout function falls back to the default', async () => {
   await finish(pool.close());
 });
 
-it('a shared pool is reused although its retry function is created anew', async () => {
+it('a shared pool is reused although its retry function is created again', async () => {
   const create = () => createPool(inlineWorker(String), { size: 1, retry: { delay: () => timer(1) } });
   const pool = sharedPool('defaults', create);
   expect(sharedPool('defaults', create) === pool).toBe(true);

@@ -5,8 +5,8 @@ import { checkSolveOptions, checkWorkerPoolOptions } from '../../../src/pool/opt
 const key = (): string => 'a';
 const priority = (): number => 1;
 
-describe('options of the flow', () => {
-  test('are results as they finish, one processResult at a time, no key and no priority, if nothing is said', () => {
+describe('flow control options', () => {
+  test('default to unordered results, serial processResult, no key and no priority', () => {
     expect(checkSolveOptions()).toMatchObject({
       ordered: false,
       processConcurrency: 1,
@@ -29,11 +29,11 @@ describe('options of the flow', () => {
     ['key', 'id', 'key must be a function: got "id"'],
     ['priority', 5, 'priority must be a function: got 5'],
     ['processConcurrency', 0, 'processConcurrency must be a positive integer: got 0'],
-  ])('refuse %s: %s', (option, given, message) => {
+  ])('reject %s: %s', (option, given, message) => {
     expect(() => checkSolveOptions({ [option]: given })).toThrow(message);
   });
 
-  test('refuse results in order of tasks that have priorities, as a mission too', () => {
+  test('reject ordered together with priority, also in workerPool', () => {
     const wanted = expect.objectContaining({ option: 'ordered', given: true });
     const thrown = (check: () => unknown): unknown => {
       try {

@@ -37,7 +37,7 @@ it('urgent calls leave a stream its share', async () => {
 it.each([
   ['priority', Number.NaN],
   ['onProgress', 1],
-])('refuses %s: %s', async (option, given) => {
+])('rejects %s: %s', async (option, given) => {
   const { pool } = await open({ size: 1 });
   await expect(pool.run('a', { [option]: given })).rejects.toThrow(`${option} must be`);
   await finish(pool.close());
@@ -58,7 +58,7 @@ describe('timeout as a function', () => {
     await finish(pool.close());
   });
 
-  it('errors the stream if it returns no time', async () => {
+  it('errors the stream if it returns an invalid duration', async () => {
     const { pool } = await open({ size: 1 });
     const [error] = await finish(all(solveOn(pool, ['a'], { timeout: () => 0 })), pool.close());
     expect(error).toBeInstanceOf(OptionError);

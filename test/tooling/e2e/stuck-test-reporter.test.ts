@@ -28,7 +28,7 @@ it('a test that never returns to the event loop fails the run, and its file is n
   expect(status).toBe(1);
 });
 
-it('a slow file may go on as long as its own tests end', () => {
+it('a slow file may continue as long as its own tests end', () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   using said = vi.spyOn(console, 'error').mockImplementation(() => undefined);

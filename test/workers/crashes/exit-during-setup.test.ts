@@ -37,7 +37,7 @@ it('runs setup in replacements too, and tries again when one of them exits in it
   expect(valuesOf(workerData.log, 2)).toEqual([2, 1]);
 });
 
-it('lets a worker through its setup that is still in it when the work is done, and tears it down', async () => {
+it('lets a worker finish its setup after the work is done, then tears it down', async () => {
   const held = gate();
   const log = sharedCells(2);
   const pool = open({ workerData: { log, counter: counter(), setups: { 1: { do: 'gate', gate: held.cells } } } });

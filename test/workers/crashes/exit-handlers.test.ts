@@ -60,7 +60,7 @@ it('exit handlers run when setup or a hook for broadcasts fails', async () => {
   await closed(pool);
 });
 
-it('exit handlers run when a worker is given up that was not ready in time', async () => {
+it('exit handlers run when a worker times out during startup', async () => {
   const onExit = gate();
   const { failure } = await mission(echoes(1), {
     size: 1,

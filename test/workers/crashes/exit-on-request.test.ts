@@ -16,7 +16,7 @@ it('asks a worker to exit before it is ended because of a task: its exit handler
   await expectEnd(pool);
 });
 
-it('asks a worker to exit that does not give up a task within stopTimeout', async () => {
+it('asks a worker to exit if it ignores a cancellation for stopTimeout', async () => {
   const onExit = gate();
   const held = gate();
   const pool = open({ size: 1, stopTimeout: 30, workerData: { onExit: onExit.cells } });
@@ -39,7 +39,7 @@ it('asks a worker to exit whose teardown does not end', async () => {
   await expectEnd(pool);
 });
 
-it('ends a worker by force that cannot hear it', async () => {
+it('terminates a worker that cannot receive the request', async () => {
   const onExit = gate();
   const held = gate();
   const pool = open({ size: 1, stopTimeout: 30, workerData: { onExit: onExit.cells } });

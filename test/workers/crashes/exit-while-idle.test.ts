@@ -9,7 +9,7 @@ it.each([
   ['exits with code 0', { do: 'exit', code: 0 }],
   ['exits with code 4', { do: 'exit', code: 4 }],
   ['throws outside any task', { do: 'uncaught', message: 'nobody asked' }],
-])('replaces a worker that %s while it is idle, and no task pays for it', async (_, next) => {
+])('replaces a worker that %s while idle, without affecting any task', async (_, next) => {
   const pool = open();
   const held = gate();
   expect(await pool.run({ do: 'resultThen', gate: held.cells, value: 'before', next })).toBe('before');

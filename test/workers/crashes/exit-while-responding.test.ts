@@ -9,7 +9,7 @@ expectNothingLeftBehind();
 
 const exits: Deed = { do: 'exitWhenCopied', code: 7 };
 
-it('a worker that exits while a result is copied is lost under that task, not by itself: the pool lives on', async () => {
+it('an exit while a result is cloned is attributed to that task, and the pool survives', async () => {
   const pool = open({ size: 1 });
   const error = await pool.run(exits).catch((reason: unknown) => reason);
   expect(error).toBeInstanceOf(WorkerLostError);

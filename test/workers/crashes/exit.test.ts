@@ -48,7 +48,7 @@ it('runs the task again in another worker, maxCrashes times, and finishes every 
   ]);
 });
 
-it('does the task again in another worker, and nobody else pays for it', async () => {
+it('reruns the task in another worker without affecting other tasks', async () => {
   const turns = [
     { do: 'exit', code: 3 },
     { do: 'echo', value: 'done again' },
@@ -62,7 +62,7 @@ it('does the task again in another worker, and nobody else pays for it', async (
   expect(await closed(pool)).toMatchObject({ done: 121, retried: 1, lostWorkers: 1 });
 });
 
-it('hands back what waited behind the task in the same message, with no attempt lost', async () => {
+it('requeues the rest of the batch without using an attempt', async () => {
   useBatchesOf(41);
   const turns = [
     { do: 'exit', code: 1 },
@@ -76,7 +76,7 @@ it('hands back what waited behind the task in the same message, with no attempt 
   await closed(pool);
 });
 
-it('blames nobody but those that ran when a worker with several tasks at a time exits', async () => {
+it('blames only the running tasks when a worker with concurrent tasks exits', async () => {
   useBatchesOf(6);
   const held = gate();
   const pool = open({ size: 1, concurrencyPerWorker: 2 });
@@ -97,7 +97,7 @@ it('blames nobody but those that ran when a worker with several tasks at a time 
   expect(await closed(pool)).toMatchObject({ done: 6, retried: 1, lostWorkers: 1 });
 });
 
-it('rejects run() once the task has cost three workers', async () => {
+it('rejects run() after the task has crashed three workers', async () => {
   const pool = open();
   const task = { do: 'exit', code: 7 };
   await expect(pool.run(task)).rejects.toMatchObject({ name: 'WorkerLostError', task, attempts: 3, exitCode: 7 });
@@ -105,7 +105,7 @@ it('rejects run() once the task has cost three workers', async () => {
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 3 });
 });
 
-it('does the task again when somebody else ends its thread', async () => {
+it('reruns the task if its thread is terminated externally', async () => {
   const threads: Worker[] = [];
   const create = (): Worker => {
     const thread = new Worker(anyWorker);
@@ -123,7 +123,7 @@ it('does the task again when somebody else ends its thread', async () => {
   expect(await closed(pool)).toMatchObject({ done: 1, retried: 1, lostWorkers: 1 });
 });
 
-it('goes on when many tasks cost their workers at once', async () => {
+it('continues when many tasks crash their workers simultaneously', async () => {
   const letters: unknown[] = [];
   const tasks = Array.from({ length: 18 }, (_, value) =>
     value % 6 === 0 ? { do: 'exit', code: 1 } : { do: 'echo', value },

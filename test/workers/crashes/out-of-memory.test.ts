@@ -18,7 +18,7 @@ it.each(['outOfMemory', 'outOfMemoryByMap'])(
   },
 );
 
-it('does the task again in another worker, and nobody else pays for it', async () => {
+it('reruns the task in another worker without affecting other tasks', async () => {
   const turns = [{ do: 'outOfMemory' }, { do: 'echo', value: 'done again' }];
   const pool = open({ resourceLimits });
   const outcomes = await all(outcomesOn(pool, [...echoes(30), { do: 'inTurn', turns }, ...echoes(30)]));

@@ -27,7 +27,7 @@ it.each([
 describe.each([
   ['is thrown', false],
   ['is a rejection', true],
-])('what a worker died of is told as it was when it %s:', (_, rejected) => {
+])('the cause of a crash is preserved when the worker %s:', (_, rejected) => {
   it.each([
     ['abort', 'AbortError: gone', { name: 'AbortError', message: 'gone', code: 20 }],
     ['text', 'boom', 'boom'],
@@ -44,12 +44,12 @@ describe.each([
   });
 });
 
-it('says nothing of an error that the worker has taken care of', async () => {
+it('does not report an error that the worker has handled', async () => {
   const { failure } = await mission([{ do: 'surviveThenExit' }], { maxCrashes: 1 });
   expect(failure?.error).toMatchObject({ reason: 'exited with code 3', exitCode: 3, cause: undefined });
 });
 
-it.each(['uncaught', 'unhandled'])('does a task again that left an error %s, and no other', async (deed) => {
+it.each(['uncaught', 'unhandled'])('reruns only the task that left an error %s', async (deed) => {
   const turns = [
     { do: deed, message: 'once' },
     { do: 'echo', value: 'done again' },
@@ -61,7 +61,7 @@ it.each(['uncaught', 'unhandled'])('does a task again that left an error %s, and
   expect(await closed(pool)).toMatchObject({ done: 121, retried: 1, lostWorkers: 1 });
 });
 
-it('holds a rejection that comes after the result against no task', async () => {
+it('blames no task for a rejection that follows the result', async () => {
   useBatchesOf(1);
   const next = { do: 'unhandled', message: 'too late' };
   const pool = open({ size: 1 });

@@ -19,7 +19,7 @@ describe('a frame that is lost', () => {
     expect(heard).toEqual(['ready', 'outcomes 1']);
   });
 
-  test('on its way from the worker is not heard, and the next one is', async () => {
+  test('on its way from the worker never arrives, and the next one does', async () => {
     const { link, heard } = watch(echo, { faults: [fault('from-worker', 2, 'lose')] });
     await settled();
     link.send(tasks(0, 'a'));
@@ -29,7 +29,7 @@ describe('a frame that is lost', () => {
     expect(heard).toEqual(['ready', 'outcomes 1']);
   });
 
-  test('although it was its last word leaves a worker that went away unasked', async () => {
+  test('looks like an unexpected exit if it was the final frame', async () => {
     const { link, heard, over } = watch(echo, { faults: [fault('from-worker', 2, 'lose')] });
     await settled();
     link.send(stop);
@@ -52,7 +52,7 @@ describe('a frame that is lost', () => {
   });
 });
 
-describe('a frame that is doubled', () => {
+describe('a duplicated frame', () => {
   test('on its way to the worker arrives twice, each time as a copy of its own', async () => {
     const heard: unknown[] = [];
     const { link } = watch(echo, {
@@ -83,7 +83,7 @@ describe('a frame that is doubled', () => {
     expect(new Set(heard).size).toBe(heard.length);
   });
 
-  test('on its way from the worker is heard twice', async () => {
+  test('on its way from the worker arrives twice', async () => {
     const { link, heard } = watch(echo, { faults: [fault('from-worker', 2, 'duplicate')] });
     await settled();
     link.send(tasks(0, 'a'));
@@ -91,7 +91,7 @@ describe('a frame that is doubled', () => {
     expect(heard).toEqual(['ready', 'outcomes 0', 'outcomes 0']);
   });
 
-  test('arrives once if it holds what can only move', async () => {
+  test('arrives once if it contains a transfer-only value', async () => {
     const { port1, port2 } = new MessageChannel();
     const { link, heard } = watch(() => 1, { faults: [fault('to-worker', 1, 'duplicate')] });
     await settled();
@@ -103,7 +103,7 @@ describe('a frame that is doubled', () => {
 });
 
 describe('a crash', () => {
-  test('at a frame to the worker: it never sees the frame, and what runs can be told', async () => {
+  test('at a frame to the worker drops the frame, and the running tasks stay known', async () => {
     const seen: unknown[] = [];
     const hold = gate();
     const watched = watch(
@@ -136,7 +136,7 @@ describe('a crash', () => {
     expect(watched.heard).toHaveLength(2);
   });
 
-  test('at a frame from the worker: the frame is lost with it, what it said before is not', async () => {
+  test('at a frame from the worker drops that frame, but not earlier ones', async () => {
     const seen: unknown[] = [];
     const watched = watch((task: unknown) => void seen.push(task), { faults: [fault('from-worker', 3, 'crash')] });
     await settled();
@@ -156,7 +156,7 @@ describe('a crash', () => {
     expect(watched.running).toMatchObject([{ tag: tagOf(0) }]);
   });
 
-  test('leaves nobody to hear what was sent after it', async () => {
+  test('drops all later frames', async () => {
     const signals: AbortSignal[] = [];
     const watched = watch(
       (_: unknown, { signal }: TaskContext) => {
@@ -172,13 +172,13 @@ describe('a crash', () => {
     expect(signals.map(({ aborted }) => aborted)).toEqual([false]);
   });
 
-  test('at `ready` is a loss at the start', async () => {
+  test('at `ready` is a startup failure', async () => {
     const watched = watch(echo, { faults: [fault('from-worker', 1, 'crash')] });
     await watched.over;
     expect(watched.losses).toMatchObject([{ reason: 'crashed (injected fault)', atStart: true }]);
   });
 
-  test('at `stopped` is a loss too, and one that was told to end by force meanwhile stays one', async () => {
+  test('at `stopped` counts as a crash, even if termination was requested meanwhile', async () => {
     const stopping = watch(echo, { faults: [fault('from-worker', 2, 'crash')] });
     const ended = watch(echo, { faults: [fault('to-worker', 1, 'crash')] });
     await settled();
@@ -245,7 +245,7 @@ describe('a frame that is late, in virtual time,', () => {
     expect(heard).toEqual(['10 ready', '34 outcomes 0']);
   });
 
-  test('holds back the news of a crash as well, but not an end by force', () => {
+  test('also delays the report of a crash, but not a forced termination', () => {
     const { crashing, ended } = virtually((clock, at) => {
       const late = fault('from-worker', 2, 'delay', { duration: 30 });
       const crashing = watch(echo, { clock, faults: [late, fault('from-worker', 3, 'crash')] });
@@ -268,7 +268,7 @@ describe('a frame that is late, in virtual time,', () => {
   });
 });
 
-test('a task that takes virtual time began when it did', () => {
+test('a task that takes virtual time has the correct start time', () => {
   const seen: unknown[] = [];
   virtually((clock, at) => {
     const { link } = watch(() => gate().promise, { clock });

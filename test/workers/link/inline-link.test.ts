@@ -7,7 +7,7 @@ import { watch } from './watched-inline-link.js';
 const echo = (task: unknown) => task;
 
 describe('an inline worker', () => {
-  test('reports nothing before its link was returned, then goes through its life', async () => {
+  test('reports nothing before its link is returned, then follows the normal lifecycle', async () => {
     const { link, heard, over } = watch(echo);
     expect(heard).toEqual([]);
     await settled();
@@ -40,7 +40,7 @@ describe('an inline worker', () => {
     expect(seen[0]).not.toBe(workerData);
   });
 
-  test('refuses at `send` what cannot be cloned, and has got nothing', async () => {
+  test('rejects at `send` what cannot be cloned, and has got nothing', async () => {
     const { link, heard } = watch(echo);
     await settled();
     expect(() => link.send(tasks(0, () => 1))).toThrow();
@@ -49,7 +49,7 @@ describe('an inline worker', () => {
     expect(heard).toEqual(['ready', 'outcomes 0']);
   });
 
-  test('tells nobody how much heap it uses: it has none of its own', async () => {
+  test('reports no heap usage, because it shares the heap', async () => {
     const { link, frames } = watch(echo, { reportsMemory: true });
     await settled();
     link.send(tasks(0, 'a'));
@@ -58,7 +58,7 @@ describe('an inline worker', () => {
   });
 });
 
-describe('what is called off', () => {
+describe('cancellation', () => {
   const holding = async () => {
     const contexts: TaskContext[] = [];
     const { link } = watch(
@@ -76,7 +76,7 @@ describe('what is called off', () => {
     return { link, aborted, signalled };
   };
 
-  test('by an abort is so at once, before the frame has arrived', async () => {
+  test('by an abort takes effect before the frame arrives', async () => {
     const { link, aborted, signalled } = await holding();
     link.send(abort(1));
     expect([aborted(), signalled()]).toEqual([
@@ -87,7 +87,7 @@ describe('what is called off', () => {
     expect(signalled()).toEqual([false, true]);
   });
 
-  test('by a stop with an abort is everything, by a stop without one nothing', async () => {
+  test('by a stop affects all tasks with an abort, and none without', async () => {
     const { link, aborted } = await holding();
     link.send(stop);
     await settled();
@@ -111,7 +111,7 @@ describe('broadcasts to an inline worker', () => {
     expect(log).toEqual(['a', { mode: 'fast' }, 'b']);
   });
 
-  test('that fail are a loss with the cause, after what was said before', async () => {
+  test('that fail are reported as a crash with the cause, after earlier messages', async () => {
     const error = new RangeError('no such mode');
     const { link, heard, losses, over } = watch(echo, { hooks: { onBroadcast: () => Promise.reject(error) } });
     await settled();
@@ -132,14 +132,14 @@ describe('broadcasts to an inline worker', () => {
 });
 
 describe('the end of an inline worker', () => {
-  test('by a failing setup is a loss at the start', async () => {
+  test('by a failing setup is a startup failure', async () => {
     const { losses, heard, over } = watch(echo, { hooks: { setup: () => Promise.reject(new Error('no database')) } });
     await over;
     expect(heard).toEqual(['lost: failed in setup']);
     expect(losses).toMatchObject([{ cause: { message: 'no database' }, atStart: true, forced: false }]);
   });
 
-  test('by force comes after what it has said, and resolves when it is reported', async () => {
+  test('by termination follows its pending messages, and resolves when it is reported', async () => {
     const { link, heard } = watch((task: string) => (task === 'a' ? 'A' : gate().promise));
     await settled();
     link.send(tasks(0, 'a', 'b'));
@@ -152,7 +152,7 @@ describe('the end of an inline worker', () => {
     expect(heard).toHaveLength(3);
   });
 
-  test('by force is the end of everything: nothing is begun, no hook is called, and what was running stays known', async () => {
+  test('by termination starts no task, calls no hook, and keeps the list of running tasks', async () => {
     const hold = gate();
     const log: unknown[] = [];
     const { link, heard } = watch(
@@ -175,7 +175,7 @@ describe('the end of an inline worker', () => {
     expect(link.running()).toMatchObject([{ tag: tagOf(0) }]);
   });
 
-  test('by an exit that was asked for is no loss, and has no teardown', async () => {
+  test('by a requested exit is not a crash, and skips teardown', async () => {
     const log: unknown[] = [];
     const { link, heard, over } = watch(echo, { hooks: { teardown: () => log.push('teardown') } });
     await settled();
@@ -184,7 +184,7 @@ describe('the end of an inline worker', () => {
     expect([heard, log]).toEqual([['ready', 'exited'], []]);
   });
 
-  test('before it has begun is an end like any other', async () => {
+  test('before it has started is an end like any other', async () => {
     const log: unknown[] = [];
     const { link, heard } = watch(echo, { hooks: { setup: () => log.push('setup') } });
     await link.terminate();

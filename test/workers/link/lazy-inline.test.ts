@@ -11,13 +11,13 @@ import { fault, watch } from './watched-inline-link.js';
 const { inlineLinks: links } = later;
 const echo = (task: unknown) => task;
 
-test('what browsers have in the place of the inline runtime is called in the same way', () => {
+test('the browser replacement for the inline runtime has the same interface', () => {
   const form: typeof now = later;
   expect(Object.keys(form).sort()).toEqual(Object.keys(now).sort());
 });
 
 describe('an inline worker whose runtime is not loaded yet', () => {
-  test('gets what is sent to it, in order, and goes through its life', async () => {
+  test('receives messages in order, and follows the normal lifecycle', async () => {
     const seen: unknown[] = [];
     const { link, heard, over } = watch((task) => seen.push(task), {
       links,

@@ -104,14 +104,14 @@ describe('the thread of a scheduler', () => {
     ]);
   });
 
-  it('has no time limit once it is ready', async () => {
+  it('has no timeout once it is ready', async () => {
     const { thread } = await connected();
     thread.receive({ type: 'ready' });
     thread.pass(10_000);
     expect(thread.terminations).toBe(0);
   });
 
-  it('that refuses to be one is ended, with the reason', async () => {
+  it('that is not a scheduler is terminated, with the reason', async () => {
     const thread = new FakeThread();
     thread.refusal = new Error('its file calls exposeSolver');
     thread.start();
@@ -136,14 +136,14 @@ describe('the thread of a scheduler', () => {
 });
 
 describe('closing the thread of a scheduler', () => {
-  it('ends it at once where it never got its port: nothing has begun', () => {
+  it('ends it immediately where it never got its port: nothing has started', () => {
     const thread = new FakeThread();
     thread.start().close();
     expect(thread.posted).toEqual([]);
     expect(thread.terminations).toBe(1);
   });
 
-  it('tells it, asks it to exit after stopTimeout, and ends it when that was not heard', async () => {
+  it('sends a close, requests an exit after stopTimeout, and terminates it if that is ignored', async () => {
     const { thread, handle } = await connected();
     thread.receive({ type: 'ready' });
     handle.close();

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { failureOf, lossOf, startFailure } from '../../../src/workers/link/thread/thread-failure.js';
 
-it('tells memory from other errors, whatever was thrown', () => {
+it('distinguishes out-of-memory errors from any other thrown value', () => {
   const memory = Object.assign(new Error('limit'), { code: 'ERR_WORKER_OUT_OF_MEMORY' });
   expect(failureOf(memory).what).toBe('ran out of memory');
   expect(failureOf(new TypeError('no')).what).toBe('died of an uncaught error (TypeError: no)');
   expect(failureOf(undefined).what).toBe('died of an uncaught error (undefined)');
 });
 
-it('says why a thread never came to work', () => {
+it('explains why a thread failed to start', () => {
   const cause = new Error('the worker factory must return a Worker');
   expect(startFailure(cause)).toEqual({
     what: 'could not be started (Error: the worker factory must return a Worker)',
@@ -16,8 +16,8 @@ it('says why a thread never came to work', () => {
   });
 });
 
-describe('a loss in words', () => {
-  it('is what was seen to fail, else the exit code, else that it went away', () => {
+describe('the description of a crash', () => {
+  it('uses the error, then the exit code, then a generic message', () => {
     const cause = new Error('no');
     expect(lossOf({ failure: { what: 'failed in setup', cause }, exitCode: 1, atStart: true })).toEqual({
       reason: 'failed in setup',

@@ -130,13 +130,13 @@ async function ready(concurrency = 1, thread = new FakeThread()) {
 }
 
 describe('the start of a thread', () => {
-  it('tells the worker where the clock of the pool began, and whether its heap is wanted', async () => {
+  it('sends the time origin of the pool and whether to report heap usage', async () => {
     const { fake } = await connected();
     expect(fake.welcome).toMatchObject({ workerId: 7, clockOrigin: 1234, reportsMemory: true });
     expect(unpack(fake.welcome?.workerData as Packed)).toBe('data');
   });
 
-  it('is a loss after startTimeout', async () => {
+  it('fails after startTimeout', async () => {
     const { fake } = await connected();
     fake.pass(30_000);
     expect(fake.posted).toEqual([{ type: 'exit' }]);
@@ -181,14 +181,14 @@ describe('the start of a thread', () => {
 describe('a hook that fails', () => {
   const failed: UpFrame = { type: 'failed', error: encodeError(new Error('no')) };
 
-  it('is a loss at the start where it is setup', async () => {
+  it('is a startup failure in setup', async () => {
     const { fake } = await connected();
     fake.receive(failed);
     fake.exits(1);
     expect(fake.losses).toMatchObject([{ reason: 'failed in setup', atStart: true, cause: { message: 'no' } }]);
   });
 
-  it('is a loss where it is onBroadcast', async () => {
+  it('is a crash in onBroadcast', async () => {
     const { fake } = await ready();
     fake.receive(failed);
     expect(fake.terminations).toBe(0);
@@ -201,13 +201,13 @@ describe('a hook that fails', () => {
 });
 
 describe('the lease block of a link', () => {
-  it('tells what runs, and since when', async () => {
+  it('reports the running tasks and their start times', async () => {
     const { fake, link } = await ready(2);
     markStarted(fake.block, 1, 41, 900);
     expect(link.running()).toEqual([{ tag: tagOf(41), since: 900 }]);
   });
 
-  it('calls off those of the leases of an abort that run', async () => {
+  it('cancels the running leases that an abort lists', async () => {
     const { fake, link } = await ready(2);
     markStarted(fake.block, 0, 4, 0);
     markStarted(fake.block, 1, 5, 0);
@@ -217,7 +217,7 @@ describe('the lease block of a link', () => {
     expect(fake.posted).toEqual([{ type: 'abort', leases: [5, 6], reason: [] }]);
   });
 
-  it('calls off all that runs with a stop that gives up, and nothing with one that does not', async () => {
+  it('cancels all running leases on an aborting stop, and none on a graceful one', async () => {
     const { fake, link } = await ready(2);
     markStarted(fake.block, 0, 4, 0);
     markStarted(fake.block, 1, 5, 0);
@@ -254,8 +254,8 @@ describe('a thread that ends', () => {
   });
 });
 
-describe('the end of a thread by force', () => {
-  it('is asked for first, and comes when that was not heard', async () => {
+describe('forced termination of a thread', () => {
+  it('happens only after an exit request is ignored', async () => {
     const { fake, link } = await ready();
     void link.terminate();
     expect(fake.posted).toEqual([{ type: 'exit' }]);
@@ -265,7 +265,7 @@ describe('the end of a thread by force', () => {
     expect(fake.terminations).toBe(1);
   });
 
-  it('is not needed where the worker goes when it is asked', async () => {
+  it('is unnecessary if the worker exits on request', async () => {
     const { fake, link } = await ready();
     const gone = link.terminate();
     fake.exits(0);
@@ -285,7 +285,7 @@ describe('the end of a thread by force', () => {
     expect(fake.terminations).toBe(1);
   });
 
-  it('comes at once where the worker is still loading', async () => {
+  it('comes immediately where the worker is still loading', async () => {
     const fake = new FakeThread();
     fake.answers = false;
     const link = fake.link();
@@ -305,7 +305,7 @@ describe('the end of a thread by force', () => {
     expect(fake.terminations).toBe(1);
   });
 
-  it('waits for one that has said that it stopped no longer than without it', async () => {
+  it('is not delayed by a worker that has reported stopping', async () => {
     const { fake, link } = await ready();
     fake.receive({ type: 'stopped', error: undefined });
     void link.terminate();
@@ -314,7 +314,7 @@ describe('the end of a thread by force', () => {
     expect(fake.terminations).toBe(1);
   });
 
-  it('is no loss, whatever goes wrong in the worker on its way out', async () => {
+  it('is not a crash, even if the worker fails while exiting', async () => {
     const { fake, link } = await ready();
     void link.terminate();
     fake.events?.error(new Error('in an exit handler'));
@@ -322,7 +322,7 @@ describe('the end of a thread by force', () => {
     expect(fake.log).toEqual(['ready', 'exited']);
   });
 
-  it('does not make up for what had gone wrong before', async () => {
+  it('does not hide an earlier failure', async () => {
     const { fake, link } = await ready();
     fake.events?.error(new Error('no'));
     void link.terminate();
@@ -341,7 +341,7 @@ describe('a thread in the middle of a native call', () => {
     return { fake, link };
   }
 
-  it('is let go, and ends by itself', async () => {
+  it('is detached and exits by itself', async () => {
     const { fake, link } = await inCall();
     const gone = link.terminate();
     fake.pass(249);
@@ -358,7 +358,7 @@ describe('a thread in the middle of a native call', () => {
     expect(fake.log).toEqual(['ready', 'exited']);
   });
 
-  it('is let go in the same way after it has said that it stopped', async () => {
+  it('is also detached after it has reported stopping', async () => {
     const { fake } = await inCall();
     fake.receive({ type: 'stopped', error: undefined });
     fake.pass(500);
@@ -366,7 +366,7 @@ describe('a thread in the middle of a native call', () => {
     expect(fake.terminations).toBe(0);
   });
 
-  it('is ended by force after the timeout', async () => {
+  it('is forcibly terminated after the timeout', async () => {
     const { fake, link } = await inCall();
     void link.terminate();
     fake.pass(250);
@@ -406,7 +406,7 @@ describe('a thread in the middle of a native call', () => {
   });
 });
 
-it('a thread that cannot be ended by force is not waited for', async () => {
+it('a thread that cannot be forcibly terminated is not waited for', async () => {
   const { fake, link } = await ready();
   void link.terminate();
   fake.pass(250);

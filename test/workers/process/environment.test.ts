@@ -39,7 +39,7 @@ it('finishes its tasks when a signal reaches all processes of the terminal', asy
   expect(printed).toBe('begun\ndone\n');
 });
 
-it('is ended when it does not give up one of many tiny tasks, and the next task runs', async () => {
+it('is terminated if it ignores the cancellation of one of many tiny tasks, and the next task runs', async () => {
   const looping = gate();
   const pool = open({ size: 1, stopTimeout: 100 });
   await all(solveOn(pool, echoes(1_000)));

@@ -5,7 +5,7 @@ import { outcomesOn } from '../../support/solve-on.js';
 
 expectNothingLeftBehind();
 
-it('large tasks and results arrive whole, whatever else travels with them, also when workers die among them', async () => {
+it('large tasks and results arrive intact among other messages, even if workers crash', async () => {
   const pool = open();
   const sizes = [100, 30_000, 5_000, 200_000, 16_000, 64_000];
   // One is many times the size of the pipe buffer, and its worker dies.

@@ -45,11 +45,11 @@ it.each([
   [{ recycle: { maxRssMb: 100 }, isolation: 'thread' }, 'recycle.maxRssMb', /needs isolation: 'process'/],
   [{ env: { UV_THREADPOOL_SIZE: '32' }, isolation: 'thread' }, 'env.UV_THREADPOOL_SIZE', /share one thread pool/],
   [{ isolation: 'fork' }, 'isolation', /must be one of thread, process: got "fork"/],
-])('refuses %j', (options, option, message) => {
+])('rejects %j', (options, option, message) => {
   expect(refused(options)).toMatchObject({ name: 'OptionError', option, message: expect.stringMatching(message) });
 });
 
-it('refuses a worker that is not a file', () => {
+it('rejects a worker that is not a file', () => {
   const data = new URL('data:text/javascript,0');
   for (const worker of [() => undefined, data])
     expect(refused({ isolation: 'process' }, worker)).toMatchObject({

@@ -76,7 +76,7 @@ describe('rearguard run', () => {
     ]);
   });
 
-  it('goes on after a broken line and says where it was', async () => {
+  it('continues after a broken line and says where it was', async () => {
     const dead = join(temporaryFolder(), 'dead.ndjson');
     const input = Buffer.concat([
       Buffer.from(`${ndjson(echo(1))}\n{"do":\n`),
@@ -137,7 +137,7 @@ describe('rearguard run', () => {
   });
 });
 
-describe('rearguard run that is used wrongly', () => {
+describe('rearguard run with invalid usage', () => {
   it.each([
     ['no worker', [], 'WORKER is missing'],
     ['a worker that is not there', ['nowhere.mjs'], 'Worker file not found: '],
@@ -210,7 +210,7 @@ describe('rearguard run that has to end early', () => {
     ['SIGINT', 130],
     ['SIGTERM', 143],
     ['SIGHUP', 129],
-  ] as const)('finishes what has begun on %s, and keeps the other tasks', async (signal, expected) => {
+  ] as const)('finishes what has started on %s, and keeps the other tasks', async (signal, expected) => {
     const dead = join(temporaryFolder(), 'dead.ndjson');
     const { door, child, heard, ending } = await working('--dead', dead);
     child.kill(signal);
@@ -224,7 +224,7 @@ describe('rearguard run that has to end early', () => {
     expect(parse(readFileSync(dead, 'utf8'))).toHaveLength(3 - solved);
   });
 
-  it('stops at once on a second signal', async () => {
+  it('stops immediately on a second signal', async () => {
     const { child, heard, ending } = await working();
     child.kill('SIGINT');
     await heard;
@@ -286,15 +286,15 @@ describe('the command', () => {
     [[], 'rearguard COMMAND'],
     [['rum'], 'did you mean rearguard run?'],
     [['solve.js'], 'did you mean rearguard run solve.js?'],
-  ])('refuses %j', async (args, message) => {
+  ])('rejects %j', async (args, message) => {
     const { code, stdout, stderr } = await runCommand(args);
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
     expect(stderr).toContain(message);
   });
 });
 
-describe('the files about a run', () => {
-  it('are a page and a trace', async () => {
+describe('the report files of a run', () => {
+  it('are an HTML page and a trace', async () => {
     const folder = temporaryFolder();
     const [page, trace] = [join(folder, 'run.html'), join(folder, 'run.json')];
     const { code } = await solve([echo(1), { do: 'throw', message: 'no' }], '--report', page, '--trace', trace);
@@ -315,7 +315,7 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
   const journalIn = (folder: string): string => join(folder, 'run.journal');
   const shuffled = <V>(values: readonly V[]): V[] => values.toSorted(() => Math.random() - 0.5);
 
-  it('goes on where it was killed, whatever the order of the tasks', async () => {
+  it('resumes after a kill, regardless of task order', async () => {
     const folder = temporaryFolder();
     const door = gate('process');
     // Equal tasks are different tasks.
@@ -354,7 +354,7 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
     expect(parse(stdout).toSorted((a, b) => Number(a) - Number(b))).toEqual(values);
   });
 
-  it('says that tasks have failed before, and solves them again if it is told to', async () => {
+  it('reports earlier failures, and retries them on request', async () => {
     const folder = temporaryFolder();
     const journal = ['--journal', journalIn(folder)];
     const file = join(folder, 'tasks.ndjson');
@@ -395,7 +395,7 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
     expect((await runCommand(['journal', journal, '--results', '--lines'])).stdout).toBe('a "b"\n');
   });
 
-  it('names the failures of a journal, and refuses other files', async () => {
+  it('names the failures of a journal, and rejects other files', async () => {
     const journal = journalIn(temporaryFolder());
     await solve(Array(12).fill({ do: 'throw', message: 'no' }), '--journal', journal);
     const { stdout } = await runCommand(['journal', journal]);

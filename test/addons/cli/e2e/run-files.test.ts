@@ -35,12 +35,12 @@ describe('the input and output of rearguard run', () => {
   // More than is read ahead.
   const tasks = numbers(30_000);
 
-  it('are out of reach for threads and their programs, as pipes', async () => {
+  it('are inaccessible to workers and their subprocesses when they are pipes', async () => {
     const { code, stdout, stderr } = await runCommand(['run', STDIO, '--size', '1'], tasks);
     expect({ code, isSame: stdout === tasks, stderr }).toEqual({ code: 0, isSame: true, stderr: 'logger\nprogram\n' });
   });
 
-  it('and as files, which the shell goes on with', async () => {
+  it('are inaccessible when they are files, which the shell can continue to use', async () => {
     const { read } = await shell('{ rearguard run "$STDIO" --size 1 < tasks; echo end; } > results', { tasks });
     expect(read('results') === `${tasks}end\n`).toBe(true);
   });
@@ -68,7 +68,7 @@ describe('one file with two uses', () => {
     ['hard >> f', 'standard output and hard'],
     ['f --journal new --output dangling', '--output dangling and --journal new'],
     ['--journal f --resume >> hard', '--journal f and standard output'],
-  ])('is refused: %s', async (args, names) => {
+  ])('is rejected: %s', async (args, names) => {
     const script = `ln f hard; ln -s f link; ln -s new dangling; rearguard run "$ECHO" --isolation process ${args}; echo $?`;
     const { stdout, stderr, read } = await shell(script, { f: '1\n' });
     expect({ stdout, f: read('f') }).toEqual({ stdout: '2\n', f: '1\n' });
@@ -84,7 +84,7 @@ describe('one file with two uses', () => {
 });
 
 describe('the results of a run with a journal', () => {
-  it('have no torn line after a full disk', async () => {
+  it('have no partial line after a full disk', async () => {
     // The limit leaves room for the journal, but not for another result.
     const old = lines(['.'.repeat(512 * 1024 - 180)]);
     const tasks = lines(['a', 'b', 'c'].map((letter) => letter.repeat(300)));

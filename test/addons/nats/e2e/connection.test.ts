@@ -54,10 +54,10 @@ describe('a server without JetStream', () => {
     return () => child.kill('SIGKILL') && once(child, 'exit');
   });
 
-  it('is refused', () => expectBothToFail(`127.0.0.1:${port}`, /has no JetStream: start it with --jetstream$/));
+  it('is rejected', () => expectBothToFail(`127.0.0.1:${port}`, /has no JetStream: start it with --jetstream$/));
 });
 
-describe('a user who may not do everything', () => {
+describe('a user with restricted permissions', () => {
   const server = natsServer({
     config: `accounts {
       with { jetstream: enabled, users: [
@@ -69,7 +69,7 @@ describe('a user who may not do everything', () => {
   });
   const as = (user: string) => ({ servers: server().url, user, pass: 'p' });
 
-  it('is told of inboxPrefix', () => expectBothToFail(as('deaf'), /set inboxPrefix/));
+  it('gets an error that suggests inboxPrefix', () => expectBothToFail(as('deaf'), /set inboxPrefix/));
 
   it('is told that the account has no JetStream', async () => {
     const job = echoThroughQueue({ connection: as('plain'), name: 'none' }, [1]);
@@ -84,7 +84,7 @@ describe('a user who may not do everything', () => {
 });
 
 describe('a server that loses tasks', () => {
-  it('is refused by a publisher, with its version and what is needed', async () => {
+  it('is rejected by a publisher, with its version and what is needed', async () => {
     const connection = await pretender('2.9.10');
     const job = echoThroughQueue({ connection, name: 'old' }, [1]);
     const error = await job.catch((error: unknown) => error);
@@ -95,16 +95,16 @@ describe('a server that loses tasks', () => {
     });
   });
 
-  it('is refused by a consumer', async () => {
+  it('is rejected by a consumer', async () => {
     const job = echoThroughQueue({ connection: await pretender('2.10.26'), name: 'old' });
     await expect(job).rejects.toThrow('nats-server 2.10.26');
   });
 });
 
-describe('a server that refuses', () => {
+describe('a server that rejects the connection', () => {
   const server = natsServer({ config: 'authorization { user: somebody, password: secret }' });
 
-  it('is told of at once, without the password', async () => {
+  it('is reported immediately, without the password', async () => {
     const connection = server().url.replace('//', '//somebody:wrong@');
     const job = echoThroughQueue({ connection, name: 'refused' }, [1]);
     const error = await job.catch((error: unknown) => error);

@@ -26,7 +26,7 @@ async function expectToRunAJob(site: GuideServers, more = {}, replicas = 1): Pro
   expect(await echoThroughQueue({ connection, name: 'numbers', replicas }, [42])).toEqual([42]);
 }
 
-it('the pages show no configuration of a server but those that are started here', () => {
+it('the guides show only server configurations that these tests start', () => {
   const pages = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' }).filter((f) => f.endsWith('.md'));
   const blocks = pages.flatMap((page) => [
     ...readFileSync(join(ROOT, 'docs', page), 'utf8').matchAll(/^```conf\n([\s\S]*?)^```$/gm),
@@ -35,14 +35,14 @@ it('the pages show no configuration of a server but those that are started here'
   expect(blocks.map(([, block]) => block)).toEqual(files.map((file) => readFileSync(join(GUIDE_FILES, file), 'utf8')));
 });
 
-it('one server runs a job with a login in its address, and refuses strangers', async () => {
+it('a single server runs a job with credentials in its URL, and rejects unauthenticated clients', async () => {
   const site = await started('nats-server.conf');
   await expectClosedToStrangers(site);
   const connection = `nats://admin:${site.as('admin').pass}@${site.servers[0]}`;
   expect(await echoThroughQueue({ connection, name: 'numbers' }, [42])).toEqual([42]);
 });
 
-it('a server with TLS runs a job, and refuses strangers', async () => {
+it('a TLS server runs a job, and rejects unauthenticated clients', async () => {
   const { cert, private: key } = await generate([{ name: 'commonName', value: 'localhost' }], {
     keyType: 'ec',
     algorithm: 'sha256',
@@ -53,7 +53,7 @@ it('a server with TLS runs a job, and refuses strangers', async () => {
   await expectToRunAJob(site, { tls: { ca: cert } });
 });
 
-it('a cluster runs a job with three copies, and refuses strangers, also as routes', async () => {
+it('a cluster runs a job with three replicas, and rejects unauthenticated clients and routes', async () => {
   const site = await started('nats-1.conf', 3);
   await expectToRunAJob(site, {}, 3);
   await expectClosedToStrangers(site);

@@ -41,7 +41,7 @@ async function expectNoSubscribe(user: string, subject: string): Promise<void> {
   expect(await heard).toMatchObject({ message: expect.stringContaining('Permissions Violation for Subscription') });
 }
 
-describe('remote with the permissions of the guide', () => {
+describe('remote with the permissions in the guide', () => {
   it('solves small and large tasks', async () => {
     const options = { connection: site.as('remote'), name: 'words' };
     await using machine = createPool(worker, { size: 1 });
@@ -58,7 +58,7 @@ describe('remote with the permissions of the guide', () => {
   ])('%s may not publish to %s', expectNoPublish);
 });
 
-describe('a queue with the permissions of the guide', () => {
+describe('a queue with the permissions in the guide', () => {
   const EMPTY = { waiting: 0, active: 0, dead: 0 };
   function open(user: string) {
     const queue = createNatsQueue<string>({ connection: site.as(user), name: 'texts', maxDeliveries: 2 });

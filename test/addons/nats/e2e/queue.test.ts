@@ -143,7 +143,7 @@ describe('a queue', () => {
     await (await client()).jsm.streams.delete('RG_texts_TASKS');
   });
 
-  it('takes back at once what a pool has cancelled', async () => {
+  it('immediately requeues tasks that a pool has cancelled', async () => {
     const queue = open<number>('cancelled', { ackWait: 3_600_000 });
     await queue.addAll(numbers(10));
     const worker = inlineWorker((_: number, { signal }) => once(signal, 'abort'));
@@ -154,7 +154,7 @@ describe('a queue', () => {
     expect(sorted(await solveAll(queue))).toEqual(numbers(10));
   });
 
-  it('refuses the consumer of another subject, and one that allows no fetch', async () => {
+  it('rejects the consumer of another subject, and one that allows no fetch', async () => {
     const { jsm } = await client();
     await jsm.streams.add({ name: 'JOBS', subjects: ['jobs.*'], sources: [{ name: 'OLD_JOBS' }] });
     const config = { ack_policy: 'explicit', filter_subject: 'jobs.mail' } as const;
@@ -190,7 +190,7 @@ describe('a queue', () => {
     expect(await solveAll(queue)).toEqual([1]);
   });
 
-  it('refuses what a stream that changes subjects would hide, or give another subject', async () => {
+  it('rejects what a stream that changes subjects would hide, or give another subject', async () => {
     const { js, jsm } = await client();
     await jsm.streams.add({ name: 'MOVED', subjects: ['old.>'], subject_transform: { src: 'old.>', dest: 'new.>' } });
     const queue = open('moved', { stream: 'MOVED', subject: 'old.delete' });
@@ -229,7 +229,7 @@ describe('a queue', () => {
     expect(JSON.parse((await queue('status')).stdout)).toEqual(EMPTY);
   });
 
-  it('runs the programs of the guide', async () => {
+  it('runs the programs in the guide', async () => {
     const [folder, env] = [
       join(ROOT, 'build/docs/snippets/nats-queue'),
       withCommand({ PATH: process.env.PATH, NATS_URL: server().url }) as Record<string, string>,
@@ -242,7 +242,7 @@ describe('a queue', () => {
     expect(await start('sh', [script], folder, env).ended).toMatchObject({ code: 0, stdout: '1 added\n2\n' });
   });
 
-  it('goes on adding and solving after its server was killed', async () => {
+  it('continues adding and solving after its server was killed', async () => {
     const queue = open<number>('restart', { ackWait: 1_000 });
     const seen = new Set<number>();
     const pool$ = workerPool({ ...queue.consume(inlineWorker((n: number) => n)), size: 2 });

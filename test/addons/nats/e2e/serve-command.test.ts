@@ -64,14 +64,14 @@ test('exits if its worker file does not load', async () => {
   expect(ending).toMatchObject({ code: 2, stderr: expect.stringContaining('no model') });
 });
 
-test('the caller and the machine of the guide work together', async () => {
+test('the caller and the machine in the guide work together', async () => {
   const machine = startSnippet('serve.js');
   expect(await startSnippet('call.js').ended).toMatchObject({ code: 0, stdout: '1\n2\n3\n' });
   machine.signal('SIGTERM');
   expect((await machine.ended).code).toBe(143);
 });
 
-test('the shards of the guide solve each task once', async () => {
+test('the shards in the guide solve each task once', async () => {
   const outputs = ['0', '1'].map(async (shard) => {
     startMachine(`words-${shard}`, [join(SNIPPETS, 'count.worker.js')]);
     return (await startSnippet('shards.js', shard, '2').ended).stdout;

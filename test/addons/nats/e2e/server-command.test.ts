@@ -50,7 +50,7 @@ test('keeps the folder that it was given', async () => {
   expect(readdirSync(folder)).toEqual(['jetstream']);
 });
 
-test('passes over an old server on the PATH, and takes that in the cache', () => {
+test('skips an old server on the PATH, and takes that in the cache', () => {
   const home = temporaryFolder();
   oldServerIn(home);
   mkdirSync(join(home, 'rearguard'));
@@ -66,7 +66,7 @@ test('says in one line that the server which was named is too old', async () => 
   expect(code).toBe(1);
 });
 
-test('refuses a port that does not exist', async () => {
+test('rejects a port that does not exist', async () => {
   const { code, stderr } = await server(['--listen', ':65536']).ended;
   expect(stderr).toContain('--listen must be :PORT or ADDRESS:PORT, with a port from 0 to 65535: got ":65536"');
   expect(code).toBe(2);

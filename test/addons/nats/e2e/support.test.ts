@@ -79,18 +79,18 @@ describe('a cluster', () => {
   });
 });
 
-describe('a process of a test', () => {
+describe('a test subprocess', () => {
   expectNoChildLeft();
   const file = fixture('nats-child.mjs');
 
-  it('gets arguments and environment, and talks', async () => {
+  it('receives arguments and environment variables, and exchanges messages', async () => {
     const child = natsChild(file, { args: ['a', 'b'], env: { WORD: 'word' } });
     expect(await child.message(() => true)).toEqual({ args: ['a', 'b'], word: 'word' });
     child.send({ n: 1 });
     expect(await child.message((message: { heard?: unknown }) => 'heard' in message)).toEqual({ heard: { n: 1 } });
   });
 
-  it('stands still when it is frozen, goes on when it is thawed, and is gone when it is killed', async () => {
+  it('can be suspended, resumed and killed', async () => {
     const child = natsChild(file);
     await child.message(() => true);
     child.freeze();
@@ -105,7 +105,7 @@ describe('a process of a test', () => {
 });
 
 describe('the search for a server', () => {
-  it('prefers the one that is named, and passes over what is no server', () => {
+  it('prefers the configured binary, and skips files that are not servers', () => {
     const { bin } = findNatsServer();
     expect(findNatsServer({ NATS_SERVER_BIN: bin ?? '' })).toMatchObject({ bin, passedOver: [] });
     expect(findNatsServer({ NATS_SERVER_BIN: '/no/such' }).passedOver[0]).toBe(

@@ -22,7 +22,7 @@ const keyFile = join(folder, 'key.pem');
 writeFileSync(certFile, cert);
 writeFileSync(keyFile, key);
 
-describe('over TLS with a CA of its own', () => {
+describe('over TLS with a custom CA', () => {
   const server = natsServer({ config: `tls { cert_file: "${certFile}", key_file: "${keyFile}" }` });
 
   it('runs a pool', async () => {

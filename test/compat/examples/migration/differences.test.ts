@@ -65,7 +65,7 @@ test('an aborted task does not cost the thread', async () => {
   expect(await pool.run({ do: 'thread' })).toBe(thread);
 });
 
-test('a list is read on when there is room', async () => {
+test('input is read as capacity becomes available', async () => {
   let read = 0;
   function* list() {
     while (read < 1_000) yield { do: 'thread', n: read++ };
@@ -87,7 +87,7 @@ test('after its timeout, a solver stops', async () => {
   expect(await pool.run({ do: 'thread' })).toBe(thread);
 });
 
-test('when one call runs and one waits, a limit of 1 refuses the third', async () => {
+test('when one call runs and one waits, a limit of 1 rejects the third', async () => {
   const pool = rearguard({ maxQueue: 1 });
   expect(await Promise.allSettled([1, 2, 3].map(() => pool.run({ do: 'thread' })))).toMatchObject([
     { status: 'fulfilled' },
@@ -96,7 +96,7 @@ test('when one call runs and one waits, a limit of 1 refuses the third', async (
   ]);
 });
 
-test('the end finishes what waits', async () => {
+test('shutdown finishes queued tasks', async () => {
   const pool = rearguard();
   const runs = [1, 2].map(() => pool.run({ do: 'thread' }));
   void pool.close();

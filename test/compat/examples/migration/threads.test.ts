@@ -7,7 +7,7 @@ test('the program for threads.js prints the same with one import changed', async
 });
 
 test.each([[], ['--no-experimental-require-module']])(
-  'a program in CommonJS %j lives until its tasks have settled, although it has let go of its workers',
+  'a CommonJS program %j stays alive until its tasks settle, although its workers are unreferenced',
   async (...options) => {
     const ended = await start('node', [...options, 'test/fixtures/threads-pool/program.cjs']).ended;
     expect(ended).toEqual({ code: 0, stdout: 'WorkerLostError\n3\n', stderr: '' });

@@ -21,27 +21,30 @@ const BEGIN = ['handlers 0 0', 'handlers 1 1', 'working'];
 
 const GIVEN_UP = 'PoolClosedError SIGTERM ended the pool before';
 
-describe('a process that is told to end', () => {
+describe('a process that receives a termination signal', () => {
   it.each([
     ['SIGTERM', 143],
     ['SIGINT', 130],
-  ] as const)('finishes what a mission has begun, and says that this is a part, on %s', async (signal, code) => {
-    const process = await working('mission', 'polite');
-    process.signal(signal);
-    expect(await endOf(process)).toEqual({
-      code,
-      lines: [
-        ...BEGIN,
-        'draining',
-        `PoolClosedError ${signal} ended the pool before the scheduler of this stream had finished: of 5 tasks pulled, 1 done, 0 failed, 4 cancelled`,
-        'settled done',
-        'handlers 0 0',
-      ],
-      stderr: '',
-    });
-  });
+  ] as const)(
+    'finishes the started tasks of a workerPool and reports an incomplete run on %s',
+    async (signal, code) => {
+      const process = await working('mission', 'polite');
+      process.signal(signal);
+      expect(await endOf(process)).toEqual({
+        code,
+        lines: [
+          ...BEGIN,
+          'draining',
+          `PoolClosedError ${signal} ended the pool before the scheduler of this stream had finished: of 5 tasks pulled, 1 done, 0 failed, 4 cancelled`,
+          'settled done',
+          'handlers 0 0',
+        ],
+        stderr: '',
+      });
+    },
+  );
 
-  it('finishes the task that a pool has begun, and rejects the calls that wait', async () => {
+  it('finishes the task that a pool has started, and rejects the calls that wait', async () => {
     const process = await working('pool', 'polite');
     process.signal('SIGTERM');
     const { code, lines, stderr } = await endOf(process);
@@ -55,7 +58,7 @@ describe('a process that is told to end', () => {
     expect({ code, stderr }).toEqual({ code: 143, stderr: '' });
   });
 
-  it('finishes all that was taken, where it is to', async () => {
+  it('finishes all accepted tasks if configured to', async () => {
     const mission = await working('mission', 'polite', '60000', 'finish');
     mission.signal('SIGTERM');
     const { lines } = await endOf(mission);
@@ -69,7 +72,7 @@ describe('a process that is told to end', () => {
     expect(code).toBe(143);
   });
 
-  it('gives everything up on a second signal, without waiting for teardown', async () => {
+  it('cancels everything on a second signal, without waiting for teardown', async () => {
     const process = await working('mission', 'frozen');
     process.signal('SIGTERM');
     await process.until('stdout', /^draining$/m);
@@ -87,24 +90,21 @@ describe('a process that is told to end', () => {
     });
   });
 
-  it.each(['mission', 'pool'])(
-    'gives everything up when the time is over, with a solver that never ends: %s',
-    async (kind) => {
-      const process = await working(kind, 'stubborn', '50');
-      process.signal('SIGTERM');
-      const { code, lines, stderr } = await endOf(process);
-      expect(lines.slice(0, 5)).toEqual([
-        ...BEGIN,
-        'draining',
-        'AbortError the pool was not drained within 50 ms of SIGTERM',
-      ]);
-      expect(lines).toContain('settled cancelled');
-      expect(lines.at(-1)).toBe('handlers 0 0');
-      expect({ code, stderr }).toEqual({ code: 143, stderr: '' });
-    },
-  );
+  it.each(['mission', 'pool'])('cancels everything at the timeout if a solver never ends: %s', async (kind) => {
+    const process = await working(kind, 'stubborn', '50');
+    process.signal('SIGTERM');
+    const { code, lines, stderr } = await endOf(process);
+    expect(lines.slice(0, 5)).toEqual([
+      ...BEGIN,
+      'draining',
+      'AbortError the pool was not drained within 50 ms of SIGTERM',
+    ]);
+    expect(lines).toContain('settled cancelled');
+    expect(lines.at(-1)).toBe('handlers 0 0');
+    expect({ code, stderr }).toEqual({ code: 143, stderr: '' });
+  });
 
-  it('ends at once, as ever, if nobody asked for more', async () => {
+  it('exits immediately without drainOnSignals', async () => {
     const process = await working('mission', 'unasked');
     process.signal('SIGTERM');
     expect(await endOf(process)).toEqual({
@@ -115,7 +115,7 @@ describe('a process that is told to end', () => {
   });
 });
 
-describe('where nobody handles the errors of a pool that was told to end', () => {
+describe('unhandled errors of a pool that a signal has stopped', () => {
   const file = fileURLToPath(fixture('unheard.mjs'));
   const unheard = async (...args: string[]): Promise<Running> => {
     const process = start('node', [file, ...args]);
@@ -124,7 +124,7 @@ describe('where nobody handles the errors of a pool that was told to end', () =>
   };
 
   it.each(['mission', 'solve', 'iterate', 'run'])(
-    'the exit code is that of the signal, and it is said: %s',
+    'are printed, and the exit code matches the signal: %s',
     async (kind) => {
       const process = await unheard(kind);
       process.signal('SIGINT');
@@ -138,7 +138,7 @@ describe('where nobody handles the errors of a pool that was told to end', () =>
     },
   );
 
-  it('also when the time is over', async () => {
+  it('are treated the same after the timeout', async () => {
     const process = await unheard('solve', '50');
     process.signal('SIGINT');
     const { code, stderr } = await process.ended;
@@ -147,7 +147,7 @@ describe('where nobody handles the errors of a pool that was told to end', () =>
     expect(stderr).not.toContain('    at ');
   });
 
-  it('other errors end the process as ever', async () => {
+  it('do not stop other errors from ending the process', async () => {
     const process = await unheard('throws');
     process.signal('SIGINT');
     const { code, stderr } = await process.ended;

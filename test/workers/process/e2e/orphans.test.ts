@@ -54,7 +54,7 @@ describe.runIf(process.platform === 'linux')('when the process of a pool is kill
     expect(workers).toHaveLength(3);
   });
 
-  it('and those that have nothing to do, or give up what they do, run their teardown first', async () => {
+  it('after running teardown if they are idle or cancel cooperatively', async () => {
     const arrived = gate();
     const log = sharedCells(2);
     const tasks = [{ do: 'untilAborted', gate: arrived.cells }];
