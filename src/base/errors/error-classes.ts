@@ -229,7 +229,7 @@ const NO_TASKS: StreamCounts = { pulled: 0, enqueued: 0, done: 0, failed: 0, can
  * scheduler  (ab)---c---------
  * signal     ---------!-------
  * worker 1   a======b=====----
- * cancelledTasks    -------------c---
+ * cancelled  -------------c---
  * pool$      -------A-----(B|)
  * ```
  *

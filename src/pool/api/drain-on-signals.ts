@@ -41,7 +41,7 @@ export interface DrainOnSignalsOptions {
  * scheduler  (ab)---c---------
  * signal     ---------!-------
  * worker 1   a======b=====----
- * cancelledTasks    -------------c---
+ * cancelled  -------------c---
  * pool$      -------A-----(B|)
  * ```
  *

@@ -145,7 +145,7 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
     const scheduler = pulled('abcdefgh', film.marbles('scheduler'));
     const signal = film.marbles('signal');
     const worker = film.workers(1, { a: 4, b: 6 });
-    const cancelledTasks = film.marbles('cancelledTasks');
+    const cancelledTasks = film.marbles('cancelled');
     const pool$ = workerPool({
       scheduler,
       worker,
