@@ -12,8 +12,8 @@ export type Notice =
     }
   /** The thread closes itself. `running` are the leases that it had begun and not ended. */
   | { readonly type: 'closed'; readonly running?: readonly LeaseId[] | undefined }
-  /** The file has loaded and has something pending, but the loader has found no solver in it. */
-  | { readonly type: 'no-solver'; readonly file: string }
+  /** The file has loaded, but has not exposed a solver. */
+  | { readonly type: 'no-solver'; readonly file: string; readonly reason: NoSolverReason }
   /** The file has called `exposeSolver` or `exposeScheduler`, and waits for a `StartFrame`. */
   | { readonly type: 'exposed' }
   /** The thread has taken the role that the `StartFrame` asked for. For `heapLimitMb`, see `Control.connect`. */
@@ -39,3 +39,10 @@ export const POOL_HELLO = { rearguard: 'hail' } as const;
 
 export const isPoolHello = (data: unknown): boolean =>
   typeof data === 'object' && data !== null && (data as { rearguard?: unknown }).rearguard === POOL_HELLO.rearguard;
+
+/**
+ * - `no-exports`: the file exports no function either, and has something pending.
+ * - `timeout`: its exports are used, after a long wait for a call of `exposeSolver` or `expose`.
+ * - `main-guard`: its exports are used, but it might have made that call as the main module.
+ */
+export type NoSolverReason = 'no-exports' | 'timeout' | 'main-guard';

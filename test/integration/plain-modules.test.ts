@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -58,9 +59,9 @@ describe.each(['thread', 'process'] as const)('a plain module in a %s', (isolati
     expect(latest(pool.status$)).toMatchObject({ retried: 0, failed: 0 });
   });
 
-  it('is told that it is not the main module if it does nothing otherwise', async () => {
+  it('is run as the main module if it does nothing otherwise', async () => {
     const worker = file('a.cjs', `if (require.main === module) import('${own}');`);
-    await expect(open(worker, { isolation }).run(4)).rejects.toThrow('must not depend on require.main');
+    expect(await open(worker, { isolation }).run(4)).toBe(5);
   });
 
   it('gives a warning if it offers nothing and has something pending', async () => {
@@ -72,6 +73,15 @@ describe.each(['thread', 'process'] as const)('a plain module in a %s', (isolati
     open(worker, { isolation, stopTimeout: 1 });
     await waitFor(() => expect(heard.map(String).join()).toContain(`${worker} has loaded, but it exports no function`));
   });
+});
+
+it('warns if it uses the exports of a file whose call of exposeSolver is guarded', async () => {
+  const source = `import { exposeSolver } from '${RUNTIME}';
+    export default (n) => n;
+    if (import.meta.main) exposeSolver((n) => n + 1);`;
+  const warned = once(process, 'warning');
+  await open(file('a.mjs', source)).run(4);
+  expect(String(await warned)).toContain('The file is not the main module');
 });
 
 it('does not wait for a plain function at a time limit or at terminate', async () => {

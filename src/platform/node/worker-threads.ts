@@ -50,7 +50,7 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
   worker.on('message', (data) => {
     const notice = noticeOf(data);
     if (notice?.type === 'died') reported = { error: decodeError(notice.error), isFatal: notice.isFatal ?? false };
-    else if (notice?.type === 'no-solver') warnOfUnknownKind(notice.file);
+    else if (notice?.type === 'no-solver') warnOfUnknownKind(notice.file, notice.reason);
     else events.message(data);
   });
   worker.on('messageerror', events.unreadable);

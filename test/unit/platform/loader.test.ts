@@ -88,7 +88,7 @@ describe('the kind of a file', () => {
     const file = {
       offer: (_: () => void, _isOwn: boolean) => {},
       found: (_: Foreign) => {},
-      idle: () => {},
+      idle: (_isIdle = true) => {},
       warn: vi.fn(),
       timeout: 0,
     };
@@ -98,6 +98,7 @@ describe('the kind of a file', () => {
     });
     const parts: KindSearch = {
       canExpose: () => canExpose,
+      hasMainGuard: () => false,
       isOwnCall: () => true,
       watch: (found) => Object.assign(file, { found }),
       async load(offer) {
@@ -107,7 +108,8 @@ describe('the kind of a file', () => {
       },
       functionsOf: plainModule,
       idle: (timeout) =>
-        new Promise((idle) => {
+        new Promise((resolve) => {
+          const idle = (isIdle = true): void => resolve(isIdle);
           Object.assign(file, { idle, timeout });
           waiting(idle);
         }),
@@ -138,6 +140,18 @@ describe('the kind of a file', () => {
     await waits;
     file.found(watched);
     expect([await kind, file.timeout]).toEqual([watched, 5_000]);
+  });
+
+  it.each([
+    { canExpose: true, isIdle: false, warnings: [['timeout']] },
+    { canExpose: true, isIdle: true, warnings: [] },
+    { canExpose: false, isIdle: false, warnings: [] },
+  ])('warns only after the long wait: %j', async ({ canExpose, isIdle, warnings }) => {
+    const { file, waits, kind } = search({ double }, { canExpose });
+    await waits;
+    file.idle(isIdle);
+    await kind;
+    expect(file.warn.mock.calls).toEqual(warnings);
   });
 
   it('cannot change once its exports are in use', async () => {

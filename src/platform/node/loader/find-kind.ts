@@ -1,4 +1,5 @@
 import type { Foreign } from '../../../base/interop/plain-function-solver.js';
+import type { NoSolverReason } from '../../thread-notices.js';
 import type { Loader } from './loader-mark.js';
 
 /**
@@ -23,15 +24,16 @@ export interface KindSearch {
   readonly watch: Watcher;
   /** Whether the file has imported `exposeSolver` or `expose`, directly or not. */
   canExpose(): boolean;
+  hasMainGuard(): boolean;
   readonly isOwnCall: Loader['isOwnCall'];
   /** Loads the file. `offer` takes the calls of `exposeSolver` that it makes, at any time. */
   load(offer: Loader['offer']): Promise<unknown>;
   functionsOf(module: unknown): Promise<Foreign | undefined>;
-  /** Resolves when nothing is pending, or after `ms`. */
-  idle(ms: number): Promise<void>;
+  /** Resolves to true when nothing is pending, or to false after `ms`. */
+  idle(ms: number): Promise<boolean>;
   /** Runs `work` after `ms`, if the worker lives that long. */
   later(work: () => void, ms: number): void;
-  warn(): void;
+  warn(reason: NoSolverReason): void;
 }
 
 /**
@@ -65,10 +67,14 @@ export function findKind(search: KindSearch): Promise<Foreign | (() => void)> {
       isLoaded = true;
       choose();
       if (kind) return;
-      if (!plain) return search.later(() => kind || search.warn(), WARNING_MS);
-      await search.idle(search.canExpose() && !imported ? LIKELY_EXPOSE_TIMEOUT_MS : EXPOSE_TIMEOUT_MS);
+      if (!plain) return search.later(() => kind || search.warn('no-exports'), WARNING_MS);
+      const expectsCall = search.canExpose() && !imported;
+      const isIdle = await search.idle(expectsCall ? LIKELY_EXPOSE_TIMEOUT_MS : EXPOSE_TIMEOUT_MS);
       choose(plain);
       usesExports = kind === plain;
+      if (!usesExports || !expectsCall) return;
+      if (search.hasMainGuard()) search.warn('main-guard');
+      else if (!isIdle) search.warn('timeout');
     };
     const offer: Loader['offer'] = (begin, isOwn) => {
       if (usesExports && isOwn) throw new Error(TOO_LATE);

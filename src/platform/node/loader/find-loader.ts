@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import type { ThreadOptions } from '../../platform-types.js';
+import type { NoSolverReason } from '../../thread-notices.js';
 import { attempt } from '../attempt.js';
 import { warnOnce } from '../process-warnings.js';
 import { detectTool } from '../typescript/detect-tool.js';
@@ -31,10 +32,19 @@ export function loadRequest(file: URL, { worker, execArgv }: ThreadOptions): str
   return JSON.stringify(request);
 }
 
-/** Warns, once for each file, that the loader has found no solver in it so far. */
-export function warnOfUnknownKind(file: string): void {
-  const message = (): string =>
-    `the worker file ${file.slice(0, 200)} has loaded, but it exports no function and has called neither exposeSolver nor expose. ` +
-    'It has something pending, such as a timer or a listener, so the pool waits for such a call until startTimeout';
-  warnOnce('REARGUARD_NO_SOLVER', message, file);
+const WARNINGS: Record<NoSolverReason, string> = {
+  'no-exports':
+    'has loaded, but it exports no function and has called neither exposeSolver nor expose. ' +
+    'It has something pending, such as a timer or a listener, so the pool waits for such a call until startTimeout',
+  timeout:
+    'imports rearguard/worker or threads.js, so the pool waited for a call of exposeSolver or expose. ' +
+    'None came, and it now uses the exports. To avoid the delay, make that call at the top level, after an await if necessary',
+  'main-guard':
+    'has called neither exposeSolver nor expose, so the pool uses its exports. ' +
+    'The file is not the main module: if such a call depends on require.main, import.meta.main or process.argv, remove that condition',
+};
+
+/** Warns, once for each file, that it has not exposed a solver so far. */
+export function warnOfUnknownKind(file: string, reason: NoSolverReason): void {
+  warnOnce('REARGUARD_NO_SOLVER', () => `the worker file ${file.slice(0, 200)} ${WARNINGS[reason]}`, file);
 }

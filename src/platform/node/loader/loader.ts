@@ -5,12 +5,13 @@ import { setImmediate, setTimeout } from 'node:timers';
 import { getEnvironmentData, isMainThread, parentPort, workerData } from 'node:worker_threads';
 import { foreignSolver } from '../../../base/interop/plain-function-solver.js';
 import type { Solve } from '../../../base/types/solver.js';
-import type { Envelope } from '../../thread-notices.js';
+import type { Envelope, NoSolverReason } from '../../thread-notices.js';
 import { toBytes } from '../process/framing.js';
 import { UP } from '../process/pipe-descriptors.js';
 import { findKind } from './find-kind.js';
 import { importFile } from './import-file.js';
 import { LOAD_REQUEST, LOADER, type Loader, type LoadRequest } from './loader-mark.js';
+import { hasMainGuard, rerunAsMain } from './main-module.js';
 import { isOwnCall } from './own-call.js';
 import { plainModule } from './plain-module.js';
 import { shareWorkerData } from './share-worker-data.js';
@@ -45,23 +46,24 @@ function load(offer: Loader['offer']): Promise<unknown> {
 }
 
 /** The listeners of the file do not hear the `beforeExit` that tells it: they would close what tasks need. */
-const idle = (ms: number): Promise<void> =>
+const idle = (ms: number): Promise<boolean> =>
   new Promise((resolve) => {
     const listeners = process.rawListeners('beforeExit') as (() => void)[];
-    const end = (): void => {
-      process.off('beforeExit', end);
+    const onIdle = (): void => end(true);
+    const end = (isIdle: boolean): void => {
+      process.off('beforeExit', onIdle);
       for (const listener of listeners.splice(0)) process.on('beforeExit', listener);
       // Promises alone do not keep a worker alive.
-      setImmediate(resolve);
+      setImmediate(resolve, isIdle);
     };
-    process.removeAllListeners('beforeExit').on('beforeExit', end);
-    const timer = setTimeout(end, ms);
+    process.removeAllListeners('beforeExit').on('beforeExit', onIdle);
+    const timer = setTimeout(end, ms, false);
     // A thread of Deno ends without that event.
     if (isMainThread || !process.versions.deno) timer.unref();
   });
 
-function warn(): void {
-  const notice: Envelope = { rearguard: { type: 'no-solver', file: url.href } };
+function warn(reason: NoSolverReason): void {
+  const notice: Envelope = { rearguard: { type: 'no-solver', file: url.href, reason } };
   if (isMainThread) writeSync(UP, toBytes(notice));
   else parentPort?.postMessage(notice);
 }
@@ -80,16 +82,21 @@ async function start(): Promise<void> {
   removeThreadsJsListeners();
   shareWorkerData(url, workerData);
   if (request.isScheduler) return startScheduler();
+  // A worker is about to exit during the search only if its file has neither exposed nor exported anything.
+  let isSearching = true;
+  process.once('beforeExit', () => isSearching && rerunAsMain(url));
   const kind = await findKind({
     watch: watchExpose((parentPort as ParentPort | null) ?? portInProcess(url), () => process.exit(1)),
     load,
     functionsOf: plainModule,
     canExpose: () => isRuntimeImported || isThreadsJsImported(),
+    hasMainGuard: () => hasMainGuard(url),
     isOwnCall: loader.isOwnCall,
     idle,
     later: (work, ms) => void setTimeout(work, ms).unref(),
     warn,
   });
+  isSearching = false;
   if (typeof kind === 'function') return kind();
   const { exposeSolver } = await loadRuntime();
   const module = foreignSolver(kind);

@@ -117,7 +117,7 @@ class WorkerProcess implements WorkerCarrier {
     const up = child.stdio[UP] as Readable;
     const reader = new MessageReader((message) => {
       const notice = noticeOf(message);
-      if (notice?.type === 'no-solver') warnOfUnknownKind(notice.file);
+      if (notice?.type === 'no-solver') warnOfUnknownKind(notice.file, notice.reason);
       else if (notice?.type !== 'died') events.message(message);
       else if (notice.isFatal) this.fatal = { error: decodeError(notice.error) };
     }, events.unreadable);
