@@ -1,5 +1,5 @@
-// Compiles the examples and the programs of the pages into `build`, and copies the other files beside them.
-// Their types are checked elsewhere: some import packages that only `npm run test:e2e` installs.
+// Compiles the examples and documentation snippets into `build`, and copies their other files. Type checking happens
+// elsewhere, because some of them import packages that only `npm run test:e2e` installs.
 import { execFileSync } from 'node:child_process';
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

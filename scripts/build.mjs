@@ -11,7 +11,7 @@ const PACKAGES = Object.keys({ ...dependencies, ...peerDependencies }).map((name
 const ENTRIES = Object.values(exports).flatMap((entry) => (entry.default ? basename(entry.default, '.js') : []));
 const sources = (names) => Object.fromEntries(names.map((name) => [name, `src/${name}.ts`]));
 
-/** Names and lines stay as they are. Comments go, but for those that bundlers read. */
+/** Preserves names and line breaks. Removes all comments except bundler annotations. */
 const READABLE = {
   comments: { legal: false, jsdoc: false, annotation: true },
   minifyInternalExports: false,
@@ -42,15 +42,15 @@ const MAIN_ENTRIES = sources(ENTRIES.filter((name) => name !== 'worker'));
 const MAIN_CHUNKS = { groups: [{ name: 'earlier-listeners', test: /earlier-listeners\.ts$/ }] };
 
 /**
- * Tools that copy only the needed files, such as Nitro, do not look into worker files. This makes them copy what those import.
- * They follow a constant. Parcel does not, which is good: it would make a bundle of that file, and break the workers.
+ * File tracers such as Nitro do not inspect worker files, so this makes them copy the imports of workers. They resolve
+ * a constant, whereas Parcel does not. That is intended: Parcel would bundle the file and break the workers.
  */
 const NAME_THE_WORKER = `const importedByWorkers = "./worker.js";
 if (import.meta.url?.startsWith("file:")) new URL(/* webpackIgnore: true */ importedByWorkers, import.meta.url);`;
 
 const DISPOSABLE = '/// <reference lib="esnext.disposable" />';
 
-/** The page of rearguard/report, in one piece: it needs no network. It goes into the bundles below. */
+/** The self-contained page of rearguard/report, which works offline. The bundles below embed it. */
 const REPORT_PAGE = {
   ...COMMON,
   input: 'src/addons/monitor/report/page/page.mjs',
@@ -69,7 +69,10 @@ const WITHOUT_BARE_IMPORTS = {
   },
 };
 
-/** Pages and their workers. Each module stays a file, because bundlers drop unused files far more reliably than unused code. */
+/**
+ * The browser build. It keeps one file per module, because bundlers drop unused files far more reliably than unused
+ * code.
+ */
 const browserBuild = (dir, development) => ({
   ...COMMON,
   input: sources(['index', 'worker', 'testing', 'otel', 'threads']),
@@ -84,7 +87,8 @@ const browserBuild = (dir, development) => ({
 });
 
 const PACKAGE = [
-  // Node, Bun, Deno, and tools that bundle for them. It is one build, so what one entry point makes is known to the others.
+  // The build for Node, Bun, Deno and their bundlers. The entry points are built together so that they share module
+  // state.
   {
     ...NODE,
     input: {
@@ -133,7 +137,7 @@ const PACKAGE = [
       dir: 'dist/types',
       entryFileNames: '[name].cjs',
       chunkFileNames: 'chunks/[name].cjs',
-      // The plugin drops this line of the source. Without it, a user needs a setting.
+      // The plugin drops this line from the source. Without it, users would need an extra compiler setting.
       postBanner: ({ moduleIds }) =>
         moduleIds.some((id) => /(api[\\/]pool|show-progress)\.d\.ts$/.test(id)) ? DISPOSABLE : '',
     },

@@ -1,4 +1,4 @@
-// Runs the checks that are no tests. Prints one line per step, and the output of a step only if it fails.
+// Runs the checks other than tests. Prints one line per step, and the output of a step only if it fails.
 //   npm run check                    all steps
 //   npm run check -- --without docs  all but some (comma-separated)
 //   npm run check -- --only lint,arch

@@ -1,4 +1,4 @@
-// Stops `npm publish` while package.json has no address of the repository. A dry run only warns.
+// Fails `npm publish` if package.json has no repository URL. A dry run only warns.
 import { readFileSync } from 'node:fs';
 
 if (JSON.parse(readFileSync('package.json', 'utf8')).repository === undefined) {

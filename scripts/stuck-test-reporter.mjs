@@ -1,9 +1,9 @@
 import { subscribe } from 'node:diagnostics_channel';
 
 /**
- * Names a file in which no test has ended for `limitMs`, and kills the processes of the tests, so that the run goes on and fails.
- * The time limit of a test is a timer in its own process. It never fires in an endless loop, such as virtual time that goes on for ever.
- * A whole file has no limit: on a busy machine, it takes many times as long as alone.
+ * Reports a file in which no test has finished for `limitMs`, and kills the test processes so that the run fails
+ * instead of hanging. A test timeout is a timer in the same process, so it never fires in an infinite loop. There is
+ * no limit per file, because a file can take many times longer on a busy machine.
  */
 export default class StuckTestReporter {
   #timers = new Map();

@@ -21,7 +21,7 @@ export default class SummaryReporter extends DefaultReporter {
     this.#progress = { from: performance.now(), total: specifications.length, files: 0, passed: 0, failed: 0 };
     // On a terminal, the base class draws a live summary instead.
     if (!this.isTTY) this.#progressTimer = setInterval(() => this.#printProgress(), PROGRESS_INTERVAL_MS).unref();
-    // Vitest pipes the output of its processes into these streams. Its own lines take another way.
+    // Vitest pipes the output of its child processes into these streams. Its own output bypasses them.
     const { logger } = this.ctx;
     this.#streams = { outputStream: logger.outputStream, errorStream: logger.errorStream };
     const held = new PassThrough().on('data', (chunk) => this.#printed.push(chunk));

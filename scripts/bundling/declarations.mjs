@@ -3,7 +3,7 @@ import { dirname, extname, join } from 'node:path';
 
 const INCLUDE = /^( *\*) \{@includeCode (.+)\}$/gm;
 
-/** A plugin that writes the examples into the comments, because editors show `{@includeCode …}` as it is. */
+/** A plugin that inlines examples into doc comments, because editors do not expand `{@includeCode …}`. */
 export const includeExamples = () => ({
   name: 'include examples',
   transform: {

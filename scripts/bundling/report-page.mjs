@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** A plugin that turns the script of a page into a module that exports it as a text, and its style too. */
+/** A plugin that turns the script and style sheet of a page into a module that exports them as strings. */
 export const pageAsText = (styleFile) => ({
   name: 'page as text',
   generateBundle(_, bundle) {

@@ -38,7 +38,7 @@ test.each([
   { blocks: false, seconds: [21, 30], gap: '21.0' },
   { blocks: true, seconds: [34], gap: undefined },
   { blocks: true, seconds: [36], gap: '16.0' },
-  // An outcome that was under way hides no stall.
+  // An outcome that was in flight hides no stall.
   { blocks: false, seconds: [0.1, 19, 30], gap: '18.9' },
   { blocks: true, seconds: [21], gap: '19.0' },
 ])('with a fault from 0 to 20 s and outcomes at $seconds, it finds a gap of $gap', ({ blocks, seconds, gap }) => {

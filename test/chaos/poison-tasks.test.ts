@@ -11,7 +11,7 @@ const JOB = fileURLToPath(new URL('../fixtures/poison-job.mjs', import.meta.url)
 /** A job restarts many times, and the pauses before a suspected task grow with the load on the machine. */
 const TIME_LIMIT = 480_000;
 
-/** Starts a job again until it ends well. `kills`: after how many ms each of the first runs is killed from outside. */
+/** Restarts a job until it succeeds. `kills` lists the delays in ms after which the first runs are killed. */
 async function finish(job: object, kills: readonly number[] = []) {
   const home = mkdtempSync(join(tmpdir(), 'poison-'));
   const path = join(home, 'job.journal');

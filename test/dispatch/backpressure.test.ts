@@ -210,7 +210,7 @@ describe('solveWith', () => {
     const results: number[] = [];
     const done = solveOn(solver, scheduler, { ordered: true }).forEach((n) => void results.push(n));
     await turns(30);
-    // Places for task 0 and the four results behind it, and the capacity of the queue and the workers.
+    // Buffer space for task 0 and the next four results, plus the capacity of the queue and the workers.
     expect(seen.pulled).toBeLessThanOrEqual(5 + 3 + 2);
     expect(results).toEqual([]);
     finish();

@@ -34,7 +34,7 @@ interface Program {
 }
 
 const NEED_STREAM = ['generator', 'asyncGenerator', 'observable', 'enqueue'];
-/** Between the `return` of such a solver and the moment when its promise says so, another task may run. */
+/** Another task may run between the `return` of such a solver and the resolution of its promise. */
 const AWAITING = ['afterAwait', 'asyncGenerator'];
 /** More than a worker may send without new credit, and more reports than are sent at once. */
 const MANY_STEPS = 80;
@@ -209,7 +209,7 @@ it('a stream gives the same in long batches, and when a second one ends them', {
   timeout: runsMs(60_000),
 }, async () => {
   await using pool: CarelessPool = createPool(fixture('careless.worker.mjs'), { size: 2 });
-  // The feed of calls would stay open.
+  // The internal stream for calls would stay open.
   const streams = programs(WAYS, true).filter(({ consumer }) => consumer !== 'calls');
   const lead = { count: 250, way: 'return', shape: 'record', steps: 1, hasOptions: false };
   await fc.assert(

@@ -9,7 +9,7 @@ import { all, expectConservation, latest } from '../support/pools.js';
 import { solveAll, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 
-/** A service that refuses the tasks with a `!` until the time 1,000. `begun` has each task with the second of its start. */
+/** A service that rejects the tasks with a `!` until the time 1,000. `begun` has each task with the second of its start. */
 function service() {
   const begun: string[] = [];
   const solve: Solve<string, string> = (task, { attempt }) => {

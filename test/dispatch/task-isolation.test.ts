@@ -103,7 +103,8 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
       const pool = await warmPool({ size });
       const turnstile = closedGate();
       const slow = upTo(60).map(() => ({ do: 'turnstile', gate: turnstile.cells, ms: 30 }));
-      // A slow task passes only when the one before has been heard of, so a busy main thread lets no more of them by.
+      // A slow task proceeds only after the previous one was observed, so a busy main thread does not let extra tasks
+      // through.
       const results$ = solveOn(pool, [...echoes(1_000), ...slow]).pipe(
         tap((value) => value === 'slow' && turnstile.open()),
       );
@@ -139,7 +140,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
           buffer: new Uint8Array(bytes).fill(at).buffer,
         }));
       const expected = upTo(count).map((at) => (at === fatal ? 'worker lost with code 3' : at % 256));
-      // Vitest cannot compare or print an error whose task holds a moved buffer.
+      // Vitest cannot compare or print an error whose task holds a detached buffer.
       const textOf = (error: unknown) =>
         error instanceof WorkerLostError ? `worker lost with code ${error.exitCode}` : String(error);
 

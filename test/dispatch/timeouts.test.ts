@@ -113,7 +113,7 @@ it('detects a slow task in the middle of a batch', async () => {
 
 it.each(['untilAborted', 'never'])('is tried again where retry says so (%s)', async (deed) => {
   const lostWorkers = deed === 'never' ? 1 : 0;
-  // On a busy machine, a solver that gives up may need longer than a short gracePeriod.
+  // On a busy machine, cooperative cancellation may take longer than a short gracePeriod.
   const pool = open({ size: 1, gracePeriod: lostWorkers ? 800 : 30_000 });
   const turns = [{ do: deed }, { do: 'context' }];
   const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: 1 }));

@@ -18,7 +18,7 @@ import { runs, scaled } from '../support/property-runs.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
 import { useByteLimits } from '../support/stream-tuning.js';
 
-/** At the latest, a stage pauses what feeds it when so many values wait that it has not asked for. */
+/** A stage pauses its upstream at the latest when this many unrequested values are buffered. */
 const HIGH_MARK = 16;
 
 /** Takes the values one at a time, in 10 ms each. */
@@ -75,7 +75,7 @@ function partsOf({ head, stages, shared, end }: Pipe): Part[] {
   return [...ofOperators(head), ...stages.flatMap(ofStage), { plain: identity, inputs, outputs: 0 }];
 }
 
-/** Returns how many inputs a part may be done with, if it has room for `outputs` beyond those that were taken. */
+/** Returns how many inputs a stage may have finished if it can buffer `outputs` unconsumed values. */
 function mayBeDone(needs: readonly number[], taken: number, outputs: number): number {
   if (taken + outputs === 0) return 0;
   const inOrder = needs[taken + outputs - 1] ?? Infinity;
@@ -139,7 +139,7 @@ async function run({ count, isAsync, head, stages, shared, end }: Pipe) {
   return { values, takenAtPull };
 }
 
-/** In its first stage, a task without a result ends while the one before it is still at its three. */
+/** In the first stage, a task without results finishes while the previous task is still emitting its three. */
 const EMPTY_TASK_OVERTAKES: Pipe = {
   count: 250,
   isAsync: false,
@@ -163,7 +163,7 @@ test('a pipe of ordered stages gives the values of the same pipe without pools, 
       expect(tooEarly, `pulled although the bound is ${expected.mayPull(takenAtPull[tooEarly] ?? 0)}`).toBe(-1);
       if (expected.mayPull(0) < pipe.count) limited++;
     }),
-    // To shrink a pipe takes minutes.
+    // Shrinking a pipeline takes minutes.
     { ...runs(120), examples: [[EMPTY_TASK_OVERTAKES]], endOnFailure: true },
   );
   // A bound above the number of values proves nothing.

@@ -71,7 +71,7 @@ const withLargeValues = (slow: Slow): rx.MonoTypeOperatorFunction<number> =>
     mapAsync(({ n }) => slow(n)),
   );
 
-/** Checks that a pipe stands still while its end does, and gives every value afterwards. */
+/** Checks that a pipeline pauses while its consumer is blocked, and delivers every value afterwards. */
 async function expectBounded(pipe: (tasks: Iterable<number>, slow: Slow) => Numbers, ms = 60_000): Promise<void> {
   const source = counted(COUNT);
   const end = stuck<number>();

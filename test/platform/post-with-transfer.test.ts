@@ -46,7 +46,7 @@ it.each([
     expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: A buffer of \d+ bytes .* is copied/)]);
 });
 
-/** A port that refuses to move `fixed`, as newer versions of Node do with small Buffers. */
+/** A port that cannot transfer `fixed`, as is the case for small Buffers in newer versions of Node. */
 function refusing(fixed: ArrayBuffer): TransferPort {
   const check = (transfer: readonly object[] = []): void => {
     if (transfer.includes(fixed))

@@ -27,7 +27,7 @@ const errorOf = (call: Promise<unknown>): Promise<Error> =>
 
 let shifts = 0;
 
-/** Moves the date to the start of a second of its own, in which so many calls were made already. */
+/** Advances the date to the start of a new second in which the given number of calls has already been made. */
 function afterCalls(count: number): void {
   const { now } = Date;
   const shift = ++shifts * 1e6 - (now() % 1_000);

@@ -65,7 +65,7 @@ function mission(
   return { pool$, dropped, run: collect(pool$) };
 }
 
-/** A queue that forgets what it hands out. An answer takes `ms`. */
+/** A queue with destructive reads, each of which takes `ms`. */
 function forgetful(ms: number) {
   const handedOut: number[] = [];
   const pop = (count: number) => {

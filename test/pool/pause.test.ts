@@ -10,7 +10,7 @@ import { withoutStall } from '../support/without-stall.js';
 
 const pools: Pool<number, number>[] = [];
 
-/** Creates a pool on this thread whose tasks wait until the test releases them. Records the tasks that have begun. */
+/** Creates a pool on this thread whose tasks wait until the test releases them. Records the tasks that have started. */
 function held(options = {}) {
   const begun: number[] = [];
   const waiting: (() => void)[] = [];

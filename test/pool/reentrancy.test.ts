@@ -86,7 +86,7 @@ it.each(Object.keys(places).flatMap((place) => Object.keys(ends).map((end) => [e
         }).subscribe({ next: () => onNext?.(), error: () => resolve(), complete: resolve }),
       );
     });
-    // One of the cancelled tasks may have cost its worker while the worker was told to stop.
+    // A cancelled task may have crashed its worker during shutdown.
     const farewell = await pool.close().catch((error: unknown) => error);
     if (farewell) expect(farewell).toBeInstanceOf(TeardownError);
     const { pulled, done, failed, cancelled } = await expectEnd(pool);

@@ -101,7 +101,7 @@ it('while a worker is being replaced', async () => {
     maxCrashes: 1_000,
   });
   await until(pool$.status$, ({ lostWorkers }) => lostWorkers > 0);
-  // A worker may still be lost to a task that had begun before the worker was told to stop.
+  // A worker may still be lost to a task that had started before the worker was told to stop.
   await leave(['stopped', 'failed']);
   expect(returned).toBe(1);
 });

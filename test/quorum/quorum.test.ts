@@ -28,7 +28,7 @@ const ENDS = [
 it('completes only after every thread has exited and observers were told', async () => {
   const threads = published<{ worker: Worker }>('worker_threads');
   const stopped = published('rearguard:worker:stopped');
-  // These threads go on for a while after the frame `stopped`.
+  // These threads continue for a while after the frame `stopped`.
   const workerData = { holdsThread: true };
   const pool$ = workerPool({ scheduler: echoes(4), worker: anyWorker, size: 2, workerData });
   let atTheEnd: unknown;

@@ -64,7 +64,7 @@ describe('results in order', () => {
     sink.mute('why');
     expect(give(sink, [0])).toBe(1);
     sink.finish(() => undefined);
-    // The muted sink behind it drops what still comes.
+    // The muted downstream sink drops any later results.
     expect(inner.log).toEqual(['mute', '1: r0', 'over']);
   });
 

@@ -8,7 +8,7 @@ import { onTestFinished } from 'vitest';
 
 const COMMAND = fileURLToPath(new URL('../../dist/node/cli/rearguard.js', import.meta.url));
 
-/** The environment of a user who is at no terminal: nothing of the test run. */
+/** A non-interactive user environment, without the variables of the test run. */
 const env = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_|npm_|CI$|NO_COLOR$|FORCE_COLOR$)/.test(name)),
 );

@@ -6,6 +6,6 @@ export const isolation = (): 'process' | 'thread' =>
 
 /** Runs other test files again on worker processes. Call it from a file in `test/workers/process`. */
 export function describeOnProcesses(...names: string[]): void {
-  // With a query it is another module than the one that this process may have run with threads.
+  // The query makes this a separate module from the one that this process may already have run with threads.
   describe.each(names)('%s', (name) => import(/* @vite-ignore */ `../${name}.test.ts?processes`));
 }

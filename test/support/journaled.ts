@@ -8,7 +8,7 @@ import { onTestFinished } from 'vitest';
 import { Database } from '../../src/addons/journal/storage/database.js';
 import { useBatchesOf } from './stream-tuning.js';
 
-/** An empty folder that is gone after the test. */
+/** Creates an empty folder that is removed after the test. */
 export function folder(): string {
   const path = mkdtempSync(join(tmpdir(), 'journal-'));
   onTestFinished(() => rmSync(path, { recursive: true, force: true }));
@@ -53,7 +53,7 @@ export interface JobOptions extends Omit<Partial<WorkerPoolOptions<Task, unknown
   readonly solve?: Solve<Task, unknown>;
   readonly id?: (task: Task) => string;
   readonly journal?: FileJournalOptions;
-  /** The process is killed when the consumer has got so many results: what is in the file then is all that the next run has. */
+  /** Simulates a kill after this many results. The next run sees only what the file contains at that moment. */
   readonly killAfter?: number;
   /** Default 1, because the outcomes of a batch are stored together. */
   readonly batchSize?: number;
@@ -64,7 +64,7 @@ export interface JobOptions extends Omit<Partial<WorkerPoolOptions<Task, unknown
 /** What one run of a job did. */
 export interface Run {
   readonly results: unknown[];
-  /** The tasks that were begun, in order. */
+  /** The tasks that were started, in order. */
   readonly ran: Task[];
   readonly letters: DeadLetter<Task>[];
   readonly error: unknown;

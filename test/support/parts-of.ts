@@ -1,6 +1,7 @@
 /**
- * Lists all that a value holds. An object that comes again is listed by its number, which `toEqual` would not tell from a copy.
- * Random values need this oracle: to `deepStrictEqual` of Node 20 no invalid date equals another, and `toStrictEqual` takes a field named `constructor` for the class.
+ * Lists every part of a value. A repeated object is listed by its index, because `toEqual` cannot distinguish it from
+ * a copy. Random values need this oracle: `deepStrictEqual` in Node 20 treats invalid dates as unequal, and
+ * `toStrictEqual` mistakes a field named `constructor` for the class.
  */
 export function partsOf(root: unknown): unknown[] {
   const numbers = new Map<unknown, number>([[root, 0]]);
@@ -12,7 +13,7 @@ export function partsOf(root: unknown): unknown[] {
   const parts = [show(root)];
   for (const [part] of numbers) {
     if (typeof part !== 'object' || part === null) continue;
-    // An object without a prototype gets the usual one when it travels.
+    // Serialization gives a null-prototype object the default prototype.
     const prototype: object = Object.getPrototypeOf(part) ?? Object.prototype;
     parts.push(prototype);
     if (ArrayBuffer.isView(part))

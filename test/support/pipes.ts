@@ -6,13 +6,13 @@ export function fakeTimeForEach(): void {
   afterEach(() => void vi.useRealTimers());
 }
 
-/** Lets a minute pass in fake time, in which everything that can go on does. Then waits for `work`. */
+/** Advances virtual time by a minute, then waits for `work`. */
 export async function settle(work?: Promise<unknown>): Promise<void> {
   await vi.advanceTimersByTimeAsync(60_000);
   await work;
 }
 
-/** The numbers from 0, which counts how many were pulled and how often it was released. */
+/** A source of integers from 0 that counts its pulls and releases. */
 export const counted = (count: number) => ({
   pulled: 0,
   released: 0,

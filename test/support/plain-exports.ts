@@ -1,6 +1,6 @@
 import type { Plugin } from 'vitest/config';
 
-/** Functions and constants do not change once their module has run. V8 gives an object that is a prototype quick properties. */
+/** Functions and constants do not change after their module has run. V8 uses fast properties for prototype objects. */
 const SETTLE = `
 ;{
   const exports = __vite_ssr_exports__;
@@ -10,8 +10,8 @@ const SETTLE = `
 }`;
 
 /**
- * Vite runs each use of an import as a call of a getter, which it looks up in a dictionary. This makes plain properties of them.
- * A module that exports a variable keeps its getters.
+ * Vite compiles each use of an import to a getter call with a dictionary lookup. This replaces the getters with plain
+ * properties, except in modules that export a variable.
  */
 export const plainExports = (): Plugin => ({
   name: 'plain exports',

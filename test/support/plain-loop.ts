@@ -14,14 +14,14 @@ export interface CarelessTask {
   readonly options?: { readonly uses: string[] };
 }
 
-/** All that one task has handed over. */
+/** Everything that one task has emitted. */
 export interface HandedOver {
   readonly results: unknown[];
   readonly reports: unknown[];
   readonly thrown: unknown[];
 }
 
-/** What the tasks have handed over, by their id. */
+/** The output of each task, by id. */
 export class Ledger extends Map<string, HandedOver> {
   of({ id }: CarelessTask): HandedOver {
     if (!this.has(id)) this.set(id, { results: [], reports: [], thrown: [] });
@@ -29,7 +29,7 @@ export class Ledger extends Map<string, HandedOver> {
   }
 }
 
-/** Solves tasks without a pool, one after the other, and clones each value at the moment when it is handed over. */
+/** Solves tasks sequentially without a pool, and clones each value when it is emitted. */
 export async function plainLoop(tasks: readonly CarelessTask[]): Promise<Ledger> {
   const solve = carelessSolver(false);
   const ledger = new Ledger();

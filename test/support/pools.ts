@@ -4,7 +4,7 @@ import { filter, firstValueFrom, lastValueFrom, type Observable, toArray } from 
 import { expect } from 'vitest';
 import { isolation } from './isolation.js';
 
-/** A task for the worker of the fixtures. */
+/** A task for `fixtures/any.worker.mjs`. `do` names the action to run. */
 export type Deed = { readonly do: string; readonly [detail: string]: unknown };
 
 export const anyWorker: URL & WorkerSource<Deed, unknown> = new URL('../fixtures/any.worker.mjs', import.meta.url);
@@ -12,7 +12,7 @@ export const fixture = (name: string): URL => new URL(`../fixtures/${name}`, imp
 /** The fixtures are JavaScript, so a test that needs the types of a worker writes them here. */
 export const typedFixture = <T, R>(name: string): URL & WorkerSource<T, R> => fixture(name);
 
-/** How a mission ended. */
+/** The outcome of a `workerPool` run. */
 export interface Report {
   readonly results: unknown[];
   /** Undefined if it completed. */
@@ -22,7 +22,7 @@ export interface Report {
   readonly ms: number;
 }
 
-/** Runs a mission to its end and checks what must hold at the end of every mission: conservation, and no worker left. */
+/** Runs a `workerPool` to the end, and checks that every task is accounted for and that no worker remains. */
 export async function mission(
   scheduler: WorkerPoolOptions<Deed, unknown>['scheduler'],
   options: Partial<WorkerPoolOptions<Deed, unknown>> = {},
@@ -32,7 +32,7 @@ export async function mission(
   return report(workerPool({ size, isolation: isolation(), worker: anyWorker, ...options, scheduler }));
 }
 
-/** Opens a pool of two workers that do what the tasks say. */
+/** Creates a pool of two workers that run the action named by each task. */
 export const open = (options: PoolOptions = {}): Pool<Deed, unknown> =>
   createPool(anyWorker, { size: 2, isolation: isolation(), ...options });
 
@@ -94,7 +94,7 @@ export async function closed(pool: Pool<Deed, unknown>): Promise<PoolStatus> {
   return expectEnd(pool);
 }
 
-/** Checks that every task is in exactly one place. */
+/** Checks that every task is counted in exactly one state. */
 export function expectConservation(status: PoolStatus): void {
   const { pulled, enqueued, queued, inFlight, waitingRetry, done, failed, cancelled } = status;
   expect(queued + inFlight + waitingRetry + done + failed + cancelled).toBe(pulled + enqueued);

@@ -8,7 +8,7 @@ import { onTestFinished } from 'vitest';
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
-/** The environment of a user who is at no terminal: nothing of the test run. */
+/** A non-interactive user environment, without the variables of the test run. */
 const env = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_|npm_|CI$|NO_COLOR$|FORCE_COLOR$)/.test(name)),
 );
@@ -79,7 +79,7 @@ export const startExample = (file: string, ...args: string[]): Running =>
 
 export const runExample = (file: string, ...args: string[]): Promise<Ending> => startExample(file, ...args).ended;
 
-/** An empty folder that is gone after the test, whatever is in it by then. */
+/** Creates an empty folder that is removed with its contents after the test. */
 export function temporaryFolder(): string {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'rearguard-example-')));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));

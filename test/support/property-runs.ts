@@ -6,10 +6,10 @@ const factor = Number(PROPERTY_RUNS);
 /** Only the full size is sure to meet every rare case. */
 const isFullSize = factor >= 1;
 
-/** A small run tries the same cases each time, so that it says the same on every machine. A full one tries new ones. */
+/** A small run uses a fixed seed, so that it is reproducible on every machine. A full run tries new cases. */
 const seed = PROPERTY_SEED ?? (isFullSize ? undefined : 1);
 
-/** A count that holds for the full size, at the size of this run. */
+/** Scales a count from the full size to the size of this run. */
 export const scaled = (full: number): number => Math.ceil(full * factor);
 
 /** Settings of one property, from its number of runs at full size. `PROPERTY_SEED` repeats the same runs. */
@@ -18,5 +18,5 @@ export const runs = (full: number): { numRuns: number; seed?: number } => ({
   ...(seed !== undefined && { seed: Number(seed) }),
 });
 
-/** Time limit of a property in ms, from that at full size. */
+/** Scales the timeout of a property, in ms, from the full size to the size of this run. */
 export const runsMs = (full: number): number => full * Math.max(1, factor);

@@ -1,7 +1,10 @@
 import { asyncScheduler } from 'rxjs';
 import { vi } from 'vitest';
 
-/** Calls `subscribe` while the clock of inline pools stands still. After a stall of the machine, a generator would seem slow, and be pulled later. */
+/**
+ * Calls `subscribe` with the clock of inline pools frozen. Otherwise a system stall would make a generator seem slow,
+ * and delay its pulls.
+ */
 export function withoutStall<V>(subscribe: () => V): V {
   const clock = vi.spyOn(asyncScheduler, 'now').mockReturnValue(asyncScheduler.now());
   try {

@@ -2,7 +2,7 @@ import { createPool, type PoolObservable, pullFrom, solveWith, workerPool } from
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, type Observable, of } from 'rxjs';
 
-// What is emitted is never told by where it goes.
+// The emitted type is never inferred from the assignment target.
 const pool = createPool(inlineWorker((text: string) => text.length));
 // @ts-expect-error: numbers come out
 const _solved$: Observable<string> = pullFrom(['a']).pipe(solveWith(pool));

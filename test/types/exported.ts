@@ -1,4 +1,4 @@
-// What a library exports without writing its types. Its declarations must get along with the names that are exported.
+// A library that exports values with inferred types. Its declarations must need only names that the package exports.
 import {
   createPool,
   fromDemand,

@@ -77,7 +77,7 @@ pullFrom([1]).pipe(solveWith(pool, { ordred: true }));
 expectTypeOf(of(1).pipe(solveWith(pool))).toEqualTypeOf<Observable<string>>();
 expectTypeOf(of(1).pipe(solveWith<number, Date>(url))).toEqualTypeOf<Observable<Date>>();
 
-// An outcome tells by its status what it holds.
+// The status of an outcome narrows its type.
 declare const outcome: Outcome<number, string>;
 if (outcome.status === 'done') expectTypeOf(outcome.value).toEqualTypeOf<string>();
 else if (outcome.status === 'failed') expectTypeOf(outcome.error.task).toEqualTypeOf<number>();
@@ -91,7 +91,7 @@ exposeSolver((text: string, { signal, enqueue }) => {
 });
 expectTypeOf(transfer(new Uint8Array(1), [])).toEqualTypeOf<Uint8Array<ArrayBuffer>>();
 
-// Several results a task: each of them is a result.
+// Streaming results: each element is a result.
 const given = <R>(_: (task: number, context: TaskContext<number>) => SolverResult<R>): R => undefined as R;
 expectTypeOf(
   given(function* () {

@@ -15,7 +15,7 @@ const length = (text: string): number => text.length;
 const pool = createPool(inlineWorker(length));
 const worker: WorkerOf<typeof import('./worker.js')> = new URL('./worker.js', import.meta.url);
 
-// What processResult returns is what comes out, a promise awaited.
+// The output type is the awaited return type of processResult.
 const even = (count: number): boolean => count % 2 === 0;
 const evenLater = async (count: number, task: string): Promise<string> => `${task} is ${even(count)}`;
 expectTypeOf(workerPool({ scheduler: ['a'], worker: inlineWorker(length), processResult: even })).toEqualTypeOf<
@@ -60,7 +60,7 @@ pullFrom([{ a: 1, b: 2 }]).pipe(
     },
   }),
 );
-// Of a task with several results, each of them.
+// Of a task with streaming results, each of them.
 expectTypeOf(
   workerPool({
     scheduler: ['a'],
@@ -70,9 +70,9 @@ expectTypeOf(
 ).toEqualTypeOf<PoolObservable<number[]>>();
 // @ts-expect-error: results are numbers
 pullFrom(['a']).pipe(solveWith(pool, { processResult: (result: string) => result }));
-// @ts-expect-error: tasks are texts
+// @ts-expect-error: tasks are strings
 of('a').pipe(solveWith(pool, { processResult: (_: number, task: number) => task }));
-// @ts-expect-error: numbers come out, not texts
+// @ts-expect-error: numbers come out, not strings
 const _texts$: Observable<string> = pullFrom(['a']).pipe(solveWith(pool, { processResult: (n) => n }));
 
 // The other options see the task.
@@ -99,11 +99,11 @@ pullFrom(['a']).pipe(
   solveWith(pool, { retry: 3, deadLetters: (letter) => expectTypeOf(letter).toEqualTypeOf<DeadLetter<string>>() }),
 );
 pool.run('a', { retry: 3, maxCrashes: 1 });
-// @ts-expect-error: tasks are texts
+// @ts-expect-error: tasks are strings
 pullFrom(['a']).pipe(solveWith(pool, { key: (task: number) => task }));
 // @ts-expect-error: a priority is a number
 pullFrom(['a']).pipe(solveWith(pool, { priority: (task) => task }));
-// @ts-expect-error: tasks are texts
+// @ts-expect-error: tasks are strings
 pullFrom(['a']).pipe(solveWith(pool, { deadLetters: new Subject<DeadLetter<number>>() }));
 // @ts-expect-error: yes or no
 pullFrom(['a']).pipe(solveWith(pool, { retry: { count: 1, shouldRetry: () => 'yes' } }));

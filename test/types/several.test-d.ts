@@ -52,7 +52,7 @@ expectTypeOf(createPool(inlineWorker((n: number) => (n > 1 ? interval(n) : throw
 >();
 // An Observable or a generator of arrays: each array is a result.
 expectTypeOf(createPool(inlineWorker((n: number) => of([n])))).toEqualTypeOf<Pool<number, number[]>>();
-// What is itself one result is not taken apart.
+// A single result is not flattened.
 expectTypeOf(createPool(inlineWorker((n: number) => [n]))).toEqualTypeOf<Pool<number, number[]>>();
 expectTypeOf(createPool(inlineWorker((n: number) => new Map([[n, 'a']])))).toEqualTypeOf<
   Pool<number, Map<number, string>>

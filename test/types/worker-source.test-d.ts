@@ -68,11 +68,11 @@ expectTypeOf(workerPool<number, Date>({ scheduler: [1], worker: factory })).toEq
 expectTypeOf(of(1).pipe(solveWith<number, Date>(factory, { size: 2 }))).toEqualTypeOf<Observable<Date>>();
 // @ts-expect-error: the source gives other tasks
 of('one').pipe(solveWith<number, Date>(url));
-// Nothing is given: nothing is known.
+// Without type arguments, the types are unknown.
 expectTypeOf(createPool(url)).toEqualTypeOf<Pool<unknown, unknown>>();
 expectTypeOf(workerPool({ scheduler: [1], worker: url })).toEqualTypeOf<PoolObservable<unknown>>();
 expectTypeOf(of(1).pipe(solveWith(url))).toEqualTypeOf<Observable<unknown>>();
-// What starts a worker may be kept and handed on.
+// A worker source can be stored and passed around.
 declare const sum: WorkerSource<Terms, string>;
 expectTypeOf(createPool(sum)).toEqualTypeOf<Pool<Terms, string>>();
 expectTypeOf(of(...terms).pipe(solveWith(sum))).toEqualTypeOf<Observable<string>>();
@@ -93,13 +93,13 @@ expectTypeOf(
 expectTypeOf(of('a').pipe(solveWith(inlineWorker((task: string | number) => `${task}`)))).toEqualTypeOf<
   Observable<string>
 >();
-// @ts-expect-error: the solver takes texts
+// @ts-expect-error: the solver takes strings
 workerPool({ scheduler: [1], worker: inlineWorker(length) });
-// @ts-expect-error: the solver takes texts
+// @ts-expect-error: the solver takes strings
 of(1).pipe(solveWith(inlineWorker(length)));
-// @ts-expect-error: the solver takes texts
+// @ts-expect-error: the solver takes strings
 of(1).pipe(solveWith(inlineWorker(length), { size: 1 }));
-// @ts-expect-error: the solver takes texts
+// @ts-expect-error: the solver takes strings
 createPool(inlineWorker(length)).run(1);
 // @ts-expect-error: a scheduler is no solver
 createPool({ tasks: () => [1] });

@@ -154,7 +154,7 @@ describe('a stream', () => {
 
 const isWeb = (stream: object): stream is ReadableStream => stream instanceof ReadableStream;
 
-/** Checks that a refused stream was released: it can be read and has ended. */
+/** Checks that a rejected stream was released: it can be read and has ended. */
 async function isClosed(stream: ReadableStream): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
   await stream.getReader().closed;

@@ -187,7 +187,7 @@ function abortedIn(worker: WorkerByHand): number {
   return runtime.runner.aborted.size;
 }
 
-/** A worker that shares memory with the test, which stands for its link. */
+/** A worker that shares memory with the test, which acts as its link. */
 function sharing(solve: Solve<never, unknown>) {
   const shared = createSharedBuffer() as SharedArrayBuffer;
   const memory = new ThreadMemory(shared);

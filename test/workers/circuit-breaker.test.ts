@@ -200,7 +200,7 @@ describe('a healthy worker', () => {
 });
 
 describe('a corrupt worker', () => {
-  /** Task 10 spoils its worker, on which every task then fails. */
+  /** Task 10 corrupts its worker, on which every later task fails. */
   function spoiledBy(spoil: (context: Parameters<Solver>[1]) => unknown): Solver {
     const spoiled = new Set<number>();
     return async (task, context) => {

@@ -17,7 +17,7 @@ test('recycled workers leave no worker behind in memory', async () => {
   const registry = new FinalizationRegistry<undefined>(() => {
     collected++;
   });
-  // Each worker has its own copy of the setup data, and nothing else refers to it.
+  // Each worker has its own copy of `workerData`, and nothing else refers to it.
   const worker = inlineWorker((task: number) => task + 1, {
     setup(own) {
       started++;

@@ -17,7 +17,7 @@ it('recycles by task count, with teardown and without affecting tasks', async ()
   const pool = open({ size: 2, queueCapacity: 1, recycle: { maxTasks: 10 }, workerData: { log: cells } });
   await until(pool.quorum$, (quorum) => atWork(quorum).length === 2);
   let given = 0;
-  // Tasks are not distributed evenly, so the scheduler goes on until both workers have done enough.
+  // Tasks are not distributed evenly, so the scheduler continues until both workers have done enough.
   function* deeds(): Generator<Deed> {
     for (; !isRenewed(latest(pool.quorum$)); given++) yield { do: 'busy', ms: 1 };
   }

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { readLines, UndecodableLine } from '../../../src/addons/cli/run/line-reader.js';
 
-/** Reads a text that comes in pieces of these lengths, again and again. */
+/** Reads a string in chunks whose lengths cycle through the given values. */
 async function linesOf(bytes: Uint8Array, lengths: readonly number[]): Promise<unknown[]> {
   const pieces: Buffer[] = [];
   for (let at = 0, i = 0; at < bytes.length; i++) {

@@ -16,7 +16,10 @@ function randomFrom(seed: number): () => number {
   };
 }
 
-/** Runs tasks of one length alone. `lifeOf` says when a run ends. Returns after how many ends one was blamed. */
+/**
+ * Runs tasks of equal duration in isolation. `lifeOf` determines when a run is killed. Returns the number of kills
+ * before a task was blamed.
+ */
 function endsUntilBlame(taskMs: number, lifeOf: (waitMs: number) => number, most: number): number | undefined {
   let evidence: Evidence = NO_EVIDENCE;
   for (let ends = 1; ends <= most; ends++) {

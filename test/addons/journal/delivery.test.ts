@@ -29,7 +29,10 @@ function job(solve: Solve<number, number> = (task) => task, given: Options = {},
   const next = (journal = options.journal) =>
     lastValueFrom(solveOn(pool, TASKS, { ...options, journal }).pipe(toArray()));
   const allStored = () => waitUntil(async () => (await readJournal(path).summary()).done === TASKS.length);
-  /** Waits for a note that the first `count` results are taken. Returns the results of the next run after a kill then. */
+  /**
+   * Waits until the first `count` results are acknowledged. Returns what the next run would deliver after a kill at
+   * that point.
+   */
   const afterKill = async (count: number) => {
     await waitUntil(() => acknowledged(path) === count);
     copyJournal(path, `${path}.copy`);

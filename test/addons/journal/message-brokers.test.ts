@@ -25,7 +25,7 @@ expectNothingLeftBehind();
 const BAD = 7;
 const upTo = (count: number) => [...Array(count).keys()];
 
-/** A delivery. Its function could not be stored, and `answers` has what it was told. */
+/** A broker delivery. Its method is not serializable, and `answers` records the calls to it. */
 const messageOf = (n: number) => {
   const answers: string[] = [];
   return { n, answers, answer: (text: string) => void answers.push(text) };

@@ -13,7 +13,10 @@ import { waitUntil } from '../../support/wait-for.js';
 
 expectNothingLeftBehind();
 
-/** The results that come after those of an earlier run. Some of the last 50 ms come again, because nobody knows whether the consumer had them. */
+/**
+ * The results of a resumed run. Those from the last 50 ms may be redelivered, because they may not have been
+ * acknowledged.
+ */
 const newIn = (first: { results: unknown[] }, next: { results: unknown[] }): unknown[] =>
   next.results.filter((result) => !first.results.includes(result));
 
@@ -43,7 +46,7 @@ describe.each(Object.entries(KINDS))('a job that was killed, by %s', (_name, kin
     const first = await run({ killAfter: 3 });
     expect(first.results).toEqual(['0!', '1!', '2!']);
     const second = await run();
-    // The last result may come again, because nobody knows whether the consumer got it.
+    // The last result may be redelivered, because it may not have been acknowledged.
     expect(new Set([...first.results, ...second.results]).size).toBe(6);
     expect(second.ran).toEqual([3, 4, 5]);
     expect(await run()).toMatchObject({ results: [], ran: [], error: undefined });
@@ -315,7 +318,7 @@ describe('consumed results are recorded', () => {
 
   it('also while it blocks the event loop', async () => {
     const path = join(folder(), 'job.journal');
-    // Each look at the clock finds that 100 ms have passed.
+    // Each read of the clock advances it by 100 ms.
     let now = performance.now();
     const clock = vi.spyOn(performance, 'now').mockImplementation(() => (now += 100));
     onTestFinished(() => clock.mockRestore());

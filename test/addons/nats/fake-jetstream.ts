@@ -15,7 +15,7 @@ type Callback = (error: null, message: object) => void;
 const named = (name: string): Error => Object.assign(new Error(name), { name });
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** As much of JetStream as one queue needs, on the timers of the test. It is the connection and both of its clients. */
+/** A minimal fake of JetStream for one queue, driven by the test timers. It acts as the connection and both clients. */
 export function fakeJetStream() {
   const streams = new Map<string, { config: { subjects: string[] }; messages: Stored[] }>();
   let consumer: { ack_wait: number; max_expires?: number } | undefined;

@@ -60,7 +60,7 @@ afterEach(async () => {
   expect(left).toBe(0);
 });
 
-/** Lets time pass, then returns what the promise gives. */
+/** Advances virtual time, then returns the value of the promise. */
 async function after<V>(ms: number, promise: Promise<V>): Promise<V> {
   promise.catch(() => undefined);
   await pass(ms);

@@ -37,7 +37,7 @@ type AnyThread = any;
 const real = (options?: object): Promise<AnyThread> =>
   spawn(new Worker('../../fixtures/threads-pool/tasks.worker.cjs', options));
 
-/** Opens a pool and records its events. Without `spawnWorker`, its workers are no threads. */
+/** Creates a pool and records its events. Without `spawnWorker`, it uses fake workers instead of threads. */
 function open(options: number | PoolOptions, spawnWorker?: () => Promise<AnyThread>) {
   const workers: PageWorker[] = [];
   const withoutThread = (): Promise<AnyThread> => spawn(workers[workers.push(new PageWorker()) - 1]);

@@ -132,7 +132,7 @@ test('what outgrows the shared memory is sent immediately', () => {
   expect(line.underWay).toHaveLength(1);
 });
 
-/** Records share their keys within a message. Only the shorter of the long texts can wait in the outbox. */
+/** Records share their keys within a message. Only the shorter of the long strings can wait in the outbox. */
 const value = fc.oneof(
   fc.integer(),
   fc.integer().map((id) => ({ id })),

@@ -117,7 +117,7 @@ describe('a lease is cancelled', () => {
     expect([isAborted(block, 0, 5), isAborted(block, 1, 6)]).toEqual([false, true]);
     markAborted(block);
     expect([isAborted(block, 0, 5), isAborted(block, 1, 6)]).toEqual([true, true]);
-    // An empty place has no task to abort.
+    // An empty slot has no task to abort.
     markStarted(block, 2, 7, 0);
     expect(isAborted(block, 2, 7)).toBe(false);
   });

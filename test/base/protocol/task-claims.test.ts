@@ -50,7 +50,10 @@ type History = readonly (readonly [cell: number, value: number, isStore: boolean
 const SENT = -1;
 const PAUSE = Symbol('pause');
 
-/** Runs a side from its beginning, as it went before, and lets it make one more access. Has a `result` if the side has none left. */
+/**
+ * Replays one side from the start and allows one more memory access. The return value has a `result` if that side has
+ * finished.
+ */
 function step<R>(side: (memory: SharedMemory) => R, own: History, other: History): { history: History; result?: R } {
   const history = [...own];
   let at = 0;
@@ -69,7 +72,7 @@ function step<R>(side: (memory: SharedMemory) => R, own: History, other: History
   }
 }
 
-/** A batch of `size` tasks is sent, and then each of the `counts` is taken back. */
+/** A batch of `size` tasks is sent, and then each of the `counts` is reclaimed. */
 const round = (size: number, ...counts: number[]) => ({ size, counts });
 
 test.each([

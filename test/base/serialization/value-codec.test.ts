@@ -19,13 +19,13 @@ import { compileRecord } from '../../../src/platform/node/compile-record.js';
 import { partsOf } from '../../support/parts-of.js';
 import { runs } from '../../support/property-runs.js';
 
-/** Sends values in one message, and leaves out those that are refused. */
+/** Sends values in one message, and leaves out those that are rejected. */
 function together<V>(values: readonly V[], cache?: ReaderCache, writer = new ValueWriter({})): V[] {
   for (const value of values) {
     try {
       writer.write(value);
     } catch {
-      // The others must not notice.
+      // The other values must be unaffected.
     }
   }
   const reader = new ValueReader(detach(writer.take()), cache);
@@ -50,7 +50,7 @@ const text = fc.oneof(
   fc.string({ maxLength: 80, size: 'max' }),
   fc.string({ unit: 'binary', maxLength: 80, size: 'max' }),
 );
-/** Few keys, so that records often have those of the one before, or nearly. */
+/** Use few keys, so that consecutive records often have the same or similar keys. */
 const record = fc.dictionary(
   fc.constantFrom('a', 'b', '1'),
   fc.oneof(fc.double(), text, fc.constantFrom(null, undefined, true, 1n, 'long'.repeat(5_000), {}, [])),

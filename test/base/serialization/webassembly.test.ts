@@ -22,7 +22,7 @@ describe('a view of the memory of WebAssembly', () => {
   it.each([
     ['returned', NUMBERS],
     ['yielded', NUMBERS],
-    // More than may be under way, so some have to wait in the worker.
+    // More than may be in flight, so some have to wait in the worker.
     ['emitted', [NUMBERS.length]],
   ])('that is %s with `transfer` leaves the rest of the memory behind', async (solver, tasks) => {
     expect(memoryOf(await all(pullFrom(tasks).pipe(solveWith(pool.solver(solver), { ordered: true }))))).toEqual(

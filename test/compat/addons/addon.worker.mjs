@@ -6,7 +6,7 @@ import { exposeSolver } from '../../../dist/node/worker.js';
 
 const temporaryFolder = () => mkdtempSync(join(tmpdir(), 'addon-'));
 
-/** For each add-on, a call that takes seconds: it must still run when its worker is given up, after half a second. */
+/** A call for each add-on that takes seconds, so that it is still running when its worker is stopped after 500 ms. */
 const CALLS = {
   bcrypt: async () => {
     const { default: bcrypt } = await import('bcrypt');
@@ -37,7 +37,7 @@ const CALLS = {
       context.fillStyle = `rgb(${at % 255}, ${(at * 7) % 255}, 9)`;
       context.fillRect(at, (at * 17) % 8000, 300, 2000);
     }
-    // This draws. Otherwise `encode` would, and could be ended by force before its work in the background begins.
+    // This draws. Otherwise `encode` would, and could be forcibly terminated before its work in the background begins.
     context.getImageData(0, 0, 1, 1);
     return () => canvas.encode('png');
   },

@@ -25,7 +25,7 @@ const FOR_THREADS = [
   'sodium-native',
 ];
 
-/** With these, the end of a thread aborts or blocks the whole process, however long it is waited for. */
+/** With these add-ons, ending a thread aborts or blocks the whole process, however long the pool waits. */
 const FOR_PROCESSES = ['lmdb', 'zeromq'];
 
 describe.each(FOR_THREADS)('while %s works', (addon) => {

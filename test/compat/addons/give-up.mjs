@@ -1,4 +1,5 @@
-// Gives up a worker in the middle of a native call: node give-up.mjs ADDON (time-out|close) (thread|process). Prints what happened, as JSON.
+// Stops a worker during a native call and prints the outcome as JSON. Usage: node give-up.mjs ADDON (time-out|close)
+// (thread|process)
 import { firstValueFrom } from 'rxjs';
 import { createPool } from '../../../dist/node/index.js';
 

@@ -1,4 +1,4 @@
-// What the tests ask of each broker, behind the back of the programs.
+// Clients with which the tests inspect each broker, independently of the programs under test.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'amqplib';
@@ -18,13 +18,13 @@ export interface Inspector {
   unacknowledged(): Promise<number>;
   /** Waits until the broker has noticed that all consumers are gone. */
   whenLeft?(): Promise<unknown>;
-  /** The bodies of the messages that were put aside. */
+  /** The bodies of the messages that were dead-lettered. */
   failed(): Promise<string[]>;
   close(): Promise<unknown>;
 }
 
 export interface Broker {
-  /** The file of the guide. */
+  /** The file in the guide. */
   readonly program: string;
   start(): Promise<Server>;
   url(port: number): string;

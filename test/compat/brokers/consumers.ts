@@ -1,4 +1,4 @@
-// Runs the programs of the guide as they are. Only the two files that a user replaces are stand-ins.
+// Runs the programs in the guide as they are. Only the two files that a user replaces are stand-ins.
 import { once } from 'node:events';
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -12,7 +12,7 @@ export const ids = (count: number): number[] => Array.from({ length: count }, (_
 export const wordsOf = (id: number): number => 1 + (id % 5);
 export const bodyOf = (id: number): string => JSON.stringify({ id, text: 'word '.repeat(wordsOf(id)).trim() });
 
-/** A project with the files of the guide and their packages. */
+/** A project with the files in the guide and their packages. */
 export function projectOfGuide(): string {
   const home = newProject(join(ROOT, 'build/docs/snippets/queues'));
   symlinkSync(join(ROOT, 'node_modules/rxjs'), join(home, 'node_modules/rxjs'));
@@ -50,7 +50,7 @@ export class Consumers {
     return [...this.saved.keys()].sort((a, b) => a - b);
   }
 
-  /** The id of each task that a solver has begun, in ascending order. */
+  /** The id of each task that a solver has started, in ascending order. */
   executions(): number[] {
     const lines = readFileSync(join(this.home, 'executions'), 'utf8').split('\n').slice(0, -1);
     return lines.map(Number).sort((a, b) => a - b);

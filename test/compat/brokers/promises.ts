@@ -1,4 +1,4 @@
-// What the guide "Tasks from a queue or a database" promises for each of its programs.
+// The guarantees that docs/guides/message-brokers.md makes for each of its programs.
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -39,7 +39,7 @@ async function drain(consumer: Consumer): Promise<void> {
   expect(await consumer.ended).toEqual(DRAINED);
 }
 
-/** A way to a server that the test can cut. */
+/** A proxy to a server, which the test can disconnect. */
 async function proxyTo(port: number): Promise<{ port: number; cut(): void }> {
   const sockets: Socket[] = [];
   const proxy = createServer((near) => {

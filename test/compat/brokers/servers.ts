@@ -78,7 +78,7 @@ export const startRabbitMq = (): Promise<Server> =>
       // With this, the script replaces itself with the server, which then gets our signal.
       RUNNING_UNDER_SYSTEMD: 'true',
     };
-    // Erlang needs this name server. If none runs, it starts one that stays for ever.
+    // Erlang needs this name server. If none runs, it starts one that stays forever.
     stops.push(await serve(['epmd', '-d', '-d'], { env }, 'entering the main'));
     stops.push(await serve([findRabbitMq() as string], { env, cwd: folder }, 'completed with'));
     return port as number;

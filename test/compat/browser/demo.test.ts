@@ -6,7 +6,7 @@ import type { BrowserName } from '../../support/browsers.mjs';
 import { ROOT, type Served, serveExample } from './support/app.js';
 import { BROWSER, startBrowser } from './support/browsers.js';
 
-/** With UPDATE_SCREENSHOTS the picture in docs/guides/browsers.md is taken anew; else the pictures only go to `build`. */
+/** With UPDATE_SCREENSHOTS the picture in docs/guides/browsers.md is taken again; else the pictures only go to `build`. */
 const screenshotOf = ({ browser, isolated }: Way): string =>
   process.env.UPDATE_SCREENSHOTS && browser === 'chromium' && isolated
     ? join(ROOT, 'docs/images/demo.jpg')
@@ -30,7 +30,10 @@ const drawn = async (): Promise<void> => {
 const states = (): Promise<string[]> => page.locator('.member .state').allTextContents();
 const count = async (entry: string): Promise<number> => Number((await text(`.entry.${entry} dd`)).replace(',', ''));
 
-/** Acts, and waits for something that is there only for a moment. The page watches, because a poll from here could miss it. */
+/**
+ * Performs an action and waits for a transient state. The page observes it, because polling from the test could miss
+ * it.
+ */
 async function appears(selector: string, act: () => Promise<void>): Promise<void> {
   const watch = await page.evaluateHandle((wanted) => {
     const state = { isSeen: false };

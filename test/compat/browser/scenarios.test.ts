@@ -37,7 +37,7 @@ const FIREFOX_REJECTION = /^Odd: rejected$/;
 /** Modules of Node, or what Vite puts in their place; not the other script of the page. */
 const LEAKED = /["'`]node:|__vite-browser-external|\brequire\(["'`]|(?<!["'`])from ?["'`](?!\.\/)/;
 
-/** What a scenario returned or threw, and what the page complained of meanwhile. */
+/** The result or error of a scenario, and the errors that the page logged while it ran. */
 interface Outcome {
   readonly value?: unknown;
   readonly error?: unknown;
@@ -46,7 +46,7 @@ interface Outcome {
 
 let built: string;
 let engine: Engine;
-/** The scenarios take long but need little of the processor, so some pages run at the same time. */
+/** The scenarios are slow but use little CPU, so several pages run concurrently. */
 const limit = pLimit(3);
 const reports = new Map<Variant, Promise<Map<string, Outcome>>>();
 
@@ -121,7 +121,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
 
   const onceLost = (lostWorkers: number, failures: unknown[]) => ({ done: 200, lostWorkers, failures });
 
-  /** Returns what a scenario has returned. `expected` matches complaints that belong to it. */
+  /** Returns the result of a scenario. `expected` matches the errors that it is allowed to log. */
   async function run<K extends keyof Scenarios>(
     name: K,
     expected?: RegExp,
@@ -240,7 +240,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
   });
 
   test('a worker that the application terminates is replaced', async () => {
-    // Where nobody sees what it was running, the first loss under a batch blames no task of it: one more is lost.
+    // Without shared memory, the first crash in a batch cannot be attributed to a task, so one more worker crashes.
     const lostWorkers = variant.isolated ? 1 : expect.toBeOneOf([1, 2]);
     expect(await run('vanishes')).toEqual({ done: 200, lostWorkers, failures: [lost('went away')] });
   });

@@ -1,4 +1,4 @@
-// What docs/guides/testing.md says, with a real client of the inspector.
+// Verifies the debugging instructions in docs/guides/testing.md with a real inspector client.
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { createServer } from 'node:net';
@@ -74,7 +74,7 @@ async function addressOf(program: Running, index: number): Promise<string> {
 const launch = (flags: string[], worker: string, options: object, env = {}, home = project()): Running =>
   start('node', [...flags, 'main.js', worker, JSON.stringify(options)], home, env);
 
-/** Stands at the breakpoint until the limit of the task is over. The task must go on afterwards. */
+/** Stays paused at the breakpoint until the task timeout has passed. The task must continue afterwards. */
 async function outlastTimeout(program: Running, { hit }: { readonly hit: Promise<Resume> }): Promise<void> {
   const resume = await hit;
   await program.until('stderr', /REARGUARD_DEBUGGER.*exceeded its timeout/);

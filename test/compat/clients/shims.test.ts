@@ -1,4 +1,4 @@
-// Programs that have a pool of their own run on this one. Their worker files are not changed.
+// Runs third-party programs with Rearguard in place of their own pool, without changing their worker files.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -7,7 +7,7 @@ import { newProject, ROOT, start } from '../../support/programs.js';
 const APP = join(ROOT, 'test/compat/clients/app');
 const PACKAGES = join(ROOT, 'test/compat/clients/node_modules');
 
-/** They are no files of this repository, because one of them is wrong. */
+/** These files are not checked in, because one of them is deliberately invalid. */
 const TYPESCRIPT = {
   'colour.ts': 'export enum Colour { Red, Green }',
   'point.ts': 'export class Point { constructor(readonly x: number) {} }',

@@ -63,7 +63,7 @@ export async function buildAlone(
   return built;
 }
 
-/** Which half of `#platform` some code has. */
+/** Detects which implementation of `#platform` the code contains. */
 export function platformOf(code: string): string {
   const halves = { browser: 'blocked by the CSP', Node: 'availableParallelism' };
   return Object.entries(halves)

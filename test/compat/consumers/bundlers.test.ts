@@ -137,7 +137,7 @@ describe('the dev server of Vite', () => {
   });
 
   it('serves a working page with the browser build', async () => {
-    // In a process of its own: Vite's `close()` can wait for ever while it bundles dependencies.
+    // In a process of its own: Vite's `close()` can wait forever while it bundles dependencies.
     const program = fileURLToPath(new URL('./vite-dev-page.mjs', import.meta.url));
     const server = spawn(process.execPath, [program], { cwd: app, stdio: ['ignore', 'pipe', 'inherit'] });
     onTestFinished(() => void server.kill('SIGKILL'));

@@ -45,7 +45,7 @@ async function runAlone(app: string): Promise<string> {
   return run(program, [], alone);
 }
 
-// Most of the time goes into programs that use one processor.
+// Most of the time is spent in single-threaded programs.
 describe.concurrent('a pool runs', () => {
   it.each([
     ['Node 20', 'build-with-postject.sh'],

@@ -1,4 +1,4 @@
-// The checks that need the packages of test/compat, and so are no part of `npm run check`.
+// These checks need the packages of test/compat, so they are not part of `npm run check`.
 import { expect, test } from 'vitest';
 import { start } from '../../support/programs.js';
 

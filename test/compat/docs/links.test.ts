@@ -3,7 +3,7 @@ import { dirname, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { linksOf, PAGES, prose, read, root } from './pages.js';
 
-/** The anchors of a page, as GitHub makes them: one a heading, and those that are set by hand. */
+/** Returns the anchors of a page as GitHub generates them: one per heading, plus explicit ones. */
 function anchorsOf(text: string): Set<string> {
   const anchors = new Set([...text.matchAll(/<a (?:id|name)="([^"]+)"/g)].map(([, id]) => id as string));
   const seen = new Map<string, number>();

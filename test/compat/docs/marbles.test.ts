@@ -27,7 +27,9 @@ afterEach(() => {
 
 const DIAGRAMS = 'docs/marbles';
 
-/** What each diagram shows, done: `npm run test:e2e -- --project docs --update` writes text and picture anew. */
+/**
+ * Runs the scenario of each diagram. `npm run test:e2e -- --project docs --update` regenerates the text and the image.
+ */
 const diagrams: Record<string, (film: Film) => Promise<string>> = {
   ...referenceDiagrams,
 

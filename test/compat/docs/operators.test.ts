@@ -1,4 +1,4 @@
-// Makes the table of the guide "Backpressure". `npm run test:e2e -- --project docs --update` writes it anew.
+// Makes the table in the guide "Backpressure". `npm run test:e2e -- --project docs --update` writes it again.
 import { fileURLToPath } from 'node:url';
 import * as rxjs from 'rxjs';
 import { beforeAll, expect, it } from 'vitest';

@@ -19,7 +19,7 @@ export function filesIn(folder: string, ...endings: string[]): string[] {
     .sort();
 }
 
-/** Every page that somebody wrote; reports of tools are not pages. */
+/** All handwritten pages, excluding generated reports. */
 export const PAGES: readonly string[] = [
   'README.md',
   'CONTRIBUTING.md',
@@ -31,10 +31,10 @@ export const PAGES: readonly string[] = [
 const LINK = /\[(?:[^\]\\`]|\\.|`[^`]*`)*\]\(<?([^)\s>]+)>?(?:\s+"[^"]*")?\)/g;
 const DEFINITION = /^\[[^\]]+\]:\s*(\S+)/gm;
 
-/** The text of a page without what is code in it. */
+/** Returns the text of a page without its code. */
 export const prose = (text: string): string => text.replace(/^(```+|~~~+)[^\n]*\n[\s\S]*?^\1$/gm, '');
 
-/** Where a page leads to: its links and pictures. */
+/** Returns the targets of the links and images in a page. */
 export function linksOf(text: string): string[] {
   const plain = prose(text);
   return [...plain.matchAll(LINK), ...plain.matchAll(DEFINITION)].map(([, target]) => target as string);
@@ -55,7 +55,7 @@ export function unboundCode(text: string): string[] {
     .map(([block]) => block);
 }
 
-/** The page as it should be: each block with what its file says, or prints, today. */
+/** Returns the page with each block updated to the current content or output of its file. */
 export async function upToDate(text: string): Promise<string> {
   const blocks = await Promise.all(
     [...text.matchAll(SHOWN)].map(async ([whole, kind, file]) => {
@@ -66,7 +66,7 @@ export async function upToDate(text: string): Promise<string> {
   return blocks.reduce((page, { whole, fresh }) => page.replace(whole, () => fresh), text);
 }
 
-/** The environment of a user who is at no terminal: nothing of the test run. */
+/** A non-interactive user environment, without the variables of the test run. */
 const env = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_|npm_|CI$|NO_COLOR$|FORCE_COLOR$)/.test(name)),
 );

@@ -1,4 +1,4 @@
-// Makes the table of the guide "Graceful shutdown": each place where a pool waits for user code, with each way to end.
+// Makes the table in the guide "Graceful shutdown": each place where a pool waits for user code, with each way to end.
 import { fileURLToPath } from 'node:url';
 import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
@@ -15,7 +15,7 @@ const STOP_MS = 5000;
 const ENDINGS = ['`close()`', '`drain()`', '`terminate()`', 'abort', 'unsubscribe'] as const;
 type Ending = (typeof ENDINGS)[number];
 
-/** Never settles, or settles when the end that it asks for has come. */
+/** Either never settles, or settles when the shutdown that it requests has finished. */
 type Hang = () => Promise<never>;
 interface Place {
   readonly scheduler?: () => AsyncIterable<number>;
@@ -23,7 +23,7 @@ interface Place {
   readonly solve?: (task: number) => number | Promise<number>;
   readonly hooks?: { setup?: Hang; teardown?: Hang };
   readonly stage?: OperatorFunction<number, unknown>;
-  /** Consumes the results of an open pool, in place of a subscriber. Returns what leaves. */
+  /** Consumes the results of a pool instead of a subscriber. Returns a function that stops consuming. */
   readonly pull?: (pool: Pool<number, number>, options: SolveOptions<number, number>) => () => unknown;
   /** It runs in a worker, or only once the end was asked for. */
   readonly hasNoInside?: true;
@@ -65,7 +65,7 @@ const PLACES: Record<string, (hang: Hang) => Place> = {
   '`teardown`': (hang) => ({ hooks: { teardown: hang }, hasNoInside: true }),
 };
 
-/** Starts a stream. Returns what ends it and resolves when that is done, and what cleans up. */
+/** Starts a stream. Returns a function that ends it asynchronously, and a cleanup function. */
 function start(place: Place, ending: Ending): { end(): Promise<unknown>; terminate(): Promise<void> } | undefined {
   const { scheduler = counted(Infinity), stage = identity, pull } = place;
   const solve = place.solve ?? ((task: number) => new Promise<number>((resolve) => setTimeout(resolve, 20, task)));

@@ -23,7 +23,7 @@ const section = (stdout: string, title: string): string[] =>
     ?.trimEnd()
     .split('\n') ?? [];
 
-/** What was said beside the progress, which a slow machine gets to show even for a short scan. */
+/** The output without progress lines, which a slow machine prints even for a short scan. */
 const complaints = (stderr: string): string => stderr.replace(/^.* files?.*, .* read, .*\n/gm, '');
 
 /** A file and a folder whose paths are too long for the system, so that nobody can open them, not even root. */
@@ -248,7 +248,7 @@ test('a killed scan continues where it was', async () => {
 describe('while the second pool is far behind', () => {
   const COPIES = 3_000;
 
-  /** Starts a scan whose hashes take 50 ms each, and waits until the first pool stands still. */
+  /** Starts a scan whose hashes take 50 ms each, and waits until the first pool stalls. */
   async function paused(root: string): Promise<Running> {
     for (let i = 0; i < COPIES; i++) write(root, `${i}.txt`, 'the same');
     const slow = `
@@ -297,7 +297,7 @@ describe('while the second pool is far behind', () => {
 });
 
 describe('Ctrl-C', () => {
-  /** 30 small files, and one that takes hours: a terabyte of nothing, that is nowhere on the disk. */
+  /** 30 small files, and a sparse file of one terabyte that would take hours to read. */
   function endless(): string {
     const root = temporaryFolder();
     for (let i = 0; i < 30; i++) write(root, `${i}.txt`, `file ${i}`);

@@ -2,7 +2,7 @@ import { get } from 'node:http';
 import { describe, expect, test } from 'vitest';
 import { type Running, startExample } from '../../support/programs.js';
 
-/** The product of two primes of 21 and 22 digits: nobody lives to see it factored by trial division. */
+/** The product of two primes of 21 and 22 digits, which is infeasible to factor by trial division. */
 const HOPELESS = `${(10n ** 20n + 39n) * (10n ** 21n + 117n)}`;
 
 async function startServer(...args: string[]): Promise<Running & { readonly url: string }> {

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { ROOT } from '../../support/programs.js';
 import { npmEnvironment } from './user-environment.js';
 
-/** Makes a project that has the packed package as its user gets it, and more packages. Returns its folder. */
+/** Creates a project with the packed package and additional packages installed. Returns its folder. */
 export async function installPackage(name: string, ...more: readonly string[]): Promise<string> {
   const home = realpathSync(mkdtempSync(join(tmpdir(), `rearguard-${name}-`)));
   const npm = async (...args: string[]): Promise<string> =>

@@ -1,4 +1,4 @@
-/** Returns the environment of a user: nothing of the test run, of the `npm` around it, or of its loaders. */
+/** Returns a user environment, without the variables of the test run, npm or loaders. */
 export const userEnvironment = (): NodeJS.ProcessEnv =>
   Object.fromEntries(
     Object.entries(process.env).filter(

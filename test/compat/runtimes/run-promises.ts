@@ -10,13 +10,16 @@ export const SUITE = fileURLToPath(new URL('./suite/', import.meta.url));
 /** The suite imports it with this path, here and where it is installed. */
 const CELLS = 'fixtures/shared-cells.mjs';
 
-/** A process that is silent for so long hangs. A promise that waits for other programs has no other limit. */
+/**
+ * A process that is silent for this long is considered hung. Checks that wait for other programs have no other
+ * timeout.
+ */
 const SILENCE_MS = 180_000;
 
-/** What run.mjs of the suite prints for each promise. */
+/** The report that run.mjs prints for each check. */
 interface Report {
   readonly name: string;
-  /** Missing if the promise is kept. */
+  /** Undefined if the check passed. */
   readonly error?: string;
   readonly abilities: Readonly<Record<string, string>>;
 }
@@ -35,7 +38,7 @@ export async function installSuite(): Promise<string> {
   return home;
 }
 
-/** One file of promises, and how its workers are isolated. */
+/** One file of checks, and the isolation of its workers. */
 export interface Part {
   readonly file: string;
   readonly isolation: 'thread' | 'process';

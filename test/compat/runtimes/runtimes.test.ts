@@ -1,4 +1,4 @@
-// Every promise of the suite, kept by the packed package in every runtime. One process runs one file of promises.
+// Runs every check in suite/promises against the packed package in every runtime, with one process per file.
 import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
@@ -13,7 +13,7 @@ import { ALSO_FOR_PROCESSES } from './suite/also-for-processes.mjs';
 const PAGE = fileURLToPath(new URL('../../../docs/guides/bundling.md', import.meta.url));
 
 const files = readdirSync(`${SUITE}promises`);
-/** The names of the promises, by file. Loading a file runs none of them. */
+/** The names of the checks, by file. Loading a file does not run them. */
 const names = new Map<string, string[]>();
 for (const file of files) names.set(file, Object.keys((await import(`${SUITE}promises/${file}`)).promises));
 

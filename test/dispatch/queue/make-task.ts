@@ -1,7 +1,7 @@
 import { NO_KEY } from '../../../src/base/task-attributes.js';
 import type { Task } from '../../../src/base/types/task.js';
 
-/** Creates a waiting task. By default it was queued at once as number `id` of its feed. */
+/** Creates a waiting task. By default it was queued immediately, at position `id` in its stream. */
 export const taskOf = ({ id, ...more }: Partial<Task> & Pick<Task, 'id'>): Task => ({
   id,
   streamId: 1,

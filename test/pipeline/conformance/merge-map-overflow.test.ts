@@ -8,7 +8,7 @@ import { error, marbles, WAYS } from './four-ways.js';
 
 /** Takes three milliseconds for each task. */
 const slow = inlineWorker((task: string) => timer(3).pipe(map(() => task)));
-/** One task in hand and one in the queue: at most two are unsettled. */
+/** One task is running and one is queued, so at most two are unsettled. */
 const crew = { size: 1, queueCapacity: 1 };
 
 const thrower = (): never => {

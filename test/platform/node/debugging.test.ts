@@ -58,7 +58,7 @@ it('keeps the timeouts, and says nothing, without a debugger', () => {
   expect(warn).not.toHaveBeenCalled();
 });
 
-/** Stands for the port of the inspector. Returns what attaches a client to it. */
+/** Simulates the inspector port. Returns a function that attaches a client. */
 async function openPort(): Promise<() => Promise<unknown>> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');

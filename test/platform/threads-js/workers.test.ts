@@ -166,7 +166,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a threads.js worker, b
 
     it('runs a function of CommonJS that is exposed late', async () => {
       const pool$ = workerPool({ ...WAYS[way](file('late.worker.cjs')), scheduler: [0, 1], size: 1 });
-      // Only in the worker of a factory does no code of the pool run.
+      // A worker from a factory is the only kind in which no pool code runs.
       const listeners = way === 'factory' ? 4 : 0;
       expect(await all(pool$)).toEqual([1, 2].map((next) => ({ next, listeners })));
     });

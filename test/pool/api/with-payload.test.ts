@@ -51,7 +51,7 @@ test.each([true, false])(
         const started: number[] = [];
         const worker = inlineWorker<typeof row, number>(async ({ id }, { attempt }) => {
           started.push(id);
-          // The rest of this task's batch is taken back.
+          // The rest of this task's batch is reclaimed.
           if (id === 100) await wait(10_000);
           else expect(Date.now()).toBeLessThan(10_000);
           if (id % 30 === 0 && attempt === 1) throw new Error('try again');

@@ -3,7 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it } from 'vitest';
 
-/** Runs a test in virtual time. Wire frames take none, so the marbles of the scheduler show what a mission does. */
+/** Runs a test in virtual time. Messages are instantaneous, so the marbles show only the behaviour of the pool. */
 function marbles(test: (helpers: Parameters<Parameters<TestScheduler['run']>[0]>[0]) => void): void {
   new TestScheduler((actual, expected) => expect(actual).toEqual(expected)).run(test);
 }

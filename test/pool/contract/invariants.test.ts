@@ -76,7 +76,7 @@ describeContract((hire) => {
     const crew = hire({ size: 2 });
     let gate = 1;
     const revoke = vi.spyOn(RevocableTasks.prototype, 'revoke').mockImplementationOnce(() => {
-      // The worker wins the race for each task, and so has nothing to say.
+      // The worker wins the race for each task, so it has no task to return.
       crew.openGate(gate);
       return Object.assign([], { isPart: true } as const);
     });

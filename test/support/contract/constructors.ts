@@ -16,7 +16,7 @@ export interface Job {
   /** Default: `n`. */
   readonly answer?: 'value' | 'context' | 'heard' | 'function';
   readonly value?: unknown;
-  /** Number of results of a generator. */
+  /** The number of results that a generator yields. */
   readonly values?: number;
   readonly children?: readonly Job[];
   readonly report?: string;
@@ -32,7 +32,10 @@ type Event = 'setup' | 'teardown' | 'start' | 'end' | 'abort' | 'yield';
 /** `onTestFinished` would come after the check that nothing is left behind. */
 const cleanUps: (() => Promise<void>)[] = [];
 
-/** Workers (one by default), the pools on them, and what they have done. After the test, the books must be closed. */
+/**
+ * Creates a harness with workers (one by default), their pools and an activity log. Every task must be accounted for
+ * after the test.
+ */
 function crewOf(options: Partial<CrewOptions> = {}) {
   const ledger = openLedger();
   const { worker, ...crew } = { worker: fixture('contract.worker.mjs'), size: 1, workerData: ledger, ...options };
@@ -49,10 +52,10 @@ function crewOf(options: Partial<CrewOptions> = {}) {
       ),
     open: (options?: CallsOptions) => audited(createPool<Job, unknown>(worker, { ...crew, ...options })),
     openGate: (gate: number): void => note(ledger, 'open', gate),
-    /** The tasks that this has happened to, in order. */
+    /** Returns the tasks for which this event was logged, in order. */
     all,
     seen: (event: Event, count = 1): Promise<void> => once(ledger, () => all(event).length >= count),
-    /** The most of these tasks that ran at a time. */
+    /** Returns the peak concurrency among these tasks. */
     peak(which: (n: number) => boolean = () => true): number {
       let running = 0;
       const steps = entries(ledger).filter(({ event, n }) => (event === 'start' || event === 'end') && which(n));

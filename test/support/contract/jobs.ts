@@ -7,7 +7,7 @@ export const jobs = (count: number, details: Partial<Job> = {}): Job[] => range(
 
 export const sorted = (values: readonly unknown[]): unknown[] => [...values].sort((a, b) => Number(a) - Number(b));
 
-/** A scheduler without an end, which counts what is done to it. */
+/** An endless scheduler that counts the calls it receives. */
 export function endlessJobs(details: Partial<Job> = {}) {
   const scheduler = {
     pulled: 0,
@@ -20,7 +20,7 @@ export function endlessJobs(details: Partial<Job> = {}) {
   return scheduler;
 }
 
-/** An observer for `deadLetters` that keeps them. */
+/** An observer that collects dead letters. */
 export function letterBox() {
   const letters: DeadLetter<Job>[] = [];
   return { letters, next: (letter: DeadLetter<Job>) => void letters.push(letter) };

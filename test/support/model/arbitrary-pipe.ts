@@ -3,11 +3,11 @@ import * as rx from 'rxjs';
 
 export type Step = rx.OperatorFunction<number, number>;
 
-/** Makes a number of any numbers. Another order gives another one. */
+/** Hashes a list of numbers. The result depends on their order. */
 export const mix = (...numbers: number[]): number =>
   numbers.reduce((mixed, n) => Math.imul(mixed ^ n, 0x9e3779b1) >>> 12, 1);
 
-/** From none to `most` numbers. */
+/** Between zero and `most` numbers. */
 export const several = (n: number, most: number): number[] =>
   Array.from({ length: n % (most + 1) }, (_, at) => mix(n, at));
 
@@ -78,7 +78,7 @@ const crew = fc.record({
 const stage = fc.record({
   kind: fc.constantFrom('shared pool', 'shared pool', 'solveWith', 'workerPool', 'mapAsync'),
   crew,
-  /** A generator gives from none to so many results. */
+  /** The maximum number of results that a generator yields. */
   most: fc.constantFrom(undefined, undefined, 2, 3),
   /** How long its tasks take. 0 is synchronous. */
   ms: fc.array(fc.constantFrom(0, 0, 1, 3, 20), { minLength: 1, maxLength: 4 }),

@@ -1,12 +1,12 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { vi } from 'vitest';
 
-/** No run takes so long, unless it stands still and only timers of housekeeping fire. */
+/** A run takes this long only if it is deadlocked and only housekeeping timers fire. */
 const MAX_DELAY_MS = 300_000;
 /** Without a timer, only a message that is already on its way can end the wait. */
 const IDLE_TURNS = 20;
 
-/** Resolves after so many fake milliseconds. */
+/** Resolves after the given number of virtual milliseconds. */
 export const after = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Runs `work` in fake time, which jumps to the next timer whenever nothing else can happen. Fails if it never ends. */

@@ -44,8 +44,8 @@ export function natsCluster(config = ''): () => NatsCluster {
 }
 
 /**
- * If three servers start at once on a busy machine, one may be left out for good: its answers never reach the leader. The leader then counts two servers and
- * refuses three replicas, although all report that they are healthy (seen with nats-server 2.10.27). No test can use such a cluster.
+ * If three servers start at once on a busy machine, one may be left out permanently: its answers never reach the leader. The leader then counts two servers and
+ * rejects three replicas, although all report that they are healthy (seen with nats-server 2.10.27). No test can use such a cluster.
  */
 export async function startComplete<S extends Servers>(start: () => Promise<S>): Promise<S> {
   for (;;) {

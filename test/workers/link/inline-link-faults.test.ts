@@ -79,7 +79,7 @@ describe('a duplicated frame', () => {
     for (let lease = 0; lease < 40; lease += 2) link.send(tasks(lease, lease, lease + 1));
     await settled();
     expect(seen).toEqual([...Array(40).keys()]);
-    // Answers are sent together or alone, whatever the time allows, but none of them twice.
+    // Results may or may not be batched, depending on timing, but none is sent twice.
     expect(new Set(heard).size).toBe(heard.length);
   });
 

@@ -1,4 +1,4 @@
-// What a worker process starts ends with it.
+// The subprocesses of a worker process end with it.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';

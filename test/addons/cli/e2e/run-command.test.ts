@@ -257,7 +257,7 @@ describe('rearguard run that has to end early', () => {
       });
     };
     write(lines);
-    // There are results, and nobody takes more than the first.
+    // Results are available, but only the first is read.
     await new Promise((resolve) => child.stdout.once('readable', resolve));
     // A slow machine stops waiting too early, which cannot fail the test.
     for (let before = -1; taken > before; ) {

@@ -1,4 +1,4 @@
-// Replaces the worker of the guide. It writes down each execution, and takes no step while the file `hold` exists.
+// Replaces the worker in the guide. It logs each execution, and waits while the file `hold` exists.
 import { appendFileSync, existsSync, openSync } from 'node:fs';
 import { exposeSolver } from 'rearguard/worker';
 

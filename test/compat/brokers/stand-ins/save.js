@@ -1,4 +1,4 @@
-// Replaces save.js of the guide. The test is the database: a result is saved only when the test has answered.
+// Replaces save.js in the guide. The test is the database: a result is saved only when the test has answered.
 import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
 

@@ -2,7 +2,7 @@ import { createPool, type PoolOptions, type SolveOptions, workerPool } from 'rea
 import { firstValueFrom, lastValueFrom, toArray } from 'rxjs';
 import { anyWorker, closesAtStart, echoes, missing, type Task, throwsAtStart } from './workers.js';
 
-/** What can be told of an error across the border to the test. */
+/** The serializable details of an error, which the page returns to the test. */
 function told(error: unknown): { name: string; message: string; cause?: unknown; code?: unknown; reason?: unknown } {
   const { name, message, cause, code, reason } = error as Error & { code?: unknown; reason?: unknown };
   return { name, message, code, reason, ...(cause instanceof Error && { cause: told(cause) }) };
@@ -43,7 +43,7 @@ export const vanishes = () =>
   });
 export const givesFunction = () => mixed([{ do: 'give-function' }]);
 
-/** One worker, and a task that needs it after one that does not let it go. */
+/** Runs a task on a single worker after another task has blocked that worker. */
 async function overdue(task: Task, timeout: number, gracePeriod: number) {
   await using pool = createPool<Task, unknown>(anyWorker, { size: 1, gracePeriod });
   const error = await pool.run(task, { timeout }).catch(told);
@@ -53,7 +53,7 @@ async function overdue(task: Task, timeout: number, gracePeriod: number) {
 }
 
 export const loops = () => overdue({ do: 'loop' }, 100, 1_000);
-/** In a loop that never lets go of its thread, but looks. */
+/** The loop never yields, but polls for cancellation. */
 export const spins = () => overdue({ do: 'spin-until-aborted' }, 100, crossOriginIsolated ? 50_000 : 50);
 
 async function startOf(worker: () => Worker, startTimeout = 50_000) {
@@ -113,7 +113,7 @@ async function reported(tasks: (Task & { do: 'report' })[], options: SolveOption
     ...options,
   });
   const results = await lastValueFrom(pool$.pipe(toArray()));
-  // A terminated worker may go on. Its lock says when it is really gone.
+  // A terminated worker may continue. Its lock says when it is really gone.
   while (counts.includes(0) || (await navigator.locks?.query())?.held?.length)
     await new Promise((resolve) => setTimeout(resolve));
   begun.close();
@@ -138,7 +138,7 @@ export function terminatedInBatch() {
   return reported(tasks, { timeout: (task) => (task === tasks[150] ? 1_000 : 50_000), gracePeriod: 50 });
 }
 
-/** Outcomes that were sent before the end count, though a browser reports ends by another way. */
+/** Outcomes sent before the exit still count, although the browser reports the exit on a different channel. */
 export async function closesAfterWork() {
   let answered = 0;
   for (let round = 0; round < 5; round++) {

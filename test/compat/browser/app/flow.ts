@@ -27,7 +27,10 @@ export async function ordered() {
   return { count: results.length, inOrder: results.every((n, at) => n === at) };
 }
 
-/** The browser's own Observable reads an endless pool, and leaves. Undefined in a browser that has none. */
+/**
+ * Reads an endless pool with a native Observable, then unsubscribes. Returns undefined if the browser has no
+ * Observable.
+ */
 export async function platformObservable() {
   const { Observable } = globalThis as {
     Observable?: { from(source: unknown): { take(count: number): { toArray(): Promise<number[]> } } };

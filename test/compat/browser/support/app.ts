@@ -5,7 +5,7 @@ import { build, createLogger, createServer, type InlineConfig, type Logger, prev
 
 export const ROOT: string = fileURLToPath(new URL('../../../..', import.meta.url));
 
-/** What makes a page cross-origin isolated, so that memory can be shared. */
+/** The headers that make a page cross-origin isolated, which enables shared memory. */
 export const ISOLATION = {
   'Cross-Origin-Opener-Policy': 'same-origin',
   'Cross-Origin-Embedder-Policy': 'require-corp',
@@ -24,14 +24,14 @@ export function installApp(name: string, folder = 'app'): string {
 
 export interface Served {
   readonly url: string;
-  /** What Vite warned of. */
+  /** The warnings from Vite. */
   readonly warnings: readonly string[];
   close(): Promise<void>;
 }
 
 export interface Serving {
   readonly isolated: boolean;
-  /** The name by which the page is opened: one that is not `localhost` is no secure context. */
+  /** The host name in the page URL. A name other than `localhost` is not a secure context. */
   readonly host?: string;
   /** Whether a built page is served with a strict Content-Security-Policy. */
   readonly isStrict?: boolean;
@@ -56,7 +56,7 @@ function configOf(home: string, { isolated, host = 'localhost' }: Serving, warni
     cacheDir: join(home, 'node_modules/.vite'),
     server: { ...serve, hmr: false, watch: null },
     preview: serve,
-    // As the guide says: what only workers import is found too late.
+    // Vite discovers dependencies too late if only workers import them.
     optimizeDeps: { include: ['rearguard', 'rearguard/worker'] },
   };
 }
@@ -103,14 +103,14 @@ export async function serveExample(name: string, outDir: string, { isolated } = 
 export async function serveExampleDev(name: string): Promise<Served> {
   const warnings: string[] = [];
   const cacheDir = join(ROOT, 'build/browser/cache', name);
-  // As for somebody who starts it for the first time.
+  // Simulates a first start.
   rmSync(cacheDir, { recursive: true, force: true });
   const server = await createServer({ ...exampleConfig(join(ROOT, name), warnings), cacheDir });
   await server.listen();
   return { url: urlOf(server.httpServer?.address(), { isolated: true }), warnings, close: () => server.close() };
 }
 
-/** Forbids, among others, to make code from strings. */
+/** Forbids code generation from strings, among other things. */
 const STRICT = { 'Content-Security-Policy': "default-src 'self'" };
 
 /** Vite's 304 responses lack the isolation headers: see findings/webkit-blocks-revalidated-worker.sh. */

@@ -7,9 +7,9 @@ export const BROWSER = (process.env.TEST_BROWSER ?? 'chromium') as BrowserName;
 /** A host that resolves to this machine but is no secure context. WebKit has no setting that maps names to addresses. */
 export const INSECURE_HOST = BROWSER === 'webkit' ? '[::ffff:127.0.0.1]' : 'insecure.test';
 
-/** Starts a browser with an empty profile, which goes with it. Each of its contexts has a cache of its own. */
+/** Starts a browser with an empty, temporary profile. Each context has a separate cache. */
 export async function startBrowser(name: BrowserName): Promise<Browser> {
-  // Beside other tests, a browser may get a fifth of a processor. Then the 30 s of Playwright are too short.
+  // While other tests run, a browser may get a fifth of a core, and Playwright's default of 30 s is too short.
   return (await launch(name)).on('context', (context) => context.setDefaultTimeout(180_000));
 }
 

@@ -1,4 +1,4 @@
-// Writes down what the pool does, and kills one worker in the middle of a task if KILL is set.
+// Logs pool activity, and kills one worker during a task if KILL is set.
 const { subscribe } = require('node:diagnostics_channel');
 const fs = require('node:fs');
 const { isMainThread } = require('node:worker_threads');

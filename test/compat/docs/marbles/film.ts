@@ -5,11 +5,11 @@ import { marbleText, type Row } from './marble-text.js';
 
 export const FRAME_MS = 10;
 
-/** An Observable of letters, so many frames apart. */
+/** An Observable that emits letters at the given frame interval. */
 export const letters = (text: string, frames: number): Observable<string> =>
   from(text).pipe(concatMap((letter, index) => of(letter).pipe(delay(index === 0 ? 0 : frames * FRAME_MS))));
 
-/** A generator function that shows what it was asked for. */
+/** A generator function that records each pull in the diagram. */
 export const pulled = (text: string, seen: (symbol: string) => void): (() => Generator<string>) =>
   function* () {
     for (const letter of text) {
@@ -19,10 +19,13 @@ export const pulled = (text: string, seen: (symbol: string) => void): (() => Gen
     seen('|');
   };
 
-/** A solver that takes as many frames as it is told for a task, and gives the letter as a capital; `false`: it throws at its first attempt. */
+/**
+ * A solver that takes the given number of frames per task and returns the letter in upper case. With `false`, the
+ * first attempt throws.
+ */
 export type Script = Readonly<Record<string, number>>;
 
-/** Takes down what happens in a pool of inline workers, frame by frame, on timers that a test turns. */
+/** Records the events of a pool of inline workers frame by frame, using fake timers. */
 export class Film {
   private readonly rows: Row[] = [];
   private readonly begin = Date.now();
@@ -31,17 +34,17 @@ export class Film {
     return Math.round((Date.now() - this.begin) / FRAME_MS);
   }
 
-  /** A row of marbles; returns what adds to it. */
+  /** Adds a row of marbles, and returns a function that appends to it. */
   marbles(label: string): (symbol: string) => void {
     return this.row(label, 'marbles');
   }
 
-  /** A row of bars; returns what begins a bar with a letter, or ends it with `.`. */
+  /** Adds a row of bars, and returns a function that starts a bar with a letter or ends it with `.`. */
   bars(label: string): (symbol: string) => void {
     return this.row(label, 'bars');
   }
 
-  /** A row for each worker; returns a double that shows there what it runs. */
+  /** Adds a row per worker, and returns an inline worker that records its tasks there. */
   workers(
     size: number,
     script: Script,
@@ -82,7 +85,7 @@ export class Film {
     );
   }
 
-  /** Lets so many frames pass and returns the text. */
+  /** Advances by the given number of frames, and returns the diagram as text. */
   async develop(title: string, frames: number): Promise<string> {
     for (let frame = 0; frame < frames; frame++) await vi.advanceTimersByTimeAsync(FRAME_MS);
     return marbleText(title, this.rows);

@@ -17,7 +17,7 @@ const at = (frame: number, act: () => unknown): void => void setTimeout(act, fra
 /** Its row shows the error. */
 const watch = (stream$: Observable<unknown>) => stream$.subscribe({ error: () => undefined });
 
-/** A row of bars; returns a solver that takes so many frames. */
+/** Adds a row of bars, and returns a solver that takes the given number of frames. */
 function solverIn(film: Film, label: string, frames: number) {
   const row = film.bars(label);
   return (task: string, context?: { readonly signal: AbortSignal }): Promise<string> => {

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const [how, specifier] = process.argv.slice(2);
 
-// Streams come into being when they are first looked at; that is no trace of whoever looks.
+// Node creates these streams lazily on first access, which must not count as a side effect of the package.
 void [process.stdin, process.stdout, process.stderr];
 
 async function traces() {

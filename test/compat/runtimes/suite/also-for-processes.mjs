@@ -1,4 +1,7 @@
-/** The files whose promises are kept a second time, with `isolation: 'process'`. Those that only threads can keep are left out, with the reason. */
+/**
+ * The files whose checks run a second time with `isolation: 'process'`. Checks that apply only to threads are
+ * excluded, each with a reason.
+ */
 export const ALSO_FOR_PROCESSES = {
   'faults.mjs': {},
   'flow.mjs': {},

@@ -1,5 +1,5 @@
-// Keeps the promises of one file, one after the other, and prints a line of JSON for each: node run.mjs FILE [process]
-// Then the process has to end by itself.
+// Runs the checks of one file in sequence and prints a line of JSON for each. The process must then exit by itself.
+// Usage: node run.mjs FILE [process]
 import { ALSO_FOR_PROCESSES } from './also-for-processes.mjs';
 import { closeSharedPool, isolation } from './support.mjs';
 
@@ -9,7 +9,7 @@ const file = process.argv[2];
 const { promises } = await import(new URL(`./promises/${file}`, import.meta.url).href);
 const leftOut = isolation === 'process' ? (ALSO_FOR_PROCESSES[file] ?? {}) : {};
 
-/** Gives up a promise that hangs, so that the others are still tried. */
+/** Times out a check that hangs, so that the others still run. */
 async function withinLimit(work) {
   let timer;
   const limit = new Promise((_, reject) => {

@@ -10,7 +10,9 @@ export const deeds = new URL('./workers/deeds.mjs', import.meta.url);
 
 let shared;
 
-/** Lends the pool of two workers that the harmless promises of a file share, because starting a worker takes long. */
+/**
+ * Provides a pool of two workers that the non-destructive checks of a file share, because workers are slow to start.
+ */
 export async function withSharedPool(use) {
   shared ??= createPool(deeds, { size: 2, isolation });
   return use(shared);
@@ -18,7 +20,7 @@ export async function withSharedPool(use) {
 
 export const closeSharedPool = () => shared?.terminate();
 
-/** Opens a pool for the time of `use`. */
+/** Creates a pool for the duration of `use`. */
 export async function withPool(options, use, worker = deeds) {
   const pool = createPool(worker, { size: 1, isolation, ...options });
   try {

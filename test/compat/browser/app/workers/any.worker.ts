@@ -11,7 +11,7 @@ export type Task =
   | { do: 'report'; n: number; bytes?: number; spinMs?: number; closes?: boolean }
   | { do: 'fill'; buffer: ArrayBuffer };
 
-/** Tells the page that a task was begun. */
+/** Tells the page that a task was started. */
 const begun = new BroadcastChannel('begun');
 
 // Lets the page see when this thread has really ended.
@@ -53,7 +53,7 @@ export default exposeSolver<Task, unknown>(
         self.postMessage('terminate me');
         return never();
       case 'loop':
-        // With something in it: a bundler takes an empty loop out.
+        // The loop needs a body, because bundlers remove empty loops.
         for (;;) self.name = 'looping';
       case 'wait':
         return new Promise((_, reject) => {
@@ -81,7 +81,7 @@ export default exposeSolver<Task, unknown>(
   },
   {
     teardown() {
-      // Heard by a page that listens.
+      // The page can listen for this message.
       const home = new BroadcastChannel('teardown');
       home.postMessage('home');
       home.close();

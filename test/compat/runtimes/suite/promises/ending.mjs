@@ -101,6 +101,6 @@ export const promises = {
   'an idle pool that nobody closes does not keep the process alive': async () => {
     const pool = createPool(deeds, { size: 1 });
     assert.equal(await pool.run(echo(1)), 1);
-    // The end of this process shows the rest.
+    // The rest is verified by this process exiting.
   },
 };

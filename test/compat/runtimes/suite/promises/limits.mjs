@@ -125,7 +125,7 @@ export const promises = {
       assert.equal(await pool.run(echo(1)), 1);
     }),
 
-  // The clocks of threads may begin at different times, so this needs a process that is older than the time limit,
+  // The clocks of threads may begin at different times, so this needs a process that is older than the timeout,
   // and tasks that run when the first of them would be over it.
   'in a process that is older than the time limit, only the time of the task counts': () =>
     withPool({}, async (pool) => {

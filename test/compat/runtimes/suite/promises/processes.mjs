@@ -10,7 +10,7 @@ import { outcomesOf, withPool } from '../support.mjs';
 const isolation = 'process';
 const echo = (value) => ({ do: 'echo', value });
 
-/** Whether a process runs. Its id stays taken until somebody asks how it ended. */
+/** Returns whether a process is running. A zombie keeps its id until it is reaped. */
 function isAlive(pid) {
   try {
     return !readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z ');

@@ -61,7 +61,7 @@ const deeds = {
     countUp(cells, 1);
     return running;
   },
-  // Several results
+  // Streaming results
   *plod({ ms }) {
     for (;;) {
       for (const end = performance.now() + ms; performance.now() < end; );
