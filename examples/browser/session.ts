@@ -1,11 +1,11 @@
 import type { PoolStatus, Quorum } from 'rearguard';
 import { combineLatest, type Subscription, timer } from 'rxjs';
 import { byId, say } from '../shared/element.js';
-import { Crew } from './crew.js';
 import { BusyHistory } from './history.js';
 import type { Log } from './log.js';
 import type { MemberList } from './member-list.js';
 import type { Picture } from './picture.js';
+import { Renderer } from './renderer.js';
 import { Backpressure, TaskCounts } from './task-counts.js';
 import { type Painted, type Point, SIDE, type Tile } from './tiles.js';
 
@@ -13,7 +13,7 @@ const SAMPLE_MS = 250;
 
 /** One pool from its start to its end, and the panel that shows its state. */
 export class Session {
-  readonly crew = new Crew();
+  readonly renderer = new Renderer();
   private drawing: Subscription | undefined;
   private readonly watching: Subscription;
   private readonly history = new BusyHistory();
@@ -30,11 +30,11 @@ export class Session {
     this.picture = picture;
     this.log = log;
     this.pointer = pointer;
-    const backpressure = new Backpressure(byId('bars'), byId('pressure'), this.crew.size);
+    const backpressure = new Backpressure(byId('bars'), byId('pressure'), this.renderer.size);
     const counts = new TaskCounts(byId('counts'), byId('balance'));
     members.clear();
-    const { status$, quorum$ } = this.crew.pool;
-    log.note(`${this.crew.size} workers start`);
+    const { status$, quorum$ } = this.renderer.pool;
+    log.note(`${this.renderer.size} workers start`);
     const beat$ = timer(0, SAMPLE_MS);
     let quorum: Quorum | undefined;
     this.watching = combineLatest([status$, quorum$]).subscribe(([status, latest]) => {
@@ -64,7 +64,7 @@ export class Session {
     document.body.dataset.picture = 'drawing';
     say(progress, '0 %');
     this.crossed.clear();
-    this.drawing = this.crew.draw(view, size, this.pointer).subscribe({
+    this.drawing = this.renderer.draw(view, size, this.pointer).subscribe({
       next: (outcome) => {
         settled++;
         if (outcome.status === 'done') this.paint(outcome.task, outcome.value);
@@ -83,7 +83,7 @@ export class Session {
     const alive = this.status?.workers.filter(({ state }) => state === 'busy' || state === 'idle') ?? [];
     const victim = alive.find(({ state }) => state === 'busy') ?? alive[0];
     if (!victim) return this.log.note('there is no worker to kill');
-    this.crew.kill(victim.id);
+    this.renderer.kill(victim.id);
     this.log.note(`worker ${victim.id} was killed`, 'bad');
   }
 
@@ -92,7 +92,7 @@ export class Session {
     const { x, y } = this.pointer();
     const corner = { x: Math.floor(x / SIDE) * SIDE, y: Math.floor(y / SIDE) * SIDE };
     this.log.note(`poisoned tile at ${corner.x}, ${corner.y}: it kills every worker that runs it`, 'bad');
-    this.crew.poison(view, size, corner).subscribe({
+    this.renderer.poison(view, size, corner).subscribe({
       next: (outcome) => {
         if (outcome.status !== 'failed') return;
         if (view === this.picture.view) this.cross(outcome.task);
@@ -104,14 +104,14 @@ export class Session {
 
   pause(): void {
     this.isPaused = !this.isPaused;
-    if (this.isPaused) this.crew.pool.pause();
-    else this.crew.pool.resume();
+    if (this.isPaused) this.renderer.pool.pause();
+    else this.renderer.pool.resume();
   }
 
   /** Takes no new tiles, finishes the accepted ones and stops the workers. */
   async drain(): Promise<void> {
     this.log.note('draining: accepted tiles are finished, then the workers stop');
-    await this.crew.pool.close();
+    await this.renderer.pool.close();
     this.log.note('all workers have stopped', 'good');
   }
 

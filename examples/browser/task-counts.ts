@@ -1,6 +1,6 @@
 import type { PoolStatus } from 'rearguard';
 import { element, say } from '../shared/element.js';
-import { IN_HAND, QUEUE_CAPACITY } from './crew.js';
+import { IN_HAND, QUEUE_CAPACITY } from './renderer.js';
 
 interface Bar {
   readonly fill: HTMLElement;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, closed, type Deed, echoes, expectEnd, open, until, workersIn } from '../support/pools.js';
+import { all, closed, echoes, expectEnd, open, type TestTask, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
@@ -9,11 +9,11 @@ expectNothingLeftBehind();
 it.each([
   ['gives way', 'untilAborted'],
   ['looks at context.aborted in a loop that never lets go', 'spinUntilAborted'],
-])('rejects run() with the reason of its signal, and keeps the worker where the solver %s', async (_, deed) => {
+])('rejects run() with the reason of its signal, and keeps the worker where the solver %s', async (_, action) => {
   const pool = open({ size: 1 });
   const held = gate();
   const controller = new AbortController();
-  const call = expect(pool.run({ do: deed, gate: held.cells }, { signal: controller.signal })).rejects.toBe('enough');
+  const call = expect(pool.run({ do: action, gate: held.cells }, { signal: controller.signal })).rejects.toBe('enough');
   await held.arrived(1);
   controller.abort('enough');
   await call;
@@ -24,11 +24,11 @@ it.each([
 it.each([
   ['never gives way', 'never'],
   ['never lets go of its thread', 'spin'],
-])('terminates the worker after stopTimeout if a cancelled task %s, while other tasks continue', async (_, deed) => {
+])('terminates the worker after stopTimeout if a cancelled task %s, while other tasks continue', async (_, action) => {
   const pool = open({ stopTimeout: 50 });
   const held = gate();
   const controller = new AbortController();
-  const tasks = [{ do: deed, gate: held.cells }];
+  const tasks = [{ do: action, gate: held.cells }];
   const stream = expect(all(solveOn(pool, tasks, { signal: controller.signal }))).rejects.toBe('enough');
   await held.arrived(1);
   const others = all(outcomesOn(pool, echoes(60)));
@@ -45,7 +45,7 @@ it('reports every task of a stream that its signal cancelled, then errors with t
   const pool = open({ size: 1, queueCapacity: 8 });
   const held = gate();
   const controller = new AbortController();
-  const tasks: Deed[] = [...echoes(3), { do: 'untilAborted', gate: held.cells }, ...echoes(5)];
+  const tasks: TestTask[] = [...echoes(3), { do: 'untilAborted', gate: held.cells }, ...echoes(5)];
   const states: string[] = [];
   const ended = new Promise((resolve) => {
     outcomesOn(pool, tasks, { signal: controller.signal }).subscribe({
@@ -92,7 +92,7 @@ it('terminate() is idempotent, and a later close() resolves', async () => {
   const pool = open({ stopTimeout: 50 });
   const held = gate();
   const reason = new Error('enough');
-  const calls = ['never', 'spin'].map((deed) => pool.run({ do: deed, gate: held.cells }));
+  const calls = ['never', 'spin'].map((action) => pool.run({ do: action, gate: held.cells }));
   await held.arrived(2);
   const stream = all(solveOn(pool, echoes(1_000)));
   const settled = Promise.allSettled([...calls, stream]);

@@ -28,7 +28,7 @@ afterEach(async () => {
 const numbers = (length: number): number[] => Array.from({ length }, (_, n) => n);
 
 /** Workers whose tasks take `ms`, and what they have done. */
-function crew(ms = 100) {
+function loggingWorker(ms = 100) {
   const log = {
     begun: [] as { n: number; at: number; workerId: number }[],
     running: 0,
@@ -50,7 +50,7 @@ function crew(ms = 100) {
 }
 
 function open(options: CreatePoolOptions, ms?: number) {
-  const { log, worker } = crew(ms);
+  const { log, worker } = loggingWorker(ms);
   const pool = createPool(worker, options);
   pools.push(pool);
   return { log, pool };
@@ -124,7 +124,7 @@ describe('resize', () => {
   });
 
   it('holds for the active run of a workerPool, and for later ones', async () => {
-    const { worker, log } = crew();
+    const { worker, log } = loggingWorker();
     const run$ = workerPool({ scheduler: numbers(9), worker, size: 1 });
     const first = all(run$);
     run$.resize(3);

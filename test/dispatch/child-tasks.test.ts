@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, echoes, mission, open } from '../support/pools.js';
+import { all, closed, echoes, open, runPool } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 
@@ -23,7 +23,7 @@ it.each([
 
 it('are discarded with each failed attempt of their parent', async () => {
   const fails = { do: 'parentThen', children, next: { do: 'throw', message: 'no' } };
-  const { results, status } = await mission([{ do: 'inTurn', turns: [fails, fails, parent] }], {
+  const { results, status } = await runPool([{ do: 'inTurn', turns: [fails, fails, parent] }], {
     retry: 2,
   });
   expect(results.sort()).toEqual(all6);
@@ -41,7 +41,7 @@ it('are discarded if their parent times out', async () => {
 it('stay when the worker dies as soon as their parent is done', async () => {
   useBatchesOf(1);
   const next = { do: 'exit', code: 1 };
-  const { results, status } = await mission(
+  const { results, status } = await runPool(
     Array.from({ length: 2 }, () => ({ do: 'resultThenAtOnce', first: parent, next })),
     { size: 2, deadLetters: { next: () => undefined } },
   );

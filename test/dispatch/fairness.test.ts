@@ -2,13 +2,13 @@ import type { Outcome } from 'rearguard';
 import { takeWhile, tap } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, type Deed, open } from '../support/pools.js';
+import { all, closed, open, type TestTask } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
 /** Yields tasks without end. Each keeps its thread busy for `ms`. */
-function* busy(ms: number): Generator<Deed> {
+function* busy(ms: number): Generator<TestTask> {
   for (;;) yield { do: 'busy', ms };
 }
 
@@ -18,7 +18,7 @@ it('streams of short and long tasks get equal worker time', async () => {
   const isOn = (): boolean => Math.min(given.short, given.long) < 600;
   const count =
     (stream: 'short' | 'long') =>
-    ({ runTime }: Outcome<Deed, unknown>): void => {
+    ({ runTime }: Outcome<TestTask, unknown>): void => {
       given[stream] += runTime;
     };
   await Promise.all([

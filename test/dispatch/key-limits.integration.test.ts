@@ -3,13 +3,13 @@ import { fileJournal } from 'rearguard/journal';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder } from '../support/journaled.js';
-import { all, closed, type Deed, echoes, open } from '../support/pools.js';
+import { all, closed, echoes, open, type TestTask } from '../support/pools.js';
 import { iterateOn, solveAll, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
 const HOUR_MS = 3_600_000;
-const fatalOnce: Deed = { do: 'inTurn', value: 'again', turns: [{ do: 'exit', code: 9 }, { do: 'echo' }] };
+const fatalOnce: TestTask = { do: 'inTurn', value: 'again', turns: [{ do: 'exit', code: 9 }, { do: 'echo' }] };
 
 it('keeps keys when a worker is lost, and leaves no timer of a rate', async () => {
   const pool = open();
@@ -24,7 +24,10 @@ it.each([
 ])('resumes an ordered stream with %s from a journal that has more results than there is room for', async (_, more) => {
   const pool = open({ size: 1, queueCapacity: 1 });
   const options = {
-    journal: fileJournal(join(folder(), 'job.journal'), { id: ({ value }: Deed) => String(value), replay: 'results' }),
+    journal: fileJournal(join(folder(), 'job.journal'), {
+      id: ({ value }: TestTask) => String(value),
+      replay: 'results',
+    }),
     key: () => 1,
     ...more,
     ordered: true,

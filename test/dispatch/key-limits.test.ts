@@ -35,8 +35,8 @@ describe.each(['a stream', 'calls'])('in %s', (way) => {
     ['keys go in order of arrival', { perKey: { concurrency: 9 } }, 'a1 a2 a3 b1', 'a1@0 a2@1 a3@2 b1@3'],
     ['fair keys take turns', { perKey: fair }, 'a1 a2 a3 b1 b2 c1', 'a1@0 b1@1 c1@2 a2@3 b2@4 a3@5'],
   ])('%s', async (_promise, options, list, expected) => {
-    const { perKey, ...crew } = options;
-    const { pool, begun } = await open({ size: 1, ...(way === 'calls' ? options : crew) });
+    const { perKey, ...poolOptions } = options;
+    const { pool, begun } = await open({ size: 1, ...(way === 'calls' ? options : poolOptions) });
     const tasks = list.split(' ');
     pool.pause();
     const results =

@@ -2,7 +2,7 @@ import { from } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, closed, type Deed, echoes, latest, open, until, workersIn } from '../support/pools.js';
+import { all, closed, echoes, latest, open, type TestTask, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
@@ -38,7 +38,7 @@ it('close() of a pool that is paused finishes what was accepted', async () => {
 it('dispatches no more attempts in any interval than the rate limit allows', async () => {
   const [limit, interval] = [4, 60];
   const pool = open({ rate: { limit, interval } });
-  const tasks: Deed[] = echoes(18);
+  const tasks: TestTask[] = echoes(18);
   // An Observable has all tasks queued at one moment. An array may be pulled in several turns.
   const handedOut = (await all(outcomesOn(pool, from(tasks)))).map(({ waitTime }) => waitTime).sort((a, b) => a - b);
   for (let i = limit; i < handedOut.length; i++) {

@@ -44,7 +44,7 @@ describe('RetryAfterError', () => {
     ['for which its worker has room', { concurrencyPerWorker: 4 }, {}, 10],
     ['with priorities', {}, { priority: () => 1 }, 10],
     ['under a rate', { rate: { limit: 100, interval: 10 } }, {}],
-    ['of an elastic crew', { size: { min: 0, max: 1 }, idleTimeout: 10 }, {}],
+    ['of an elastic pool', { size: { min: 0, max: 1 }, idleTimeout: 10 }, {}],
   ])(
     'costs no attempt, and suspends the tasks of its stream %s, but no other stream',
     async (_which, ofPool, options, batchSize) => {

@@ -1,14 +1,14 @@
 import { type DeadLetter, OptionError, TaskError, WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, type Deed, echoes, mission, open } from '../support/pools.js';
+import { all, closed, echoes, open, runPool, type TestTask } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
 const throws = { do: 'throw', message: 'not yet', code: 'E_AGAIN' };
 const exits = { do: 'exit', code: 3 };
-const inTurn = (...turns: Deed[]): Deed => ({ do: 'inTurn', turns });
+const inTurn = (...turns: TestTask[]): TestTask => ({ do: 'inTurn', turns });
 
 it('retries a task retry.count times while other tasks run', async () => {
   const pool = open({ size: 1 });
@@ -22,8 +22,8 @@ it('retries a task retry.count times while other tasks run', async () => {
 });
 
 it('fails a task when its attempts are used up, with every one of them in the history', async () => {
-  const letters: DeadLetter<Deed>[] = [];
-  const { results, status } = await mission([throws, ...echoes(20)], {
+  const letters: DeadLetter<TestTask>[] = [];
+  const { results, status } = await runPool([throws, ...echoes(20)], {
     retry: { count: 2, delay: 5 },
     deadLetters: { next: (letter) => letters.push(letter) },
   });
@@ -44,7 +44,7 @@ it('fails a task when its attempts are used up, with every one of them in the hi
 it('calls delay with the error and the retry count', async () => {
   const asked: [number, unknown][] = [];
   const delay = (error: unknown, attempt: number) => asked.push([attempt, error]);
-  const { results } = await mission([inTurn(throws, throws, { do: 'echo', value: 'at last' })], {
+  const { results } = await runPool([inTurn(throws, throws, { do: 'echo', value: 'at last' })], {
     retry: { count: 4, delay },
   });
   expect(results).toEqual(['at last']);
@@ -57,12 +57,12 @@ it('calls delay with the error and the retry count', async () => {
 it('calls shouldRetry to decide whether to retry', async () => {
   const final = { do: 'throw', message: 'never', code: 'E_FINAL' };
   const asked: unknown[] = [];
-  const shouldRetry = (error: unknown, task: Deed): boolean => {
+  const shouldRetry = (error: unknown, task: TestTask): boolean => {
     asked.push(task);
     return (error as { code?: string }).code === 'E_AGAIN';
   };
   const task = inTurn(throws, final, { do: 'echo', value: 'not reached' });
-  const { failure, status } = await mission([task], { retry: { count: 4, shouldRetry } });
+  const { failure, status } = await runPool([task], { retry: { count: 4, shouldRetry } });
   expect(failure?.error).toMatchObject({ name: 'TaskError', attempts: 2, cause: { code: 'E_FINAL' } });
   expect(asked).toEqual([task, task]);
   expect(status).toMatchObject({ failed: 1, retried: 1 });
@@ -79,8 +79,8 @@ it('counts crashes and errors separately', async () => {
 });
 
 it('writes lost workers and errors into one history', async () => {
-  const letters: DeadLetter<Deed>[] = [];
-  const { status } = await mission([inTurn(throws, exits, throws)], {
+  const letters: DeadLetter<TestTask>[] = [];
+  const { status } = await runPool([inTurn(throws, exits, throws)], {
     size: 1,
     retry: 1,
     deadLetters: { next: (letter) => letters.push(letter) },
@@ -95,7 +95,7 @@ it('writes lost workers and errors into one history', async () => {
 });
 
 it('without a retry policy, reruns a task after a crash but not after an error', async () => {
-  const { failure, status } = await mission([inTurn(exits, throws, { do: 'echo', value: 'not reached' })]);
+  const { failure, status } = await runPool([inTurn(exits, throws, { do: 'echo', value: 'not reached' })]);
   expect(failure?.error).toMatchObject({ name: 'TaskError', attempts: 2 });
   expect(status).toMatchObject({ failed: 1, retried: 1, lostWorkers: 1 });
 });
@@ -107,14 +107,14 @@ const breaks = (): never => {
 
 it('ends the run with what shouldRetry throws', async () => {
   const retry = { count: 2, shouldRetry: breaks };
-  const { failure } = await mission([throws, ...echoes(20)], { retry, deadLetters: { next: () => undefined } });
+  const { failure } = await runPool([throws, ...echoes(20)], { retry, deadLetters: { next: () => undefined } });
   expect(failure?.error).toBe(broken);
 });
 
 it.each([Number.NaN, -1, Number.POSITIVE_INFINITY, '10', undefined])(
   'ends the run when delay returns %s',
   async (ms) => {
-    const { failure } = await mission([throws], { retry: { count: 2, delay: () => ms as number } });
+    const { failure } = await runPool([throws], { retry: { count: 2, delay: () => ms as number } });
     expect(failure?.error).toBeInstanceOf(OptionError);
     expect(failure?.error).toMatchObject({ option: 'retry.delay' });
   },

@@ -1,14 +1,14 @@
 import { TaskError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, mission, open } from '../support/pools.js';
+import { all, closed, open, runPool } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
 it('ends with a TaskError that keeps class, message, code, own properties and stack of the original', async () => {
   const task = { do: 'throw', message: 'not a number', code: 'E_NAN' };
-  const { failure, status } = await mission([task]);
+  const { failure, status } = await runPool([task]);
   const error = failure?.error as TaskError;
   expect(error).toBeInstanceOf(TaskError);
   expect(error).toMatchObject({
@@ -24,7 +24,7 @@ it('ends with a TaskError that keeps class, message, code, own properties and st
 });
 
 it('ends with a TaskError when the solver rejects', async () => {
-  const { failure } = await mission([{ do: 'reject', message: 'too far' }]);
+  const { failure } = await runPool([{ do: 'reject', message: 'too far' }]);
   expect((failure?.error as TaskError | undefined)?.cause).toBeInstanceOf(RangeError);
 });
 
@@ -43,7 +43,7 @@ it('continues without failed tasks when there is a place for dead letters', asyn
   const tasks = Array.from({ length: 40 }, (_, value) =>
     value % 4 === 0 ? { do: 'throw', message: `no ${value}` } : { do: 'echo', value },
   );
-  const { results, failure, status } = await mission(tasks, {
+  const { results, failure, status } = await runPool(tasks, {
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(failure).toBeUndefined();
@@ -54,7 +54,7 @@ it('continues without failed tasks when there is a place for dead letters', asyn
 });
 
 it('keeps what it can of an error that is frozen', async () => {
-  const { failure } = await mission([{ do: 'throwFrozen', message: 'cold' }]);
+  const { failure } = await runPool([{ do: 'throwFrozen', message: 'cold' }]);
   expect(failure?.error).toMatchObject({ name: 'TaskError', message: 'task 0 failed: SyntaxError: cold' });
   expect((failure?.error as TaskError | undefined)?.cause).toBeInstanceOf(SyntaxError);
 });
@@ -63,9 +63,9 @@ it.each([
   ['whose every getter throws', 'throwHostile'],
   ['that is a proxy of nothing', 'throwRevoked'],
   ['that is a function', 'throwFunction'],
-])('fails the task, and neither worker nor pool, for a thrown thing %s', async (_, deed) => {
+])('fails the task, and neither worker nor pool, for a thrown thing %s', async (_, action) => {
   const pool = open({ size: 1 });
-  const error = await pool.run({ do: deed }).catch((thrown: unknown) => thrown);
+  const error = await pool.run({ do: action }).catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(TaskError);
   expect((error as TaskError).cause).toBeInstanceOf(Error);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
@@ -73,7 +73,7 @@ it.each([
 });
 
 it('treats an unsolicited AbortError as an ordinary failure', async () => {
-  const { failure, status } = await mission([{ do: 'throwAborted' }]);
+  const { failure, status } = await runPool([{ do: 'throwAborted' }]);
   expect(failure?.error).toMatchObject({ name: 'TaskError', cause: { name: 'AbortError', message: 'not now' } });
   expect(status).toMatchObject({ failed: 1, cancelled: 0 });
 });

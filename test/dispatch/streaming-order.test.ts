@@ -32,9 +32,9 @@ describe('all results of a task, then those of the next', () => {
     ['there is room for many', {}, {}],
     ['tasks have keys', { key: ({ way }: Way) => way }, { queueCapacity: 5, concurrencyPerWorker: 2 }],
     ['batches are long', {}, { queueCapacity: 36 }, 10],
-  ])('where %s', async (_, options, crew, batchSize) => {
+  ])('where %s', async (_, options, poolOptions, batchSize) => {
     if (batchSize) useBatchesOf(batchSize);
-    pool = open(crew);
+    pool = open(poolOptions);
     expect(await all(solveOn(pool, mixed, { ordered: true, ...options }))).toEqual(inOrder);
   });
 

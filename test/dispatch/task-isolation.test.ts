@@ -2,7 +2,7 @@ import { createPool, type Pool, type PoolOptions, TaskError, WorkerLostError } f
 import { ReplaySubject, take, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Gate, gate, sharedCells, valuesOf } from '../support/gate.js';
-import { all, type Deed, echoes, typedFixture, until, workersIn } from '../support/pools.js';
+import { all, echoes, type TestTask, typedFixture, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 
@@ -10,7 +10,7 @@ const upTo = (count: number): number[] => [...Array(count).keys()];
 const sorted = (values: unknown[]): number[] => (values as number[]).toSorted((a, b) => a - b);
 
 /** Makes rounds of calls that fill all slots, while a task blocks one worker. */
-async function passBlockedTask(pool: Pick<Pool<Deed, unknown>, 'run'>, held: Gate): Promise<void> {
+async function passBlockedTask(pool: Pick<Pool<TestTask, unknown>, 'run'>, held: Gate): Promise<void> {
   const blocked = pool.run({ do: 'block', gate: held.cells, value: 'last' });
   await held.arrived(1);
   for (let round = 0; round < 3; round++)
@@ -21,8 +21,8 @@ async function passBlockedTask(pool: Pick<Pool<Deed, unknown>, 'run'>, held: Gat
 
 describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
   /** Opens a pool whose workers are all ready, and whose batches have grown. */
-  async function warmPool(options: PoolOptions & { size: number }): Promise<Pool<Deed, unknown>> {
-    const pool = createPool(typedFixture<Deed, unknown>('neighbours.worker.mjs'), { isolation, ...options });
+  async function warmPool(options: PoolOptions & { size: number }): Promise<Pool<TestTask, unknown>> {
+    const pool = createPool(typedFixture<TestTask, unknown>('neighbours.worker.mjs'), { isolation, ...options });
     onTestFinished(() => pool.terminate());
     await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === options.size);
     await all(solveOn(pool, echoes(1_000)));
@@ -37,7 +37,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
   }
 
   /** Subscribes at once. `first(count)` resolves when so many results are there, `end` when all are. */
-  function watch(pool: Pool<Deed, unknown>, tasks: Deed[], ordered = false) {
+  function watch(pool: Pool<TestTask, unknown>, tasks: TestTask[], ordered = false) {
     const seen$ = new ReplaySubject<unknown>();
     solveOn(pool, tasks, { ordered }).subscribe(seen$);
     return { first: (count: number) => all(seen$.pipe(take(count))), end: () => all(seen$) };

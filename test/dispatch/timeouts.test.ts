@@ -2,18 +2,18 @@ import { type DeadLetter, TaskTimeoutError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, closed, type Deed, echoes, latest, mission, open, until, workersIn } from '../support/pools.js';
+import { all, closed, echoes, latest, open, runPool, type TestTask, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
 /** A limit that is short only for tasks that never end: on a busy machine even an echo may take long. */
-const unlessEcho = (ms: number) => (task: Deed) => (task.do === 'echo' ? 60_000 : ms);
+const unlessEcho = (ms: number) => (task: TestTask) => (task.do === 'echo' ? 60_000 : ms);
 
 it('ends with an error that names task, attempts and limit', async () => {
   const task = { do: 'untilAborted' };
-  const { failure, status } = await mission([task], { timeout: 40 });
+  const { failure, status } = await runPool([task], { timeout: 40 });
   expect(failure?.error).toBeInstanceOf(TaskTimeoutError);
   expect(failure?.error).toMatchObject({ name: 'TaskTimeoutError', task, attempts: 1, timeout: 40 });
   expect((failure?.error as Error | undefined)?.message).toBe(
@@ -25,9 +25,9 @@ it('ends with an error that names task, attempts and limit', async () => {
 it.each([
   ['waits for context.signal', 'untilAborted'],
   ['looks at context.aborted in a loop that never lets go', 'spinUntilAborted'],
-])('keeps the worker if the solver %s', async (_, deed) => {
+])('keeps the worker if the solver %s', async (_, action) => {
   const pool = open({ size: 1 });
-  await expect(pool.run({ do: deed }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
+  await expect(pool.run({ do: action }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 0 });
 });
@@ -35,9 +35,9 @@ it.each([
 it.each([
   ['never resolves', 'never'],
   ['never lets go of its thread', 'spin'],
-])('terminates and replaces the worker after the grace period if the solver %s', async (_, deed) => {
+])('terminates and replaces the worker after the grace period if the solver %s', async (_, action) => {
   const pool = open({ size: 1, gracePeriod: 800 });
-  await expect(pool.run({ do: deed }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
+  await expect(pool.run({ do: action }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 2, attempt: 1 });
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 1 });
 });
@@ -54,10 +54,10 @@ it('gives a solver its grace period before its worker is ended', async () => {
 
 it.each(['spin', 'never'])(
   'runs the neighbours of a task that was forcibly terminated (%s) again, with no attempt lost',
-  async (deed) => {
+  async (action) => {
     useBatchesOf(31);
     const pool = open({ size: 1, gracePeriod: 800 });
-    const tasks = [...echoes(10), { do: deed }, ...echoes(20)];
+    const tasks = [...echoes(10), { do: action }, ...echoes(20)];
     const outcomes = await all(outcomesOn(pool, tasks, { timeout: unlessEcho(200) }));
     expect(outcomes.map(({ index }) => index).sort((a, b) => a - b)).toEqual([...tasks.keys()]);
     for (const outcome of outcomes) {
@@ -94,7 +94,7 @@ it('is measured from the start of a task, excluding queue time', async () => {
 it('applies separately to each task of a batch', async () => {
   useBatchesOf(7);
   const tasks = Array.from({ length: 7 }, (_, value) => ({ do: 'busy', ms: 100, value }));
-  const { results, failure } = await mission(tasks, { size: 1, timeout: 600 });
+  const { results, failure } = await runPool(tasks, { size: 1, timeout: 600 });
   expect(failure).toBeUndefined();
   expect(results).toHaveLength(7);
 });
@@ -102,7 +102,7 @@ it('applies separately to each task of a batch', async () => {
 it('detects a slow task in the middle of a batch', async () => {
   useBatchesOf(41);
   const letters: { index: number; error: Error }[] = [];
-  const { results } = await mission([...echoes(20), { do: 'spinUntilAborted' }, ...echoes(20)], {
+  const { results } = await runPool([...echoes(20), { do: 'spinUntilAborted' }, ...echoes(20)], {
     size: 1,
     timeout: unlessEcho(300),
     deadLetters: { next: (letter) => letters.push(letter) },
@@ -111,11 +111,11 @@ it('detects a slow task in the middle of a batch', async () => {
   expect(letters).toMatchObject([{ index: 20, error: { name: 'TaskTimeoutError' } }]);
 });
 
-it.each(['untilAborted', 'never'])('is tried again where retry says so (%s)', async (deed) => {
-  const lostWorkers = deed === 'never' ? 1 : 0;
+it.each(['untilAborted', 'never'])('is tried again where retry says so (%s)', async (action) => {
+  const lostWorkers = action === 'never' ? 1 : 0;
   // On a busy machine, cooperative cancellation may take longer than a short gracePeriod.
   const pool = open({ size: 1, gracePeriod: lostWorkers ? 800 : 30_000 });
-  const turns = [{ do: deed }, { do: 'context' }];
+  const turns = [{ do: action }, { do: 'context' }];
   const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: 1 }));
   expect(outcomes).toMatchObject([{ status: 'done', attempts: 2, value: { attempt: 2 } }]);
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers });
@@ -136,7 +136,7 @@ it('ignores a late result', async () => {
 });
 
 it('does not delay the end of a run for a timed-out task that keeps running', async () => {
-  const { failure, status } = await mission([...echoes(10), { do: 'never' }], {
+  const { failure, status } = await runPool([...echoes(10), { do: 'never' }], {
     size: 1,
     timeout: unlessEcho(40),
     gracePeriod: 60_000,
@@ -148,11 +148,11 @@ it('does not delay the end of a run for a timed-out task that keeps running', as
 });
 
 it('writes every attempt that took too long into the history', async () => {
-  const letters: DeadLetter<Deed>[] = [];
+  const letters: DeadLetter<TestTask>[] = [];
   const turns = [{ do: 'untilAborted' }, { do: 'spinUntilAborted' }, { do: 'never' }];
   // On a busy machine a worker may notice its abort late. The long `gracePeriod` gives it all the time it needs.
   const pool = open({ size: 1, gracePeriod: 30_000, stopTimeout: 20 });
-  const deadLetters = { next: (letter: DeadLetter<Deed>) => letters.push(letter) };
+  const deadLetters = { next: (letter: DeadLetter<TestTask>) => letters.push(letter) };
   await all(solveOn(pool, [{ do: 'inTurn', turns }], { timeout: 40, retry: 2, deadLetters }));
   expect(latest(pool.status$)).toMatchObject({ failed: 1, retried: 2, lostWorkers: 0 });
   await pool.terminate();

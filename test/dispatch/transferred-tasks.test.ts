@@ -1,7 +1,7 @@
 import { TaskError, WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { echoes, mission, open } from '../support/pools.js';
+import { echoes, open, runPool } from '../support/pools.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
@@ -12,7 +12,7 @@ const LARGE = 2 ** 17;
 async function failsFirst(first: object, size: number) {
   const bytes = new Uint8Array(size);
   const task = { do: 'inTurn', turns: [first, { do: 'echo', value: 1 }], bytes };
-  const run = await mission([task], { size: 1, transferList: () => [bytes.buffer], retry: 1 });
+  const run = await runPool([task], { size: 1, transferList: () => [bytes.buffer], retry: 1 });
   return { ...run, left: bytes.length };
 }
 
@@ -42,7 +42,7 @@ it('fails tasks whose buffer was transferred with an earlier task', async () => 
   const bytes = new Uint8Array(shared);
   const letters: { index: number }[] = [];
   const tasks = [...echoes(4), ...[1, 2, 3].map((value) => ({ do: 'echo', value, bytes })), ...echoes(4)];
-  const { results, status } = await mission(tasks, {
+  const { results, status } = await runPool(tasks, {
     size: 1,
     transferList: (task) => ('bytes' in task ? [shared] : []),
     deadLetters: { next: (letter) => letters.push(letter) },
@@ -69,7 +69,7 @@ it.each([
   [() => JSON.parse('{'), 'SyntaxError'],
   [() => new ArrayBuffer(1), 'OptionError'],
 ])('a transferList that throws or returns no list ends the stream, as a key does (%#)', async (transferList, name) => {
-  const { failure } = await mission(echoes(1), { transferList: transferList as never });
+  const { failure } = await runPool(echoes(1), { transferList: transferList as never });
   expect(failure?.error).toMatchObject({ name });
 });
 

@@ -6,7 +6,7 @@ import { createSharedBuffer, ThreadMemory } from '../../src/base/protocol/shared
 import { RevocableTasks } from '../../src/base/protocol/task-claims.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { type Gate, gate } from '../support/gate.js';
-import { all, closed, type Deed, fixture, open } from '../support/pools.js';
+import { all, closed, fixture, open, type TestTask } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 
@@ -51,7 +51,7 @@ it('a task is started or reclaimed, never both and never neither, however two th
 });
 
 /** Creates tasks that count themselves at an open gate. */
-const passing = (passed: Gate, count: number): Deed[] =>
+const passing = (passed: Gate, count: number): TestTask[] =>
   Array.from({ length: count }, (_, value) => ({ do: 'gate', gate: passed.cells, value }));
 
 function gates(): { held: Gate; passed: Gate } {
@@ -60,7 +60,7 @@ function gates(): { held: Gate; passed: Gate } {
   return { held: gate(), passed };
 }
 
-it.each<[string, PoolOptions, SolveOptions<Deed, unknown>]>([
+it.each<[string, PoolOptions, SolveOptions<TestTask, unknown>]>([
   ['', {}, {}],
   [' with keys', {}, { key: ({ value }) => (value === 'held' ? value : (value as number) % 7) }],
   [' with ordered results', {}, { ordered: true }],
@@ -74,7 +74,7 @@ it.each<[string, PoolOptions, SolveOptions<Deed, unknown>]>([
   const { held, passed } = gates();
   const pool = open(options);
   const results = all(
-    solveOn(pool, [{ do: 'gate', gate: held.cells, value: 'held' }, ...passing(passed, 60)] as Deed[], how),
+    solveOn(pool, [{ do: 'gate', gate: held.cells, value: 'held' }, ...passing(passed, 60)] as TestTask[], how),
   );
   // The gate of the first task opens only after the other tasks are through.
   await passed.arrived(60);
@@ -89,7 +89,7 @@ it('tasks queued behind two blocked slots are solved by another worker', async (
   useBatchesOf(8);
   const { held, passed } = gates();
   const pool = open({ concurrencyPerWorker: 2, size: { min: 1, max: 2 } });
-  const waiting: Deed[] = [1, 2].map(() => ({ do: 'waitThere', gate: held.cells }));
+  const waiting: TestTask[] = [1, 2].map(() => ({ do: 'waitThere', gate: held.cells }));
   const results = all(solveOn(pool, [...waiting, ...passing(passed, 30)]));
   await passed.arrived(30);
   held.open();
@@ -101,7 +101,7 @@ it('a worker is lost from which tasks were reclaimed: only the one that it ran i
   useBatchesOf(8);
   const { held, passed } = gates();
   const pool = open();
-  const dies: Deed = {
+  const dies: TestTask = {
     do: 'inTurn',
     turns: [
       { do: 'gateThen', gate: held.cells, next: { do: 'exit', code: 3 } },
@@ -117,11 +117,11 @@ it('a worker is lost from which tasks were reclaimed: only the one that it ran i
 
 it('workers die while tasks are reclaimed from them, and each task is solved once', async () => {
   const pool = open();
-  const deeds: Deed[] = Array.from({ length: 1_000 }, (_, value) => {
+  const actions: TestTask[] = Array.from({ length: 1_000 }, (_, value) => {
     const done = { do: value % 50 === 0 ? 'busy' : 'echo', ms: 3, value };
     return value % 500 === 250 ? { do: 'inTurn', turns: [{ do: 'exit', code: 3 }, done] } : done;
   });
-  const results = (await all(solveOn(pool, deeds))) as number[];
+  const results = (await all(solveOn(pool, actions))) as number[];
   expect(results.sort((a, b) => a - b)).toEqual([...Array(1_000).keys()]);
   expect(await closed(pool)).toMatchObject({ done: 1_000, retried: 2 });
 });

@@ -61,7 +61,7 @@ function partsOf({ head, stages, shared, end }: Pipe): Part[] {
       outputs: 0,
     }));
   const ofStage = (stage: Stage): Part[] => {
-    const { size, concurrencyPerWorker, queueCapacity } = stage.kind === 'shared pool' ? shared : stage.crew;
+    const { size, concurrencyPerWorker, queueCapacity } = stage.kind === 'shared pool' ? shared : stage.poolOptions;
     const isPool = stage.kind !== 'mapAsync';
     const inputs = HIGH_MARK + size * concurrencyPerWorker + (isPool ? queueCapacity : 0);
     const results = size * concurrencyPerWorker + (isPool ? queueCapacity : 0);
@@ -119,15 +119,15 @@ async function run({ count, isAsync, head, stages, shared, end }: Pipe) {
   const solvers = Object.fromEntries(stages.map((stage, at) => [`stage${at}`, solverOf(stage)]));
   const pool = createPool(inlineWorker(solvers), shared);
   const stepOf = (stage: Stage, at: number): Step => {
-    const { kind, crew, most } = stage;
+    const { kind, poolOptions, most } = stage;
     const options = { ordered: true };
     const solve = solverOf(stage);
     const worker = inlineWorker<number, number>(solve);
     if (kind === 'shared pool') return solveWith(pool.solver(`stage${at}`), { ...options }) as Step;
-    if (kind === 'solveWith') return solveWith(worker, { ...options, ...crew });
-    if (kind === 'workerPool') return (scheduler) => workerPool({ ...options, ...crew, scheduler, worker });
+    if (kind === 'solveWith') return solveWith(worker, { ...options, ...poolOptions });
+    if (kind === 'workerPool') return (scheduler) => workerPool({ ...options, ...poolOptions, scheduler, worker });
     const project = async (n: number) => solve(n) as number;
-    const settings = { ordered: true, concurrency: crew.size * crew.concurrencyPerWorker };
+    const settings = { ordered: true, concurrency: poolOptions.size * poolOptions.concurrencyPerWorker };
     return most ? mapAsync((n) => from(solve(n) as AsyncIterable<number>), settings) : mapAsync(project, settings);
   };
   const stepsOf = (operators: Pipe['head']): Step[] => operators.map(({ name, k }) => OPERATORS[name](k));
@@ -147,7 +147,7 @@ const EMPTY_TASK_OVERTAKES: Pipe = {
   stages: [
     { kind: 'shared pool', most: 3, ms: [0, 1], after: [{ name: 'skip', k: 3 }] },
     { kind: 'workerPool', most: undefined, ms: [3], after: [{ name: 'windowCount', k: 2 }] },
-  ].map((stage) => ({ ...stage, crew: { size: 1, concurrencyPerWorker: 2, queueCapacity: 5 } }) as Stage),
+  ].map((stage) => ({ ...stage, poolOptions: { size: 1, concurrencyPerWorker: 2, queueCapacity: 5 } }) as Stage),
   shared: { size: 1, concurrencyPerWorker: 2, queueCapacity: 12 },
   end: 'mapAsync',
 };

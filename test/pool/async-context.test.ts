@@ -7,7 +7,7 @@ import { type Observable, Observable as Rx, take } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
-import { all, anyWorker, closed, type Deed, echoes, open } from '../support/pools.js';
+import { all, anyWorker, closed, echoes, open, type TestTask } from '../support/pools.js';
 import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
@@ -15,7 +15,7 @@ expectNothingLeftBehind();
 const context = new AsyncLocalStorage<string>();
 // An enabled storage slows down every promise of the test files that run later in this process.
 afterAll(() => context.disable());
-const FAILS: Deed = { do: 'no such deed' };
+const FAILS: TestTask = { do: 'no such action' };
 
 /** Opens and uses a pool in other async contexts. */
 async function used() {
@@ -93,7 +93,7 @@ describe('the async context of the caller is preserved', () => {
     const see = (): void => void seen.add(context.getStore());
     let seen = new Set<unknown>();
     let pulled = 0;
-    const steps = (): Iterator<Deed> => {
+    const steps = (): Iterator<TestTask> => {
       let count = 0;
       return {
         next() {
@@ -111,7 +111,7 @@ describe('the async context of the caller is preserved', () => {
         },
       };
     };
-    const schedulers: Record<string, Scheduler<Deed>> = {
+    const schedulers: Record<string, Scheduler<TestTask>> = {
       iterable: { [Symbol.iterator]: steps },
       'a function': () => {
         see();
@@ -120,10 +120,10 @@ describe('the async context of the caller is preserved', () => {
       'async iterable': {
         [Symbol.asyncIterator]() {
           const own = steps();
-          return { next: async () => own.next(), return: async () => own.return?.() as IteratorResult<Deed> };
+          return { next: async () => own.next(), return: async () => own.return?.() as IteratorResult<TestTask> };
         },
       },
-      'web stream': new ReadableStream<Deed>(
+      'web stream': new ReadableStream<TestTask>(
         {
           pull(controller) {
             see();
@@ -136,7 +136,7 @@ describe('the async context of the caller is preserved', () => {
       ),
       fromDemand: fromDemand(
         (demand$) =>
-          new Rx<Deed>((subscriber) => {
+          new Rx<TestTask>((subscriber) => {
             const own = steps();
             see();
             return demand$.subscribe((count) => {
@@ -162,7 +162,7 @@ describe('the async context of the caller is preserved', () => {
     const pool = context.run('of who opened it', () => open({ size: 1, queueCapacity: 2 }));
     await context.run('of who used it before', () => pool.run({ do: 'echo', value: 0 }));
     for (const [name, scheduler] of Object.entries(schedulers)) {
-      for (const begin of [solved, iterated, missioned]) {
+      for (const begin of [solved, iterated, viaWorkerPool]) {
         if (name === 'web stream' && begin !== solved) continue;
         seen = new Set();
         pulled = 0;
@@ -272,7 +272,7 @@ describe('the async context of the caller is preserved', () => {
     const names = ['rearguard:task:start', 'rearguard:task:end', 'rearguard:worker:lost', 'rearguard:pool:phase'];
     for (const name of names) subscribe(name, heard);
     const pool = context.run('of who opened it', () =>
-      createPool<Deed, unknown>(
+      createPool<TestTask, unknown>(
         () => {
           seen.add(`factory ${context.getStore()}`);
           return new Worker(anyWorker);
@@ -313,12 +313,12 @@ describe('the async context of the caller is preserved', () => {
 
 type Used = Awaited<ReturnType<typeof used>>;
 
-const solved = async (pool: Used, scheduler: Scheduler<Deed>): Promise<void> => {
+const solved = async (pool: Used, scheduler: Scheduler<TestTask>): Promise<void> => {
   await all(solveOn(pool, scheduler));
 };
-const iterated = async (pool: Used, scheduler: Scheduler<Deed>): Promise<void> => {
+const iterated = async (pool: Used, scheduler: Scheduler<TestTask>): Promise<void> => {
   for await (const _ of iterateOn(pool, scheduler));
 };
-const missioned = async (_: Used, scheduler: Scheduler<Deed>): Promise<void> => {
+const viaWorkerPool = async (_: Used, scheduler: Scheduler<TestTask>): Promise<void> => {
   await all(workerPool({ scheduler, worker: anyWorker, size: 1, queueCapacity: 2 }));
 };

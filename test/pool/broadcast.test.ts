@@ -2,12 +2,12 @@ import { createPool, OptionError, type Pool, PoolClosedError, SpawnError } from 
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
-import { closed, type Deed, expectEnd, open, typedFixture, until, workersIn } from '../support/pools.js';
+import { closed, expectEnd, open, type TestTask, typedFixture, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
 /** Returns the broadcasts that each worker has received. */
-async function heardBy(pool: Pool<Deed, unknown>, workers: number): Promise<unknown[]> {
+async function heardBy(pool: Pool<TestTask, unknown>, workers: number): Promise<unknown[]> {
   const held = gate();
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === workers);
   const calls = Array.from({ length: workers }, () => pool.run({ do: 'heard', gate: held.cells }));

@@ -49,7 +49,7 @@ beforeEach(() => {
 const worker = inlineWorker((n: number) => wait(10).then(() => n));
 const sorted = (values: number[]) => values.toSorted((a, b) => a - b);
 
-function mission(
+function startPool(
   scheduler: Scheduler<number>,
   { overflow, ...options }: Partial<WorkerPoolOptions<number, number>> & Parameters<typeof pullFrom>[1] = {},
 ) {
@@ -94,7 +94,7 @@ describe('a drain', () => {
 
   it.each(KINDS)('finishes all that was taken from %s', async (kind) => {
     const { handedOut, schedulers } = forgetful(150);
-    const { pool$, run, dropped } = mission(schedulers[kind]);
+    const { pool$, run, dropped } = startPool(schedulers[kind]);
     await vi.advanceTimersByTimeAsync(400);
     pool$.drain();
     await settle();
@@ -106,7 +106,7 @@ describe('a drain', () => {
     'hands over what %s gives too late, and counts it',
     async (kind) => {
       const { handedOut, schedulers } = forgetful(150);
-      const { pool$, run, dropped } = mission(schedulers[kind], { stopTimeout: 20 });
+      const { pool$, run, dropped } = startPool(schedulers[kind], { stopTimeout: 20 });
       await vi.advanceTimersByTimeAsync(400);
       pool$.drain();
       await settle();
@@ -118,7 +118,7 @@ describe('a drain', () => {
 
   it('finishes what a thread takes while it starts', async () => {
     const { handedOut, schedulers } = forgetful(150);
-    const { pool$, run, dropped } = mission(schedulers.fromThread);
+    const { pool$, run, dropped } = startPool(schedulers.fromThread);
     pool$.drain();
     await settle();
     expect([run.values, run.ending, dropped]).toEqual([[0], 'complete', []]);
@@ -134,7 +134,7 @@ describe('a drain', () => {
         concatWith(NEVER),
       ),
     );
-    const { pool$, run } = mission(scheduler);
+    const { pool$, run } = startPool(scheduler);
     pool$.drain();
     await settle();
     expect([run.values.length, run.ending]).toEqual([50, 'complete']);
@@ -143,7 +143,7 @@ describe('a drain', () => {
   it('with a journal finishes what was accepted, and a resume drops nothing', async () => {
     vi.useRealTimers();
     const fast = inlineWorker((n: number) => n);
-    const named = mission(concat(range(0, 100), NEVER), {
+    const named = startPool(concat(range(0, 100), NEVER), {
       worker: fast,
       journal: fileJournal(join(folder(), 'a'), { id: String }),
     });
@@ -185,7 +185,7 @@ describe('a drain', () => {
 
 it('onDropped gets what overflow drops, and what waits when a run is aborted', async () => {
   const aborter = new AbortController();
-  const { pool$, dropped } = mission(range(0, 30), {
+  const { pool$, dropped } = startPool(range(0, 30), {
     overflow: { strategy: 'drop-oldest', limit: 20 },
     signal: aborter.signal,
   });
@@ -200,9 +200,9 @@ describe('a scheduler function', () => {
   it('gets no argument for a parameter with a default', async () => {
     const given: unknown[] = [];
     const note = (...values: unknown[]) => (given.push(values) ? [] : []);
-    mission((size = 100, limit: unknown = 5) => note(size, limit));
-    mission((position: number, size: unknown = 100) => note(position, size));
-    mission((position, signal) => note(position, signal.aborted));
+    startPool((size = 100, limit: unknown = 5) => note(size, limit));
+    startPool((position: number, size: unknown = 100) => note(position, size));
+    startPool((position, signal) => note(position, signal.aborted));
     await settle();
     expect(given).toEqual([
       [100, 5],
@@ -219,7 +219,7 @@ describe('a scheduler function', () => {
   it.each(['drain', 'terminate'] as const)(
     'is aborted through its signal by %s, which then does not wait',
     async (ending) => {
-      const { pool$, run } = mission(idle);
+      const { pool$, run } = startPool(idle);
       await settle();
       void pool$[ending]();
       await vi.advanceTimersByTimeAsync(100);
@@ -228,7 +228,7 @@ describe('a scheduler function', () => {
   );
 
   it.each(['drain', 'terminate'] as const)('of fromThread is aborted through its signal by %s', async (ending) => {
-    const { pool$, run } = mission(fromThread(exposeScheduler(idle), 0));
+    const { pool$, run } = startPool(fromThread(exposeScheduler(idle), 0));
     await settle();
     void pool$[ending]();
     await vi.advanceTimersByTimeAsync(100);
@@ -241,7 +241,7 @@ describe('a scheduler function', () => {
       yield first as number;
       await new Promise(() => undefined);
     }
-    const { pool$, run } = mission(fromThread(exposeScheduler(deaf)));
+    const { pool$, run } = startPool(fromThread(exposeScheduler(deaf)));
     await settle();
     pool$.drain();
     await settle();
@@ -285,7 +285,7 @@ describe('a scheduler is closed', () => {
 
   it('once more if its read ends after stopTimeout', async () => {
     const { log, scheduler } = cursor(9000);
-    const { pool$, dropped } = mission(scheduler);
+    const { pool$, dropped } = startPool(scheduler);
     await settle(pool$.terminate().then(() => log.push('terminated')));
     expect(log.join(' ')).toBe('next return returned terminated read return returned');
     expect([dropped, warnings.mock.calls.length]).toEqual([[1], 1]);
@@ -299,7 +299,7 @@ describe('a scheduler is closed', () => {
       new PassThrough(),
       new ReadableStream(),
     ];
-    const runs = schedulers.map((scheduler) => mission(scheduler as AsyncIterable<number>));
+    const runs = schedulers.map((scheduler) => startPool(scheduler as AsyncIterable<number>));
     await settle();
     await settle(Promise.all(runs.map(({ pool$ }) => pool$.terminate())));
     expect(emitter.listenerCount('task')).toBe(0);
@@ -322,7 +322,7 @@ describe('a scheduler is closed', () => {
     ],
   ])('and what %s throws then', (_, throwing) => {
     it('errors a drain, but hides no other error', async () => {
-      const [drained, terminated] = [mission(throwing), mission(throwing)];
+      const [drained, terminated] = [startPool(throwing), startPool(throwing)];
       await vi.advanceTimersByTimeAsync(50);
       drained.pool$.drain();
       await settle(terminated.pool$.terminate('enough'));
@@ -352,7 +352,7 @@ describe('a scheduler is closed', () => {
     const body = new ReadableStream({
       start: (own) => signal.addEventListener('abort', () => own.error(signal.reason)),
     });
-    const { run } = mission(body, { signal });
+    const { run } = startPool(body, { signal });
     await settle();
     aborter.abort('enough');
     await settle();
@@ -384,7 +384,7 @@ describe('a stream that reads ahead', () => {
     const taken: number[] = [];
     const page = (count: number) => Array.from({ length: count }, () => taken.push(taken.length) - 1);
     const scheduler = make((count) => setImmediate(page(count)), page);
-    const { pool$, run, dropped } = mission(scheduler, {
+    const { pool$, run, dropped } = startPool(scheduler, {
       worker: inlineWorker((n: number) => setImmediate(n)),
       stopTimeout,
     });
@@ -495,7 +495,7 @@ describe('close', () => {
     const slow = inlineWorker((n: number) => wait(1000).then(() => n));
     const pool = createPool(slow, { size: 2 });
     const calls = Promise.allSettled([...counted(9)].map((n) => pool.run(n)));
-    const { pool$, run } = mission(from(counted(9)), { worker: slow, size: 2, ...FAIL_IF_INTERRUPTED });
+    const { pool$, run } = startPool(from(counted(9)), { worker: slow, size: 2, ...FAIL_IF_INTERRUPTED });
     await vi.advanceTimersByTimeAsync(500);
     pool$.drain({ waiting: 'cancel' });
     await settle(pool.close({ waiting: 'cancel' }));

@@ -124,13 +124,13 @@ describe('pause() of a workerPool', () => {
     begun.push(n);
     return n;
   });
-  const mission = (scheduler: () => Iterable<number>): PoolObservable<number> => {
+  const poolOf = (scheduler: () => Iterable<number>): PoolObservable<number> => {
     begun.length = 0;
     return workerPool({ scheduler, worker, size: 1 });
   };
 
   test('before the first subscriber holds the first task, and outlasts the end of the scheduler', async () => {
-    const pool$ = mission(() => [1, 2, 3]);
+    const pool$ = poolOf(() => [1, 2, 3]);
     pool$.pause();
     expect(latest(pool$.status$)).toMatchObject({ phase: 'new', paused: true });
     const results = all(pool$);
@@ -142,7 +142,7 @@ describe('pause() of a workerPool', () => {
   });
 
   test('is ended by drain()', async () => {
-    const pool$ = mission(function* () {
+    const pool$ = poolOf(function* () {
       for (let n = 0; ; n++) yield n;
     });
     const results = all(pool$);

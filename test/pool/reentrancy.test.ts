@@ -4,18 +4,18 @@ import { Subscription } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
-import { anyWorker, type Deed, echoes, expectEnd, open, report } from '../support/pools.js';
+import { anyWorker, echoes, expectEnd, open, report, type TestTask } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
 interface Ends {
-  readonly pool: Pool<Deed, unknown>;
+  readonly pool: Pool<TestTask, unknown>;
   readonly abort: () => void;
   readonly leave: () => void;
 }
 
-interface Place extends SolveOptions<Deed, unknown> {
+interface Place extends SolveOptions<TestTask, unknown> {
   onNext?(): void;
   onPull?(): void;
 }
@@ -24,7 +24,7 @@ const throws = { do: 'throw', message: 'no' };
 const tasks = [...echoes(10), throws, ...echoes(100), throws, ...echoes(10)];
 
 /** The first two workers crash early in the run. */
-const worker = inlineWorker<Deed, unknown>(
+const worker = inlineWorker<TestTask, unknown>(
   (task) => {
     if (task.do === 'throw') throw new Error('no');
     return task.value;
@@ -70,7 +70,7 @@ it.each(Object.keys(places).flatMap((place) => Object.keys(ends).map((end) => [e
     let calls = 0;
     // The second call ends it, so that some work is already in progress.
     const { onNext, onPull, ...options } = places[place]?.(() => ++calls === 2 && ends[how]?.(all)) ?? {};
-    function* scheduler(): Generator<Deed> {
+    function* scheduler(): Generator<TestTask> {
       for (const task of tasks) {
         onPull?.();
         yield task;
@@ -124,7 +124,7 @@ it('takes close() from within an endless scheduler, and asks that for no more', 
   let pulled = 0;
   let returned = 0;
   const results: unknown[] = [];
-  function* scheduler(): Generator<Deed> {
+  function* scheduler(): Generator<TestTask> {
     try {
       for (;;) {
         if (++pulled === 2) void pool.close();

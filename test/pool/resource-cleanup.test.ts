@@ -6,7 +6,7 @@ import { lastValueFrom, NEVER, of, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { openInline } from '../support/inline-pool.js';
-import { type Deed, fixture } from '../support/pools.js';
+import { fixture, type TestTask } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
 const worker = fixture('any.worker.mjs');
@@ -32,11 +32,11 @@ describe('resource cleanup', () => {
     const controller = new AbortController();
     const { signal } = controller;
     const before = handlers();
-    const pools: Pool<Deed, unknown>[] = Array.from({ length: 12 }, () => openInline({ size: 1 }));
+    const pools: Pool<TestTask, unknown>[] = Array.from({ length: 12 }, () => openInline({ size: 1 }));
     for (const pool of pools) drainOnSignals(pool);
     const ends = Array.from({ length: 20 }, (_, i) => [
-      (pools[i % 12] as Pool<Deed, unknown>).run({ do: 'untilAborted' }, { signal }),
-      lastValueFrom(solveOn(pools[i % 12] as Pool<Deed, unknown>, NEVER, { signal })),
+      (pools[i % 12] as Pool<TestTask, unknown>).run({ do: 'untilAborted' }, { signal }),
+      lastValueFrom(solveOn(pools[i % 12] as Pool<TestTask, unknown>, NEVER, { signal })),
     ]).flat();
     for (const end of ends) end.catch(() => undefined);
     expect(listeners(signal)).toBe(1);

@@ -350,19 +350,19 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
     },
   ],
   [
-    'a mission came to its end',
+    'a workerPool came to its end',
     ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler([1, 2]), ...RUN, signal })),
   ],
   [
-    'a mission had nothing to do',
+    'a workerPool had nothing to do',
     ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler([]), ...RUN, signal })),
   ],
   [
-    'a mission failed',
+    'a workerPool failed',
     ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler(['throw'], 'stays'), ...RUN, signal })),
   ],
   [
-    'a mission was left',
+    'a workerPool was left',
     async ({ signal, scheduler }) => {
       const pool$ = workerPool({ scheduler: scheduler([1], 'stays'), ...RUN, signal });
       pool$.subscribe().unsubscribe();
@@ -370,7 +370,7 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
     },
   ],
   [
-    'a mission was drained',
+    'a workerPool was drained',
     async ({ signal, scheduler }) => {
       const pool$ = workerPool({ scheduler: scheduler([1], 'stays'), ...RUN, signal });
       const end = over(pool$);
@@ -380,7 +380,7 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
     },
   ],
   [
-    'a mission was aborted',
+    'a workerPool was aborted',
     async ({ signal, controller, scheduler }) => {
       const end = over(workerPool({ scheduler: scheduler(['wait'], 'stays'), ...RUN, signal }));
       await turn();

@@ -1,7 +1,7 @@
 import { workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, closed, echoes, expectEnd, mission, open } from '../support/pools.js';
+import { anyWorker, closed, echoes, expectEnd, open, runPool } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
 import { reportsUnhandled } from '../support/unhandled.js';
 
@@ -55,7 +55,7 @@ it('is told by its error that its complete threw', async () => {
 });
 
 it('ends the run when its deadLetters throw', async () => {
-  const { failure } = await mission([{ do: 'throw', message: 'no' }, ...echoes(20)], {
+  const { failure } = await runPool([{ do: 'throw', message: 'no' }, ...echoes(20)], {
     deadLetters: {
       next: () => {
         throw new Error('full');
@@ -74,6 +74,6 @@ it.each([
   ],
   ['rejects', () => Promise.reject(new Error('not processed'))],
 ])('ends the run when its processResult %s', async (_, processResult) => {
-  const { failure } = await mission(echoes(20), { processResult });
+  const { failure } = await runPool(echoes(20), { processResult });
   expect(failure?.error).toMatchObject({ message: 'not processed' });
 });

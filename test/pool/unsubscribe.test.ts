@@ -3,14 +3,14 @@ import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
 import { isolation } from '../support/isolation.js';
-import { anyWorker, type Deed, echoes, expectEnd, latest, open, until, workersIn } from '../support/pools.js';
+import { anyWorker, echoes, expectEnd, latest, open, type TestTask, until, workersIn } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
 let returned = 0;
 
-function* endless(task: (n: number) => Deed = (value) => ({ do: 'echo', value })): Generator<Deed> {
+function* endless(task: (n: number) => TestTask = (value) => ({ do: 'echo', value })): Generator<TestTask> {
   try {
     for (let n = 0; ; n++) yield task(n);
   } finally {
@@ -18,11 +18,11 @@ function* endless(task: (n: number) => Deed = (value) => ({ do: 'echo', value })
   }
 }
 
-function start(options: Partial<WorkerPoolOptions<Deed, unknown>> = {}) {
+function start(options: Partial<WorkerPoolOptions<TestTask, unknown>> = {}) {
   returned = 0;
   const scheduler = () => endless();
   const all = { scheduler, worker: anyWorker, size: 2, isolation: isolation(), queueCapacity: 8, ...options };
-  const pool$: PoolObservable<unknown> = workerPool<Deed, unknown>(all);
+  const pool$: PoolObservable<unknown> = workerPool<TestTask, unknown>(all);
   const heard: unknown[] = [];
   const subscription = pool$.subscribe({
     next: (value) => heard.push(value),
@@ -63,11 +63,11 @@ it.each([
   ['that look at context.aborted alone', 'spinUntilAborted', 5_000],
   ['that never give way', 'never', 50],
   ['that never let go of their thread', 'spin', 50],
-])('while tasks run %s', async (_, deed, stopTimeout) => {
+])('while tasks run %s', async (_, action, stopTimeout) => {
   const held = gate();
   const log = sharedCells(2);
   const { leave } = start({
-    scheduler: () => endless(() => ({ do: deed, gate: held.cells })),
+    scheduler: () => endless(() => ({ do: action, gate: held.cells })),
     stopTimeout,
     workerData: { log },
   });
@@ -120,9 +120,9 @@ it('while it is draining', async () => {
 it.each([
   ['that still end', 'gate', 5_000],
   ['that never end', 'never', 1_000],
-])('while the workers are in teardowns %s', async (_, deed, stopTimeout) => {
+])('while the workers are in teardowns %s', async (_, action, stopTimeout) => {
   const held = gate();
-  const workerData = { teardown: { do: deed, gate: held.cells } };
+  const workerData = { teardown: { do: action, gate: held.cells } };
   const { pool$, leave } = start({ scheduler: echoes(6), stopTimeout, workerData });
   await until(pool$.quorum$, (quorum) => workersIn(quorum, 'stopping').length === 2);
   await held.arrived(2);

@@ -5,7 +5,7 @@ import { endless } from '../support/endless.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { openInline } from '../support/inline-pool.js';
-import { all, closed, type Deed, echoes, until } from '../support/pools.js';
+import { all, closed, echoes, type TestTask, until } from '../support/pools.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
@@ -19,7 +19,7 @@ async function collected<V>(values: AsyncIterable<V>): Promise<V[]> {
   return list;
 }
 
-let pool: Pool<Deed, unknown>;
+let pool: Pool<TestTask, unknown>;
 afterEach(() => closed(pool));
 
 /** Checks that the pool still works. */
@@ -71,7 +71,7 @@ describe('async iteration', () => {
   it('lets the loop be left only when an asynchronous scheduler is released', async () => {
     pool = openInline();
     let released = 0;
-    async function* scheduler(): AsyncGenerator<Deed> {
+    async function* scheduler(): AsyncGenerator<TestTask> {
       try {
         for (let value = 0; ; value++) yield { do: 'later', value };
       } finally {
@@ -104,7 +104,7 @@ describe('async iteration', () => {
 
   it('rejects with the error of the first failed task after the results that came before it', async () => {
     pool = openInline({ size: 1 });
-    const tasks: Deed[] = [...echoes(5), { do: 'throw', message: 'the sixth' }, ...echoes(5)];
+    const tasks: TestTask[] = [...echoes(5), { do: 'throw', message: 'the sixth' }, ...echoes(5)];
     const taken: unknown[] = [];
     const failure = await (async () => {
       for await (const value of iterateOn(pool, tasks)) taken.push(value);

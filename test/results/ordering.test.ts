@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { endless } from '../support/endless.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, closed, type Deed, echoes, open, until } from '../support/pools.js';
+import { all, closed, echoes, open, type TestTask, until } from '../support/pools.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 
@@ -12,11 +12,11 @@ expectNothingLeftBehind();
 
 const numbers = (count: number): number[] => [...Array(count).keys()];
 
-let pool: Pool<Deed, unknown>;
+let pool: Pool<TestTask, unknown>;
 afterEach(() => closed(pool));
 
 /** Creates a task that ends its worker in the first attempt and echoes in the next. */
-const fatalOnce = (value: unknown): Deed => ({
+const fatalOnce = (value: unknown): TestTask => ({
   do: 'inTurn',
   value,
   turns: [{ do: 'exit', code: 9 }, { do: 'echo' }],
@@ -67,14 +67,16 @@ describe('ordered', () => {
 
   it('keeps the order across lost workers', async () => {
     pool = open({ queueCapacity: 6 });
-    const tasks = numbers(60).map((n): Deed => (n % 20 === 3 ? fatalOnce(n) : { do: 'echo', value: n }));
+    const tasks = numbers(60).map((n): TestTask => (n % 20 === 3 ? fatalOnce(n) : { do: 'echo', value: n }));
     expect(await all(solveOn(pool, tasks, { ordered: true }))).toEqual(numbers(60));
   });
 
   it('is blocked by no task that failed', async () => {
     pool = open({ queueCapacity: 2 });
     const letters: unknown[] = [];
-    const tasks = numbers(200).map((n): Deed => (n % 3 === 0 ? { do: 'throw', message: n } : { do: 'echo', value: n }));
+    const tasks = numbers(200).map(
+      (n): TestTask => (n % 3 === 0 ? { do: 'throw', message: n } : { do: 'echo', value: n }),
+    );
     const deadLetters = { next: ({ index }: { index: number }) => void letters.push(index) };
     const results = await all(solveOn(pool, tasks, { ordered: true, deadLetters }));
     expect(results).toEqual(numbers(200).filter((n) => n % 3 !== 0));
@@ -87,7 +89,7 @@ describe('keys', () => {
     pool = open();
     useBatchesOf(1);
     const [crash, again] = [gate(), gate()];
-    const first: Deed = {
+    const first: TestTask = {
       do: 'inTurn',
       value: 'first',
       turns: [
@@ -120,14 +122,17 @@ describe('keys', () => {
 
   it('keep the order of many tasks of few keys while workers are lost and tasks wait for their next attempt', async () => {
     pool = open({ queueCapacity: 64 });
-    const throwsOnce = (value: unknown): Deed => ({ ...fatalOnce(value), turns: [{ do: 'throw' }, { do: 'echo' }] });
-    const deedOf = (value: number): Deed => {
+    const throwsOnce = (value: unknown): TestTask => ({
+      ...fatalOnce(value),
+      turns: [{ do: 'throw' }, { do: 'echo' }],
+    });
+    const actionOf = (value: number): TestTask => {
       if (value % 80 === 7) return fatalOnce(value);
       return value % 80 === 47 ? throwsOnce(value) : { do: 'echo', value };
     };
     const keyOf = (n: number): number => n % 7;
-    const options = { key: ({ value }: Deed) => keyOf(value as number), retry: { count: 1, delay: 10 } };
-    const results = (await all(solveOn(pool, numbers(160).map(deedOf), options))) as number[];
+    const options = { key: ({ value }: TestTask) => keyOf(value as number), retry: { count: 1, delay: 10 } };
+    const results = (await all(solveOn(pool, numbers(160).map(actionOf), options))) as number[];
     expect(results).toHaveLength(160);
     for (const key of numbers(7)) {
       expect(results.filter((n) => keyOf(n) === key)).toEqual(numbers(160).filter((n) => keyOf(n) === key));
@@ -137,7 +142,7 @@ describe('keys', () => {
   it('are released when a task fails permanently', async () => {
     pool = open();
     const letters: unknown[] = [];
-    const tasks: Deed[] = [{ do: 'throw', message: 'no' }, { do: 'exit', code: 9 }, ...echoes(3)];
+    const tasks: TestTask[] = [{ do: 'throw', message: 'no' }, { do: 'exit', code: 9 }, ...echoes(3)];
     const deadLetters = { next: ({ index }: { index: number }) => void letters.push(index) };
     expect(await all(solveOn(pool, tasks, { key: () => 'the only one', maxCrashes: 1, deadLetters }))).toEqual([
       0, 1, 2,
@@ -152,11 +157,11 @@ describe('priorities', () => {
     const first = gate();
     useBatchesOf(1);
     pool = open({ size: 1, queueCapacity });
-    function* scheduler(): Generator<Deed> {
+    function* scheduler(): Generator<TestTask> {
       yield { do: 'gate', gate: first.cells, value: 'first', level: 100 };
       for (const level of levels) yield { do: 'echo', value: level, level };
     }
-    return { first, scheduler, options: { priority: ({ level }: Deed) => level as number } };
+    return { first, scheduler, options: { priority: ({ level }: TestTask) => level as number } };
   };
 
   it('let higher tasks go first, and of the same level the older one', async () => {

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { type Endless, endless } from '../support/endless.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { openInline } from '../support/inline-pool.js';
-import { all, closed, type Deed, echoes, until } from '../support/pools.js';
+import { all, closed, echoes, type TestTask, until } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
@@ -19,7 +19,7 @@ const failureOf = (work: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => error,
   );
 
-let pool: Pool<Deed, unknown>;
+let pool: Pool<TestTask, unknown>;
 afterEach(() => closed(pool));
 
 /** Checks that the pool still works. */
@@ -27,7 +27,7 @@ const expectService = async (): Promise<void> =>
   expect(sorted(await all(solveOn(pool, echoes(100))))).toEqual(numbers(100));
 
 /** Creates a web stream of tasks. The reason of a cancel is added to `cancelled`. */
-function webStream(tasks: Iterable<Deed>, cancelled: unknown[] = []): ReadableStream<Deed> {
+function webStream(tasks: Iterable<TestTask>, cancelled: unknown[] = []): ReadableStream<TestTask> {
   const iterator = tasks[Symbol.iterator]();
   return new ReadableStream({
     pull(controller) {
@@ -134,7 +134,7 @@ describe('a pool in a pipeline of Node', () => {
   const piped = (
     source: Readable,
     write: (value: unknown, sink: Writable, done: (error?: Error) => void) => void,
-    options: SolveOptions<Deed, unknown> = {},
+    options: SolveOptions<TestTask, unknown> = {},
     signal?: AbortSignal,
   ): Promise<void> => {
     const sink = new Writable({

@@ -12,7 +12,17 @@ import { config, take } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
-import { all, anyWorker, type Deed, fixture, latest, mission, report, typedFixture, until } from '../support/pools.js';
+import {
+  all,
+  anyWorker,
+  fixture,
+  latest,
+  report,
+  runPool,
+  type TestTask,
+  typedFixture,
+  until,
+} from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 import { withoutExtensions } from '../support/start-timeout.js';
 import { waitFor } from '../support/wait-for.js';
@@ -35,7 +45,8 @@ function counters() {
   };
 }
 
-const scheduler = (kind: string, data: object = {}): Scheduler<Deed> => fromThread<Deed>(url, { kind, ...data });
+const scheduler = (kind: string, data: object = {}): Scheduler<TestTask> =>
+  fromThread<TestTask>(url, { kind, ...data });
 
 afterEach(() => {
   config.onUnhandledError = null;
@@ -44,7 +55,7 @@ afterEach(() => {
 describe('a scheduler in a dedicated thread', () => {
   it.each(['count', 'slowly'])('gives its tasks in order, each once, and is released (%s)', async (kind) => {
     const count = counters();
-    const { results, failure, status, quorum } = await mission(scheduler(kind, { log: count.log, upTo: 100 }), {
+    const { results, failure, status, quorum } = await runPool(scheduler(kind, { log: count.log, upTo: 100 }), {
       size: 1,
     });
     expect(failure).toBeUndefined();
@@ -58,7 +69,7 @@ describe('a scheduler in a dedicated thread', () => {
     const count = counters();
     let settled = 0;
     let furthest = 0;
-    const { results } = await mission(scheduler('count', { log: count.log, upTo: 1_000 }), {
+    const { results } = await runPool(scheduler('count', { log: count.log, upTo: 1_000 }), {
       queueCapacity: 64,
       processResult: (value) => {
         furthest = Math.max(furthest, count.pulled - settled++);
@@ -122,8 +133,8 @@ describe('a scheduler in a dedicated thread', () => {
   });
 
   it('may be made for each run by a function, and by a factory of workers', async () => {
-    const { results } = await mission(() =>
-      fromThread<Deed>(() => new Worker(url), { kind: 'count', log: counters().log, upTo: 3 }),
+    const { results } = await runPool(() =>
+      fromThread<TestTask>(() => new Worker(url), { kind: 'count', log: counters().log, upTo: 3 }),
     );
     expect(results).toHaveLength(3);
   });
@@ -135,12 +146,12 @@ describe('a scheduler in a dedicated thread', () => {
   });
 
   it('transfers the listed buffers', async () => {
-    const { results } = await mission(scheduler('moved'), { size: 1 });
+    const { results } = await runPool(scheduler('moved'), { size: 1 });
     expect(results).toEqual([1, 2]);
   });
 
   it('does not keep its thread when something else in it continues', async () => {
-    const { results, failure } = await mission(scheduler('lingering'));
+    const { results, failure } = await runPool(scheduler('lingering'));
     expect(failure).toBeUndefined();
     expect(results).toEqual([0]);
   });
@@ -244,7 +255,7 @@ describe('on an open pool', () => {
 
 describe('the failure of a scheduler in a thread', () => {
   it('finishes what was sent, then errors with what the generator threw', async () => {
-    const { results, failure, quorum } = await mission(scheduler('throws', { upTo: 25 }));
+    const { results, failure, quorum } = await runPool(scheduler('throws', { upTo: 25 }));
     expect(results).toHaveLength(25);
     expect(failure?.error).toBeInstanceOf(SourceError);
     expect(failure?.error).toMatchObject({
@@ -272,50 +283,52 @@ describe('the failure of a scheduler in a thread', () => {
     ['what is no iterable', scheduler('nothing'), 'must return an iterable or an async iterable: it returned 7', 0],
     [
       'a missing file',
-      fromThread<Deed>(fixture('missing.mjs')),
+      fromThread<TestTask>(fixture('missing.mjs')),
       'the thread of the scheduler could not be started (Error: Worker file not found: ',
       0,
     ],
     [
       'a factory that makes none',
-      fromThread<Deed>(() => ({}) as Worker),
+      fromThread<TestTask>(() => ({}) as Worker),
       'the thread of the scheduler could not be started (TypeError: the worker factory must return a Worker',
       0,
     ],
     [
       'a file that throws',
-      fromThread<Deed>(fixture('throws-at-start.worker.mjs')),
+      fromThread<TestTask>(fixture('throws-at-start.worker.mjs')),
       'died of an uncaught error (Error: broken at the top)',
       0,
     ],
     [
       'a file with a solver',
-      fromThread<Deed>(anyWorker),
+      fromThread<TestTask>(anyWorker),
       'could not be started (Error: its file calls exposeSolver, not exposeScheduler: call exposeScheduler in it',
       0,
     ],
   ])('by %s is a SourceError with its reason', async (_, broken, message, count) => {
-    const { results, failure } = await mission(broken, { size: 1 });
+    const { results, failure } = await runPool(broken, { size: 1 });
     expect(failure?.error).toBeInstanceOf(SourceError);
     expect(String(failure?.error)).toContain(message);
     expect(results.length).toBe(count);
   });
 
   it('by a file that exposes nothing is reported after startTimeout', async () => {
-    const { failure } = await mission(fromThread<Deed>(fixture('exposes-nothing.worker.mjs')), { startTimeout: 400 });
+    const { failure } = await runPool(fromThread<TestTask>(fixture('exposes-nothing.worker.mjs')), {
+      startTimeout: 400,
+    });
     expect(withoutExtensions(failure?.error)).toContain('was not ready within 400 ms (startTimeout)');
   });
 
   it('by running out of memory says so', async () => {
     const small = () => new Worker(url, { resourceLimits: { maxOldGenerationSizeMb: 16 } });
-    const { failure, quorum } = await mission(fromThread<Deed>(small, { kind: 'outOfMemory' }));
+    const { failure, quorum } = await runPool(fromThread<TestTask>(small, { kind: 'outOfMemory' }));
     expect(String(failure?.error)).toContain('the thread of the scheduler ran out of memory');
     expect(quorum.members.find(({ kind }) => kind === 'scheduler')?.state).toBe('lost');
   });
 
   it('by a task that cannot be cloned keeps those before it, and releases it', async () => {
     const count = counters();
-    const { results, failure } = await mission(scheduler('uncloneable', { log: count.log }));
+    const { results, failure } = await runPool(scheduler('uncloneable', { log: count.log }));
     expect(results).toEqual([0]);
     expect(failure?.error).toBeInstanceOf(SourceError);
     expect(failure?.error).toMatchObject({ cause: { name: 'DataCloneError' } });
@@ -323,7 +336,7 @@ describe('the failure of a scheduler in a thread', () => {
   });
 
   it('is reported by the worker if a scheduler file is used as the worker', async () => {
-    const { failure } = await mission([{ do: 'echo' }], { worker: url });
+    const { failure } = await runPool([{ do: 'echo' }], { worker: url });
     expect(failure?.error).toBeInstanceOf(SpawnError);
     expect(String(failure?.error)).toContain(
       'its file calls exposeScheduler, not exposeSolver: call exposeSolver in it',
@@ -331,10 +344,10 @@ describe('the failure of a scheduler in a thread', () => {
   });
 });
 
-type Mission = PoolObservable<unknown>;
+type AnyPool = PoolObservable<unknown>;
 
-const state = (pool$: Mission): string | undefined =>
+const state = (pool$: AnyPool): string | undefined =>
   latest(pool$.quorum$).members.find(({ kind }) => kind === 'scheduler')?.state;
 
 /** Waits until an abandoned run has stopped. */
-const stopped = (pool$: Mission): Promise<void> => waitFor(() => expect(latest(pool$.status$).phase).toBe('stopped'));
+const stopped = (pool$: AnyPool): Promise<void> => waitFor(() => expect(latest(pool$.status$).phase).toBe('stopped'));

@@ -2,13 +2,13 @@ import { OverflowError, pullFrom, SourceError, workerPool } from 'rearguard';
 import { firstValueFrom, Subject } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, type Deed, expectEnd, mission, report, until } from '../support/pools.js';
+import { anyWorker, expectEnd, report, runPool, type TestTask, until } from '../support/pools.js';
 import { reportsUnhandled } from '../support/unhandled.js';
 
 expectNothingLeftBehind();
 
 it('finishes and emits what was pulled, then errors with the cause', async () => {
-  const { results, failure, status } = await mission(function* () {
+  const { results, failure, status } = await runPool(function* () {
     for (let value = 0; value < 25; value++) yield { do: 'echo', value };
     throw new RangeError('out of tasks');
   });
@@ -22,7 +22,7 @@ it('finishes and emits what was pulled, then errors with the cause', async () =>
 });
 
 it('treats a thrown undefined as a failure', async () => {
-  const { failure } = await mission(() => {
+  const { failure } = await runPool(() => {
     throw undefined;
   });
   expect(failure?.error).toBeInstanceOf(SourceError);
@@ -30,7 +30,7 @@ it('treats a thrown undefined as a failure', async () => {
 });
 
 it('errors with the limit and advice when a push scheduler overflows', async () => {
-  const values$ = new Subject<Deed>();
+  const values$ = new Subject<TestTask>();
   const pool$ = workerPool({
     scheduler: pullFrom(values$, { overflow: { strategy: 'error', limit: 3 } }),
     worker: anyWorker,
@@ -46,9 +46,9 @@ it('errors with the limit and advice when a push scheduler overflows', async () 
 });
 
 /** Creates an endless scheduler whose `return()` throws. */
-function hangsOn(): { scheduler: () => Iterable<Deed>; returns: () => number } {
+function hangsOn(): { scheduler: () => Iterable<TestTask>; returns: () => number } {
   let returns = 0;
-  const scheduler = (): Iterable<Deed> => ({
+  const scheduler = (): Iterable<TestTask> => ({
     [Symbol.iterator]: () => ({
       next: () => ({ done: false, value: { do: 'echo', value: 1 } }),
       return() {
@@ -84,7 +84,7 @@ it('reports an error from return() on unsubscription, and stops all workers', as
 
 it('reports the task when that failed first, whatever return() throws', async () => {
   let returns = 0;
-  const { failure } = await mission(() => ({
+  const { failure } = await runPool(() => ({
     [Symbol.iterator]: () => ({
       next: () => ({ done: false, value: { do: 'throw', message: 'the task' } }),
       return() {

@@ -1,8 +1,8 @@
-import type { Deed } from './pools.js';
+import type { TestTask } from './pools.js';
 
 /** A scheduler that never ends, with a record of how it was used. */
 export interface Endless {
-  readonly scheduler: () => Generator<Deed>;
+  readonly scheduler: () => Generator<TestTask>;
   /** Number of tasks that were pulled from it. */
   readonly pulled: number;
   /** Number of times it was released. */
@@ -13,7 +13,7 @@ export interface Endless {
   taken: number;
 }
 
-export function endless(deed: (n: number) => Deed = (value) => ({ do: 'echo', value })): Endless {
+export function endless(action: (n: number) => TestTask = (value) => ({ do: 'echo', value })): Endless {
   let pulled = 0;
   let returned = 0;
   let furthest = 0;
@@ -31,7 +31,7 @@ export function endless(deed: (n: number) => Deed = (value) => ({ do: 'echo', va
     *scheduler() {
       try {
         for (;;) {
-          const task = deed(pulled++);
+          const task = action(pulled++);
           furthest = Math.max(furthest, pulled - seen.taken);
           yield task;
         }

@@ -5,9 +5,9 @@ import { expect } from 'vitest';
 import { isolation } from './isolation.js';
 
 /** A task for `fixtures/any.worker.mjs`. `do` names the action to run. */
-export type Deed = { readonly do: string; readonly [detail: string]: unknown };
+export type TestTask = { readonly do: string; readonly [detail: string]: unknown };
 
-export const anyWorker: URL & WorkerSource<Deed, unknown> = new URL('../fixtures/any.worker.mjs', import.meta.url);
+export const anyWorker: URL & WorkerSource<TestTask, unknown> = new URL('../fixtures/any.worker.mjs', import.meta.url);
 export const fixture = (name: string): URL => new URL(`../fixtures/${name}`, import.meta.url);
 /** The fixtures are JavaScript, so a test that needs the types of a worker writes them here. */
 export const typedFixture = <T, R>(name: string): URL & WorkerSource<T, R> => fixture(name);
@@ -23,9 +23,9 @@ export interface Report {
 }
 
 /** Runs a `workerPool` to the end, and checks that every task is accounted for and that no worker remains. */
-export async function mission(
-  scheduler: WorkerPoolOptions<Deed, unknown>['scheduler'],
-  options: Partial<WorkerPoolOptions<Deed, unknown>> = {},
+export async function runPool(
+  scheduler: WorkerPoolOptions<TestTask, unknown>['scheduler'],
+  options: Partial<WorkerPoolOptions<TestTask, unknown>> = {},
 ): Promise<Report> {
   // Starting a worker dominates the cost of most tests, and a single task needs only one.
   const size = Array.isArray(scheduler) && scheduler.length === 1 ? 1 : 2;
@@ -33,10 +33,11 @@ export async function mission(
 }
 
 /** Creates a pool of two workers that run the action named by each task. */
-export const open = (options: PoolOptions = {}): Pool<Deed, unknown> =>
+export const open = (options: PoolOptions = {}): Pool<TestTask, unknown> =>
   createPool(anyWorker, { size: 2, isolation: isolation(), ...options });
 
-export const echoes = (count: number): Deed[] => Array.from({ length: count }, (_, value) => ({ do: 'echo', value }));
+export const echoes = (count: number): TestTask[] =>
+  Array.from({ length: count }, (_, value) => ({ do: 'echo', value }));
 
 /** Subscribes to a pool and waits for its end. */
 export async function report(pool$: PoolObservable<unknown>): Promise<Report> {
@@ -80,7 +81,7 @@ export const workersIn = ({ members }: Quorum, ...states: string[]): number[] =>
   members.flatMap(({ id, kind, state }) => (kind === 'worker' && states.includes(state) ? Number(id.slice(7)) : []));
 
 /** Checks what must hold once a pool has ended. Waits for the end if the pool does not fail. */
-export async function expectEnd(pool: Pick<Pool<Deed, unknown>, 'status$' | 'quorum$'>): Promise<PoolStatus> {
+export async function expectEnd(pool: Pick<Pool<TestTask, unknown>, 'status$' | 'quorum$'>): Promise<PoolStatus> {
   const status = await until(pool.status$, ({ phase }) => phase === 'stopped' || phase === 'failed');
   expectConservation(status);
   expect(status).toMatchObject({ queued: 0, inFlight: 0, waitingRetry: 0 });
@@ -89,7 +90,7 @@ export async function expectEnd(pool: Pick<Pool<Deed, unknown>, 'status$' | 'quo
 }
 
 /** Closes a pool and checks that it ended as it should, with every task accounted for. */
-export async function closed(pool: Pool<Deed, unknown>): Promise<PoolStatus> {
+export async function closed(pool: Pool<TestTask, unknown>): Promise<PoolStatus> {
   await pool.close();
   return expectEnd(pool);
 }

@@ -9,14 +9,14 @@ const _solved$: Observable<string> = pullFrom(['a']).pipe(solveWith(pool));
 // @ts-expect-error: numbers come out
 const _iterated: AsyncIterable<string> = pullFrom(pullFrom(['a']).pipe(solveWith(pool)));
 // @ts-expect-error: numbers come out
-const _mission$: PoolObservable<string> = workerPool({
+const _workerPool$: PoolObservable<string> = workerPool({
   scheduler: ['a'],
   worker: inlineWorker((text: string) => text.length),
 });
 // @ts-expect-error: numbers come out
 const _onPool$: Observable<string> = of('a').pipe(solveWith(pool));
 // @ts-expect-error: numbers come out
-const _onCrew$: Observable<string> = of('a').pipe(solveWith(inlineWorker((text: string) => text.length)));
+const _onWorker$: Observable<string> = of('a').pipe(solveWith(inlineWorker((text: string) => text.length)));
 // @ts-expect-error: numbers come out
 const _last: Promise<string> = lastValueFrom(pullFrom(['a']).pipe(solveWith(pool)));
 // @ts-expect-error: numbers come out

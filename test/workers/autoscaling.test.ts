@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
-import { all, closed, echoes, latest, mission, open, until, workersIn } from '../support/pools.js';
+import { all, closed, echoes, latest, open, runPool, until, workersIn } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
@@ -37,14 +37,14 @@ it('closes although no worker was ever started', async () => {
 });
 
 it('starts no worker for a run without tasks', async () => {
-  const { results, failure, status } = await mission([], { size: { min: 0, max: 2 } });
+  const { results, failure, status } = await runPool([], { size: { min: 0, max: 2 } });
   expect(failure).toBeUndefined();
   expect(results).toEqual([]);
   expect(status).toMatchObject({ pulled: 0, workers: [] });
 });
 
 it('scales from zero and back to zero during a run', async () => {
-  const { results, failure } = await mission(echoes(200), { size: { min: 0, max: 3 } });
+  const { results, failure } = await runPool(echoes(200), { size: { min: 0, max: 3 } });
   expect(failure).toBeUndefined();
   expect(results).toHaveLength(200);
 });
@@ -53,7 +53,7 @@ it('reports a startup failure when scaling from zero', async () => {
   const counter = sharedCells(1);
   const fails = { do: 'throw', message: 'no connection' };
   const setups = Object.fromEntries(Array.from({ length: 20 }, (_, at) => [at + 1, fails]));
-  const { failure } = await mission(echoes(3), { size: { min: 0, max: 1 }, workerData: { counter, setups } });
+  const { failure } = await runPool(echoes(3), { size: { min: 0, max: 1 }, workerData: { counter, setups } });
   expect(failure?.error).toMatchObject({ name: 'SpawnError', cause: { message: 'no connection' } });
 });
 

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { all, closed, type Deed, open } from '../support/pools.js';
+import { all, closed, open, type TestTask } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
-const contexts = (count: number): Deed[] => Array.from({ length: count }, () => ({ do: 'context' }));
+const contexts = (count: number): TestTask[] => Array.from({ length: count }, () => ({ do: 'context' }));
 
 /** Returns how many tasks each worker has run. */
 function shares(results: readonly unknown[]): number[] {
@@ -16,7 +16,7 @@ function shares(results: readonly unknown[]): number[] {
 
 it('with maxTasks: 1 each task has a dedicated worker', async () => {
   const pool = open({ size: 2, recycle: { maxTasks: 1 } });
-  const results = await Promise.all(contexts(4).map((deed) => pool.run(deed)));
+  const results = await Promise.all(contexts(4).map((action) => pool.run(action)));
   expect(shares(results)).toEqual(new Array(4).fill(1));
   expect(await closed(pool)).toMatchObject({ done: 4, retried: 0, lostWorkers: 0 });
 });
@@ -56,8 +56,8 @@ it('a task that could not be sent to a worker was not run by it', async () => {
 it('no more tasks run at a time than there are workers', async () => {
   const running = new Int32Array(new SharedArrayBuffer(8));
   const pool = open({ size: 2, recycle: { maxTasks: 1 } });
-  const deeds = Array.from({ length: 5 }, () => ({ do: 'counted', cells: running, ms: 20 }));
-  const most = (await Promise.all(deeds.map((deed) => pool.run(deed)))) as number[];
+  const actions = Array.from({ length: 5 }, () => ({ do: 'counted', cells: running, ms: 20 }));
+  const most = (await Promise.all(actions.map((action) => pool.run(action)))) as number[];
   expect(Math.max(...most)).toBeLessThanOrEqual(2);
   await closed(pool);
 });

@@ -5,7 +5,7 @@ import { createPool, type Pool } from 'rearguard';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Recycle } from '../../src/base/types/pool-options.js';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { type Deed, expectEnd, typedFixture } from '../support/pools.js';
+import { expectEnd, type TestTask, typedFixture } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -23,18 +23,18 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-const locked = (recycle: Recycle): Pool<Deed, unknown> =>
-  createPool(typedFixture<Deed, unknown>('lock.worker.mjs'), {
+const locked = (recycle: Recycle): Pool<TestTask, unknown> =>
+  createPool(typedFixture<TestTask, unknown>('lock.worker.mjs'), {
     size: 1,
     recycle,
     workerData: join(folder, 'lock'),
   });
 
-const deed: Deed = { do: 'nothing' };
+const action: TestTask = { do: 'nothing' };
 
 it('recycling ends the old worker before the new one is started, so its lock is free', async () => {
   const pool = locked({ maxTasks: 2 });
-  const workers = await Promise.all(Array.from({ length: 8 }, () => pool.run(deed)));
+  const workers = await Promise.all(Array.from({ length: 8 }, () => pool.run(action)));
   expect(workers).toEqual([1, 1, 2, 2, 3, 3, 4, 4]);
   await pool.close();
   expect(await expectEnd(pool)).toMatchObject({ done: 8, lostWorkers: 0 });

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { read } from '../fixtures/shared-cells.mjs';
 import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
-import { all, closed, type Deed, echoes, latest, open, until, workersIn } from '../support/pools.js';
+import { all, closed, echoes, latest, open, type TestTask, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
@@ -18,10 +18,10 @@ it('recycles by task count, with teardown and without affecting tasks', async ()
   await until(pool.quorum$, (quorum) => atWork(quorum).length === 2);
   let given = 0;
   // Tasks are not distributed evenly, so the scheduler continues until both workers have done enough.
-  function* deeds(): Generator<Deed> {
+  function* actions(): Generator<TestTask> {
     for (; !isRenewed(latest(pool.quorum$)); given++) yield { do: 'busy', ms: 1 };
   }
-  const outcomes = await all(outcomesOn(pool, deeds));
+  const outcomes = await all(outcomesOn(pool, actions));
   expect(outcomes).toHaveLength(given);
   for (const outcome of outcomes) expect(outcome).toMatchObject({ status: 'done', attempts: 1 });
   expect(await closed(pool)).toMatchObject({ done: given, retried: 0, lostWorkers: 0 });

@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads';
 import { createPool, fromThread, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, type Deed, fixture, mission, typedFixture } from '../support/pools.js';
+import { anyWorker, fixture, runPool, type TestTask, typedFixture } from '../support/pools.js';
 import { withoutExtensions } from '../support/start-timeout.js';
 
 expectNothingLeftBehind();
@@ -13,13 +13,13 @@ it.each([
   ['has a syntax error', fixture('syntax-error.worker.mjs'), { name: 'SyntaxError' }],
   ['throws at its top', fixture('throws-at-start.worker.mjs'), { message: 'broken at the top' }],
 ])('ends with the real cause when the worker file %s', async (_, worker, cause) => {
-  const { failure } = await mission(tasks, { worker });
+  const { failure } = await runPool(tasks, { worker });
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect(failure?.error).toMatchObject({ name: 'SpawnError', message: expect.stringContaining(worker.href), cause });
 });
 
 it('asks for a check of the syntax, as Node does not say which file it was', async () => {
-  const { failure } = await mission(tasks, { worker: fixture('syntax-error.worker.mjs') });
+  const { failure } = await runPool(tasks, { worker: fixture('syntax-error.worker.mjs') });
   expect((failure?.error as Error | undefined)?.message).toContain(
     `while loading ${fixture('syntax-error.worker.mjs').href}, or a file that it imports: \`node --check\` shows the line`,
   );
@@ -28,27 +28,27 @@ it('asks for a check of the syntax, as Node does not say which file it was', asy
 const forgotten = fixture('forgets-to-expose.worker.mjs');
 
 it('asks whether the file calls exposeSolver when it ends without it', async () => {
-  const { failure } = await mission(tasks, { worker: forgotten });
+  const { failure } = await runPool(tasks, { worker: forgotten });
   expect((failure?.error as Error | undefined)?.message).toContain(
     `ended before it was ready (exit code 0): does ${forgotten.href} call exposeSolver?`,
   );
 });
 
 it('gives the same hint for a worker from a factory and for a scheduler', async () => {
-  const { failure } = await mission(tasks, { worker: () => new Worker(forgotten) });
+  const { failure } = await runPool(tasks, { worker: () => new Worker(forgotten) });
   expect((failure?.error as Error | undefined)?.message).toContain('does the worker script call exposeSolver?');
-  const { failure: ofScheduler } = await mission(fromThread<Deed>(forgotten));
+  const { failure: ofScheduler } = await runPool(fromThread<TestTask>(forgotten));
   expect((ofScheduler?.error as Error | undefined)?.message).toContain(`does ${forgotten.href} call exposeScheduler?`);
 });
 
 it('says so when the worker file exits before it is ready', async () => {
-  const { failure } = await mission(tasks, { worker: fixture('exits-at-start.worker.mjs') });
+  const { failure } = await runPool(tasks, { worker: fixture('exits-at-start.worker.mjs') });
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect((failure?.error as Error | undefined)?.message).toContain('exited with code 9');
 });
 
 it('ends with the error of setup, its code included', async () => {
-  const { failure } = await mission(tasks, { workerData: { failSetup: true } });
+  const { failure } = await runPool(tasks, { workerData: { failSetup: true } });
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect(failure?.error).toMatchObject({ cause: { message: 'no database', code: 'E_SETUP' } });
 });
@@ -61,7 +61,7 @@ it.each([
     `: is ${fixture('exposes-nothing.worker.mjs').href} slow to load, or does it not call exposeSolver?`,
   ],
 ])('gives up after startTimeout when %s', async (_, options, why) => {
-  const { failure } = await mission(tasks, { size: 1, startTimeout: 150, ...options });
+  const { failure } = await runPool(tasks, { size: 1, startTimeout: 150, ...options });
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect(withoutExtensions(failure?.error)).toContain(`was not ready within 150 ms (startTimeout)${why}`);
 });
@@ -70,12 +70,12 @@ it('ends with what the factory threw', async () => {
   const worker = (): Worker => {
     throw new Error('no worker today');
   };
-  const { failure } = await mission(tasks, { worker });
+  const { failure } = await runPool(tasks, { worker });
   expect(failure?.error).toMatchObject({ name: 'SpawnError', cause: { message: 'no worker today' } });
 });
 
 it('ends with a clear error when the factory returns something else', async () => {
-  const { failure } = await mission(tasks, { worker: (() => 42) as never });
+  const { failure } = await runPool(tasks, { worker: (() => 42) as never });
   expect(failure?.error).toMatchObject({
     name: 'SpawnError',
     cause: { message: 'the worker factory must return a Worker of node:worker_threads: got 42' },
@@ -91,7 +91,7 @@ it('rejects every call on an open pool that cannot start, then and later', async
 
 it.each([1, 2])('ends when the factory returns the same worker again, with size %i', async (size) => {
   const warm = new Worker(anyWorker);
-  const { failure } = await mission(tasks, { worker: () => warm, size, startTimeout: 2_000 });
+  const { failure } = await runPool(tasks, { worker: () => warm, size, startTimeout: 2_000 });
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect((failure?.error as Error | undefined)?.message).toContain('must create a new worker each time');
 });

@@ -1,7 +1,7 @@
 import { createPool, TeardownError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/footprint.js';
-import { anyWorker, mission } from '../support/pools.js';
+import { anyWorker, runPool } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -11,14 +11,14 @@ const tasks = [
 ];
 
 it('delivers every result, then errors when a teardown throws', async () => {
-  const { results, failure } = await mission(tasks, { workerData: { failTeardown: true } });
+  const { results, failure } = await runPool(tasks, { workerData: { failTeardown: true } });
   expect(results.sort()).toEqual([1, 2]);
   expect(failure?.error).toBeInstanceOf(TeardownError);
   expect(failure?.error).toMatchObject({ cause: { message: 'no way to close' } });
 });
 
 it('delivers every result, then errors when a worker exits in its teardown', async () => {
-  const { results, failure } = await mission(tasks, { workerData: { exitInTeardown: true } });
+  const { results, failure } = await runPool(tasks, { workerData: { exitInTeardown: true } });
   expect(results.sort()).toEqual([1, 2]);
   expect(failure?.error).toBeInstanceOf(TeardownError);
   expect((failure?.error as Error | undefined)?.message).toContain('exited with code 5');
@@ -32,7 +32,7 @@ it('rejects close() when a teardown throws, with every thread gone', async () =>
 
 it('delivers every result, then errors with the cause when a teardown leaves an error uncaught', async () => {
   const teardown = { do: 'uncaught', message: 'in the last moment' };
-  const { results, failure } = await mission(tasks, { size: 1, workerData: { teardown } });
+  const { results, failure } = await runPool(tasks, { size: 1, workerData: { teardown } });
   expect(results.sort()).toEqual([1, 2]);
   expect(failure?.error).toBeInstanceOf(TeardownError);
   expect(failure?.error).toMatchObject({ cause: { message: 'in the last moment' } });
@@ -42,7 +42,7 @@ it.each([
   ['never ends', { do: 'never' }],
   ['never lets go of its thread', { do: 'spin' }],
 ])('terminates a worker whose teardown %s', async (_, teardown) => {
-  const { results, status } = await mission(tasks, { stopTimeout: 50, workerData: { teardown } });
+  const { results, status } = await runPool(tasks, { stopTimeout: 50, workerData: { teardown } });
   expect(results.sort()).toEqual([1, 2]);
   expect(status).toMatchObject({ done: 2 });
 });

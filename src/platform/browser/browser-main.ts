@@ -88,7 +88,7 @@ export const paceMessages = (events: ThreadEvents): ThreadEvents => ({
 /** Does nothing: in browsers, large buffers are cloned with their frame. */
 export const copyLargeBuffers = (_frame: unknown): undefined => undefined;
 
-/** Browsers run no native calls in workers, so a worker can always be ended by force. */
+/** Browsers run no native calls in workers, so a worker can always be forcibly terminated. */
 export const lingeringThreads: typeof lingeringThreadsInNode | undefined = undefined;
 
 /** Browsers have no module cache in which to look up threads.js. */

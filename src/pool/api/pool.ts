@@ -136,7 +136,7 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
    * `await`. Callers are served in the order in which they asked. Never rejects.
    *
    * @example
-   * {@includeCode ../../../docs/snippets/guides/room.ts}
+   * {@includeCode ../../../docs/snippets/guides/wait-for-capacity.ts}
    */
   waitForCapacity(): Promise<void> {
     return this.core.parts.calls.waitForCapacity();

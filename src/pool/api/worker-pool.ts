@@ -59,7 +59,7 @@ import { PoolObservable } from './pool-observable.js';
  * The file `words.worker.ts`:
  * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
  * The main file:
- * {@includeCode ../../../docs/snippets/guides/first-mission.ts}
+ * {@includeCode ../../../docs/snippets/guides/worker-pool.ts}
  */
 export function workerPool<
   // biome-ignore lint/suspicious/noExplicitAny: without a scheduler nothing is inferred, and `unknown` would blame the worker

@@ -1,7 +1,7 @@
 import { createPool, fromThread } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { closed, type Deed, echoes, fixture, mission, open } from '../../support/pools.js';
+import { closed, echoes, fixture, open, runPool, type TestTask } from '../../support/pools.js';
 
 let warnings: unknown[];
 beforeEach(() => {
@@ -17,7 +17,7 @@ afterEach(() => {
 class Empty {}
 const value = { to: new Empty() };
 const echo = { do: 'echo', value };
-const thread = (data: object) => fromThread<Deed, object>(fixture('lossy-tasks.worker.mjs'), data);
+const thread = (data: object) => fromThread<TestTask, object>(fixture('lossy-tasks.worker.mjs'), data);
 const expectWarning = (text: string) => expect(warnings).toEqual([expect.stringContaining(text)]);
 
 describe.each(['thread', 'process'] as const)('in development, with a worker %s', (isolation) => {
@@ -26,7 +26,7 @@ describe.each(['thread', 'process'] as const)('in development, with a worker %s'
     ['result.rows[1].signal is an AbortSignal', { do: 'emptied' }],
     ['child[1].signal is an AbortSignal', { do: 'emptiedChild' }],
   ])('warns once for all workers that %s', async (text, task) => {
-    const { failure } = await mission([task, task], { size: 1, isolation, recycle: { maxTasks: 1 } });
+    const { failure } = await runPool([task, task], { size: 1, isolation, recycle: { maxTasks: 1 } });
     expect(failure).toBeUndefined();
     expectWarning(text);
   });
@@ -34,14 +34,14 @@ describe.each(['thread', 'process'] as const)('in development, with a worker %s'
 
 describe('a pool', () => {
   it('sends what production sends, and only development warns', async () => {
-    expect((await mission([echo])).results).toEqual([{ to: {} }]);
+    expect((await runPool([echo])).results).toEqual([{ to: {} }]);
     vi.stubEnv('NODE_ENV', 'production');
-    expect((await mission([echo])).results).toEqual([{ to: {} }]);
+    expect((await runPool([echo])).results).toEqual([{ to: {} }]);
     expectWarning('use the serializer option');
   });
 
   it('warns about workerData', async () => {
-    expect((await mission(echoes(1), { workerData: value })).results).toEqual([0]);
+    expect((await runPool(echoes(1), { workerData: value })).results).toEqual([0]);
     expectWarning('workerData.to is an Empty');
   });
 
@@ -64,7 +64,7 @@ describe.each([
   ['task.value is an AbortSignal', { isLossy: true }],
 ])('a scheduler thread whose %s', (text, data) => {
   it('warns', async () => {
-    expect((await mission(thread(data))).results).toHaveLength(2);
+    expect((await runPool(thread(data))).results).toHaveLength(2);
     expectWarning(text);
   });
 });

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { whatTravels } from '../../compat/browser/app/travellers.js';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { open } from '../../support/pools.js';
-import { travelColumn } from '../../support/travel-table.js';
+import { travelColumn } from '../../support/supported-values-table.js';
 
 expectNothingLeftBehind();
 

@@ -1,7 +1,7 @@
 import { TaskError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
-import { all, closed, echoes, mission, open } from '../../support/pools.js';
+import { all, closed, echoes, open, runPool } from '../../support/pools.js';
 import { outcomesOn } from '../../support/solve-on.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 
@@ -15,7 +15,7 @@ it.each([
 ])('fails the one whose %s cannot be cloned as it is, and no other', async (_, task, why) => {
   useBatchesOf(16);
   const letters: { error: Error; task: unknown }[] = [];
-  const { results, failure } = await mission([...bystanders, task, ...bystanders], {
+  const { results, failure } = await runPool([...bystanders, task, ...bystanders], {
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(failure).toBeUndefined();
@@ -29,13 +29,13 @@ it.each([
 
 it('accepts every value that can be cloned in some form', async () => {
   const tasks = [{ do: 'emptied' }, { do: 'echo', value: [new AbortController().signal] }];
-  const { results, failure } = await mission(tasks);
+  const { results, failure } = await runPool(tasks);
   expect(failure).toBeUndefined();
   expect(results).toEqual(expect.arrayContaining([{ rows: [{}, { signal: {} }] }, [{}]]));
 });
 
 it('sends an error on without the property that cannot be cloned', async () => {
-  const { failure, status } = await mission([{ do: 'throwUncloneable', message: 'call me back' }, ...bystanders]);
+  const { failure, status } = await runPool([{ do: 'throwUncloneable', message: 'call me back' }, ...bystanders]);
   const cause = (failure?.error as TaskError | undefined)?.cause;
   expect(cause).toBeInstanceOf(TypeError);
   expect(cause).toMatchObject({ message: 'call me back', code: 'E_BACK' });
@@ -67,7 +67,7 @@ it('tries a task again whose result could not be cloned, where retry says so', a
 it('loses the children of a task whose result cannot be cloned together with its result', async () => {
   const letters: unknown[] = [];
   const children = echoes(3);
-  const { results, status } = await mission([{ do: 'parentThen', children, next: { do: 'uncloneable' } }], {
+  const { results, status } = await runPool([{ do: 'parentThen', children, next: { do: 'uncloneable' } }], {
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(results).toEqual([]);
@@ -79,7 +79,7 @@ it('fails a task whose child cannot be cloned, and no other', async () => {
   useBatchesOf(16);
   const letters: unknown[] = [];
   const parent = { do: 'uncloneableChild' };
-  const { results, status } = await mission([...bystanders, parent, ...bystanders], {
+  const { results, status } = await runPool([...bystanders, parent, ...bystanders], {
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(results).toHaveLength(120);

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { BrowserName } from '../../support/browsers.mjs';
-import { travelColumn } from '../../support/travel-table.js';
+import { travelColumn } from '../../support/supported-values-table.js';
 import type { Scenarios } from './app/main.js';
 import { buildApp, bundlesOf, installApp, type Serving, serveDev, servePreview } from './support/app.js';
 import { BROWSER, INSECURE_HOST } from './support/browsers.js';

@@ -127,15 +127,15 @@ describe.concurrent('a pool runs', () => {
   });
 
   it('where only the files are copied that a CommonJS program needs', async () => {
-    for (const file of ['mission.cjs', 'solve.worker.mjs']) {
+    for (const file of ['worker-pool.cjs', 'solve.worker.mjs']) {
       cpSync(join(ROOT, 'test/compat/package/consumer', file), join(home, file));
     }
-    const files = await runWith('Node 20', 'nft print mission.cjs', home);
+    const files = await runWith('Node 20', 'nft print worker-pool.cjs', home);
     const folder = join(alone, 'needed-by-commonjs');
     for (const file of files.split('\n').filter((line) => /^\S+\.\w+$/.test(line))) {
       cpSync(join(home, file), join(folder, file));
     }
-    expect(await runWith('Node 20', 'node mission.cjs', folder)).toBe('1 4 9');
+    expect(await runWith('Node 20', 'node worker-pool.cjs', folder)).toBe('1 4 9');
   });
 
   it('with the packages of pnpm', async () => {
@@ -152,7 +152,7 @@ describe.concurrent('a pool runs', () => {
     expect(await run('yarn', ['node', 'main.js'], project)).toBe('4 9');
 
     cpSync(join(ROOT, 'test/compat/package/consumer'), project, { recursive: true });
-    expect(await runWith('Node 20', 'yarn node mission.cjs', project)).toBe('1 4 9');
+    expect(await runWith('Node 20', 'yarn node worker-pool.cjs', project)).toBe('1 4 9');
     for (const node of ['yarn node', 'node --require ./.pnp.cjs']) {
       expect(await runWith('Node 20', `${node} mixed-formats.mjs require solve.worker.cjs`, project)).toBe('9\n9');
     }

@@ -271,7 +271,7 @@ describe('without the packages that an optional part needs', () => {
 
 describe('a workerPool', () => {
   test('runs from an ES module, and the process ends by itself', async () => {
-    expect(await node('mission.mjs')).toBe('1 4 9');
+    expect(await node('worker-pool.mjs')).toBe('1 4 9');
   });
 
   test.each([
@@ -279,7 +279,7 @@ describe('a workerPool', () => {
     ['--no-experimental-require-module'],
     ['--no-experimental-require-module', '--disallow-code-generation-from-strings'],
   ])('runs from CommonJS %j, and the process ends by itself', async (...options) => {
-    expect(await node(...options, 'mission.cjs')).toBe('1 4 9');
+    expect(await node(...options, 'worker-pool.cjs')).toBe('1 4 9');
   });
 });
 

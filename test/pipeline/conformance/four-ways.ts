@@ -10,7 +10,7 @@ type Worker = ReturnType<typeof inlineWorker<string, string>>;
 type Way = (
   source$: Observable<string>,
   worker: Worker,
-  crew: PoolOptions,
+  poolOptions: PoolOptions,
   options?: SolveOptions<string, string>,
 ) => Observable<string>;
 
@@ -20,12 +20,21 @@ export const marbles = (test: (helpers: Helpers) => void) => (): void =>
 
 /** All ways to solve the values of an Observable. */
 export const WAYS: [string, Way][] = [
-  ['solveWith(pool)', (source$, worker, crew, options) => source$.pipe(solveWith(createPool(worker, crew), options))],
-  ['solveWith(worker)', (source$, worker, crew, options) => source$.pipe(solveWith(worker, { ...crew, ...options }))],
-  ['workerPool()', (source$, worker, crew, options) => workerPool({ ...crew, ...options, scheduler: source$, worker })],
+  [
+    'solveWith(pool)',
+    (source$, worker, poolOptions, options) => source$.pipe(solveWith(createPool(worker, poolOptions), options)),
+  ],
+  [
+    'solveWith(worker)',
+    (source$, worker, poolOptions, options) => source$.pipe(solveWith(worker, { ...poolOptions, ...options })),
+  ],
+  [
+    'workerPool()',
+    (source$, worker, poolOptions, options) => workerPool({ ...poolOptions, ...options, scheduler: source$, worker }),
+  ],
   [
     'pullFrom() and solveWith(pool)',
-    (source$, worker, crew, options) => solveOn(createPool(worker, crew), source$, options),
+    (source$, worker, poolOptions, options) => solveOn(createPool(worker, poolOptions), source$, options),
   ],
 ];
 

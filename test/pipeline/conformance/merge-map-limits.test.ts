@@ -11,13 +11,13 @@ describe.each(WAYS)('the slots of %s', (_, solve) => {
     ['two in one worker: the same', { size: 1, concurrencyPerWorker: 2 }, ' -ji-----k-|', '^----!', '-----^----!'],
     ['three: all at once', { size: 3 }, '                       -jik-|', '^----!', '^----!'],
     ['more than tasks: all at once', { size: 4 }, '             -jik-|', '^----!', '^----!'],
-  ])('are %s', (_places, crew, expected, bSubscribed, cSubscribed) => {
+  ])('are %s', (_places, poolOptions, expected, bSubscribed, cSubscribed) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('(abc|)');
       const a = cold<string>('     --i--|');
       const b = cold<string>('     -j---|');
       const c = cold<string>('     ---k-|');
-      expectObservable(solve(source, project({ a, b, c }), crew)).toBe(expected.trim());
+      expectObservable(solve(source, project({ a, b, c }), poolOptions)).toBe(expected.trim());
       expectSubscriptions(source.subscriptions).toBe('(^!)');
       expectSubscriptions(a.subscriptions).toBe('     ^----!');
       expectSubscriptions(b.subscriptions).toBe(bSubscribed);

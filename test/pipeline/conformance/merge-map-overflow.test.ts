@@ -9,7 +9,7 @@ import { error, marbles, WAYS } from './four-ways.js';
 /** Takes three milliseconds for each task. */
 const slow = inlineWorker((task: string) => timer(3).pipe(map(() => task)));
 /** One task is running and one is queued, so at most two are unsettled. */
-const crew = { size: 1, queueCapacity: 1 };
+const poolOptions = { size: 1, queueCapacity: 1 };
 
 const thrower = (): never => {
   throw 'enough';
@@ -33,7 +33,11 @@ describe.each(WAYS)('overflow in %s', (_, solve) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('(abcde)|');
       const failure = error('OverflowError', { limit: overflow?.limit });
-      expectObservable(solve(pullFrom(source, { overflow }), slow, crew)).toBe(expected.trim(), undefined, failure);
+      expectObservable(solve(pullFrom(source, { overflow }), slow, poolOptions)).toBe(
+        expected.trim(),
+        undefined,
+        failure,
+      );
       expectSubscriptions(source.subscriptions).toBe(subscribed);
     })();
   });
@@ -43,7 +47,7 @@ describe.each(WAYS)('overflow in %s', (_, solve) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('abc---d--e|');
       const expected = '           ---a--b--c--d--(e|)';
-      expectObservable(solve(pullFrom(source, { overflow: { strategy: 'error', limit: 1 } }), slow, crew)).toBe(
+      expectObservable(solve(pullFrom(source, { overflow: { strategy: 'error', limit: 1 } }), slow, poolOptions)).toBe(
         expected,
       );
       expectSubscriptions(source.subscriptions).toBe('^---------!');
@@ -56,15 +60,15 @@ describe.each(WAYS)('overflow in %s', (_, solve) => {
     ['takes the place of the oldest', { strategy: 'drop-oldest', limit: 3 }, '---b--c--d--(e|)'],
   ])('from a synchronous source, which is subscribed to before there is credit: %s', (_what, overflow, expected) => {
     marbles(({ expectObservable }) => {
-      const result$ = solve(pullFrom(of('a', 'b', 'c', 'd', 'e'), { overflow }), slow, crew);
+      const result$ = solve(pullFrom(of('a', 'b', 'c', 'd', 'e'), { overflow }), slow, poolOptions);
       expectObservable(result$).toBe(expected, undefined, error('OverflowError'));
     })();
   });
 });
 
 describe.each<[string, (tasks: Iterable<string>, options?: SolveOptions<string, string>) => Observable<string>]>([
-  ['workerPool()', (scheduler, options) => workerPool({ ...crew, ...options, scheduler, worker: slow })],
-  ['pullFrom() and solveWith(pool)', (tasks, options) => solveOn(createPool(slow, crew), tasks, options)],
+  ['workerPool()', (scheduler, options) => workerPool({ ...poolOptions, ...options, scheduler, worker: slow })],
+  ['pullFrom() and solveWith(pool)', (tasks, options) => solveOn(createPool(slow, poolOptions), tasks, options)],
 ])('from a pull source, %s pulls no more', (_, solve) => {
   /** Yields ten letters and logs those that were pulled. */
   function* letters(log: string[]): Generator<string> {

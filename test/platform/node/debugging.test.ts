@@ -89,6 +89,6 @@ it('keeps them in production, and says that a debugger may be the reason', async
   await closed(pool);
   expect(warn.mock.calls.map(([text]) => text)).toEqual([
     'A worker has exceeded its timeout, perhaps at a breakpoint. NODE_ENV is production, so it fails.',
-    expect.stringContaining('ended by force, perhaps at a breakpoint'),
+    expect.stringContaining('forcibly terminated, perhaps at a breakpoint'),
   ]);
 });

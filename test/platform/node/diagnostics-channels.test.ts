@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { afterEach, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
-import { all, closed, echoes, mission, open } from '../../support/pools.js';
+import { all, closed, echoes, open, runPool } from '../../support/pools.js';
 import { solveOn } from '../../support/solve-on.js';
 
 expectNothingLeftBehind();
@@ -25,7 +25,7 @@ function told(name: string): Message[] {
 it('report the start and the end of every task, with its running time', async () => {
   const starts = told('task:start');
   const ends = told('task:end');
-  await mission(echoes(50));
+  await runPool(echoes(50));
   expect(starts.map(({ index }) => index).sort((a, b) => Number(a) - Number(b))).toEqual([...Array(50).keys()]);
   expect(ends).toHaveLength(50);
   for (const message of [...starts, ...ends]) {
@@ -39,7 +39,7 @@ it('report the start and the end of every task, with its running time', async ()
 it('report attempts that fail, and of tasks that do', async () => {
   const [retries, failures, ends] = [told('task:retry'), told('task:failed'), told('task:end')];
   const pool = open({ size: 1 });
-  await expect(pool.run({ do: 'no such deed' }, { retry: 2 })).rejects.toThrow();
+  await expect(pool.run({ do: 'no such action' }, { retry: 2 })).rejects.toThrow();
   await closed(pool);
   expect(retries.map(({ attempt, delay }) => [attempt, delay])).toEqual([
     [1, 0],

@@ -5,13 +5,13 @@ import { expect, it, onTestFinished } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { gate } from '../../support/gate.js';
 import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
-import { all, anyWorker, type Deed, expectConservation, latest } from '../../support/pools.js';
+import { all, anyWorker, expectConservation, latest, type TestTask } from '../../support/pools.js';
 import { outcomesOn, solveOn } from '../../support/solve-on.js';
 
 expectNothingLeftBehind();
 
 const open = (options = {}) => createPool(anyWorker, { size: 2, ...options });
-const echoes = (count: number): Deed[] => Array.from({ length: count }, (_, value) => ({ do: 'echo', value }));
+const echoes = (count: number): TestTask[] => Array.from({ length: count }, (_, value) => ({ do: 'echo', value }));
 
 it('run resolves with the result and rejects with the error', async () => {
   await using pool = open();
@@ -43,12 +43,15 @@ it('an endless stream does not starve a call', async () => {
 
 it('onOutcome reports every task, and the stream continues after a failure', async () => {
   await using pool = open();
-  const tasks: Deed[] = [
+  const tasks: TestTask[] = [
     { do: 'echo', value: undefined },
     { do: 'throw', message: 'no' },
     { do: 'echo', value: 2 },
   ];
-  const outcomes = (await all(outcomesOn(pool, tasks))).sort((a, b) => a.index - b.index) as Outcome<Deed, unknown>[];
+  const outcomes = (await all(outcomesOn(pool, tasks))).sort((a, b) => a.index - b.index) as Outcome<
+    TestTask,
+    unknown
+  >[];
   expect(outcomes).toMatchObject([
     { status: 'done', value: undefined, task: tasks[0], index: 0, attempts: 1 },
     { status: 'failed', error: { name: 'TaskError' }, index: 1, attempts: 1 },

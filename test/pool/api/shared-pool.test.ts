@@ -6,7 +6,7 @@ import { createPool, OptionError, type Pool, type PoolOptions, sharedPool } from
 import { afterAll, expect, it, vi } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { gate } from '../../support/gate.js';
-import { closed, type Deed, expectEnd, fixture } from '../../support/pools.js';
+import { closed, expectEnd, fixture, type TestTask } from '../../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -19,8 +19,8 @@ const file = join(home, 'any.worker.mjs');
 copyFileSync(fixture('any.worker.mjs'), file);
 copyFileSync(fixture('shared-cells.mjs'), join(home, 'shared-cells.mjs'));
 
-const shared = (options: PoolOptions = {}, name = 'shared'): Pool<Deed, unknown> =>
-  sharedPool(name, () => createPool<Deed, unknown>(pathToFileURL(file), { size: 1, ...options }));
+const shared = (options: PoolOptions = {}, name = 'shared'): Pool<TestTask, unknown> =>
+  sharedPool(name, () => createPool<TestTask, unknown>(pathToFileURL(file), { size: 1, ...options }));
 
 it('is the same pool for each call, even from a module that was loaded again', async () => {
   const pool = shared({ workerData: { list: [1, 2] } });
@@ -76,14 +76,14 @@ it('is opened again after it was closed', async () => {
 
 it('compares a function that makes workers by its text', async () => {
   const create = () => () => new Worker(pathToFileURL(file));
-  const open = () => sharedPool('factory', () => createPool<Deed, unknown>(create(), { size: 1 }));
+  const open = () => sharedPool('factory', () => createPool<TestTask, unknown>(create(), { size: 1 }));
   const pool = open();
   expect(open()).toBe(pool);
   await closed(pool);
 });
 
 it('rejects what does not open a pool', async () => {
-  const other = createPool<Deed, unknown>(pathToFileURL(file), { size: 1 });
+  const other = createPool<TestTask, unknown>(pathToFileURL(file), { size: 1 });
   expect(() => sharedPool('', () => other)).toThrow('name must be the name of a pool: got ""');
   expect(() => sharedPool('other', () => other)).toThrow(OptionError);
   expect(() => sharedPool('other', () => createPool(pathToFileURL(file), { size: 0 }))).toThrow('size must be');

@@ -2,16 +2,16 @@ import { type Quorum, SourceError, workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { sharedCells, valuesOf } from '../../support/gate.js';
-import { all, anyWorker, type Deed, latest, mission, report } from '../../support/pools.js';
+import { all, anyWorker, latest, report, runPool, type TestTask } from '../../support/pools.js';
 
 expectNothingLeftBehind();
 
-const echoes = (count: number): Deed[] => Array.from({ length: count }, (_, value) => ({ do: 'echo', value }));
+const echoes = (count: number): TestTask[] => Array.from({ length: count }, (_, value) => ({ do: 'echo', value }));
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const sorted = (values: unknown[]): number[] => (values as number[]).sort((a, b) => a - b);
 
 it.each([1, 3_000])('delivers each of %i results once and completes', async (count) => {
-  const { results, failure, status } = await mission(echoes(count));
+  const { results, failure, status } = await runPool(echoes(count));
   expect(failure).toBeUndefined();
   expect(sorted(results)).toEqual(numbers(count));
   expect(status).toMatchObject({ phase: 'stopped', pulled: count, done: count, queued: 0, inFlight: 0 });
@@ -19,7 +19,7 @@ it.each([1, 3_000])('delivers each of %i results once and completes', async (cou
 
 it('emits falsy results', async () => {
   const values = [undefined, null, 0, '', false, Number.NaN];
-  const { results } = await mission(
+  const { results } = await runPool(
     values.map((value) => ({ do: 'echo', value })),
     { size: 1 },
   );
@@ -28,24 +28,24 @@ it('emits falsy results', async () => {
 
 it('runs several tasks at a time in a worker with concurrencyPerWorker', async () => {
   const tasks = Array.from({ length: 300 }, (_, value) => ({ do: value % 3 ? 'later' : 'echo', value }));
-  const { results } = await mission(tasks, { concurrencyPerWorker: 8 });
+  const { results } = await runPool(tasks, { concurrencyPerWorker: 8 });
   expect(sorted(results)).toEqual(numbers(300));
 });
 
 it('completes only after child tasks of child tasks', async () => {
-  const tree = (depth: number): Deed => ({
+  const tree = (depth: number): TestTask => ({
     do: 'parent',
     value: depth,
     children: depth === 0 ? [] : [tree(depth - 1), tree(depth - 1)],
   });
-  const { results, status } = await mission([tree(7)]);
+  const { results, status } = await runPool([tree(7)]);
   expect(results).toHaveLength(2 ** 8 - 1);
   expect(status).toMatchObject({ pulled: 1, enqueued: 2 ** 8 - 2, done: 2 ** 8 - 1 });
 });
 
 it('runs setup and teardown once in every worker, teardown before it completes', async () => {
   const log = sharedCells(2);
-  const { quorum } = await mission(echoes(10), { size: 3, workerData: { log } });
+  const { quorum } = await runPool(echoes(10), { size: 3, workerData: { log } });
   expect(valuesOf(log, 2)).toEqual([3, 3]);
   expect(quorum.members.map(({ id, state }) => `${id} ${state}`)).toEqual([
     'worker-1 stopped',
@@ -92,17 +92,17 @@ it('rejects a second run of a scheduler that can be read only once', async () =>
 });
 
 it('consecutive runs leave the process as it was', async () => {
-  for (let run = 0; run < 2; run++) expect((await mission(echoes(100))).results).toHaveLength(100);
+  for (let run = 0; run < 2; run++) expect((await runPool(echoes(100))).results).toHaveLength(100);
 });
 
 it('transfers the buffers listed by transfer and transferList', async () => {
   const buffer = new ArrayBuffer(200_000);
-  const { results } = await mission([{ do: 'byteLength', buffer }], {
+  const { results } = await runPool([{ do: 'byteLength', buffer }], {
     transferList: (task) => [task.buffer as ArrayBuffer],
   });
   expect(results).toEqual([200_000]);
   expect(buffer.byteLength).toBe(0);
-  const { results: bytes } = await mission([{ do: 'bytes', size: 64 }]);
+  const { results: bytes } = await runPool([{ do: 'bytes', size: 64 }]);
   expect((bytes[0] as Uint8Array).byteLength).toBe(64);
 });
 

@@ -7,9 +7,9 @@ import { endlessJobs, jobs, range, sorted } from '../../support/contract/jobs.js
 import { all, latest } from '../../support/pools.js';
 import { iterateOn, outcomesOn, solveAll, solveOn } from '../../support/solve-on.js';
 
-describeContract((hire) => {
+describeContract((createHarness) => {
   it('serves calls, subscribers, loops and streams at the same time', async () => {
-    const pool = hire({ size: 2 }).open();
+    const pool = createHarness({ size: 2 }).open();
     const results = await Promise.all([
       Promise.all(jobs(50).map((job) => pool.run(job))),
       solveAll(pool, jobs(50)),
@@ -26,84 +26,84 @@ describeContract((hire) => {
   it('reports outcomes with their metadata', async () => {
     const tasks: Job[] = [{ n: 7 }, { n: 8, fault: 'throw' }];
     const facts = { workerId: expect.any(Number), waitTime: expect.any(Number), runTime: expect.any(Number) };
-    expect(await all(outcomesOn(hire().open(), tasks, { retry: 1 }))).toEqual([
+    expect(await all(outcomesOn(createHarness().open(), tasks, { retry: 1 }))).toEqual([
       { ...facts, status: 'done', value: 7, task: tasks[0], index: 0, attempts: 1 },
       { ...facts, status: 'failed', error: expect.any(TaskError), task: tasks[1], index: 1, attempts: 2 },
     ]);
   });
 
   it('rejects or retries only the call that fails', async () => {
-    const pool = hire().open();
+    const pool = createHarness().open();
     await expect(pool.run({ n: 0, fault: 'throw' })).rejects.toThrow(TaskError);
     await expect(pool.run({ n: 1, values: 2 })).rejects.toThrow(TaskError);
     expect(await pool.run({ n: 2, fault: 'throw', times: 1 }, { retry: 1 })).toBe(2);
   });
 
   it('aborts the solver of a cancelled call, and never starts one that waited', async () => {
-    const crew = hire();
-    const pool = crew.open();
+    const harness = createHarness();
+    const pool = harness.open();
     const abort = new AbortController();
     const calls = jobs(2, { gate: 1 }).map((job) => pool.run(job, { signal: abort.signal }).catch((reason) => reason));
-    await crew.seen('start');
+    await harness.seen('start');
     abort.abort('enough');
     expect(await Promise.all([...calls, pool.run({ n: 2 })])).toEqual(['enough', 'enough', 2]);
-    expect([crew.all('start'), crew.all('abort')]).toEqual([[0, 2], [0]]);
+    expect([harness.all('start'), harness.all('abort')]).toEqual([[0, 2], [0]]);
   });
 
   it('replaces a worker that ignores a cancellation for stopTimeout', async () => {
-    const crew = hire();
-    const pool = crew.open({ stopTimeout: 50 });
+    const harness = createHarness();
+    const pool = harness.open({ stopTimeout: 50 });
     const subscription = solveOn(pool, jobs(1, { fault: 'spin' })).subscribe();
-    await crew.seen('start');
+    await harness.seen('start');
     subscription.unsubscribe();
     expect(await pool.run({ n: 1 })).toBe(1);
   });
 
   it('releases the scheduler of a loop that is left, and stays open', async () => {
-    const pool = hire().open();
+    const pool = createHarness().open();
     const scheduler = endlessJobs();
     for await (const n of iterateOn(pool, scheduler)) if (n === 3) break;
     expect([scheduler.released, await pool.run({ n: 5 })]).toEqual([1, 5]);
   });
 
   it('runs the calls of a key one after the other', async () => {
-    const crew = hire({ concurrencyPerWorker: 3 });
-    const pool = crew.open();
+    const harness = createHarness({ concurrencyPerWorker: 3 });
+    const pool = harness.open();
     await Promise.all(jobs(10).map((job) => pool.run(job, { key: 'one' })));
-    expect([crew.all('start'), crew.peak()]).toEqual([range(10), 1]);
+    expect([harness.all('start'), harness.peak()]).toEqual([range(10), 1]);
   });
 
   it('starts calls by their priority', async () => {
-    const crew = hire();
-    const pool = crew.open();
+    const harness = createHarness();
+    const pool = harness.open();
     pool.pause();
     const calls = jobs(3).map((job) => pool.run(job, { priority: job.n * 100 }));
     pool.resume();
     await Promise.all(calls);
-    expect(crew.all('start')).toEqual([2, 1, 0]);
+    expect(harness.all('start')).toEqual([2, 1, 0]);
   });
 
   it('rejects calls beyond maxQueue until there is capacity', async () => {
-    const crew = hire();
-    const pool = crew.open({ maxQueue: 1 });
+    const harness = createHarness();
+    const pool = harness.open({ maxQueue: 1 });
     const first = pool.run({ n: 0, gate: 1 });
-    await crew.seen('start');
+    await harness.seen('start');
     const second = pool.run({ n: 1 });
     await expect(pool.run({ n: 2 })).rejects.toThrow(QueueFullError);
-    crew.openGate(1);
+    harness.openGate(1);
     await pool.waitForCapacity();
     expect(await Promise.all([first, second, pool.run({ n: 3 })])).toEqual([0, 1, 3]);
   });
 
   it('calls solvers by their names', async () => {
-    const pool = hire({ env: { KIND: 'named' } }).open();
+    const pool = createHarness({ env: { KIND: 'named' } }).open();
     expect(await pool.solver('double').run({ n: 4 })).toBe(8);
     await expect(pool.run({ n: 4 })).rejects.toThrow(OptionError);
     expect(latest(pool.status$).solvers).toMatchObject({ double: { done: 1 } });
   });
 
   it('broadcasts once to each worker, also to one that starts later', async () => {
-    const pool = hire({ concurrencyPerWorker: 2 }).open();
+    const pool = createHarness({ concurrencyPerWorker: 2 }).open();
     pool.broadcast('a');
     expect(await pool.run({ n: 0, answer: 'heard' })).toEqual(['a']);
     pool.broadcast('b');
@@ -112,7 +112,7 @@ describeContract((hire) => {
   });
 
   it('finishes what it has accepted on close, and rejects the rest', async () => {
-    const pool = hire().open({ queueCapacity: 4 });
+    const pool = createHarness().open({ queueCapacity: 4 });
     const [call, stream] = [pool.run({ n: 9 }), solveAll(pool, endlessJobs()).catch((error) => error)];
     await pool.close();
     expect([await call, await stream]).toEqual([9, expect.any(PoolClosedError)]);
@@ -121,17 +121,17 @@ describeContract((hire) => {
   });
 
   it('cancels everything on terminate', async () => {
-    const crew = hire();
-    const pool = crew.open();
+    const harness = createHarness();
+    const pool = harness.open();
     const call = pool.run({ n: 0, gate: 1 }).catch((reason) => reason);
-    await crew.seen('start');
+    await harness.seen('start');
     await pool.terminate('enough');
     expect(await call).toBe('enough');
-    await crew.seen('abort');
+    await harness.seen('abort');
   });
 
   it('accepts maxCrashes per call', async () => {
-    const pool = hire().open();
+    const pool = createHarness().open();
     await expect(pool.run({ n: 0, fault: 'exit', times: 1 }, { maxCrashes: 1 })).rejects.toMatchObject({
       name: 'WorkerLostError',
       message: expect.stringContaining('1 of 1 lost workers'),

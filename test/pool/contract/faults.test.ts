@@ -6,10 +6,10 @@ import { endlessJobs, jobs, letterBox, range, sorted } from '../../support/contr
 import { all, report } from '../../support/pools.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 
-describeContract((hire) => {
+describeContract((createHarness) => {
   it('errors with all that the solver has thrown, and releases the scheduler', async () => {
     const scheduler = endlessJobs({ fault: 'throw' });
-    const error = (await report(hire().mission(scheduler))).failure?.error as TaskError;
+    const error = (await report(createHarness().poolOf(scheduler))).failure?.error as TaskError;
     expect(error).toBeInstanceOf(TaskError);
     expect(error).toMatchObject({ task: { n: 0 }, attempts: 1, cause: expect.any(RangeError) });
     expect(error.cause).toMatchObject({ message: 'no 0', code: 'E_NO', n: 0, cause: expect.any(TypeError) });
@@ -24,7 +24,7 @@ describeContract((hire) => {
       { n: 51, value: () => 0 },
       { n: 52, answer: 'function' },
     ];
-    const { results } = await report(hire().mission([...jobs(50), ...bad, { n: 53 }], { deadLetters }));
+    const { results } = await report(createHarness().poolOf([...jobs(50), ...bad, { n: 53 }], { deadLetters }));
     expect(sorted(results)).toEqual([...range(50), 53]);
     expect(deadLetters.letters.sort((a, b) => a.index - b.index).map(({ error }) => error)).toMatchObject([
       { name: 'TaskError', task: bad[0], cause: undefined },
@@ -34,15 +34,15 @@ describeContract((hire) => {
   });
 
   it('fails a task after maxCrashes crashes, but not the concurrent tasks', async () => {
-    const crew = hire({ concurrencyPerWorker: 2 });
+    const harness = createHarness({ concurrencyPerWorker: 2 });
     const deadLetters = letterBox();
     const tasks: Job[] = [
       { n: 0, fault: 'exit', gate: 1 },
       { n: 1, fault: 'hang', times: 1 },
     ];
-    const ended = report(crew.mission(tasks, { maxCrashes: 2, deadLetters }));
-    await crew.seen('start', 2);
-    crew.openGate(1);
+    const ended = report(harness.poolOf(tasks, { maxCrashes: 2, deadLetters }));
+    await harness.seen('start', 2);
+    harness.openGate(1);
     expect(await ended).toMatchObject({ results: [1], status: { lostWorkers: 2 } });
     expect(deadLetters.letters).toMatchObject([{ index: 0, attempts: 2, error: expect.any(WorkerLostError) }]);
     expect(deadLetters.letters[0]?.error).toMatchObject({ exitCode: 7 });
@@ -50,7 +50,7 @@ describeContract((hire) => {
 
   it.each(['error', 'drop-newest', 'drop-oldest'] as const)('follows the overflow strategy %s', async (strategy) => {
     const jobs$ = pullFrom(from(jobs(50)), { overflow: { strategy, limit: 3 } });
-    const { results, failure, status } = await report(hire().mission(jobs$, { queueCapacity: 2 }));
+    const { results, failure, status } = await report(createHarness().poolOf(jobs$, { queueCapacity: 2 }));
     expect(failure?.error instanceof OverflowError).toBe(strategy === 'error');
     expect(results.length).toBeLessThanOrEqual(6);
     expect(results.includes(49)).toBe(strategy === 'drop-oldest');
@@ -63,7 +63,7 @@ describeContract((hire) => {
     onTestFinished(() => {
       config.onUnhandledError = null;
     });
-    const pool$ = hire().mission(jobs(3));
+    const pool$ = createHarness().poolOf(jobs(3));
     pool$.subscribe((n) => {
       throw n;
     });
@@ -76,23 +76,23 @@ describeContract((hire) => {
     const fail = () => {
       throw error;
     };
-    expect((await report(hire().mission(jobs(3), { [option]: fail }))).failure?.error).toBe(error);
+    expect((await report(createHarness().poolOf(jobs(3), { [option]: fail }))).failure?.error).toBe(error);
   });
 
   it('errors if a task fails while the results of its batch are on their way to processResult', async () => {
     useBatchesOf(4);
     const tasks: Job[] = [{ n: 0, fault: 'throw' }, { n: 1 }, { n: 2, values: 2 }, { n: 3 }];
-    const pool$ = hire({ size: 1 }).mission(tasks, { processResult: (result) => result });
+    const pool$ = createHarness({ size: 1 }).poolOf(tasks, { processResult: (result) => result });
     expect((await report(pool$)).failure?.error).toBeInstanceOf(TaskError);
   });
 
   it('rejects an invalid option at the call', () => {
-    const { mission, open } = hire();
-    expect(() => mission([], { queueCapacity: 0 })).toThrow('queueCapacity must be a positive integer: got 0');
-    expect(() => mission([], { ordered: true, priority: () => 1 })).toThrow(OptionError);
-    expect(() => mission([], { perKey: { concurrency: 2 } })).toThrow(OptionError);
-    expect(() => mission([], { timeouts: 1 } as never)).toThrow('did you mean "timeout"?');
-    expect(() => mission(5 as never)).toThrow(OptionError);
+    const { poolOf, open } = createHarness();
+    expect(() => poolOf([], { queueCapacity: 0 })).toThrow('queueCapacity must be a positive integer: got 0');
+    expect(() => poolOf([], { ordered: true, priority: () => 1 })).toThrow(OptionError);
+    expect(() => poolOf([], { perKey: { concurrency: 2 } })).toThrow(OptionError);
+    expect(() => poolOf([], { timeouts: 1 } as never)).toThrow('did you mean "timeout"?');
+    expect(() => poolOf(5 as never)).toThrow(OptionError);
     expect(() => open({ maxQueue: -1 })).toThrow('maxQueue must be a non-negative integer: got -1');
   });
 });

@@ -29,9 +29,9 @@ const SCHEDULERS: Record<string, (tasks: Job[]) => Scheduler<Job>> = {
   fromThread: (tasks) => fromThread<Job>(fixture('contract-scheduler.worker.mjs'), tasks),
 };
 
-describeContract((hire) => {
+describeContract((createHarness) => {
   it.each(Object.entries(SCHEDULERS))('takes tasks from %s', async (_, make) => {
-    expect(await all(hire().mission(make(jobs(20)), { queueCapacity: 4 }))).toEqual(range(20));
+    expect(await all(createHarness().poolOf(make(jobs(20)), { queueCapacity: 4 }))).toEqual(range(20));
   });
 
   it('carries every value that can be cloned', async () => {
@@ -52,40 +52,42 @@ describeContract((hire) => {
       'x'.repeat(1_500_000),
     ];
     const tasks = values.map((value, n): Job => ({ n, value, answer: 'value' }));
-    const results = await all(hire().mission(tasks, { ordered: true }));
+    const results = await all(createHarness().poolOf(tasks, { ordered: true }));
     expect(results).toEqual(values);
     expect((results.at(-2) as Float64Array).buffer.byteLength).toBe(8);
   });
 
   it('holds results back with ordered', async () => {
-    const crew = hire({ concurrencyPerWorker: 2 });
-    const results = all(crew.mission([{ n: 0, gate: 1 }, ...jobs(10).slice(1)], { ordered: true }));
-    await crew.seen('end', 9);
-    crew.openGate(1);
+    const harness = createHarness({ concurrencyPerWorker: 2 });
+    const results = all(harness.poolOf([{ n: 0, gate: 1 }, ...jobs(10).slice(1)], { ordered: true }));
+    await harness.seen('end', 9);
+    harness.openGate(1);
     expect(await results).toEqual(range(10));
   });
 
   it.each([1, 2])('runs %i of a key at a time', async (concurrency) => {
-    const crew = hire({ concurrencyPerWorker: 6 });
-    const results = all(crew.mission(jobs(20, { gate: 1 }), { key: parity, perKey: { concurrency } }));
-    await crew.seen('start', 2 * concurrency);
-    expect(sorted(crew.all('start'))).toEqual(range(2 * concurrency));
-    crew.openGate(1);
+    const harness = createHarness({ concurrencyPerWorker: 6 });
+    const results = all(harness.poolOf(jobs(20, { gate: 1 }), { key: parity, perKey: { concurrency } }));
+    await harness.seen('start', 2 * concurrency);
+    expect(sorted(harness.all('start'))).toEqual(range(2 * concurrency));
+    harness.openGate(1);
     expect(sorted(await results)).toEqual(range(20));
-    expect([0, 1].map((key) => crew.peak((n) => n % 2 === key))).toEqual([concurrency, concurrency]);
+    expect([0, 1].map((key) => harness.peak((n) => n % 2 === key))).toEqual([concurrency, concurrency]);
   });
 
   it('keeps the order of a key through retries', async () => {
-    const crew = hire({ concurrencyPerWorker: 2 });
-    await all(crew.mission(jobs(3, { fault: 'throw', times: 1 }), { key: () => 'one', retry: { count: 1, delay: 2 } }));
-    expect(crew.all('start')).toEqual([0, 0, 1, 1, 2, 2]);
+    const harness = createHarness({ concurrencyPerWorker: 2 });
+    await all(
+      harness.poolOf(jobs(3, { fault: 'throw', times: 1 }), { key: () => 'one', retry: { count: 1, delay: 2 } }),
+    );
+    expect(harness.all('start')).toEqual([0, 0, 1, 1, 2, 2]);
   });
 
   it.each([
     ['priority', { priority: ({ n }: Job) => n * 100 }, [5, 4, 3, 2, 1, 0]],
     ['perKey.fair', { key: ({ n }: Job) => n < 3, perKey: { fair: true, concurrency: 3 } }, [0, 3, 1, 4, 2, 5]],
   ])('sorts the queue by %s', async (_, options, order) => {
-    const pool$ = hire().mission(jobs(6), options);
+    const pool$ = createHarness().poolOf(jobs(6), options);
     pool$.pause();
     const results = all(pool$);
     await until(pool$.status$, ({ queued }) => queued === 6);
@@ -97,7 +99,7 @@ describeContract((hire) => {
     ['rate', { rate: { limit: 4, interval: HOUR } }],
     ['perKey.rate', { key: parity, perKey: { rate: { limit: 2, interval: HOUR } } }],
   ])('dispatches no more than %s allows', async (_, options) => {
-    const pool$ = hire({ concurrencyPerWorker: 2 }).mission(jobs(10), options);
+    const pool$ = createHarness({ concurrencyPerWorker: 2 }).poolOf(jobs(10), options);
     const subscription = pool$.subscribe();
     expect(await until(pool$.status$, ({ done }) => done >= 4)).toMatchObject({ done: 4, queued: 6 });
     subscription.unsubscribe();
@@ -105,20 +107,20 @@ describeContract((hire) => {
 
   it('gives each task an id of its own', async () => {
     const results = await all(
-      hire().mission(jobs(20, { answer: 'context', children: jobs(1, { answer: 'context' }) })),
+      createHarness().poolOf(jobs(20, { answer: 'context', children: jobs(1, { answer: 'context' }) })),
     );
     expect(new Set((results as { taskId: number }[]).map(({ taskId }) => taskId)).size).toBe(40);
   });
 
   it('runs the children of the attempt that succeeds', async () => {
     const parent: Job = { n: 0, fault: 'throw', times: 1, children: [{ n: 1, children: [{ n: 3 }] }, { n: 2 }] };
-    const ended = await report(hire().mission([parent], { retry: 1 }));
+    const ended = await report(createHarness().poolOf([parent], { retry: 1 }));
     expect(ended).toMatchObject({ results: range(4), status: { pulled: 1, enqueued: 3 } });
   });
 
   it('emits all results of a task before those of the next with ordered', async () => {
     const tasks = [3, 0, 2].map((values, n) => ({ n, values }));
-    expect(await all(hire({ concurrencyPerWorker: 3 }).mission(tasks, { ordered: true }))).toEqual([
+    expect(await all(createHarness({ concurrencyPerWorker: 3 }).poolOf(tasks, { ordered: true }))).toEqual([
       '0.0',
       '0.1',
       '0.2',
@@ -128,15 +130,15 @@ describeContract((hire) => {
   });
 
   it('asks a generator for more only while the consumer keeps up, and closes it', async () => {
-    const crew = hire();
+    const harness = createHarness();
     let taken = 0;
     const processResult = () =>
-      new Promise((resolve) => setImmediate(() => resolve(crew.all('yield').length - taken++)));
+      new Promise((resolve) => setImmediate(() => resolve(harness.all('yield').length - taken++)));
     const ahead = await all(
-      crew.mission([{ n: 0, values: 50_000 }], { queueCapacity: 3, processResult }).pipe(take(100)),
+      harness.poolOf([{ n: 0, values: 50_000 }], { queueCapacity: 3, processResult }).pipe(take(100)),
     );
     expect(Math.max(...ahead.map(Number))).toBeLessThanOrEqual(8);
-    await crew.seen('end');
+    await harness.seen('end');
   });
 
   it.each([
@@ -145,31 +147,31 @@ describeContract((hire) => {
   ] as const)(
     'repeats no result if a worker is lost within a generator, with maxCrashes: %i',
     async (maxCrashes, results, failure) => {
-      const crew = hire();
-      const pool$ = crew.mission([{ n: 0, values: 3, gate: 1, fault: 'exit', times: 1 }], { maxCrashes });
+      const harness = createHarness();
+      const pool$ = harness.poolOf([{ n: 0, values: 3, gate: 1, fault: 'exit', times: 1 }], { maxCrashes });
       const ended = report(pool$);
       await until(pool$, (value) => value === '0.1');
-      crew.openGate(1);
+      harness.openGate(1);
       expect(await ended).toMatchObject({ results, failure });
     },
   );
 
   it('chooses a solver by its name', async () => {
-    const { mission } = hire({ env: { KIND: 'named' } });
-    expect(await all(mission(jobs(3), {}, 'double'))).toEqual([0, 2, 4]);
-    await expect(all(mission(jobs(3), {}, 'triple'))).rejects.toThrow(OptionError);
+    const { poolOf } = createHarness({ env: { KIND: 'named' } });
+    expect(await all(poolOf(jobs(3), {}, 'double'))).toEqual([0, 2, 4]);
+    await expect(all(poolOf(jobs(3), {}, 'triple'))).rejects.toThrow(OptionError);
   });
 
   it('awaits processResult, in the async context of the subscriber', async () => {
     const storage = new AsyncLocalStorage<string>();
     onTestFinished(() => storage.disable());
     const processResult = async (result: unknown, { n }: Job) => [result, n, storage.getStore()].join();
-    const pool$ = hire().mission(jobs(2), { processResult });
+    const pool$ = createHarness().poolOf(jobs(2), { processResult });
     expect(await storage.run('mine', () => all(pool$))).toEqual(['0,0,mine', '1,1,mine']);
   });
 
   it('tells an observer what happens', async () => {
-    const pool$ = hire().mission(jobs(1, { fault: 'throw', times: 1 }), { retry: 1 });
+    const pool$ = createHarness().poolOf(jobs(1, { fault: 'throw', times: 1 }), { retry: 1 });
     const expected = ['workerReady', 'started', 'retried', 'started', 'done', 'workerStopped'];
     const events: string[] = [];
     pool$.observe(Object.fromEntries(expected.map((event) => [event, () => events.push(event)])));
@@ -179,7 +181,7 @@ describeContract((hire) => {
 
   it('reports progress before the result', async () => {
     const seen: unknown[] = [];
-    const pool$ = hire().mission([{ n: 7, report: 'half' }], {
+    const pool$ = createHarness().poolOf([{ n: 7, report: 'half' }], {
       onProgress: (value, { n }) => seen.push(`${value} of ${n}`),
     });
     await pool$.forEach((result) => void seen.push(result));
@@ -187,7 +189,7 @@ describeContract((hire) => {
   });
 
   it('recycles workers without losing a task', async () => {
-    const ended = await report(hire({ recycle: { maxTasks: 3 } }).mission(jobs(6, { answer: 'context' })));
+    const ended = await report(createHarness({ recycle: { maxTasks: 3 } }).poolOf(jobs(6, { answer: 'context' })));
     const workers = (ended.results as { workerId: number }[]).map(({ workerId }) => workerId);
     expect(workers.map((id) => workers.indexOf(id))).toEqual([0, 0, 0, 3, 3, 3]);
     expect(ended.status).toMatchObject({ lostWorkers: 0, retried: 0 });

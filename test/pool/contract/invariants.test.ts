@@ -6,20 +6,20 @@ import { endlessJobs, jobs, letterBox, range, sorted } from '../../support/contr
 import { all, expectEnd, latest, report, until } from '../../support/pools.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 
-describeContract((hire) => {
+describeContract((createHarness) => {
   it('gives each task exactly one outcome', async () => {
-    const crew = hire({ size: 2 });
+    const harness = createHarness({ size: 2 });
     const deadLetters = letterBox();
     const tasks = jobs(1_500).map((job): Job => (job.n % 100 === 0 ? { ...job, fault: 'throw' } : job));
-    const { results, status } = await report(crew.mission(tasks, { deadLetters }));
+    const { results, status } = await report(harness.poolOf(tasks, { deadLetters }));
     expect(sorted([...results, ...deadLetters.letters.map(({ index }) => index)])).toEqual(range(1_500));
-    expect(sorted(crew.all('start'))).toEqual(range(1_500));
+    expect(sorted(harness.all('start'))).toEqual(range(1_500));
     expect(status).toMatchObject({ pulled: 1_500, done: 1_485, failed: 15, total: 1_500, lostWorkers: 0 });
   });
 
   it('pulls no further ahead than queueCapacity + size × concurrencyPerWorker', async () => {
     const scheduler = endlessJobs();
-    const pool$ = hire({ concurrencyPerWorker: 2 }).mission(scheduler, { queueCapacity: 5 });
+    const pool$ = createHarness({ concurrencyPerWorker: 2 }).poolOf(scheduler, { queueCapacity: 5 });
     const ahead: number[] = [];
     let settled = 0;
     pool$.observe({
@@ -33,24 +33,24 @@ describeContract((hire) => {
   });
 
   it('runs no further ahead of a slow consumer than queueCapacity plus its slots', async () => {
-    const crew = hire();
+    const harness = createHarness();
     const processResult = async (n: unknown) => {
-      await crew.seen('end', Math.min(Number(n) + 3, 40));
-      return crew.all('start').length - Number(n);
+      await harness.seen('end', Math.min(Number(n) + 3, 40));
+      return harness.all('start').length - Number(n);
     };
-    const ahead = await all(crew.mission(jobs(40), { queueCapacity: 3, processResult }));
+    const ahead = await all(harness.poolOf(jobs(40), { queueCapacity: 3, processResult }));
     expect(Math.max(...ahead.map(Number))).toBeLessThanOrEqual(4);
   });
 
   it('starts tasks in the order in which they were pulled', async () => {
-    const crew = hire();
-    await report(crew.mission(jobs(300)));
-    expect(crew.all('start')).toEqual(range(300));
+    const harness = createHarness();
+    await report(harness.poolOf(jobs(300)));
+    expect(harness.all('start')).toEqual(range(300));
   });
 
   it('does not end while all workers are idle and the scheduler is not at its end', async () => {
     const tasks$ = new Subject<Job>();
-    const pool$ = hire().mission(tasks$);
+    const pool$ = createHarness().poolOf(tasks$);
     const ended = report(pool$);
     tasks$.next({ n: 0 });
     expect(await until(pool$.status$, ({ done }) => done === 1)).toMatchObject({ phase: 'running', inFlight: 0 });
@@ -60,70 +60,70 @@ describeContract((hire) => {
   });
 
   it('completes without tasks', async () => {
-    expect(await report(hire().mission([]))).toMatchObject({ results: [], failure: undefined });
+    expect(await report(createHarness().poolOf([]))).toMatchObject({ results: [], failure: undefined });
   });
 
   it('lets no task wait behind a slow one while a worker is idle', async () => {
-    const crew = hire({ size: 2 });
-    const ended = report(crew.mission(jobs(400).map((job) => (job.n === 200 ? { ...job, gate: 1 } : job))));
-    await crew.seen('end', 399);
-    crew.openGate(1);
+    const harness = createHarness({ size: 2 });
+    const ended = report(harness.poolOf(jobs(400).map((job) => (job.n === 200 ? { ...job, gate: 1 } : job))));
+    await harness.seen('end', 399);
+    harness.openGate(1);
     expect(sorted((await ended).results)).toEqual(range(400));
   });
 
   it('still takes tasks back after a worker has started all that it was asked for', async () => {
     useBatchesOf(50);
-    const crew = hire({ size: 2 });
+    const harness = createHarness({ size: 2 });
     let gate = 1;
     const revoke = vi.spyOn(RevocableTasks.prototype, 'revoke').mockImplementationOnce(() => {
       // The worker wins the race for each task, so it has no task to return.
-      crew.openGate(gate);
+      harness.openGate(gate);
       return Object.assign([], { isPart: true } as const);
     });
     onTestFinished(() => revoke.mockRestore());
     const scheduler = new Subject<Job>();
-    const ended = report(crew.mission(scheduler));
+    const ended = report(harness.poolOf(scheduler));
     for (; gate <= 6; gate++) {
       for (const job of jobs(200)) scheduler.next(job.n === 120 ? { ...job, gate } : job);
-      await crew.seen('end', 200 * gate - 1);
-      crew.openGate(gate);
-      await crew.seen('end', 200 * gate);
+      await harness.seen('end', 200 * gate - 1);
+      harness.openGate(gate);
+      await harness.seen('end', 200 * gate);
     }
     scheduler.complete();
     expect((await ended).results).toHaveLength(1_200);
   });
 
   it.each(['unsubscribe', 'signal', 'terminate'])('aborts and releases everything once on %s', async (how) => {
-    const crew = hire();
+    const harness = createHarness();
     const scheduler = endlessJobs({ gate: 1 });
     const [abort, reason, errors] = [new AbortController(), new Error('enough'), [] as unknown[]];
-    const pool$ = crew.mission(scheduler, { signal: abort.signal });
+    const pool$ = harness.poolOf(scheduler, { signal: abort.signal });
     const subscription = pool$.subscribe({ error: (error) => errors.push(error) });
-    await crew.seen('start');
+    await harness.seen('start');
     if (how === 'unsubscribe') subscription.unsubscribe();
     else if (how === 'signal') abort.abort(reason);
     else await pool$.terminate(reason);
     await until(pool$.quorum$, ({ allStopped }) => allStopped);
     expect(await expectEnd(pool$)).toMatchObject({ done: 0, cancelled: scheduler.pulled });
     await expect.poll(() => errors).toEqual(how === 'unsubscribe' ? [] : [reason]);
-    expect([scheduler.released, crew.all('abort'), crew.all('teardown').length]).toEqual([1, [0], 1]);
+    expect([scheduler.released, harness.all('abort'), harness.all('teardown').length]).toEqual([1, [0], 1]);
   });
 
   it('finishes what it has pulled on drain, and completes', async () => {
-    const crew = hire();
+    const harness = createHarness();
     const scheduler = endlessJobs({ gate: 1 });
-    const pool$ = crew.mission(scheduler, { queueCapacity: 4 });
+    const pool$ = harness.poolOf(scheduler, { queueCapacity: 4 });
     const ended = report(pool$);
-    await crew.seen('start');
+    await harness.seen('start');
     pool$.drain();
     expect(latest(pool$.status$)).toMatchObject({ phase: 'draining', closing: true });
-    crew.openGate(1);
+    harness.openGate(1);
     expect(await ended).toMatchObject({ results: range(scheduler.pulled), failure: undefined });
     expect(scheduler.released).toBe(1);
   });
 
   it('dispatches nothing while paused', async () => {
-    const pool$ = hire().mission(jobs(3));
+    const pool$ = createHarness().poolOf(jobs(3));
     pool$.pause();
     const ended = report(pool$);
     const status = await until(pool$.status$, ({ pulled, workers }) => pulled === 3 && workers[0]?.state === 'idle');
@@ -133,10 +133,10 @@ describeContract((hire) => {
   });
 
   it('shares a run among subscribers, and starts again after it has ended or was left', async () => {
-    const crew = hire();
-    const pool$ = crew.mission(() => jobs(3));
+    const harness = createHarness();
+    const pool$ = harness.poolOf(() => jobs(3));
     expect(await Promise.all([all(pool$), all(pool$)])).toEqual([range(3), range(3)]);
-    expect(crew.all('start')).toEqual(range(3));
+    expect(harness.all('start')).toEqual(range(3));
     expect(await firstValueFrom(pool$)).toBe(0);
     expect(await all(pool$)).toEqual(range(3));
   });

@@ -17,7 +17,7 @@ import { runs } from '../../support/property-runs.js';
 const defaults = { size: 4 };
 const pool = (options: unknown) => checkAll(options, poolRules(defaults), optionHint);
 const solve = (options: unknown) => checkSolveOptions(options as never);
-const mission = (options: unknown) => checkWorkerPoolOptions(options as never, defaults, ['file:', 'data:']);
+const checkWorkerPool = (options: unknown) => checkWorkerPoolOptions(options as never, defaults, ['file:', 'data:']);
 
 function refused(run: () => unknown): OptionError {
   try {
@@ -466,7 +466,7 @@ describe('the options of a workerPool', () => {
 
   test('are those of pool and stream, with scheduler and worker', () => {
     const scheduler = [1, 2, 3];
-    const checked = mission({ scheduler, worker: url, size: 2, maxCrashes: 1 });
+    const checked = checkWorkerPool({ scheduler, worker: url, size: 2, maxCrashes: 1 });
     expect(checked).toStrictEqual({
       cloneWarning: expect.any(CloneWarning),
       ...POOL_DEFAULTS,
@@ -509,11 +509,11 @@ describe('the options of a workerPool', () => {
       'worker must be a URL with file: or data: (not ftp:): got "ftp://host/solve.js"',
     ],
   ])('are rejected as theirs are: %o', (options, option, message) => {
-    expect(refused(() => mission(options))).toMatchObject({ option, message });
+    expect(refused(() => checkWorkerPool(options))).toMatchObject({ option, message });
   });
 
   test('of an unreadable worker are rejected as an option', () => {
-    const error = refused(() => mission({ scheduler: [], worker: revoked() }));
+    const error = refused(() => checkWorkerPool({ scheduler: [], worker: revoked() }));
     expect(error).toMatchObject({ option: 'worker', message: 'worker cannot be read' });
   });
 });
@@ -536,7 +536,7 @@ test('whatever is given is accepted or rejected with an OptionError', () => {
   const options = fc.oneof(anything, fc.dictionary(fc.oneof(fc.constantFrom(...names), fc.string()), anything));
   fc.assert(
     fc.property(options, (given) => {
-      for (const check of [pool, solve, mission]) {
+      for (const check of [pool, solve, checkWorkerPool]) {
         try {
           check(given);
         } catch (error) {

@@ -42,10 +42,10 @@ describe('flow control options', () => {
         return error;
       }
     };
-    const mission = { scheduler: [1], worker: new URL('file:///solve.worker.js'), ordered: true, priority };
+    const poolOptions = { scheduler: [1], worker: new URL('file:///solve.worker.js'), ordered: true, priority };
     const refusals = [
       thrown(() => checkSolveOptions({ ordered: true, priority })),
-      thrown(() => checkWorkerPoolOptions(mission, { size: 1 }, ['file:'])),
+      thrown(() => checkWorkerPoolOptions(poolOptions, { size: 1 }, ['file:'])),
     ];
     for (const refusal of refusals) {
       expect(refusal).toBeInstanceOf(OptionError);

@@ -24,8 +24,8 @@ export interface Job {
 
 type OfWorkers = 'size' | 'concurrencyPerWorker' | 'env' | 'resourceLimits' | 'recycle' | 'startTimeout' | 'workerData';
 type OfBoth = 'queueCapacity' | 'rate' | 'gracePeriod' | 'stopTimeout';
-type CrewOptions = Pick<PoolOptions, OfWorkers> & { readonly worker: URL };
-export type MissionOptions = Pick<PoolOptions, OfBoth> & SolveOptions<Job, unknown>;
+type HarnessOptions = Pick<PoolOptions, OfWorkers> & { readonly worker: URL };
+export type RunOptions = Pick<PoolOptions, OfBoth> & SolveOptions<Job, unknown>;
 type CallsOptions = Pick<CreatePoolOptions, OfBoth | 'maxQueue' | 'perKey'>;
 type Event = 'setup' | 'teardown' | 'start' | 'end' | 'abort' | 'yield';
 
@@ -36,21 +36,26 @@ const cleanUps: (() => Promise<void>)[] = [];
  * Creates a harness with workers (one by default), their pools and an activity log. Every task must be accounted for
  * after the test.
  */
-function crewOf(options: Partial<CrewOptions> = {}) {
+function createHarness(options: Partial<HarnessOptions> = {}) {
   const ledger = openLedger();
-  const { worker, ...crew } = { worker: fixture('contract.worker.mjs'), size: 1, workerData: ledger, ...options };
+  const { worker, ...poolOptions } = {
+    worker: fixture('contract.worker.mjs'),
+    size: 1,
+    workerData: ledger,
+    ...options,
+  };
   const all = (event: Event): number[] => numbersOf(ledger, event);
   return {
-    mission: (scheduler: Scheduler<Job>, options?: MissionOptions, solver?: string) =>
+    poolOf: (scheduler: Scheduler<Job>, options?: RunOptions, solver?: string) =>
       audited(
         workerPool<Job, unknown>({
-          ...crew,
+          ...poolOptions,
           ...options,
           worker: solver ? namedSolver(worker, solver) : worker,
           scheduler,
         }),
       ),
-    open: (options?: CallsOptions) => audited(createPool<Job, unknown>(worker, { ...crew, ...options })),
+    open: (options?: CallsOptions) => audited(createPool<Job, unknown>(worker, { ...poolOptions, ...options })),
     openGate: (gate: number): void => note(ledger, 'open', gate),
     /** Returns the tasks for which this event was logged, in order. */
     all,
@@ -75,10 +80,10 @@ function audited<P extends PoolObservable<unknown> | Pool<Job, unknown>>(pool: P
 }
 
 /** Runs the tests, and checks after each one that its pools accounted for every task and leaked nothing. */
-export function describeContract(tests: (hire: typeof crewOf) => void) {
+export function describeContract(tests: (create: typeof createHarness) => void) {
   expectNothingLeftBehind();
   afterEach(async () => {
     for (const cleanUp of cleanUps.splice(0).reverse()) await cleanUp();
   });
-  describe('on worker threads', () => tests(crewOf));
+  describe('on worker threads', () => tests(createHarness));
 }

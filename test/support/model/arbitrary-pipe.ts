@@ -69,7 +69,7 @@ const operators = (...without: string[]) =>
     { maxLength: 3 },
   );
 
-const crew = fc.record({
+const poolOptions = fc.record({
   size: between(1, 3),
   concurrencyPerWorker: between(1, 2),
   queueCapacity: fc.constantFrom(1, 2, 5, 12),
@@ -77,7 +77,7 @@ const crew = fc.record({
 
 const stage = fc.record({
   kind: fc.constantFrom('shared pool', 'shared pool', 'solveWith', 'workerPool', 'mapAsync'),
-  crew,
+  poolOptions,
   /** The maximum number of results that a generator yields. */
   most: fc.constantFrom(undefined, undefined, 2, 3),
   /** How long its tasks take. 0 is synchronous. */
@@ -91,7 +91,7 @@ export const arbitraryPipe = fc.record({
   // A synchronous source emits thousands of values before `observeOn` passes on the first.
   head: operators('observeOn'),
   stages: fc.array(stage, { minLength: 2, maxLength: 3 }),
-  shared: crew,
+  shared: poolOptions,
   end: fc.constantFrom('mapAsync', 'for await'),
 });
 

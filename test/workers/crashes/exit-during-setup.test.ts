@@ -2,7 +2,7 @@ import { SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { gate, sharedCells, valuesOf } from '../../support/gate.js';
-import { closed, echoes, expectEnd, mission, open } from '../../support/pools.js';
+import { closed, echoes, expectEnd, open, runPool } from '../../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -10,7 +10,7 @@ const counter = () => sharedCells(1);
 const exits = { do: 'exit', code: 6 };
 
 it('tries another worker when one exits during its setup', async () => {
-  const { results, failure, status } = await mission(echoes(20), {
+  const { results, failure, status } = await runPool(echoes(20), {
     workerData: { counter: counter(), setups: { 1: exits } },
   });
   expect(failure).toBeUndefined();
@@ -19,7 +19,7 @@ it('tries another worker when one exits during its setup', async () => {
 });
 
 it('ends with the reason when every worker exits during its setup', async () => {
-  const { failure, status } = await mission(echoes(20), {
+  const { failure, status } = await runPool(echoes(20), {
     size: 1,
     workerData: { counter: counter(), setups: { 1: exits, 2: exits, 3: exits } },
   });

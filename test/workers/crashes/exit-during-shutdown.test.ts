@@ -2,7 +2,7 @@ import { TeardownError, workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { gate } from '../../support/gate.js';
-import { anyWorker, echoes, mission, report, until, workersIn } from '../../support/pools.js';
+import { anyWorker, echoes, report, runPool, until, workersIn } from '../../support/pools.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 
 expectNothingLeftBehind();
@@ -31,7 +31,7 @@ it.each(Array.from({ length: 8 }, (_, round) => round))(
     useBatchesOf(1);
     const next = { do: 'exit', code: 0 };
     const tasks = echoes(4).map((first) => ({ do: 'resultThenAtOnce', first, next }));
-    const { results, failure, status } = await mission(tasks);
+    const { results, failure, status } = await runPool(tasks);
     // It depends on timing whether the last worker was told to stop before it exited.
     if (failure) expect(failure.error).toBeInstanceOf(TeardownError);
     expect(results.sort()).toEqual([0, 1, 2, 3]);

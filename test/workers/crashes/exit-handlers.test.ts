@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { read } from '../../fixtures/shared-cells.mjs';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { type Gate, gate, sharedCells } from '../../support/gate.js';
-import { closed, echoes, expectEnd, mission, open, until } from '../../support/pools.js';
+import { closed, echoes, expectEnd, open, runPool, until } from '../../support/pools.js';
 import { withoutExtensions } from '../../support/start-timeout.js';
 
 expectNothingLeftBehind();
@@ -48,7 +48,7 @@ it('exit handlers run when a worker leaves because it is idle', async () => {
 it('exit handlers run when setup or a hook for broadcasts fails', async () => {
   const onExit = gate();
   const workerData = { onExit: onExit.cells, holdsThread: true, failSetup: true };
-  expect((await mission(echoes(1), { size: 1, workerData })).failure?.error).toBeInstanceOf(SpawnError);
+  expect((await runPool(echoes(1), { size: 1, workerData })).failure?.error).toBeInstanceOf(SpawnError);
   expect(exits(onExit)).toBe(3);
 
   const fails = sharedCells(1);
@@ -62,7 +62,7 @@ it('exit handlers run when setup or a hook for broadcasts fails', async () => {
 
 it('exit handlers run when a worker times out during startup', async () => {
   const onExit = gate();
-  const { failure } = await mission(echoes(1), {
+  const { failure } = await runPool(echoes(1), {
     size: 1,
     startTimeout: 4_000,
     workerData: { onExit: onExit.cells, holdsThread: true, hangSetup: true },

@@ -1,13 +1,13 @@
 import { WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
-import { all, closed, type Deed, echoes, open } from '../../support/pools.js';
+import { all, closed, echoes, open, type TestTask } from '../../support/pools.js';
 import { outcomesOn } from '../../support/solve-on.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
-const exits: Deed = { do: 'exitWhenCopied', code: 7 };
+const exits: TestTask = { do: 'exitWhenCopied', code: 7 };
 
 it('an exit while a result is cloned is attributed to that task, and the pool survives', async () => {
   const pool = open({ size: 1 });

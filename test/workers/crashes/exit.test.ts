@@ -4,7 +4,7 @@ import { lastValueFrom, tap } from 'rxjs';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { gate } from '../../support/gate.js';
-import { all, anyWorker, closed, type Deed, echoes, mission, open, until } from '../../support/pools.js';
+import { all, anyWorker, closed, echoes, open, runPool, type TestTask, until } from '../../support/pools.js';
 import { outcomesOn } from '../../support/solve-on.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 
@@ -14,7 +14,7 @@ const bystanders = echoes(60);
 
 it.each([0, 3])('names the task and the reason when its worker exits with code %i', async (code) => {
   const task = { do: 'exit', code };
-  const { failure, status } = await mission([task, ...bystanders], { size: 1, maxCrashes: 1 });
+  const { failure, status } = await runPool([task, ...bystanders], { size: 1, maxCrashes: 1 });
   expect(failure?.error).toBeInstanceOf(WorkerLostError);
   expect(failure?.error).toBeInstanceOf(TaskError);
   expect(failure?.error).toMatchObject({
@@ -29,7 +29,7 @@ it.each([0, 3])('names the task and the reason when its worker exits with code %
 
 it('runs the task again in another worker, maxCrashes times, and finishes every bystander', async () => {
   const letters: unknown[] = [];
-  const { results, failure, status } = await mission(
+  const { results, failure, status } = await runPool(
     [...bystanders.slice(0, 30), { do: 'exit', code: 3 }, ...bystanders.slice(30)],
     {
       deadLetters: { next: (letter) => letters.push(letter) },
@@ -85,7 +85,7 @@ it('blames only the running tasks when a worker with concurrent tasks exits', as
     { do: 'echo', value: 'neighbour' },
   ];
   const dies = [{ do: 'resultThen', gate: held.cells, value: 0, next: { do: 'exit', code: 2 } }, ...echoes(4)];
-  const done: Outcome<Deed, unknown>[] = [];
+  const done: Outcome<TestTask, unknown>[] = [];
   const ended = lastValueFrom(
     outcomesOn(pool, [{ do: 'inTurn', turns }, ...dies]).pipe(tap((each) => done.push(each))),
   );
@@ -128,7 +128,7 @@ it('continues when many tasks crash their workers simultaneously', async () => {
   const tasks = Array.from({ length: 18 }, (_, value) =>
     value % 6 === 0 ? { do: 'exit', code: 1 } : { do: 'echo', value },
   );
-  const { results, failure, status } = await mission(tasks, {
+  const { results, failure, status } = await runPool(tasks, {
     size: 3,
     maxCrashes: 2,
     deadLetters: { next: (letter) => letters.push(letter) },

@@ -1,7 +1,7 @@
 import { WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
-import { all, closed, echoes, mission, open } from '../../support/pools.js';
+import { all, closed, echoes, open, runPool } from '../../support/pools.js';
 import { outcomesOn } from '../../support/solve-on.js';
 
 expectNothingLeftBehind();
@@ -10,8 +10,8 @@ const resourceLimits = { maxOldGenerationSizeMb: 24 };
 
 it.each(['outOfMemory', 'outOfMemoryByMap'])(
   'ends with the reason when a worker runs out of memory, and the process lives on: %s',
-  async (deed) => {
-    const { failure, status } = await mission([{ do: deed }], { size: 1, maxCrashes: 1, resourceLimits });
+  async (action) => {
+    const { failure, status } = await runPool([{ do: action }], { size: 1, maxCrashes: 1, resourceLimits });
     expect(failure?.error).toBeInstanceOf(WorkerLostError);
     expect(failure?.error).toMatchObject({ reason: 'ran out of memory', cause: { code: 'ERR_WORKER_OUT_OF_MEMORY' } });
     expect(status).toMatchObject({ failed: 1, lostWorkers: 1 });

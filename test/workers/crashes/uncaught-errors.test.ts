@@ -1,7 +1,7 @@
 import { WorkerLostError } from 'rearguard';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
-import { all, closed, echoes, mission, open } from '../../support/pools.js';
+import { all, closed, echoes, open, runPool } from '../../support/pools.js';
 import { outcomesOn } from '../../support/solve-on.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 
@@ -12,9 +12,9 @@ const bystanders = echoes(60);
 it.each([
   ['throws outside of it', 'uncaught'],
   ['leaves a rejection unhandled', 'unhandled'],
-])('names the task and the cause when it %s', async (_, deed) => {
-  const task = { do: deed, message: 'out of the blue' };
-  const { failure, status } = await mission([task, ...bystanders], { size: 1, maxCrashes: 1 });
+])('names the task and the cause when it %s', async (_, action) => {
+  const task = { do: action, message: 'out of the blue' };
+  const { failure, status } = await runPool([task, ...bystanders], { size: 1, maxCrashes: 1 });
   const error = failure?.error as WorkerLostError;
   expect(error).toBeInstanceOf(WorkerLostError);
   expect(error.task).toBe(task);
@@ -35,7 +35,7 @@ describe.each([
     ['object', '{"code":7}', { code: 7 }],
     ['many', 'AggregateError: many', { name: 'AggregateError', errors: [{ message: 'one' }] }],
   ])('%s', async (what, words, cause) => {
-    const { failure } = await mission([{ do: 'dieOf', what, rejected }], { maxCrashes: 1 });
+    const { failure } = await runPool([{ do: 'dieOf', what, rejected }], { maxCrashes: 1 });
     const error = failure?.error as WorkerLostError;
     expect(error).toBeInstanceOf(WorkerLostError);
     expect(error.reason).toBe(`died of an uncaught error (${words})`);
@@ -45,13 +45,13 @@ describe.each([
 });
 
 it('does not report an error that the worker has handled', async () => {
-  const { failure } = await mission([{ do: 'surviveThenExit' }], { maxCrashes: 1 });
+  const { failure } = await runPool([{ do: 'surviveThenExit' }], { maxCrashes: 1 });
   expect(failure?.error).toMatchObject({ reason: 'exited with code 3', exitCode: 3, cause: undefined });
 });
 
-it.each(['uncaught', 'unhandled'])('reruns only the task that left an error %s', async (deed) => {
+it.each(['uncaught', 'unhandled'])('reruns only the task that left an error %s', async (action) => {
   const turns = [
-    { do: deed, message: 'once' },
+    { do: action, message: 'once' },
     { do: 'echo', value: 'done again' },
   ];
   const pool = open({ size: 1 });

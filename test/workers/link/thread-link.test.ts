@@ -392,13 +392,13 @@ describe('a thread in the middle of a native call', () => {
 
   it('is waited for while its tasks hold keys, unless the pool is stopping', async () => {
     const { fake, link } = await inCall();
-    const crew = { isStopping: false };
+    const supervisor = { isStopping: false };
     let changes = 0;
-    fake.lingering.connect({ changed: () => changes++ }, crew, () => true);
+    fake.lingering.connect({ changed: () => changes++ }, supervisor, () => true);
     void link.terminate();
     fake.pass(5_000);
     expect(fake.log).toEqual(['ready']);
-    crew.isStopping = true;
+    supervisor.isStopping = true;
     fake.pass(100);
     expect(fake.log).toEqual(['ready', 'exited']);
     fake.exits(0);

@@ -25,14 +25,14 @@ it.each([
   ['process.abort()', { do: 'abort' }, lost(/SIGABRT, as after process\.abort\(\)/, { signal: 'SIGABRT' })],
   ['a full heap', { do: 'outOfMemory' }, lost(/SIGABRT, .* or when its heap is full/, { signal: 'SIGABRT' })],
   ['a closed pipe', { do: 'closePipe' }, lost('closed its connection to the pool', { signal: 'SIGKILL' })],
-])('%s costs its own task an attempt, and no other', async (_, deed, error) => {
+])('%s costs its own task an attempt, and no other', async (_, action, error) => {
   const pool = open({ size: 1, resourceLimits: { maxOldGenerationSizeMb: 60 } });
-  const turns = [deed, { do: 'echo', value: 'again' }];
+  const turns = [action, { do: 'echo', value: 'again' }];
   const outcomes = await all(outcomesOn(pool, [...bystanders, { do: 'inTurn', turns }, ...bystanders]));
   const [hit, ...others] = outcomes.sort((a, b) => b.attempts - a.attempts);
   expect(hit).toMatchObject({ status: 'done', value: 'again', index: 40, attempts: 2 });
   expect(others).toHaveLength(80);
   for (const outcome of others) expect(outcome).toMatchObject({ status: 'done', attempts: 1 });
-  await expect(pool.run(deed, { maxCrashes: 1 })).rejects.toMatchObject(error);
+  await expect(pool.run(action, { maxCrashes: 1 })).rejects.toMatchObject(error);
   expect(await closed(pool)).toMatchObject({ failed: 1 });
 });

@@ -31,7 +31,7 @@ async function listen(): Promise<{ port: string; started: Promise<Socket>; ended
 describe.runIf(process.platform !== 'win32')('a command and its child end', () => {
   it.each<[string, Command['next'], (pool: Pool<Command, void>, call: Promise<unknown>) => Promise<unknown>]>([
     ['when the pool is closed', 'return', (pool, call) => call.then(() => pool.close())],
-    ['when their worker is ended by force', 'block', (pool) => pool.terminate()],
+    ['when their worker is forcibly terminated', 'block', (pool) => pool.terminate()],
     ['when their worker crashes', 'crash', (_, call) => call],
   ])('%s', async (_, next, end) => {
     const { port, started, ended } = await listen();

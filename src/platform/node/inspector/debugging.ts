@@ -107,5 +107,5 @@ export const debugging: Debugging = {
 };
 
 const FORCED =
-  'A worker was ended by force, perhaps at a breakpoint: it was asked to cancel a task or to stop, and did ' +
+  'A worker was forcibly terminated, perhaps at a breakpoint: it was asked to cancel a task or to stop, and did ' +
   'not respond. See stopTimeout and gracePeriod.';

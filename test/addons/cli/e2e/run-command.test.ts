@@ -8,13 +8,13 @@ import { describe, expect, it } from 'vitest';
 import packageJson from '../../../../package.json' with { type: 'json' };
 import { endOf, runCommand, startCommand } from '../../../support/command.js';
 import { gate } from '../../../support/gate.js';
-import { anyWorker, type Deed, fixture } from '../../../support/pools.js';
+import { anyWorker, fixture, type TestTask } from '../../../support/pools.js';
 import { temporaryFolder } from '../../../support/programs.js';
 
 const worker = fileURLToPath(anyWorker);
 const returnsTask = fileURLToPath(fixture('returns-task.worker.mjs'));
 const ndjson = (...values: unknown[]): string => values.map((value) => `${JSON.stringify(value)}\n`).join('');
-const echo = (value: unknown): Deed => ({ do: 'echo', value });
+const echo = (value: unknown): TestTask => ({ do: 'echo', value });
 const parse = (text: string): unknown[] =>
   text
     .split('\n')
@@ -97,7 +97,7 @@ describe('rearguard run', () => {
     const tasks = [{ do: 'throw', message: 'no' }, echo(1), { do: 'exit', code: 3 }];
     const first = await solve(tasks, '--dead', dead);
     expect(first.code).toBe(1);
-    const letters = parse(readFileSync(dead, 'utf8')) as { task: Deed; error: object; attempts: number }[];
+    const letters = parse(readFileSync(dead, 'utf8')) as { task: TestTask; error: object; attempts: number }[];
     expect(letters.map(({ task }) => task.do).sort()).toEqual(['exit', 'throw']);
     expect(letters.find(({ task }) => task.do === 'exit')).toMatchObject({
       error: { name: 'WorkerLostError' },
@@ -125,7 +125,7 @@ describe('rearguard run', () => {
   it('runs tasks with the same key one after the other', async () => {
     const door = gate('process');
     const child = startCommand(['run', worker, '--key', 'user.name', '--size', '2']);
-    const of = (name: string, task: Deed): object => ({ ...task, user: { name } });
+    const of = (name: string, task: TestTask): object => ({ ...task, user: { name } });
     child.stdin.end(
       ndjson(of('a', { do: 'gate', gate: door.cells, value: 1 }), of('a', echo(2)), of('b', echo(3)), of('b', echo(4))),
     );

@@ -10,7 +10,7 @@ function poolOf(file: string, options = {}) {
 }
 
 test('an abort ends the thread, and the call rejects with its reason', async () => {
-  const pool = poolOf('../../../fixtures/migration/deeds.mjs');
+  const pool = poolOf('../../../fixtures/migration/actions.mjs');
   const thread = await pool.run({ do: 'thread' });
   const [call, begun] = [new AbortController(), gate()];
   const waiting = pool.run({ do: 'wait', begun: begun.cells }, { signal: call.signal });

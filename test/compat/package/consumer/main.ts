@@ -21,12 +21,12 @@ const poolOptions: PoolOptions = { size: 2 };
 const letters: DeadLetter<number>[] = [];
 const solveOptions: SolveOptions<number, number> = { deadLetters: { next: (letter) => letters.push(letter) } };
 
-const mission$: Observable<number> = workerPool({
+const workerPool$: Observable<number> = workerPool({
   scheduler: fromDemand((demand$) => demand$.pipe(map(() => 1))),
   worker,
   ...poolOptions,
 });
-void mission$;
+void workerPool$;
 
 const pool = createPool(worker, poolOptions);
 const status$: Observable<PoolStatus> = pool.status$;

@@ -9,12 +9,12 @@ export const ALSO_FOR_PROCESSES = {
   'tasks.mjs': {},
   'values.mjs': {
     'shared memory stays shared': 'processes share no memory: see processes.mjs',
-    'a buffer is moved to the worker and back, and is empty on the side that gave it': 'a process gets a copy',
-    'transferList moves the buffers of a stream': 'a process gets a copy',
+    'a buffer is transferred to the worker and back, and is empty on the side that gave it': 'a process gets a copy',
+    'transferList transfers the buffers of a stream': 'a process gets a copy',
   },
   'workers.mjs': {
     'a worker is started by a function that makes it': 'the function makes a thread',
-    'a function that makes something else than a worker of node:worker_threads is refused':
+    'a function that makes something other than a worker of node:worker_threads is rejected':
       'the function makes a thread',
     'what a worker prints can be caught, or else is printed': 'the function makes a thread',
     'a worker may be written in a data URL': 'a process needs a file',

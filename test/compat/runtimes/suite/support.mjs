@@ -6,7 +6,7 @@ import { countUp, openCells, read, waitWhile } from '../../../fixtures/shared-ce
 export const isolation = process.argv[3] === 'process' ? 'process' : 'thread';
 
 /** The worker that does what its task says. */
-export const deeds = new URL('./workers/deeds.mjs', import.meta.url);
+export const actions = new URL('./workers/actions.mjs', import.meta.url);
 
 let shared;
 
@@ -14,14 +14,14 @@ let shared;
  * Provides a pool of two workers that the non-destructive checks of a file share, because workers are slow to start.
  */
 export async function withSharedPool(use) {
-  shared ??= createPool(deeds, { size: 2, isolation });
+  shared ??= createPool(actions, { size: 2, isolation });
   return use(shared);
 }
 
 export const closeSharedPool = () => shared?.terminate();
 
 /** Creates a pool for the duration of `use`. */
-export async function withPool(options, use, worker = deeds) {
+export async function withPool(options, use, worker = actions) {
   const pool = createPool(worker, { size: 1, isolation, ...options });
   try {
     return await use(pool);

@@ -28,7 +28,7 @@ describe('a process that receives a termination signal', () => {
   ] as const)(
     'finishes the started tasks of a workerPool and reports an incomplete run on %s',
     async (signal, code) => {
-      const process = await working('mission', 'polite');
+      const process = await working('workerPool', 'polite');
       process.signal(signal);
       expect(await endOf(process)).toEqual({
         code,
@@ -59,9 +59,9 @@ describe('a process that receives a termination signal', () => {
   });
 
   it('finishes all accepted tasks if configured to', async () => {
-    const mission = await working('mission', 'polite', '60000', 'finish');
-    mission.signal('SIGTERM');
-    const { lines } = await endOf(mission);
+    const child = await working('workerPool', 'polite', '60000', 'finish');
+    child.signal('SIGTERM');
+    const { lines } = await endOf(child);
     expect(lines).toContain(
       `${GIVEN_UP} the scheduler of this stream had finished: of 5 tasks pulled, 5 done, 0 failed, 0 cancelled`,
     );
@@ -73,7 +73,7 @@ describe('a process that receives a termination signal', () => {
   });
 
   it('cancels everything on a second signal, without waiting for teardown', async () => {
-    const process = await working('mission', 'frozen');
+    const process = await working('workerPool', 'frozen');
     process.signal('SIGTERM');
     await process.until('stdout', /^draining$/m);
     process.signal('SIGINT');
@@ -90,7 +90,7 @@ describe('a process that receives a termination signal', () => {
     });
   });
 
-  it.each(['mission', 'pool'])('cancels everything at the timeout if a solver never ends: %s', async (kind) => {
+  it.each(['workerPool', 'pool'])('cancels everything at the timeout if a solver never ends: %s', async (kind) => {
     const process = await working(kind, 'stubborn', '50');
     process.signal('SIGTERM');
     const { code, lines, stderr } = await endOf(process);
@@ -105,7 +105,7 @@ describe('a process that receives a termination signal', () => {
   });
 
   it('exits immediately without drainOnSignals', async () => {
-    const process = await working('mission', 'unasked');
+    const process = await working('workerPool', 'unasked');
     process.signal('SIGTERM');
     expect(await endOf(process)).toEqual({
       code: null,
@@ -123,7 +123,7 @@ describe('unhandled errors of a pool that a signal has stopped', () => {
     return process;
   };
 
-  it.each(['mission', 'solve', 'iterate', 'run'])(
+  it.each(['workerPool', 'solve', 'iterate', 'run'])(
     'are printed, and the exit code matches the signal: %s',
     async (kind) => {
       const process = await unheard(kind);

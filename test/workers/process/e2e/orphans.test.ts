@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { read } from '../../../fixtures/shared-cells.mjs';
 import { gate, sharedCells } from '../../../support/gate.js';
-import { type Deed, fixture } from '../../../support/pools.js';
+import { fixture, type TestTask } from '../../../support/pools.js';
 
 /** The processes that a process has started and that still run. */
 function childrenOf(pid: number): number[] {
@@ -49,7 +49,7 @@ async function killPool(setup: object, ready: (pid: number) => Promise<void>): P
 describe.runIf(process.platform === 'linux')('when the process of a pool is killed, its worker processes end', () => {
   it('whether they wait, work, or are in a loop that never ends', async () => {
     const arrived = gate();
-    const tasks = ['never', 'spinUntilAborted', 'spin'].map((name): Deed => ({ do: name, gate: arrived.cells }));
+    const tasks = ['never', 'spinUntilAborted', 'spin'].map((name): TestTask => ({ do: name, gate: arrived.cells }));
     const workers = await killPool({ worker: 'any.worker.mjs', tasks }, () => arrived.arrived(3));
     expect(workers).toHaveLength(3);
   });

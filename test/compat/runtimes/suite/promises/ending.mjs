@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createPool, drainOnSignals, PoolClosedError, pullFrom, solveWith, workerPool } from 'rearguard';
-import { deeds, errorOf, gate, status, withPool } from '../support.mjs';
+import { actions, errorOf, gate, status, withPool } from '../support.mjs';
 
 const echo = (value) => ({ do: 'echo', value });
 
@@ -41,7 +41,7 @@ export const promises = {
     }),
 
   'drain takes no more tasks, finishes those it has, and completes': async () => {
-    const results$ = workerPool({ scheduler: endless, worker: deeds, size: 1, queueCapacity: 4 });
+    const results$ = workerPool({ scheduler: endless, worker: actions, size: 1, queueCapacity: 4 });
     let results = 0;
     await results$.forEach(() => {
       if (++results === 5) results$.drain();
@@ -72,17 +72,17 @@ export const promises = {
   'await using closes a pool at the end of its block, where the language has it': async (ability) => {
     const module = await import('../await-using.mjs').catch((error) => error);
     if (module instanceof SyntaxError) {
-      const pool = createPool(deeds, { size: 1 });
+      const pool = createPool(actions, { size: 1 });
       await pool[Symbol.asyncDispose]();
       assert.equal((await status(pool)).phase, 'stopped');
     } else {
-      assert.equal((await status(await module.useInBlock(deeds))).phase, 'stopped');
+      assert.equal((await status(await module.useInBlock(actions))).phase, 'stopped');
     }
     ability('`await using pool = createPool(…)`', module instanceof SyntaxError ? 'no: call `close()`' : 'yes');
   },
 
-  'drainOnSignals finishes the running task when the process is told to end': async () => {
-    const pool = createPool(deeds, { size: 1 });
+  'drainOnSignals finishes the running task when the process receives a signal': async () => {
+    const pool = createPool(actions, { size: 1 });
     const running = gate();
     drainOnSignals(pool);
     const begun = pool.run({ do: 'hold', gate: running.cells, value: 'finished' });
@@ -99,7 +99,7 @@ export const promises = {
   },
 
   'an idle pool that nobody closes does not keep the process alive': async () => {
-    const pool = createPool(deeds, { size: 1 });
+    const pool = createPool(actions, { size: 1 });
     assert.equal(await pool.run(echo(1)), 1);
     // The rest is verified by this process exiting.
   },

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { pullFrom, solveWith, TaskError, WorkerLostError, workerPool } from 'rearguard';
 import { config } from 'rxjs';
 import {
+  actions,
   all,
   collector,
-  deeds,
   errorOf,
   isolation,
   sharedCells,
@@ -41,7 +41,7 @@ export const promises = {
       assert.deepEqual([cause.message, cause.code, cause.at], ['out of range', 'E_RANGE', 7]);
       assert.ok(cause.cause instanceof Error);
       assert.equal(cause.cause.message, 'the reason');
-      assert.match(cause.stack, /deeds\.mjs/);
+      assert.match(cause.stack, /actions\.mjs/);
     }),
 
   'anything can be thrown, even undefined': () =>
@@ -59,7 +59,7 @@ export const promises = {
       assert.ok(error instanceof TaskError);
     }),
 
-  'with deadLetters failed tasks go there, and the others go on': () =>
+  'with deadLetters failed tasks go there, and the others continue': () =>
     withSharedPool(async (pool) => {
       const letters = collector();
       const results = await all(
@@ -90,7 +90,7 @@ export const promises = {
       assert.deepEqual(asked, [['RangeError', 'throw']]);
     }),
 
-  'a result that cannot be copied fails its task, and no other': () =>
+  'a result that cannot be cloned fails its task, and no other': () =>
     withSharedPool(async (pool) => {
       const calls = [echo(1), { do: 'uncloneable' }, echo(2)].map((task) => pool.run(task));
       const error = await errorOf(calls[1]);
@@ -99,7 +99,7 @@ export const promises = {
       assert.deepEqual(await Promise.all([calls[0], calls[2]]), [1, 2]);
     }),
 
-  'a task that cannot be copied fails, and no other': () =>
+  'a task that cannot be cloned fails, and no other': () =>
     withSharedPool(async (pool) => {
       const calls = [echo(1), echo(() => 'a function'), echo(2)].map((task) => pool.run(task));
       assert.equal((await errorOf(calls[1])).cause.name, 'DataCloneError');
@@ -108,13 +108,13 @@ export const promises = {
 
   'if a worker exits, its task runs again, and every task has one result': async () => {
     const tasks = [...harmless, { do: 'exitOnce', cells: sharedCells(1), code: 3 }, ...harmless];
-    const results$ = workerPool({ scheduler: tasks, worker: deeds, size: 2, isolation });
+    const results$ = workerPool({ scheduler: tasks, worker: actions, size: 2, isolation });
     const results = await all(results$);
     assert.deepEqual([results.length, results.filter((result) => result === 'done').length], [41, 1]);
     assert.equal((await status(results$)).lostWorkers, 1);
   },
 
-  'a task that ends every worker fails with a WorkerLostError, and the others go on': async () => {
+  'a task that ends every worker fails with a WorkerLostError, and the others continue': async () => {
     const letters = collector();
     const results = await withPool({}, (pool) =>
       all(
@@ -150,7 +150,7 @@ export const promises = {
       assert.equal(await pool.run(echo(1)), 1);
     }),
 
-  'an error of your own next handler is reported, and the stream goes on': () =>
+  'an error of your own next handler is reported, and the stream continues': () =>
     withSharedPool(async (pool) => {
       const reported = new Promise((resolve) => {
         config.onUnhandledError = resolve;

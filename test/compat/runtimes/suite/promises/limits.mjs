@@ -6,7 +6,7 @@ import { all, collector, errorOf, gate, status, withPool, withSharedPool } from 
 const echo = (value) => ({ do: 'echo', value });
 
 export const promises = {
-  'a task over its time limit fails with a TaskTimeoutError, and the others go on': () =>
+  'a task over its timeout fails with a TaskTimeoutError, and the others continue': () =>
     withPool({}, async (pool) => {
       const letters = collector();
       const tasks = [echo(1), { do: 'endless' }, echo(2)];
@@ -19,7 +19,7 @@ export const promises = {
       assert.equal((await status(pool)).lostWorkers, 1);
     }),
 
-  'a loop that checks aborted ends at its time limit, and keeps its worker': () =>
+  'a loop that checks aborted ends at its timeout, and keeps its worker': () =>
     withPool({ gracePeriod: 60_000 }, async (pool) => {
       const error = await errorOf(pool.run({ do: 'loopUntilAborted' }, { timeout: 300 }));
       assert.ok(error instanceof TaskTimeoutError);
@@ -27,7 +27,7 @@ export const promises = {
       assert.equal((await status(pool)).lostWorkers, 0);
     }),
 
-  'a generator ends between two steps at its time limit, and keeps its worker': () =>
+  'a generator ends between two steps at its timeout, and keeps its worker': () =>
     withPool({ gracePeriod: 60_000 }, async (pool) => {
       const letters = collector();
       await all(pullFrom([{ do: 'plod', ms: 150 }]).pipe(solveWith(pool, { timeout: 500, deadLetters: letters })));
@@ -36,7 +36,7 @@ export const promises = {
       assert.equal((await status(pool)).lostWorkers, 0);
     }),
 
-  'the signal of a task is aborted at its time limit, with the reason': () =>
+  'the signal of a task is aborted at its timeout, with the reason': () =>
     withSharedPool(async (pool) => {
       const heard = gate();
       const task = { do: 'waitForAbort', heard: heard.cells };
@@ -44,7 +44,7 @@ export const promises = {
       await heard.arrived(1);
     }),
 
-  'the time limit holds for each attempt': () =>
+  'the timeout holds for each attempt': () =>
     withSharedPool(async (pool) => {
       const task = { do: 'sleepUnlessAborted', ms: 60_000 };
       const error = await errorOf(pool.run(task, { timeout: 20, retry: 1 }));
@@ -52,7 +52,7 @@ export const promises = {
       assert.equal(error.attempts, 2);
     }),
 
-  'an aborted call rejects with the reason of its signal, and the solver hears of it': () =>
+  'an aborted call rejects with the reason of its signal, and the solver is notified': () =>
     withSharedPool(async (pool) => {
       const [running, heard, call] = [gate(), gate(), new AbortController()];
       const task = { do: 'waitForAbort', gate: running.cells, heard: heard.cells };
@@ -64,7 +64,7 @@ export const promises = {
       await heard.arrived(1);
     }),
 
-  'a loop that never returns to the event loop sees at once that it is aborted': () =>
+  'a loop that never returns to the event loop sees immediately that it is aborted': () =>
     withPool({}, async (pool) => {
       const [running, call] = [gate(), new AbortController()];
       const result = errorOf(pool.run({ do: 'loopUntilAborted', gate: running.cells }, { signal: call.signal }));
@@ -127,7 +127,7 @@ export const promises = {
 
   // The clocks of threads may begin at different times, so this needs a process that is older than the timeout,
   // and tasks that run when the first of them would be over it.
-  'in a process that is older than the time limit, only the time of the task counts': () =>
+  'in a process that is older than the timeout, only the time of the task counts': () =>
     withPool({}, async (pool) => {
       const timeout = 1_000;
       await pool.run(echo(0));

@@ -20,7 +20,7 @@ function isAlive(pid) {
 }
 
 export const promises = {
-  'a worker can be a process of its own': async (ability) => {
+  'a worker can be a separate process': async (ability) => {
     assert.notEqual(await withPool({ isolation }, (pool) => pool.run({ do: 'pid' })), process.pid);
     const needs = process.versions.deno ? 'needs `--allow-read --allow-write --allow-env --allow-run`' : 'yes';
     ability("worker processes: `isolation: 'process'`", needs);
@@ -51,7 +51,7 @@ export const promises = {
     assert.equal(isLeft, false);
   },
 
-  'shared memory in a task for a worker process is refused': () =>
+  'shared memory in a task for a worker process is rejected': () =>
     withPool({ isolation }, async (pool) => {
       const cells = new Int32Array(new SharedArrayBuffer(4));
       const result = await pool.run({ do: 'add', cells }).catch((error) => error);

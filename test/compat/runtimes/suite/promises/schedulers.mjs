@@ -12,7 +12,7 @@ import {
   workerPool,
 } from 'rearguard';
 import { concatMap, from, Observable, Subject, take } from 'rxjs';
-import { all, collector, deeds, errorOf, gate, status, withPool, withSharedPool } from '../support.mjs';
+import { actions, all, collector, errorOf, gate, status, withPool, withSharedPool } from '../support.mjs';
 
 const echo = (value) => ({ do: 'echo', value });
 const tasks = [1, 2, 3].map(echo);
@@ -58,7 +58,7 @@ export const promises = {
     for (const scheduler of [Readable.from(tasks), web]) assert.deepEqual(await solved(scheduler), [1, 2, 3]);
   },
 
-  'tasks come from an Observable, and none that it emits at once is missed': async () => {
+  'tasks come from an Observable, and none that it emits immediately is missed': async () => {
     const hot$ = new Subject();
     const results = solved(new Observable((subscriber) => hot$.subscribe(subscriber)));
     for (const task of tasks) hot$.next(task);
@@ -176,20 +176,20 @@ export const promises = {
       assert.ok(mostAhead <= 3, `${mostAhead} tasks were asked for ahead of the results`);
     }),
 
-  'a text is no scheduler, and is refused at once': () =>
+  'a string is not a scheduler, and is rejected immediately': () =>
     withSharedPool((pool) => {
       assert.throws(() => pullFrom('abc').pipe(solveWith(pool)), OptionError);
     }),
 
   'a run can be repeated if its scheduler can, or else it ends with a SourceError': async () => {
-    const repeated$ = workerPool({ scheduler: () => tasks.values(), worker: deeds, size: 1 });
+    const repeated$ = workerPool({ scheduler: () => tasks.values(), worker: actions, size: 1 });
     assert.deepEqual([(await all(repeated$)).length, (await all(repeated$)).length], [3, 3]);
-    const once$ = workerPool({ scheduler: tasks.values(), worker: deeds, size: 1 });
+    const once$ = workerPool({ scheduler: tasks.values(), worker: actions, size: 1 });
     assert.equal((await all(once$)).length, 3);
     assert.ok((await errorOf(all(once$))) instanceof SourceError);
   },
 
-  'a scheduler runs in a thread of its own with fromThread': async () => {
+  'a scheduler runs in a dedicated thread with fromThread': async () => {
     const cells = twoCells();
     const made = await solved(fromThread(inThread, { cells, to: 50 }));
     assert.deepEqual(

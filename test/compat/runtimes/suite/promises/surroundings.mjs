@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createRequire } from 'node:module';
 import { pullFrom, solveWith, workerPool } from 'rearguard';
-import { all, deeds, errorOf, outcomesOf, status, withPool, withSharedPool } from '../support.mjs';
+import { actions, all, errorOf, outcomesOf, status, withPool, withSharedPool } from '../support.mjs';
 
 const require = createRequire(import.meta.url);
 const echo = (value) => ({ do: 'echo', value });
@@ -11,7 +11,7 @@ const echo = (value) => ({ do: 'echo', value });
 export const promises = {
   "the package works with CommonJS: require('rearguard')": async () => {
     const { createPool } = require('rearguard');
-    const pool = createPool(deeds, { size: 1 });
+    const pool = createPool(actions, { size: 1 });
     assert.equal(await pool.run({ do: 'double', value: 21 }), 42);
     await pool.close();
     assert.equal(typeof require('rearguard/worker').exposeSolver, 'function');
@@ -28,7 +28,7 @@ export const promises = {
     const { showProgress } = await import('rearguard/terminal');
     let shown = '';
     const screen = { write: (text) => (shown += text) };
-    const results$ = workerPool({ scheduler: [1, 2, 3].map(echo), worker: deeds, size: 1 });
+    const results$ = workerPool({ scheduler: [1, 2, 3].map(echo), worker: actions, size: 1 });
     const progress = showProgress(results$, { screen, unit: 'text' });
     await all(results$);
     progress.end();
@@ -74,7 +74,7 @@ export const promises = {
     const listeners = names.map((name) => [
       `rearguard:${name}`,
       ({ pool }) => {
-        if (deeds.pathname.endsWith(`/${pool}`)) events.push(name);
+        if (actions.pathname.endsWith(`/${pool}`)) events.push(name);
       },
     ]);
     for (const [channel, listener] of listeners) subscribe(channel, listener);

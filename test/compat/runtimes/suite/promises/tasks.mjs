@@ -3,13 +3,13 @@ import { Readable } from 'node:stream';
 import { threadId } from 'node:worker_threads';
 import { createPool, OptionError, PoolClosedError, pullFrom, QueueFullError, solveWith, workerPool } from 'rearguard';
 import { filter, firstValueFrom, from, lastValueFrom, toArray } from 'rxjs';
-import { all, deeds, errorOf, gate, isolation, outcomesOf, status, withPool, withSharedPool } from '../support.mjs';
+import { actions, all, errorOf, gate, isolation, outcomesOf, status, withPool, withSharedPool } from '../support.mjs';
 
 const echo = (value) => ({ do: 'echo', value });
 const numbers = Array.from({ length: 200 }, (_, n) => n);
 
 export const promises = {
-  'a pool solves a task in a thread of its own': () =>
+  'a pool solves a task in a dedicated thread': () =>
     withSharedPool(async (pool) => {
       assert.equal(await pool.run({ do: 'double', value: 21 }), 42);
       assert.notEqual(await pool.run({ do: 'thread' }), `${process.pid} ${threadId}`);
@@ -44,7 +44,7 @@ export const promises = {
       );
     }),
 
-  'undefined, null, false, zero and an empty text are results like any other': () =>
+  'undefined, null, false, zero and an empty string are results like any other': () =>
     withSharedPool(async (pool) => {
       const values = [undefined, null, false, 0, ''];
       assert.deepEqual(await all(pullFrom(values.map(echo)).pipe(solveWith(pool, { ordered: true }))), values);
@@ -62,7 +62,7 @@ export const promises = {
         wasRead = true;
         yield echo(1);
       },
-      worker: deeds,
+      worker: actions,
       size: 1,
       isolation,
     });
@@ -72,7 +72,7 @@ export const promises = {
   },
 
   'workerPool completes only when all its workers have stopped': async () => {
-    const results$ = workerPool({ scheduler: numbers.map(echo), worker: deeds, size: 2, isolation });
+    const results$ = workerPool({ scheduler: numbers.map(echo), worker: actions, size: 2, isolation });
     let quorum;
     const watching = results$.quorum$.subscribe((latest) => (quorum = latest));
     const atTheEnd = await new Promise((resolve, reject) =>
@@ -90,12 +90,12 @@ export const promises = {
       runs++;
       return numbers.map(echo);
     };
-    const results$ = workerPool({ scheduler, worker: deeds, size: 1, isolation });
+    const results$ = workerPool({ scheduler, worker: actions, size: 1, isolation });
     const [first, second] = await Promise.all([all(results$), all(results$)]);
     assert.deepEqual([runs, first.length, second.length], [1, 200, 200]);
   },
 
-  'outcomes tell for each task whether it is done or has failed': () =>
+  'onOutcome reports for each task whether it is done or has failed': () =>
     withSharedPool(async (pool) => {
       const outcomes = await outcomesOf(pool, [echo('a'), { do: 'throw' }, echo('b')]);
       assert.deepEqual(
@@ -162,7 +162,7 @@ export const promises = {
 
   'solveWith is an operator for a pool, and for a worker file with its own workers': () =>
     withSharedPool(async (pool) => {
-      for (const solver of [pool, deeds]) {
+      for (const solver of [pool, actions]) {
         const results$ = from([1, 2, 3].map(echo)).pipe(solveWith(solver, { ordered: true }), toArray());
         assert.deepEqual(await lastValueFrom(results$), [1, 2, 3]);
       }
@@ -187,7 +187,7 @@ export const promises = {
       assert.equal(most, 1);
     }),
 
-  'with maxQueue a busy pool refuses calls, and room says when it takes them again': () =>
+  'with maxQueue a busy pool rejects calls, and waitForCapacity resolves when it accepts them again': () =>
     withPool({ maxQueue: 1 }, async (pool) => {
       const busy = gate();
       const running = pool.run({ do: 'hold', gate: busy.cells });
@@ -203,7 +203,7 @@ export const promises = {
       await pool.onIdle();
     }),
 
-  'a wrong option is refused at once, with its name and what is allowed': async () => {
+  'an invalid option is rejected immediately, with its name and what is allowed': async () => {
     for (const [options, option] of [
       [{ size: 0 }, 'size'],
       [{ concurrencyPerWorker: 1.5 }, 'concurrencyPerWorker'],
@@ -211,7 +211,7 @@ export const promises = {
       [{ recycle: { maxTasks: -1 } }, 'recycle.maxTasks'],
     ]) {
       assert.throws(
-        () => createPool(deeds, options),
+        () => createPool(actions, options),
         (error) => {
           assert.ok(error instanceof OptionError);
           assert.equal(error.option, option);
@@ -222,7 +222,7 @@ export const promises = {
     }
   },
 
-  'a closed pool refuses calls and streams': () =>
+  'a closed pool rejects calls and streams': () =>
     withPool({}, async (pool) => {
       await pool.close();
       assert.ok((await errorOf(pool.run(echo(1)))) instanceof PoolClosedError);

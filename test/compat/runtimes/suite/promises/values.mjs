@@ -32,7 +32,7 @@ export const promises = {
       assert.equal(cells[0], 50);
     }),
 
-  'a buffer is moved to the worker and back, and is empty on the side that gave it': () =>
+  'a buffer is transferred to the worker and back, and is empty on the side that gave it': () =>
     withSharedPool(async (pool) => {
       const bytes = new Uint8Array(LARGE).fill(1);
       const inverted = await pool.run({ do: 'invert', bytes }, { transferList: [bytes.buffer] });
@@ -40,7 +40,7 @@ export const promises = {
       assert.equal(bytes.length, 0);
     }),
 
-  'transferList moves the buffers of a stream': () =>
+  'transferList transfers the buffers of a stream': () =>
     withSharedPool(async (pool) => {
       const tasks = [1, 2, 3].map((n) => ({ do: 'invert', bytes: new Uint8Array(LARGE).fill(n) }));
       const results$ = pullFrom(tasks).pipe(
@@ -56,7 +56,7 @@ export const promises = {
       );
     }),
 
-  'a small Buffer is copied although it is to be moved, and stays a Buffer': () =>
+  'a small Buffer is copied although it is to be transferred, and stays a Buffer': () =>
     withSharedPool(async (pool) => {
       const text = `small, but longer than what is written letter by letter: \ud800 €`;
       const small = Buffer.from('small');
@@ -64,7 +64,7 @@ export const promises = {
       assert.deepEqual([`${bytes}`, `${small}`, same], ['small', 'small', text]);
     }),
 
-  'a small Buffer that a worker gives away arrives as well': () =>
+  'a small Buffer that a worker transfers arrives as well': () =>
     withSharedPool(async (pool) => {
       assert.equal(Buffer.from(await pool.run({ do: 'giveSmallBuffer' })).toString(), 'small');
     }),

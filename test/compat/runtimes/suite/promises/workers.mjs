@@ -4,7 +4,7 @@ import { createPool, OptionError, pullFrom, SpawnError, solveWith, workerPool } 
 import { inlineWorker } from 'rearguard/testing';
 import { take, toArray } from 'rxjs';
 import { read } from '../../../../fixtures/shared-cells.mjs';
-import { all, deeds, errorOf, gate, isolation, sharedCells, status, withPool, withSharedPool } from '../support.mjs';
+import { actions, all, errorOf, gate, isolation, sharedCells, status, withPool, withSharedPool } from '../support.mjs';
 
 const file = (name) => new URL(`../workers/${name}`, import.meta.url);
 const inData = (code) => new URL(`data:text/javascript,${encodeURIComponent(code)}`);
@@ -60,11 +60,11 @@ export const promises = {
     assert.throws(() => createPool((value) => value * 2), /inlineWorker/);
   },
 
-  'a path is no worker, and is refused at once': () => {
+  'a path is not a worker, and is rejected immediately': () => {
     assert.throws(() => createPool('./compiled.js'), OptionError);
   },
 
-  'a function that makes something else than a worker of node:worker_threads is refused': async (ability) => {
+  'a function that makes something other than a worker of node:worker_threads is rejected': async (ability) => {
     const webWorker = globalThis.Worker;
     const error = await startError(() => (webWorker ? new webWorker(file('compiled.js'), { type: 'module' }) : {}));
     assert.ok(error instanceof SpawnError);
@@ -157,13 +157,13 @@ export const promises = {
       assert.equal(depths.length, 31);
     }),
 
-  'a generator and an async generator give several results': () =>
+  'a generator and an async generator stream results': () =>
     withSharedPool(async (pool) => {
       const tasks = ['count', 'countSlowly'].map((name) => ({ do: name, to: 3 }));
       assert.deepEqual(await all(pullFrom(tasks).pipe(solveWith(pool, { ordered: true }))), [1, 2, 3, 1, 2, 3]);
     }),
 
-  'an Observable gives several results': () =>
+  'an Observable streams results': () =>
     withPool(
       {},
       async (pool) => assert.deepEqual(await all(pullFrom([3]).pipe(solveWith(pool))), [1, 2, 3]),
@@ -210,7 +210,7 @@ export const promises = {
   'what a worker prints can be caught, or else is printed': async (ability) => {
     let printed = '';
     const make = () => {
-      const worker = new Worker(deeds, { stdout: true });
+      const worker = new Worker(actions, { stdout: true });
       worker.stdout.setEncoding('utf8').on('data', (text) => (printed += text));
       return worker;
     };

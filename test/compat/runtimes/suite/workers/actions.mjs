@@ -13,7 +13,7 @@ function arrive(gate) {
 
 const never = () => new Promise(() => undefined);
 
-const deeds = {
+const actions = {
   echo: ({ value }) => value,
   double: ({ value }) => value * 2,
   thread: () => `${process.pid} ${threadId}`,
@@ -148,4 +148,4 @@ const deeds = {
   },
 };
 
-export default exposeSolver((task, context) => deeds[task.do](task, context));
+export default exposeSolver((task, context) => actions[task.do](task, context));

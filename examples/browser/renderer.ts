@@ -33,7 +33,7 @@ const urgency = (tile: Tile, nearTo: Point, { width, height }: Size): number =>
   STEPS.indexOf(tile.step) * -5 - (4 * distance(tile, nearTo)) / Math.hypot(width, height);
 
 /** The pool, and the workers that its factory has made. */
-export class Crew {
+export class Renderer {
   readonly size: number = Math.min(MOST_WORKERS, Math.max(2, navigator.hardwareConcurrency ?? 2));
   readonly pool: Pool<Tile, Painted>;
   private readonly threads: Worker[] = [];
