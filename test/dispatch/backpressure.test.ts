@@ -88,7 +88,7 @@ describe('async iteration', () => {
     await results.return?.();
   });
 
-  test('gives results in order if that is wanted', async () => {
+  test('yields results in order with ordered', async () => {
     const slowFirst = pool((n: number) => turns(n === 0 ? 20 : 0).then(() => n), { queueCapacity: 1 });
     expect(await all(iterateOn(slowFirst, [0, 1, 2, 3, 4], { ordered: true }))).toEqual([0, 1, 2, 3, 4]);
   });

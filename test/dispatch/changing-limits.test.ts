@@ -101,7 +101,7 @@ describe('resize', () => {
     expect(workerCount(pool)).toBe(2);
   });
 
-  it('moves the limit of maxQueue', async () => {
+  it('adjusts the limit of maxQueue', async () => {
     const { pool } = open({ size: 1, maxQueue: 0 });
     pool.resize(2);
     const outcomes = await settle(

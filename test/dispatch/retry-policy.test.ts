@@ -35,7 +35,7 @@ test('the next attempt comes immediately, until there have been as many as allow
   expect([0, 1, 2].map((over) => retryAfter({ count: 2 }, task(over), 'no'))).toEqual([0, 0, undefined]);
 });
 
-test('attempts that ended with the loss of their worker do not count', () => {
+test('attempts that ended in a worker crash do not count', () => {
   expect(retryAfter({ count: 1 }, task(3, 3), 'no')).toBe(0);
   expect(retryAfter({ count: 1 }, task(4, 3), 'no')).toBeUndefined();
 });

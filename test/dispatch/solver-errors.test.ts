@@ -38,7 +38,7 @@ it('treats any thrown value as a failure, including falsy ones', async () => {
   await closed(pool);
 });
 
-it('continues without failed tasks when there is a place for dead letters', async () => {
+it('continues after failed tasks with deadLetters', async () => {
   const letters: unknown[] = [];
   const tasks = Array.from({ length: 40 }, (_, value) =>
     value % 4 === 0 ? { do: 'throw', message: `no ${value}` } : { do: 'echo', value },

@@ -32,7 +32,7 @@ describe('tasks that give an Observable, in virtual time', () => {
       expectObservable(one$).toBe('a----b----(cx)-y----(z|)', VALUES);
     }));
 
-  it('are unsubscribed from when the subscriber leaves', () =>
+  it('are cancelled on unsubscription', () =>
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const ticks = cold<string>('a--b--c--|', VALUES);
       const worker = inlineWorker((_: string) => ticks);
@@ -92,7 +92,7 @@ describe('with faults of the link', () => {
   });
 });
 
-it('has room for no more results than queueCapacity plus its slots, of many tasks at once', async () => {
+it('buffers at most queueCapacity plus its slots of results across concurrent tasks', async () => {
   let made = 0;
   let taken = 0;
   let most = 0;

@@ -130,7 +130,7 @@ describe('the first task has to run again while a later one holds the only worke
   });
 });
 
-it('a consumer that leaves leaves nothing behind', async () => {
+it('unsubscribing leaks nothing', async () => {
   pool = open({ concurrencyPerWorker: 2, queueCapacity: 1 });
   const endless = numbers(8).map((): Way => ({ way: 'numbers' }));
   const results = await all(solveOn(pool, endless, { ordered: true }).pipe(take(50), toArray()));

@@ -75,7 +75,7 @@ it('delivers the results of a CPU-bound generator while it runs', async () => {
 });
 
 describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
-  it('waits for a consumer that stops, and is closed once when it leaves', async () => {
+  it('waits for a stalled consumer, and is closed once on unsubscription', async () => {
     pool = open({ size: 1, queueCapacity: 39 });
     const log = newLog();
     const gate = new Subject<void>();

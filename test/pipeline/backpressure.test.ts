@@ -170,7 +170,7 @@ describe.each<[string, (tasks: Iterable<number>) => Numbers]>([
   ['a pool', EMITTERS.workerPool as never],
   ['a share', (tasks) => pullFrom(tasks).pipe(rx.share())],
 ])('with several subscribers of %s', (_, shared) => {
-  it('the slowest counts until it leaves, and all get every value', async () => {
+  it('the slowest sets the pace until it unsubscribes, and all receive every value', async () => {
     const source = counted(COUNT);
     const values$ = shared(source);
     const plain = collect(values$);

@@ -162,7 +162,7 @@ describe('a drain', () => {
     expect([named.run.values.length, named.dropped, warnings.mock.calls]).toEqual([100, [], []]);
   });
 
-  it('warns if it leaves tasks and nobody takes them', async () => {
+  it('warns if it drops tasks without a handler', async () => {
     const pool$ = workerPool({ scheduler: range(0, 5000), worker, size: 1, queueCapacity: 8 });
     pool$.subscribe();
     pool$.drain();

@@ -105,7 +105,7 @@ describe('pause()', () => {
     expectConservation(latest(pool.status$));
   });
 
-  test('starts no workers for what may not begin', async () => {
+  test('starts no workers for paused tasks', async () => {
     const { pool, letGo } = held({ size: { min: 0, max: 3 } });
     pool.pause();
     const calls = [1, 2].map((n) => pool.run(n));

@@ -59,7 +59,7 @@ it('twenty calls, streams, iterations and workerPools share one abort listener, 
   await pool.close();
 });
 
-it('twenty pools on one signal have one listener, and none when the last is through', async () => {
+it('twenty pools on one signal share one listener, which is removed after the last pool ends', async () => {
   const { signal } = new AbortController();
   const pools = many(() =>
     createPool(

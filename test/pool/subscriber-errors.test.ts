@@ -42,7 +42,7 @@ it('does not end a stream of outcomes, or the pool, when its next throws', async
   expect(await closed(pool)).toMatchObject({ done: 3 });
 });
 
-it('is told by its error that its complete threw', async () => {
+it('reports an error that the complete handler throws', async () => {
   const unhandled = reportsUnhandled();
   const pool$ = workerPool({ scheduler: echoes(3), worker: anyWorker, size: 1 });
   pool$.subscribe({

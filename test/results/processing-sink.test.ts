@@ -81,7 +81,7 @@ describe('processResult', () => {
     expect(desk.heard.taken).toBe(2);
   });
 
-  test('has its values emitted in order if that is wanted; those that wait count as not taken', async () => {
+  test('emits in order with ordered, and counts waiting values as buffered', async () => {
     const desk = new Desk({ processConcurrency: 2, ordered: true });
     give(desk.sink, [0, 1, 2]);
     await desk.end('r1');

@@ -54,7 +54,7 @@ describe('a pool between web streams', () => {
     expect(sorted(await collect(ReadableStream.from(solveOn(pool, webStream(echoes(300))))))).toEqual(numbers(300));
   });
 
-  it('holds the writer back while nobody reads', async () => {
+  it('applies backpressure to the writer while the output is not read', async () => {
     pool = openInline({ queueCapacity: 8 });
     const source = endless();
     const cancelled: unknown[] = [];

@@ -235,7 +235,7 @@ describe('overflow', () => {
     expect(run.values.map((task) => task[0]).join('')).toBe('efg');
   });
 
-  it('error: what was accepted is delivered first, and the Observable is left immediately', () => {
+  it('error: delivers accepted values first, and unsubscribes immediately', () => {
     const subject = new Subject<number>();
     const run = record(fromObservable(subject, { strategy: 'error', limit: 2 }));
     run.request(1);

@@ -26,7 +26,7 @@ function scheduler() {
 }
 
 describe('what exposeScheduler returned, given to fromThread', () => {
-  it('runs without a thread, as often as it is wanted', async () => {
+  it('runs repeatedly without a thread', async () => {
     const { facts, module } = scheduler();
     const pool$ = workerPool({ scheduler: fromThread(module, 3), worker: double, size: 1 });
     expect(await lastValueFrom(pool$.pipe(toArray()))).toEqual([0, 2, 4]);

@@ -105,7 +105,7 @@ describe('fromThread', () => {
 });
 
 describe('closing a scheduler in a thread', () => {
-  it('tells the thread once, and lets nothing more through', () => {
+  it('notifies the thread once, and delivers no more tasks', () => {
     const { thread, run } = opened();
     run.request(5);
     thread.ready();

@@ -16,7 +16,7 @@ describe.each([
     );
   });
 
-  test('takes a function, and does nothing where the file is no worker', () => {
+  test('accepts a function, and does nothing outside a worker', () => {
     const given = (): number[] => [1];
     expect(Object.values(expose(given))).toContain(given);
   });

@@ -106,7 +106,7 @@ describe('a source of streaming results', () => {
     expect([said(worker), result.isReturned]).toEqual([['0!'], false]);
   });
 
-  it('is rejected, closed and not started where one result is wanted', async () => {
+  it('is rejected and closed without starting if a single result is expected', async () => {
     const log = new Log();
     const worker = new WorkerByHand(() => log.numbers()).start();
     worker.receive(task(0, 'a', 0));

@@ -109,7 +109,7 @@ describe('a cancelled lease', () => {
     expect(worker.words.slice(1)).toEqual(['0=done', '1!', '2!']);
   });
 
-  test('after its end, or before anything was heard of it, leaves nothing behind', async () => {
+  test('leaks nothing if it has already ended or has not arrived yet', async () => {
     const { gates, begun, worker } = async();
     worker.receive(tasks(0, 0, 1));
     gates[0]?.open('first');
@@ -268,7 +268,7 @@ test('a task that could not be sent fails in its turn, and is not started', asyn
 });
 
 describe('the microtask gate', () => {
-  test('lets no task begin before the result of an async one is written down', async () => {
+  test('starts no task before the result of an async task is recorded', async () => {
     const reused = [''];
     const solve = async (task: string) => reused.fill(task);
     const worker = new WorkerByHand(solve, { concurrency: 3, gate: new MicrotaskGate(setImmediate) }).start();

@@ -59,7 +59,7 @@ describe('a task without an id', () => {
     expect(most).toBeLessThan(1_500);
   });
 
-  it('ends the stream if nobody takes failed tasks', async () => {
+  it('ends the stream if failed tasks have no handler', async () => {
     const { error, results } = await job({ id: throwing, scheduler: [1, 3, 4], deadLetters: undefined }).run();
     expect([String(error), results]).toEqual([expect.stringContaining('the option id threw'), ['1!']]);
   });

@@ -100,7 +100,7 @@ it('holds one long task for each slot, and keeps it beyond ackWait', async () =>
   expect([await counts(), warnings]).toEqual([EMPTY, []]);
 });
 
-it('fetches more at a time as tasks are done faster, but no more than the pool has room for', async () => {
+it('fetches larger batches as tasks finish faster, up to the capacity of the pool', async () => {
   const { queue } = await queueOf(numbers(1_000));
   const worker = inlineWorker((n: number) => n);
   const run = watch(workerPool({ ...queue.consume(worker, { untilEmpty: true }), size: 1, queueCapacity: 99 }));

@@ -343,7 +343,7 @@ describe('an error arrives without its uncloneable parts:', () => {
     expect({ ...error }).toStrictEqual({ kept: 1 });
   });
 
-  test('a message that is no string becomes one', () => {
+  test('a non-string message is converted to a string', () => {
     const withMessage = (message: unknown) => errorAcross(Object.assign(new Error('x'), { message })).message;
     expect(withMessage({ toString: () => 'shown' })).toBe('shown');
     expect(withMessage(5)).toBe('5');
@@ -352,7 +352,7 @@ describe('an error arrives without its uncloneable parts:', () => {
     expect(withMessage(undefined)).toBe('');
   });
 
-  test('a stack that is no string is replaced by the head of one, not by the one of the codec', () => {
+  test('a non-string stack is replaced by a header line, not by the stack of the codec', () => {
     expect(errorAcross(Object.assign(new TypeError('x'), { stack: [{ line: 5 }] })).stack).toBe('TypeError: x');
     expect(errorAcross(Object.assign(new TypeError('x'), { stack: undefined })).stack).toBe('TypeError: x');
   });
@@ -520,7 +520,7 @@ describe('whatever is thrown', () => {
     );
   });
 
-  test('arrives as it is, if structured clone can take it and it is no error', () => {
+  test('arrives unchanged if it is a cloneable non-error', () => {
     fc.assert(
       fc.property(anything, (value) => {
         expect(across(value)).toStrictEqual(structuredClone(value));

@@ -274,7 +274,7 @@ it('an instance whose first field is called constructor keeps its cycle', () => 
   expect(arrived.self).toBe(arrived);
 });
 
-it('a loss is found behind a map of many dates', () => {
+it('data loss is detected after a map of many dates', () => {
   const dates = new Map(Array.from({ length: 4_000 }, (_, at) => [at, new Date(at)]));
   const losses: string[] = [];
   copy([dates, { [Symbol()]: 1 }], { cloneWarning: new CloneWarning((loss) => losses.push(loss)) });

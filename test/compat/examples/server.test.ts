@@ -47,7 +47,7 @@ describe('the HTTP endpoint', () => {
     expect(await ask(`${url}/factors/${HOPELESS}`)).toEqual({ status: 504, body: { error: 'not done within 0.1 s' } });
   });
 
-  test('frees the worker when the client leaves', async () => {
+  test('frees the worker when the client disconnects', async () => {
     const { url, until } = await startServer('--workers', '1', '--limit', '100');
     const request = get(`${url}/factors/${HOPELESS}`).on('error', () => undefined);
     await until('stdout', new RegExp(`factoring ${HOPELESS}\n`));

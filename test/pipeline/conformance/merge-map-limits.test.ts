@@ -89,7 +89,7 @@ describe.each(WAYS)('the order of %s', (_, solve) => {
   );
 
   it(
-    'is forgotten when the subscriber leaves',
+    'is discarded on unsubscription',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('abc------|', TASKS);
       const leave = '             -----!';

@@ -134,7 +134,7 @@ describe.each(WAYS)('the source of %s', (_, solve) => {
   );
 
   it(
-    'is cold: each subscription has one of its own',
+    'is cold: each subscriber gets a separate subscription',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('-a-b|');
       const first$ = solve(source, upper, { size: 1 });

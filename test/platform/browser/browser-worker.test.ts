@@ -62,7 +62,7 @@ it('closes after what the running task still sends, and says so', async () => {
   expect(scope.log).toEqual(['ready answers', 'answer of the task that closes', 'last answer', notice, 'closed']);
 });
 
-it('closes after an error that nobody has caught', () => {
+it('closes after an uncaught error', () => {
   connect();
   scope.dispatchEvent(Object.assign(new Event('error'), { error: new RangeError('no') }));
   expect(scope.log).toEqual([{ rearguard: expect.objectContaining({ type: 'died' }) }, 'closed']);

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { noticeWorkers } from '../../../src/platform/browser/observe-new-workers.js';
 
-it('in a page, tells once of a worker that a function listens to, and leaves the class as it was', () => {
+it('in a page, reports a worker once when a function listens to it, and restores the class', () => {
   class Worker extends EventTarget {}
   Object.assign(globalThis, { Worker });
   onTestFinished(() => void Reflect.deleteProperty(globalThis, 'Worker'));

@@ -161,7 +161,7 @@ it('fails with the reason of a promise of a handler', async () => {
 });
 
 describe('spreadArgs', () => {
-  it('works in the command, where a task that is no array fails', async () => {
+  it('works in the CLI, where a non-array task fails', async () => {
     const args = ['run', fileURLToPath(plain), '--spread', '--size', '1'];
     const { code, stdout, stderr } = await runCommand(args, '[1,2]\n3\n');
     expect({ code, stdout }).toEqual({ code: 1, stdout: '[1,2]\n' });

@@ -71,7 +71,7 @@ it('an error of one stream leaves the pool as it was', async () => {
   expectConservation(latest(pool.status$));
 });
 
-it('solve is cold: each subscription is a stream of its own', async () => {
+it('solveWith is cold: each subscription is a separate stream', async () => {
   await using pool = open();
   const values$ = solveOn(pool, echoes(10));
   expect((await Promise.all([all(values$), all(values$)])).map((values) => values.length)).toEqual([10, 10]);
@@ -167,7 +167,7 @@ it('solveWith uses an existing pool or dedicated workers', async () => {
   expect(await all(from(echoes(20)).pipe(solveWith(anyWorker, { size: 1 })))).toHaveLength(20);
 });
 
-it('tells a task its attempt, id and worker', async () => {
+it('gives the solver the attempt, task id and worker', async () => {
   await using pool = open({ size: 1 });
   expect(await pool.run({ do: 'context' })).toEqual({
     attempt: 1,

@@ -27,7 +27,7 @@ describe('a task that fails when a signal comes', () => {
     ['plain', {}],
     ['with an order', { ordered: true }],
     ['with a key', { key: () => 'one' }],
-  ])('stays open in the journal, and is no dead letter: %s', async (_, options) => {
+  ])('stays pending in the journal, and is not dead-lettered: %s', async (_, options) => {
     const path = join(temporaryFolder(), 'job.journal');
     const dead: DeadLetter<string>[] = [];
     const job = (solve: (task: string) => string) =>

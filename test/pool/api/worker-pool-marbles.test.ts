@@ -40,7 +40,7 @@ describe('a workerPool over an Observable, in virtual time', () => {
       expectSubscriptions(scheduler.subscriptions).toBe('                 ^--!');
     }));
 
-  it('releases the scheduler when the subscriber leaves', () =>
+  it('releases the scheduler on unsubscription', () =>
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const scheduler = hot<string>('-a-b-c-d-|');
       const leave = '        ----!';

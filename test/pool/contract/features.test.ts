@@ -105,7 +105,7 @@ describeContract((createHarness) => {
     subscription.unsubscribe();
   });
 
-  it('gives each task an id of its own', async () => {
+  it('gives each task a unique id', async () => {
     const results = await all(
       createHarness().poolOf(jobs(20, { answer: 'context', children: jobs(1, { answer: 'context' }) })),
     );
@@ -170,7 +170,7 @@ describeContract((createHarness) => {
     expect(await storage.run('mine', () => all(pool$))).toEqual(['0,0,mine', '1,1,mine']);
   });
 
-  it('tells an observer what happens', async () => {
+  it('reports events to an observer', async () => {
     const pool$ = createHarness().poolOf(jobs(1, { fault: 'throw', times: 1 }), { retry: 1 });
     const expected = ['workerReady', 'started', 'retried', 'started', 'done', 'workerStopped'];
     const events: string[] = [];

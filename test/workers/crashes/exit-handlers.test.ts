@@ -35,7 +35,7 @@ it('exit handlers run when a worker is recycled', async () => {
   expect(exits(onExit)).toBe(2);
 });
 
-it('exit handlers run when a worker leaves because it is idle', async () => {
+it('exit handlers run when an idle worker is stopped', async () => {
   const onExit = gate();
   const workerData = { onExit: onExit.cells, holdsThread: true };
   const pool = open({ size: { min: 0, max: 1 }, idleTimeout: 10, workerData });

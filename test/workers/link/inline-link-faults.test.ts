@@ -147,7 +147,7 @@ describe('a crash', () => {
     expect([watched.running, seen]).toEqual([[], ['a', 'b', 'c']]);
   });
 
-  test('at the outcomes of a task: the loss is that of the task whose answer was being sent', async () => {
+  test('at the outcomes of a task is attributed to the task whose result was being sent', async () => {
     const watched = watch(echo, { faults: [fault('from-worker', 2, 'crash')] });
     await settled();
     watched.link.send(tasks(0, 'a'));

@@ -234,7 +234,7 @@ describe('rearguard run that has to end early', () => {
     expect(stderr).toBe(`${INTERRUPTED}rearguard run: 0 done, 0 failed, 3 read but not done\n`);
   });
 
-  it('ends quietly when nobody reads the results', async () => {
+  it('exits quietly when its output is closed', async () => {
     const child = startCommand(['run', worker]);
     const errors = text(child.stderr);
     const code = new Promise((resolve) => child.on('close', resolve));
@@ -341,7 +341,7 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
     expect(await solve(shuffled([...tasks, held]), ...again)).toEqual({ code: 0, stdout: '', stderr });
   });
 
-  it('prints the results again that nobody could read', async () => {
+  it('prints undelivered results again', async () => {
     const journal = ['--journal', journalIn(temporaryFolder())];
     const child = startCommand(['run', worker, ...journal]);
     const code = new Promise((resolve) => child.on('close', resolve));

@@ -16,7 +16,7 @@ function write(path: string, text = ''): string {
 const solver = (path: string, word: string): URL =>
   pathToFileURL(write(path, `import { exposeSolver } from '${WORKER}';\nexposeSolver(() => '${word}');`));
 
-it('the command rejects another --id, continues with --force, and tells the job', async () => {
+it('the command rejects a different --id, continues with --force, and describes the job', async () => {
   const home = folder();
   solver(join(home, 'w.mjs'), 'done');
   const run = (...flags: string[]) =>

@@ -71,15 +71,15 @@ describe('a user with restricted permissions', () => {
 
   it('gets an error that suggests inboxPrefix', () => expectBothToFail(as('deaf'), /set inboxPrefix/));
 
-  it('is told that the account has no JetStream', async () => {
+  it('gets an error if the account has no JetStream', async () => {
     const job = echoThroughQueue({ connection: as('plain'), name: 'none' }, [1]);
     await expect(job).rejects.toThrow(/JetStream not enabled for account/i);
   });
 
-  it('is told that the server has no TLS if its address asks for it', () =>
+  it('gets an error if the URL requires TLS and the server has none', () =>
     expectBothToFail(server().url.replace('nats:', 'tls:'), /the server offers no TLS/));
 
-  it('is told that the server has no TLS', () =>
+  it('gets an error if the server has no TLS', () =>
     expectBothToFail({ ...as('limited'), tls: {} }, /the server offers no TLS/));
 });
 

@@ -7,7 +7,7 @@ import { natsServer } from '../../../support/nats/server.js';
 
 const server = natsServer();
 
-test('a connection leaves a silent server, although its socket is full', async () => {
+test('a connection drops an unresponsive server, although its socket is full', async () => {
   const nc = await dial({ servers: server().url, pingInterval: 200 }, 'test', new AbortController().signal);
   onTestFinished(() => nc.close());
   const events = nc.status();

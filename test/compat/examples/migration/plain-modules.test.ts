@@ -20,7 +20,7 @@ test('an abort ends the thread, and the call rejects with its reason', async () 
   expect(await pool.run({ do: 'thread' })).not.toBe(thread);
 });
 
-test.each(['piscina', 'tinypool'])('a worker may import %s to move its result', async (solver) => {
+test.each(['piscina', 'tinypool'])('a worker may import %s to transfer its result', async (solver) => {
   const pool = poolOf('./moves.worker.mjs', { workerData: 2 ** 20 });
   expect(await pool.solver(solver).run(undefined)).toHaveLength(2 ** 20);
   expect(await pool.solver('bytesLeft').run(undefined)).toBe(0);

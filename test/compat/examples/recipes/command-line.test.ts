@@ -13,7 +13,7 @@ test('tasks that have failed are corrected with jq and solved again', async () =
   expect(results.sort()).toEqual(['{"id":1,"gross":120}', '{"id":2,"gross":6}', '{"id":3,"gross":48}']);
 });
 
-test('the same line again solves only what is left', async () => {
+test('rerunning the command solves only the remaining tasks', async () => {
   const home = newProject(join(ROOT, 'docs/snippets/cli'));
   const again = () => start('sh', ['journal.sh'], home, { PATH: withCommand().PATH as string }).ended;
   expect(await again()).toMatchObject({ code: 1, stderr: expect.stringContaining('a negative amount') });
