@@ -1,5 +1,5 @@
-import { createPool, type TaskContext } from 'rearguard';
-import { inlineWorker } from 'rearguard/testing';
+import { createPool } from 'rearguard';
+import { inlineWorker, type TaskContext } from 'rearguard/testing';
 
 const worker = inlineWorker(
   (task: string, { workerId, attempt }: TaskContext<string>) => `${task}: attempt ${attempt} on worker ${workerId}`,

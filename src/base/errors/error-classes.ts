@@ -1,5 +1,6 @@
 /**
- * Base class of all errors that rearguard creates. `cause` holds the original error, if there is one.
+ * Base class of the errors that a pool reports. Cancellation and `queueTimeout` use a standard `DOMException` instead.
+ * `cause` holds the original error, if there is one.
  *
  * @example
  * {@includeCode ../../../docs/snippets/guides/rearguard-error.ts}
@@ -10,7 +11,7 @@ export class RearguardError extends Error {
 }
 
 /**
- * An option is invalid. No thread was started.
+ * An option or an argument is missing, unknown or invalid.
  *
  * @example
  * {@includeCode ../../../docs/snippets/guides/option-error.ts}
@@ -157,7 +158,8 @@ export class TaskTimeoutError<T = unknown> extends TaskError<T> {
 }
 
 /**
- * Too many workers crashed or exited while running the task. `SolveOptions.maxCrashes` sets the limit.
+ * Too many workers crashed or exited while running the task. `SolveOptions.maxCrashes` sets the limit. A task whose
+ * data was transferred fails at the first loss of its worker.
  *
  * ```marbles
  * maxCrashes 2: a crashes two workers

@@ -12,7 +12,7 @@ export interface OutcomeBase<T> {
   readonly attempts: number;
   /** Id of the worker that ran the last attempt; `undefined` if the task was cancelled. */
   readonly workerId: number | undefined;
-  /** Milliseconds from when the task was pulled until it was sent to its last worker. */
+  /** Milliseconds from when the task was pulled until it was sent to its last worker; 0 if it was never sent. */
   readonly waitTime: number;
   /** Running time of the last attempt in milliseconds, measured in the worker; 0 if the task was cancelled. */
   readonly runTime: number;

@@ -187,7 +187,8 @@ export interface PoolOptions {
    * depends only on the count, so lower the capacity if its tasks are large.
    *
    * Default 1,024. With `onOutcome` or `withPayload`, the default follows the rate of completion, so that a broker's leases
-   * do not expire in the queue: the pool holds about half a second of work, and at least one task for each slot.
+   * do not expire in the queue: the pool holds about half a second of work, and at least one task for each slot. This
+   * does not apply to a source that cannot be paused.
    *
    * ```marbles
    * Tasks are read only when there is capacity
@@ -216,16 +217,16 @@ export interface PoolOptions {
   readonly rate?: Rate | undefined;
   /**
    * Timeout for a worker to start and run `setup`, a positive number of milliseconds. When it expires, the pool tries
-   * another worker. Default 30,000. The timeout is disabled while Node's inspector is open, unless `NODE_ENV` is
+   * another worker. Default 30,000. The timeout is disabled while a debugger is attached to Node, unless `NODE_ENV` is
    * `production`. If Node's thread pool is too busy to load the file, the timeout restarts, for up to ten periods in
    * total.
    *
-   * After three failures in a row, the pool warns and starts one worker at a time, with exponential backoff from 0.1 s to
-   * 5 s. While no worker can be started, `run()` rejects with a `SpawnError` within 250 ms. Waiting streams and
-   * `waitUntilReady()` fail after 5 s. The pool stays open, and recovers when a worker starts.
+   * After three failures in a row, the pool warns and starts one worker at a time, with exponential backoff and jitter,
+   * from at most 0.1 s up to 5 s. While no worker can be started, `run()` rejects with a `SpawnError` within 250 ms.
+   * Waiting streams and `waitUntilReady()` fail after 5 s. The pool stays open, and recovers when a worker starts.
    *
    * A pool fails permanently only if no worker has been ready yet and the worker file cannot be loaded or, in
-   * `workerPool`, `setup` fails.
+   * `workerPool` and `solveWith(worker)`, `setup` fails.
    */
   readonly startTimeout?: number | undefined;
   /**
@@ -234,7 +235,8 @@ export interface PoolOptions {
    * task source) and for its outcome callbacks. Default 5,000.
    *
    * In Node, terminating a thread during a call to a native add-on can abort the process. Such a thread is replaced at
-   * once, but terminated only after 30 s, or after `stopTimeout` if that is longer.
+   * once, but terminated only after 30 s, or after `stopTimeout` if that is longer. Its replacement has to wait if its
+   * task holds a `key`, or if `size` threads are already in this state.
    */
   readonly stopTimeout?: number | undefined;
   /**
@@ -250,8 +252,9 @@ export interface PoolOptions {
    * waiting, or the pool is stopping in a page without cross-origin isolation.
    * Otherwise a cancelled task has `stopTimeout`, within its own `timeout`.
    *
-   * Default: 1,000 after a timeout, and 250 after a cancellation. With `concurrencyPerWorker`, it is 1,000 if a task that has
-   * started later may be the one that blocks.
+   * Default: 1,000 after a timeout, and 250 after a cancellation. With `concurrencyPerWorker` above 1, it is 1,000 if a
+   * task that has started later may be the one that blocks. Functions of plain modules and threads.js workers cannot
+   * observe an abort, so their worker may be terminated after only 20 ms, unless they stream their results.
    */
   readonly gracePeriod?: number | undefined;
   /**
@@ -264,7 +267,7 @@ export interface PoolOptions {
   readonly isolation?: 'thread' | 'process' | undefined;
   /** When workers are replaced by new ones, for solvers that leak memory. Default: never. */
   readonly recycle?: Recycle | undefined;
-  /** Memory limits of each worker thread. Node only. Default: those of the process. */
+  /** Memory limits of each worker. Node only. Default: those of the process. */
   readonly resourceLimits?: ResourceLimits | undefined;
   /**
    * Environment variables of the workers, as a plain object; a `Map` is not supported. Node only. Default: a copy of
@@ -454,12 +457,13 @@ export interface SolveOptions<T, R, P = R> {
   transferList?(task: T): TransferList;
   /**
    * Timeout for each attempt, a positive number of milliseconds. Time spent in the queue does not count. `Infinity`
-   * means no limit. Default: the `timeout` of the pool, if it has one. It is disabled while Node's inspector is open,
-   * unless `NODE_ENV` is `production`.
+   * means no limit. Default: the `timeout` of the pool, if it has one. It is disabled while a debugger is attached to
+   * Node, unless `NODE_ENV` is `production`.
    *
    * When the timeout expires, the attempt fails with a `TaskTimeoutError`, and `context.signal` is aborted. If the
    * solver does not stop within `PoolOptions.gracePeriod`, its worker is terminated and replaced, even if the solver
-   * blocks its thread. Other tasks in that worker are run again, which does not count as an attempt.
+   * blocks its thread. Other tasks in that worker are run again, which does not count as an attempt, or fail if their
+   * data was transferred.
    *
    * If shared memory is available, the time that a task with streaming results spends waiting for its consumer does not
    * count.

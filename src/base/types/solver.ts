@@ -78,8 +78,8 @@ export interface TaskContext<T = unknown> {
  * A solver, which is the worker's task handler. It returns a result, a stream of results, or a promise of either.
  *
  * **Backpressure** A solver that streams its results is asked for the next one only while the consumer keeps up. Until
- * then the task keeps its slot in the worker. An Observable cannot be paused: up to 256 MiB of its results are
- * buffered, then the attempt fails.
+ * then the task keeps its slot in the worker. An Observable cannot be paused unless it comes from `pullFrom`: up to 256
+ * MiB of its results are buffered, then the attempt fails.
  *
  * **Cancellation** When the task is aborted, its generator is closed with `return()`, or its Observable is
  * unsubscribed, exactly once.

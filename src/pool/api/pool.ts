@@ -162,9 +162,11 @@ export class Pool<T, R, out S = unknown> implements AsyncDisposable {
    * - `PoolClosedError`: the pool was closed.
    * - `QueueFullError`: `maxQueue` calls are waiting already.
    * - `OptionError`: an option is unknown or invalid.
-   * - the reason of the signal, or what `retry.shouldRetry` or `onProgress` threw.
+   * - a `DOMException` named `TimeoutError`: the task did not start within its `queueTimeout`.
+   * - the reason of the signal or of `terminate`, or what `retry.shouldRetry` or `onProgress` threw.
    *
-   * The stack of such an error names the caller of `run`. Results of child tasks are not returned.
+   * The stack of a `RearguardError` points to the caller, except in production builds for browsers. Results of child
+   * tasks are not returned.
    * @example
    * {@includeCode ../../../docs/snippets/guides/first-pool.ts}
    */

@@ -19,7 +19,8 @@ const REGISTRY = Symbol.for('rearguard.sharedPools');
  * reloading, where `createPool` alone would leak a pool on every reload.
  *
  * If the options or the worker file have changed since, the pool is replaced: the old one finishes its tasks and
- * closes. Changes in files that the worker file imports are not detected. A pool that has ended is replaced as well.
+ * closes. Changes are not detected in files that the worker file imports, or in a file that a worker factory loads. A
+ * pool that has ended is replaced as well.
  *
  * @typeParam T - the task type.
  * @typeParam R - the result type.

@@ -33,7 +33,8 @@ import { PoolObservable } from './pool-observable.js';
  * `stopTimeout`.
  *
  * **Guarantees** Every pulled task ends as exactly one of done, failed or cancelled. The scheduler's `return()` runs
- * exactly once. When the Observable completes or errors, no thread, timer or listener is left.
+ * exactly once. When the Observable completes or errors, no thread, timer or listener is left, except for a thread that
+ * is still in a native call; see `PoolOptions.stopTimeout`.
  *
  * @typeParam T - the task type. Like all type parameters, it is inferred: give the worker its types with `WorkerOf`.
  * @typeParam R - the result type.

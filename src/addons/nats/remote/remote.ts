@@ -8,7 +8,7 @@ import { Broker } from './broker.js';
 import { RemoteLink } from './remote-link.js';
 
 /**
- * Returns a worker that stands for all machines that `serve` the same `name`. Pass it to `solveWith`, `workerPool` or
+ * Returns a worker that represents all machines that `serve` the same `name`. Pass it to `solveWith`, `workerPool` or
  * `createPool` in place of a worker file. `ordered`, `key`, `retry`, `deadLetters` and `journal` work as they do with
  * threads. Options that configure workers belong on the machines, and are rejected with an `OptionError`.
  *
