@@ -1,7 +1,7 @@
 // A TypeDoc plugin for `npm run docs`. It puts the pages in order, names them after their first heading, and draws the marble diagrams in doc comments.
-// It leads links to the source of an option, and names in doc comments, to their places in the reference.
+// It points links to source files, and names in doc comments, at their reference pages.
 // It also shows linked source files as text, because a server would offer them for download or take .ts for a video.
-import { renameSync } from 'node:fs';
+import { readFileSync, renameSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Application, Converter, DefaultTheme, JSX, MarkdownEvent, PageEvent, RendererEvent } from 'typedoc';
@@ -37,10 +37,9 @@ function linked(project, name) {
 /** A link, or a name with a capital in it, such as `createPool` or `PoolOptions.gracePeriod`. Others, such as `report`, are options too. */
 const NAME_IN_COMMENT = /<a\b.*?<\/a>|<code>([a-z]*[A-Z][\w$.]*)<\/code>/gs;
 
-const AS_TEXT = /(media\/[^"/]+\.(?:ts|mjs|cjs|js|json|sh|yaml)|media\/LICENSE)(?=")/g;
+const AS_TEXT = /(media\/[^"/]+\.(?:tsx?|mjs|cjs|js|json|sh|yaml|html|vue|svelte|astro|conf|ndjson)|media\/LICENSE)(?=")/g;
 
-const SAMPLE =
-  "import { a } from 'b';\n\nconst { c } = await a.run(new URL('./d.js', import.meta.url), (e) => [e, 1]);\n";
+const SAMPLE = readFileSync(join(docs, 'snippets/readme/main.ts'), 'utf8');
 
 /** A link within what opens and closes a section. Keyboards and screen readers cannot tell the two apart. */
 const LINK_IN_SUMMARY = /(<summary\b(?:(?!<\/summary>).)*?)<a href="#[^"]*" aria-label="Permalink".*?<\/a>/gs;
@@ -48,7 +47,7 @@ const LINK_IN_SUMMARY = /(<summary\b(?:(?!<\/summary>).)*?)<a href="#[^"]*" aria
 class SiteTheme extends DefaultTheme {
   ContextClass = ReferenceContext;
 
-  /** The highlighter gives up on a line after half a second. On a busy machine its first lines take that long, so they must not be those of a page. */
+  /** Warms up the highlighter, which abandons a line after 500 ms and can take that long to compile its grammar. */
   async preRender(event) {
     await super.preRender(event);
     for (const language of ['js', 'ts']) {
