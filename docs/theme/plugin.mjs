@@ -37,7 +37,8 @@ function linked(project, name) {
 /** A link, or a name with a capital in it, such as `createPool` or `PoolOptions.gracePeriod`. Others, such as `report`, are options too. */
 const NAME_IN_COMMENT = /<a\b.*?<\/a>|<code>([a-z]*[A-Z][\w$.]*)<\/code>/gs;
 
-const AS_TEXT = /(media\/[^"/]+\.(?:tsx?|mjs|cjs|js|json|sh|yaml|html|vue|svelte|astro|conf|ndjson)|media\/LICENSE)(?=")/g;
+const AS_TEXT =
+  /(media\/[^"/]+\.(?:tsx?|mjs|cjs|js|json|sh|yaml|html|vue|svelte|astro|conf|ndjson)|media\/LICENSE)(?=")/g;
 
 const SAMPLE = readFileSync(join(docs, 'snippets/readme/main.ts'), 'utf8');
 

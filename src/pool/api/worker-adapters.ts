@@ -16,6 +16,9 @@ import { Pool } from './pool.js';
  * with an `OptionError` once the first worker has started.
  * @returns a worker for `solveWith`, `workerPool` or `createPool`. The original is unchanged.
  * @throws OptionError: `name` is not a string, or `worker` is a pool.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/text.worker.ts}
+ * {@includeCode ../../../docs/snippets/guides/named-solver.ts}
  */
 export function namedSolver<S, N extends SolverName<S>>(
   worker: WorkerSource<never, unknown, S>,
@@ -60,6 +63,8 @@ export function spreadArgs<T, R, S = unknown>(worker: WorkerSource<T, R, S>): Sp
  * Its value is copied immediately, so it may reuse a buffer. If it throws, that task fails without a retry.
  * @returns a worker for `solveWith` or `workerPool`. `createPool` rejects it: wrap the pool instead.
  * @throws OptionError: `payload` is not a function.
+ * @example
+ * {@includeCode ../../../docs/snippets/queues/offset.ts}
  */
 export function withPayload<M, T, R>(
   worker: WorkerSource<T, R> | Pool<T, R>,

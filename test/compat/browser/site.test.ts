@@ -213,6 +213,7 @@ describe('the reference', () => {
   /** These only observe or wrap something, or report a state: a diagram would show nothing of their own. */
   const WITHOUT_MARBLES = [
     ...['sharedPool', 'transfer', 'registerSerializer', 'readJournal', 'bundleWorkers'],
+    ...['namedSolver', 'spreadArgs', 'withPayload', 'remote', 'serve'],
     ...['showProgress', 'report', 'trace', 'instrument', 'traced'],
     ...['RearguardError', 'OptionError', 'SpawnError', 'JournalError'],
     ...['ConnectionError', 'ServerVersionError'],

@@ -31,6 +31,8 @@ import { RemoteLink } from './remote-link.js';
  * @param options - where the machines are found.
  * @returns a worker that any number of pools can use.
  * @throws OptionError: an option is unknown or invalid.
+ * @example
+ * {@includeCode ../../../../docs/snippets/remote/call.ts}
  */
 export function remote<M = unknown>(options: NatsOptions): WorkerOf<M> {
   const checked = checkAll(options, natsRules());

@@ -49,6 +49,8 @@ export interface PoolServer {
  * @param options - where the tasks come from.
  * @returns the running server.
  * @throws OptionError: `pool` is not an open pool, or an option is unknown or invalid.
+ * @example
+ * {@includeCode ../../../../docs/snippets/remote/serve.ts}
  */
 export function serve<T, R>(pool: Pool<T, R>, options: ServeOptions): PoolServer {
   if (typeof pool?.run !== 'function' || !pool.status$) throw invalidOption('pool', pool, 'what createPool returned');

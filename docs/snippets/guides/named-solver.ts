@@ -1,0 +1,8 @@
+import { namedSolver, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import type solvers from './text.worker.js';
+
+const worker: WorkerOf<typeof solvers> = new URL('./text.worker.js', import.meta.url);
+
+pullFrom(['one', 'two'])
+  .pipe(solveWith(namedSolver(worker, 'hash'), { ordered: true }))
+  .subscribe((hash) => console.log(hash));
