@@ -34,7 +34,7 @@ export function workerLostError(task: Task, loss: Loss): WorkerLostError {
   const attempt = task.attempts + 1;
   const detail = task.transferList
     ? 'which cannot run again: its transferred objects were lost with the worker'
-    : `${task.losses} of ${task.maxCrashes} lost workers`;
+    : `crash ${task.losses}, maxCrashes is ${task.maxCrashes}`;
   return new WorkerLostError(
     `worker ${task.worker} ${loss.reason} while it ${task.transferList ? 'had' : 'ran'} task ${task.index} (attempt ${attempt}, ${detail})`,
     task.value,

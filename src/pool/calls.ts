@@ -170,7 +170,7 @@ export class Calls {
     const { pending, maxQueue } = this;
     const { slots } = this.pool.dispatcher;
     if (pending < slots + maxQueue) return undefined;
-    const message = `the pool is full: ${pending} calls are unsettled (up to ${slots} run, maxQueue is ${maxQueue}): await pool.waitForCapacity() before the call, or raise maxQueue`;
+    const message = `the pool is full: ${pending} calls are unsettled (up to ${slots} can run at once, maxQueue is ${maxQueue}): await pool.waitForCapacity() before the call, or raise maxQueue`;
     return { error: new QueueFullError(maxQueue, message) };
   }
 }

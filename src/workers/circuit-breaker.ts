@@ -144,6 +144,9 @@ export class CircuitBreaker {
   }
 }
 
-const shortageWarning = ({ reason, cause }: Loss): string =>
-  `the pool is short of workers, and keeps trying to start them: the last one ${reason}` +
-  (cause === undefined ? '' : ` (${describeThrown(cause)})`);
+function shortageWarning({ reason, cause }: Loss): string {
+  const error = cause === undefined ? '' : describeThrown(cause);
+  // Some reasons, such as an uncaught error, already quote their cause.
+  const detail = reason.includes(error) ? '' : ` (${error})`;
+  return `the pool is short of workers, and keeps trying to start them: the last one ${reason}${detail}`;
+}

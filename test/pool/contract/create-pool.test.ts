@@ -134,7 +134,7 @@ describeContract((createHarness) => {
     const pool = createHarness().open();
     await expect(pool.run({ n: 0, fault: 'exit', times: 1 }, { maxCrashes: 1 })).rejects.toMatchObject({
       name: 'WorkerLostError',
-      message: expect.stringContaining('1 of 1 lost workers'),
+      message: expect.stringContaining('crash 1, maxCrashes is 1'),
     });
   });
 });

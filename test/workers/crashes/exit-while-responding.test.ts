@@ -14,7 +14,7 @@ it('an exit while a result is cloned is attributed to that task, and the pool su
   const error = await pool.run(exits).catch((reason: unknown) => reason);
   expect(error).toBeInstanceOf(WorkerLostError);
   expect(error).toMatchObject({ exitCode: 7 });
-  expect((error as Error).message).toContain('3 of 3 lost workers');
+  expect((error as Error).message).toContain('crash 3, maxCrashes is 3');
   expect(await pool.run({ do: 'echo', value: 'still there' })).toBe('still there');
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 3 });
 });
