@@ -11,8 +11,8 @@ import { exposeModule } from './expose-solver.js';
  * ```marbles
  * Two solvers take turns in one worker
  *
- * call.hash   abc-------------
- * call.count  ---xy-----------
+ * hash jobs   abc-------------
+ * count jobs  ---xy-----------
  * worker 1    a==x==b==y==c==-
  * results     ---A--X--B--Y--C
  * ```

@@ -10,7 +10,7 @@ test('each callback runs in the zone of its subscriber or caller', async () => {
   const page = await openPage({ esbuild });
   expect(await page.call('callbacksByZone')).toEqual({
     owner: ['factory'],
-    status: ['next'],
+    status: ['complete', 'next'],
     quorum: ['next'],
     options: ['complete', 'deadLetters', 'next', 'onOutcome', 'onProgress', 'processResult', 'retry'],
     failure: ['error'],

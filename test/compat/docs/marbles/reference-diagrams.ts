@@ -117,8 +117,8 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
     }),
 
   solvers: (film) => {
-    const hashes = film.marbles('call.hash');
-    const counts = film.marbles('call.count');
+    const hashes = film.marbles('hash jobs');
+    const counts = film.marbles('count jobs');
     const solve = solverIn(film, 'worker 1', 3);
     const pool = createPool(inlineWorker({ hash: solve, count: solve }), ONE);
     const result = film.marbles('results');

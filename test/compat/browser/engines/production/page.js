@@ -1,8 +1,9 @@
-import { createPool } from 'rearguard';
+import { createPool, solveWith } from 'rearguard';
+import { lastValueFrom, of } from 'rxjs';
 
 const poolOf = (name) => createPool(() => new Worker(`/${name}.worker.js`, { type: 'module' }), { size: 1 });
 
-export const solve = (worker, task) => poolOf(worker).map([task]);
+export const solve = (worker, task) => lastValueFrom(of(task).pipe(solveWith(poolOf(worker))));
 
 export async function closedAfterCancellation() {
   const closed = new Set();

@@ -1,4 +1,3 @@
-import { RetryAfterError } from 'rearguard/worker';
 import 'zone.js';
 import 'zone.js/plugins/fake-async-test';
 import 'zone.js/plugins/zone-patch-message-port';
@@ -106,19 +105,19 @@ export async function entriesOfOwner() {
   return entries;
 }
 
-/** Returns the result of a delayed task of an inline worker, before and after its virtual time has come. */
+/** Returns the result of a retried task of an inline worker, before and after its virtual time has come. */
 export function resultsInFakeAsync() {
   const time = new Zone.FakeAsyncTestZoneSpec('test');
   return Zone.root.fork(time).run(() => {
     let result = 'pending';
     const pool = createPool(
       inlineWorker((task, { attempt }) => {
-        if (attempt === 1) throw new RetryAfterError(1000);
+        if (attempt === 1) throw new Error('not yet');
         return task;
       }),
       { size: 1 },
     );
-    void pool.run('solved').then((value) => {
+    void pool.run('solved', { retry: { count: 1, delay: 1000 } }).then((value) => {
       result = value;
     });
     return [999, 1].map((ms) => {
