@@ -36,6 +36,10 @@ const MISTAKES: Record<string, readonly (readonly [code: string, message: string
     ['createPool(worker).run(«1»)', "'number' is not assignable to parameter of type 'string'"],
     ['of(1).pipe(«solveWith(worker)»)', "'number' is not assignable to type 'string'"],
     ['workerPool({ «scheduler»: numbers, worker })', "'number' is not assignable to type 'string'"],
+    [
+      "workerPool({ scheduler: [«'ten'»], worker: namedSolver(named, 'half') })",
+      "'string' is not assignable to type 'number'",
+    ],
     ['workerPool({ «scheduler»: of(1), worker })', 'a scheduler of the tasks that the worker takes'],
     ['workerPool({ async *«scheduler»() { yield 1; }, worker })', 'a scheduler of the tasks that the worker takes'],
     ["createPool(named).solver('hash').run(«1»)", "'number' is not assignable to parameter of type 'string'"],

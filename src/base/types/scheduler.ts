@@ -22,7 +22,9 @@ export interface DemandScheduler<T> {
  * the most property names with the value, and this one shares all. Without it, a generator of the wrong task type
  * produces ten lines about iterators.
  */
-type TasksOfTheWorker<T> = 'a scheduler of the tasks that the worker takes' & { readonly [name: PropertyKey]: T };
+type TasksOfTheWorker<T> = { readonly 'a scheduler of the tasks that the worker takes': never } & {
+  readonly [name: PropertyKey]: T;
+};
 
 /** An Observable, in a form that leaves the explanation to `TasksOfTheWorker`. On a tie, TypeScript 7 takes the later name. */
 type RxjsObservable<T> = Observable<T> & object;
