@@ -2,7 +2,8 @@ import { statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { workerFileNotFound } from '../../base/errors/worker-file-not-found.js';
 import { attempt } from './attempt.js';
-import { alternativePaths } from './typescript/extensions.js';
+import { detectTool } from './typescript/detect-tool.js';
+import { alternativePaths, isTypeScript } from './typescript/extensions.js';
 
 /** The virtual file system of a Bun executable, where only Bun knows the name under which a file is stored. */
 const EMBEDDED_IN_BUN = /^\/(\$bunfs|B:\/(~|%7E)BUN)\//;
@@ -12,16 +13,19 @@ const isMissing = (url: URL): boolean => attempt(() => !statSync(url, { throwIfN
 
 /**
  * Returns the file that a worker URL refers to. Compilers do not rewrite `new URL(…)`, so the same URL has to find both
- * the TypeScript source and the compiled file. A file with the exact name takes precedence.
+ * the TypeScript source and the compiled file. A file with the exact name takes precedence, except that tsx prefers the
+ * source, as it does for imports. A compiled file next to it may be outdated.
  *
  * @throws Error: there is no such file
  */
 export function resolveWorkerFile(url: URL): URL {
-  if (url.protocol !== 'file:' || !isMissing(url)) return url;
+  if (url.protocol !== 'file:') return url;
+  const exists = !isMissing(url);
+  if (exists && (isTypeScript(url.pathname) || detectTool(url)?.name !== 'tsx')) return url;
   const alternatives = alternativePaths(url.pathname).map((pathname) => Object.assign(new URL(url), { pathname }));
   const found = alternatives.find((each) => attempt(() => statSync(each).isFile()));
   if (found) return found;
-  if (EMBEDDED_IN_BUN.test(url.pathname)) return url;
+  if (exists || EMBEDDED_IN_BUN.test(url.pathname)) return url;
   throw workerFileNotFound(fileURLToPath(url));
 }
 

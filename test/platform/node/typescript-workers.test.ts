@@ -1,3 +1,5 @@
+import { execFileSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import { createPool, type PoolOptions } from 'rearguard';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/footprint.js';
@@ -25,4 +27,9 @@ it('finds the compiled file of a worker file in TypeScript', async () => {
   const pool = createPool(typedFixture<number, number>('typescript/compiled/triple.worker.ts'), { size: 1 });
   expect(await pool.run(14)).toBe(42);
   await pool.close();
+});
+
+it('prefers the source to a compiled file next to it under tsx, as an import does', () => {
+  const main = fileURLToPath(fixture('typescript/outdated/main.ts'));
+  expect(execFileSync(process.execPath, ['--import', 'tsx', main], { encoding: 'utf8' })).toBe('source source\n');
 });
