@@ -39,10 +39,8 @@ export const QUICK_FILES: string[] = readdirSync(join(ROOT, 'test'), { withFileT
 const filesWith = (text: RegExp): string[] =>
   QUICK_FILES.filter((file) => text.test(readFileSync(join(ROOT, file), 'utf8')));
 
-/** These files replace modules or globals, set flags of V8 or wait for a warning that comes only once. So they cannot share a process. */
-export const NEED_OWN_PROCESS: string[] = filesWith(
-  /vi\.(mock|doMock|resetModules|stubGlobal)\(|setFlagsFromString|emitWarning/,
-);
+/** These files replace modules, set flags of V8 or wait for a warning that comes only once. So they cannot share a process. */
+export const NEED_OWN_PROCESS: string[] = filesWith(/vi\.(mock|doMock|resetModules)\(|setFlagsFromString|emitWarning/);
 
 /** These files grow with `PROPERTY_RUNS`. */
 const SIZED = filesWith(/\/(property-runs|invariants)\.js'/);

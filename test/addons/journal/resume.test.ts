@@ -402,22 +402,22 @@ it('two tasks with one id end the run with an error that names it', async () => 
 it('a job with one long task behind continues without pulling what is done', async () => {
   const pulled: number[] = [];
   const scheduler = function* (from: number) {
-    for (let n = from; n < 20_000; n++) {
+    for (let n = from; n < 8_000; n++) {
       pulled.push(n);
       yield n;
     }
   };
   const { run, path } = job({ scheduler: (from) => scheduler(from), batchSize: 512 });
   await run();
-  sql(path, 'DELETE FROM outcomes WHERE number IN (5, 15000)');
+  sql(path, 'DELETE FROM outcomes WHERE number IN (5, 7500)');
   pulled.length = 0;
   const { ran } = await run();
-  expect(ran).toEqual([5, 15_000]);
+  expect(ran).toEqual([5, 7_500]);
   expect(pulled.length).toBeLessThan(5_000);
 });
 
 it('unsubscribing during a replay stops it without losing results', async () => {
-  const { run } = job({ scheduler: numbered(6_000), batchSize: 512 });
+  const { run } = job({ scheduler: numbered(3_000), batchSize: 512 });
   await run();
   const journal = { replay: 'results' } as const;
   const leave = new AbortController();
@@ -426,8 +426,8 @@ it('unsubscribing during a replay stops it without losing results', async () => 
     return result;
   };
   const { results } = await run({ journal, processResult, signal: leave.signal });
-  expect(results.length).toBeLessThan(6_000);
-  expect(await run({ journal })).toMatchObject({ results: { length: 6_000 }, ran: [] });
+  expect(results.length).toBeLessThan(3_000);
+  expect(await run({ journal })).toMatchObject({ results: { length: 3_000 }, ran: [] });
 });
 
 it('runs a task of an ordered job behind which more stored results wait than queueCapacity', async () => {

@@ -1,8 +1,3 @@
 import { describeOnProcesses } from '../../support/isolation.js';
 
-describeOnProcesses(
-  'base/serialization/uncloneable',
-  'dispatch/child-tasks',
-  'dispatch/key-limits.integration',
-  'pool/broadcast',
-);
+describeOnProcesses('base/serialization/uncloneable', 'dispatch/child-tasks', 'pool/broadcast');

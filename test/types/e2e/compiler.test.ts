@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { beforeAll, describe, expect, test } from 'vitest';
 
-const HERE = dirname(fileURLToPath(import.meta.url));
+const TYPES = dirname(dirname(fileURLToPath(import.meta.url)));
 const HEAD = `
   import { createPool, namedSolver, solveWith, spreadArgs, withPayload, workerPool, type WorkerOf } from 'rearguard';
   import { remote } from 'rearguard/nats';
@@ -98,10 +98,10 @@ const HOVERS = {
 };
 
 const unmarked = (code: string): string => code.replace(/[«»]/g, '');
-const ENTRIES = Object.keys(JSON.parse(readFileSync(join(HERE, '../../package.json'), 'utf8')).exports)
+const ENTRIES = Object.keys(JSON.parse(readFileSync(join(TYPES, '../../package.json'), 'utf8')).exports)
   .filter((path) => !/json|plugin/.test(path))
   .map((path) => `rearguard${path.slice(1)}`);
-const fileOf = (code: string): string => join(HERE, `piece-${PIECES.indexOf(code)}.ts`);
+const fileOf = (code: string): string => join(TYPES, `piece-${PIECES.indexOf(code)}.ts`);
 const exportAll = (entry: string): string => `export * from '${entry}';`;
 const withHead = (code: string): string => HEAD + unmarked(code);
 const PIECES = [
@@ -109,13 +109,13 @@ const PIECES = [
   ...Object.keys(HOVERS).map(withHead),
   ...ENTRIES.map(exportAll),
 ];
-const EXPORTED = join(HERE, 'exported.ts');
+const EXPORTED = join(TYPES, 'exported.ts');
 
 let program: ts.Program;
 beforeAll(() => {
   const files = new Map(PIECES.map((code) => [fileOf(code), code]));
-  const config = ts.readConfigFile(join(HERE, 'tsconfig.json'), ts.sys.readFile).config as object;
-  const parsed = ts.parseJsonConfigFileContent({ ...config, include: [], files: [] }, ts.sys, HERE);
+  const config = ts.readConfigFile(join(TYPES, 'tsconfig.json'), ts.sys.readFile).config as object;
+  const parsed = ts.parseJsonConfigFileContent({ ...config, include: [], files: [] }, ts.sys, TYPES);
   const options = { ...parsed.options, noEmit: false, declaration: true, emitDeclarationOnly: true };
   const host = ts.createCompilerHost(options);
   const { fileExists, readFile } = host;
