@@ -57,7 +57,7 @@ describe('all results of a task, then those of the next', () => {
   });
 
   it('with tasks of one result among them, and children last', async () => {
-    pool = open({ queueCapacity: 1 });
+    pool = open({ size: 4, queueCapacity: 1 });
     const tasks = [
       { way: 'family', children: [{ way: 'numbers', count: 2 }] },
       { way: 'one', value: 'single' },
