@@ -60,7 +60,7 @@ it.each<[string, () => Scheduler<unknown>]>([
 ])('warns once if a queued task is mutated and resubmitted: %s', async (_, make) => {
   await all(solveOn(open(), make()));
   expect(codes()).toEqual(WARNED);
-  expect(warnOnce.mock.calls[0]?.[1]()).toContain('Hand over a copy');
+  expect(warnOnce.mock.calls[0]?.[1]()).toContain('Submit a copy');
 });
 
 // On a busy machine, each of so few tasks may be sent before the next is pulled. A pause makes them wait.
