@@ -39,7 +39,7 @@ const COMMONJS = {
 
 const MAIN_ENTRIES = sources(ENTRIES.filter((name) => name !== 'worker'));
 /** This module must run before threads.js is loaded. Inside another chunk, it would run after that chunk's imports. */
-const MAIN_CHUNKS = { groups: [{ name: 'earlier-listeners', test: /earlier-listeners\.ts$/ }] };
+const MAIN_CHUNKS = { groups: [{ name: 'existing-listeners', test: /existing-listeners\.ts$/ }] };
 
 /**
  * File tracers such as Nitro do not inspect worker files, so this makes them copy the imports of workers. They resolve
