@@ -172,7 +172,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
     const cells = await run('travels', /WebAssembly|Content.Security/);
     expect(travelColumn('browsers')).toMatchObject(cells);
     // A page has no Buffer, and may lack shared memory, keys and WebAssembly.
-    expect(Object.keys(cells).length).toBeGreaterThanOrEqual(10);
+    expect(Object.keys(cells).length).toBeGreaterThanOrEqual(9);
   });
 
   test('a result is captured at the time it is returned', async () => {

@@ -66,5 +66,5 @@ test('the README examples install, run and type-check from a fresh checkout', as
     );
   expect(await compile('main.ts pipeline.ts')).toBe('');
   writeFileSync(join(folder, 'wrong.ts'), main.replace(/scheduler: \[.*\]/, "scheduler: ['ten']"));
-  expect(await compile('wrong.ts')).toMatch(/^wrong\.ts\(\d+,\d+\): error TS2322: Type 'string' is not assignable/);
+  expect(await compile('wrong.ts')).toContain("Type 'string' is not assignable to type 'number'");
 });
