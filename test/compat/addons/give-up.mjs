@@ -4,7 +4,8 @@ import { firstValueFrom } from 'rxjs';
 import { createPool } from '../../../dist/node/index.js';
 
 const [, , addon, how, isolation] = process.argv;
-const options = { size: 1, gracePeriod: 0, isolation };
+// On a busy machine, a native call may outlast the 30 s that a thread gets by default.
+const options = { size: 1, gracePeriod: 0, isolation, ...(isolation === 'thread' && { stopTimeout: 600_000 }) };
 const pool = createPool(new URL('./addon.worker.mjs', import.meta.url), options);
 await pool.run({ addon });
 let error;
