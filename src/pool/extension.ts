@@ -19,7 +19,7 @@ export type {
   StreamMiddleware,
   StreamOptions,
 } from './streams/middleware.js';
-export type { Consumer, ResultConsumer, ResultSink, SinkEvents } from '../results/result-sink.js';
+export { type ResultConsumer, type ResultSink, type SinkEvents, withNext } from '../results/result-sink.js';
 export type { DispatchGate } from '../dispatch/dispatch-state.js';
 export { plainSource, SOURCE } from './streams/definition.js';
 export { taskError } from '../dispatch/task-errors.js';

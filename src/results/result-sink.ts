@@ -96,3 +96,13 @@ export type ResultConsumer =
 
 /** Runs a callback in the async context of the consumer. */
 export type InContext = <R>(work: () => R) => R;
+
+/** Returns `consumer` with another `next`. Buffered values keep their wrappers, so they can be redelivered after an error. */
+export const withNext = <V>(consumer: Consumer<V>, next: (value: V) => void): Consumer<V> => ({
+  get closed() {
+    return consumer.closed;
+  },
+  outlet: consumer.outlet,
+  keep: (value) => value,
+  next,
+});

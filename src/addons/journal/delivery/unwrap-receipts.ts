@@ -1,6 +1,7 @@
 import { emitHeld, isHeld } from '../../../base/interop/held.js';
 import { isThenable } from '../../../base/interop/is-thenable.js';
-import type { Consumer, ResultConsumer, StreamOptions } from '../../../pool/extension.js';
+import type { ResultConsumer, StreamOptions } from '../../../pool/extension.js';
+import { withNext } from '../../../pool/extension.js';
 import { type DeliveryTracker, Receipt } from './delivery-tracker.js';
 
 type Loop = Extract<ResultConsumer, { wanted: 'pulled values' }>['consumer'];
@@ -41,15 +42,6 @@ export function unwrapForCallbacks(options: StreamOptions, tracker: DeliveryTrac
       }),
   };
 }
-
-const withNext = <V>(consumer: Consumer<V>, next: (value: V) => void): Consumer<V> => ({
-  get closed() {
-    return consumer.closed;
-  },
-  outlet: consumer.outlet,
-  keep: (value) => value,
-  next,
-});
 
 const unwrapForLoop = (loop: Loop, tracker: DeliveryTracker): Loop => ({
   attach(buffer) {

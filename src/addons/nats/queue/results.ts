@@ -2,6 +2,7 @@ import { dropHeld, emitHeld, Held } from '../../../base/interop/held.js';
 import { isThenable } from '../../../base/interop/is-thenable.js';
 import type { OpenSource } from '../../../base/types/source.js';
 import type { MiddlewareSession, ResultConsumer, StreamOptions } from '../../../pool/extension.js';
+import { withNext } from '../../../pool/extension.js';
 import { Message } from './delivery.js';
 
 /** Attaches a ticket to each result, from which the queue learns that the consumer has processed or dropped it. */
@@ -59,17 +60,9 @@ function ticketed(target: ResultConsumer, inTransit: Set<unknown>): ResultConsum
   const { outlet } = consumer;
   return {
     wanted: target.wanted,
-    consumer: {
-      get closed() {
-        return consumer.closed;
-      },
-      outlet,
-      // After an error, buffered results go back to the queue instead of to a stage that would drop them.
-      keep: (held) => held,
-      next(held) {
-        inTransit.delete(held);
-        emitHeld(held, outlet, consumer);
-      },
-    },
+    consumer: withNext(consumer, (held) => {
+      inTransit.delete(held);
+      emitHeld(held, outlet, consumer);
+    }),
   };
 }
