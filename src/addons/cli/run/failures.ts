@@ -7,9 +7,9 @@ import { jsonLine, noJsonError, plainError, taskLine } from './json-line.js';
 import { AppendedFile, type OutputFile, ReplayedFile } from './output-files.js';
 import type { RunArguments } from './run-arguments.js';
 import { hasContent, noteOf } from './run-files.js';
-import type { RunScreen } from './run-screen.js';
 import { statOf } from './stat.js';
 import type { BrokenLine } from './task-reader.js';
+import type { RunScreen } from './terminal-output.js';
 
 /** Maximum number of failures that are printed on stderr. Further ones are only counted. */
 const MOST_NAMED = 10;

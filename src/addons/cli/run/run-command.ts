@@ -10,7 +10,7 @@ export async function runCommand(args: readonly string[]): Promise<void> {
     if (!given) return void process.stdout.write(`${RUN_HELP}\n`);
     const own = await withOwnStdio(given, args);
     // These are imported lazily, so that help and usage errors appear without delay.
-    if (own?.serve) await (await import('./serve-callers.js')).serveCallers(own.serve, own);
+    if (own?.serve) await (await import('./serve-remote.js')).serveCallers(own.serve, own);
     else if (own) await (await import('./run-tasks.js')).runTasks(own);
   } catch (thrown) {
     // An error of the task reader arrives as the cause of a SourceError.

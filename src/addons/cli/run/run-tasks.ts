@@ -7,17 +7,17 @@ import { drainOnSignals, type PoolObservable, workerPool } from '../../../pool/e
 import { fileJournal } from '../../journal/file-journal.js';
 import { UsageError } from '../command-line.js';
 import { adaptWorker } from './adapt-worker.js';
-import { type Earlier, leftOf, tellEarlier } from './earlier-runs.js';
 import { Failures } from './failures.js';
 import { checkInputs, checkWorkerFile, countLines } from './input-files.js';
 import { jsonLine, plainLine } from './json-line.js';
 import { printingJournal } from './printing-journal.js';
+import { type Earlier, leftOf, tellEarlier } from './resume-summary.js';
 import type { RunArguments } from './run-arguments.js';
 import { checkDistinct, hasContent, openResults, removeNotes } from './run-files.js';
-import { RunScreen } from './run-screen.js';
 import { titleOf } from './run-title.js';
 import { taskIdentity } from './task-identity.js';
 import { fieldOf, TaskReader } from './task-reader.js';
+import { RunScreen } from './terminal-output.js';
 
 /** The conventional exit code for SIGPIPE, used when the reader has closed stdout. */
 const OUTPUT_CLOSED = 141;

@@ -7,7 +7,7 @@ import { connectionOptions } from '../queue/connection-options.js';
 import { adaptWorker } from './adapt-worker.js';
 import { checkWorkerFile } from './input-files.js';
 import type { NatsAddress, RunArguments } from './run-arguments.js';
-import { RunScreen } from './run-screen.js';
+import { RunScreen } from './terminal-output.js';
 
 /** `rearguard run --serve`: solves the tasks of `remote` callers until a signal arrives, which sets the exit code. */
 export async function serveCallers(

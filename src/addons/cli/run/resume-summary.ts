@@ -3,7 +3,7 @@ import { JournalReader, storageError } from '../../journal/storage/journal-reade
 import { number } from '../../monitor/terminal/format-numbers.js';
 import type { RunArguments } from './run-arguments.js';
 import { hasContent } from './run-files.js';
-import type { RunScreen } from './run-screen.js';
+import type { RunScreen } from './terminal-output.js';
 
 /** The tasks that a resumed run skips. */
 export interface Earlier {
