@@ -1,8 +1,8 @@
 import { type PoolObservable, workerPool } from 'rearguard';
 import { finalize, take } from 'rxjs';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, anyWorker, latest } from '../support/pools.js';
 
 expectNothingLeftBehind();

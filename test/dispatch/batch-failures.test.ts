@@ -3,8 +3,8 @@ import { createPool, type Pool, type SolveOptions, workerPool } from 'rearguard'
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder } from '../support/journaled.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, report } from '../support/pools.js';
 import { iterateOn, outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';

@@ -3,7 +3,7 @@ import { createPool, type Pool, type PoolOptions, type TaskError } from 'reargua
 import { inlineWorker } from 'rearguard/testing';
 import { tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { carelessSerializer, carelessSolver, SHAPES, WAYS } from '../fixtures/careless-solver.mjs';
+import { carelessSerializer, carelessSolver, SHAPES, WAYS } from '../fixtures/mutating-solver.mjs';
 import { type CarelessTask, Ledger, plainLoop, sharedBy, textOf } from '../support/plain-loop.js';
 import { all, fixture } from '../support/pools.js';
 import { runs, runsMs } from '../support/property-runs.js';
@@ -140,10 +140,10 @@ function programs(ways: readonly string[], canCrash: boolean): fc.Arbitrary<Prog
 }
 
 const SETTINGS: [string, string, PoolOptions, readonly string[]][] = [
-  ['default options', 'careless', { size: 2 }, WAYS],
+  ['default options', 'mutating', { size: 2 }, WAYS],
   [
     'concurrencyPerWorker',
-    'careless',
+    'mutating',
     { size: 1, concurrencyPerWorker: 4 },
     WAYS.filter((way) => !AWAITING.includes(way)),
   ],
@@ -208,7 +208,7 @@ describe.each(POOLS)('$name gives what a plain loop with structuredClone gives',
 it('a stream gives the same in long batches, and when a second one ends them', {
   timeout: runsMs(60_000),
 }, async () => {
-  await using pool: CarelessPool = createPool(fixture('careless.worker.mjs'), { size: 2 });
+  await using pool: CarelessPool = createPool(fixture('mutating.worker.mjs'), { size: 2 });
   // The internal stream for calls would stay open.
   const streams = programs(WAYS, true).filter(({ consumer }) => consumer !== 'calls');
   const lead = { count: 250, way: 'return', shape: 'record', steps: 1, hasOptions: false };

@@ -1,6 +1,6 @@
 import { createPool } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, latest, typedFixture } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 

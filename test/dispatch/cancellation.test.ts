@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, expectEnd, open, type TestTask, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 

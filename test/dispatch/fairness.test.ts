@@ -1,7 +1,7 @@
 import type { Outcome } from 'rearguard';
 import { takeWhile, tap } from 'rxjs';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, open, type TestTask } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 

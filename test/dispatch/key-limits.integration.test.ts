@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { fileJournal } from 'rearguard/journal';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { folder } from '../support/journaled.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, open, type TestTask } from '../support/pools.js';
 import { iterateOn, solveAll, solveOn } from '../support/solve-on.js';
 

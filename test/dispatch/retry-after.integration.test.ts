@@ -1,7 +1,7 @@
 import { createPool } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { isolation } from '../support/isolation.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { expectEnd, fixture, until } from '../support/pools.js';
 import { solveAll } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';

@@ -1,9 +1,9 @@
 import { workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { countUp } from '../fixtures/shared-cells.mjs';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { openInline } from '../support/inline-pool.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, anyWorker, closed, echoes, expectEnd, report, until } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 

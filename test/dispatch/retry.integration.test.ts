@@ -1,6 +1,6 @@
 import { type DeadLetter, OptionError, TaskError, WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, open, runPool, type TestTask } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 

@@ -1,6 +1,6 @@
 import { TaskError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, open, runPool } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 

@@ -1,7 +1,7 @@
 import { createPool, type DeadLetter, type SolveOptions, solveWith, type WorkerSource, workerPool } from 'rearguard';
 import { from, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all } from '../support/pools.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
@@ -13,7 +13,7 @@ interface Way {
   readonly [what: string]: unknown;
 }
 
-const worker: WorkerSource<Way, unknown> = new URL('../fixtures/several.worker.mjs', import.meta.url);
+const worker: WorkerSource<Way, unknown> = new URL('../fixtures/streaming.worker.mjs', import.meta.url);
 const open = (options = {}) => createPool(worker, { size: 2, ...options });
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const WAYS = ['numbers', 'later', 'observable', 'nested'];

@@ -1,7 +1,7 @@
 import { createPool, type SolveOptions, TaskError, type WorkerSource, workerPool } from 'rearguard';
 import { Subject, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, latest } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 import { waitUntil } from '../support/wait-for.js';
@@ -13,7 +13,7 @@ interface Way {
   readonly [what: string]: unknown;
 }
 
-const worker: WorkerSource<Way, unknown> = new URL('../fixtures/several.worker.mjs', import.meta.url);
+const worker: WorkerSource<Way, unknown> = new URL('../fixtures/streaming.worker.mjs', import.meta.url);
 const open = (options = {}) => createPool(worker, { size: 1, ...options });
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const newLog = (): Int32Array<SharedArrayBuffer> => new Int32Array(new SharedArrayBuffer(12));

@@ -22,7 +22,7 @@ async function passBlockedTask(pool: Pick<Pool<TestTask, unknown>, 'run'>, held:
 describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
   /** Opens a pool whose workers are all ready, and whose batches have grown. */
   async function warmPool(options: PoolOptions & { size: number }): Promise<Pool<TestTask, unknown>> {
-    const pool = createPool(typedFixture<TestTask, unknown>('neighbours.worker.mjs'), { isolation, ...options });
+    const pool = createPool(typedFixture<TestTask, unknown>('task-isolation.worker.mjs'), { isolation, ...options });
     onTestFinished(() => pool.terminate());
     await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === options.size);
     await all(solveOn(pool, echoes(1_000)));

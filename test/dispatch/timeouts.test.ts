@@ -1,7 +1,7 @@
 import { type DeadLetter, TaskTimeoutError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, latest, open, runPool, type TestTask, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';

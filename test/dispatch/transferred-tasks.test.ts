@@ -1,6 +1,6 @@
 import { TaskError, WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { echoes, open, runPool } from '../support/pools.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { createPool, mapAsync, type Pool, pullFrom, solveWith } from 'rearguard';
 import { bufferCount, count, filter, lastValueFrom, map, take, tap } from 'rxjs';
 import { afterEach, expect, test } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { counted } from '../support/pipes.js';
 import { solveOn } from '../support/solve-on.js';
 
@@ -15,7 +15,7 @@ type Task = { way: 'numbers'; count?: number } | { way: 'one'; value: unknown };
 const one = (value: unknown): Task => ({ way: 'one', value });
 
 function opened() {
-  const pool = createPool<Task, number>(new URL('../fixtures/several.worker.mjs', import.meta.url), {
+  const pool = createPool<Task, number>(new URL('../fixtures/streaming.worker.mjs', import.meta.url), {
     size: 2,
     queueCapacity: 64,
   });

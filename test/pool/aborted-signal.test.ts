@@ -7,7 +7,7 @@ import { fromDemand, fromThread } from '../../src/index.js';
 import { createPool } from '../../src/pool/api/create-pool.js';
 import { solveWith } from '../../src/pool/api/solve-with.js';
 import { workerPool } from '../../src/pool/api/worker-pool.js';
-import { browserObservable } from '../support/foreign.js';
+import { browserObservable } from '../support/interop-fakes.js';
 import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 
 const reason = new Error('not any more');

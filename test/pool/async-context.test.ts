@@ -5,7 +5,7 @@ import { createPool, fromDemand, fromThread, type Scheduler, workerPool } from '
 import { exposeScheduler } from 'rearguard/worker';
 import { type Observable, Observable as Rx, take } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { all, anyWorker, closed, echoes, open, type TestTask } from '../support/pools.js';
 import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';

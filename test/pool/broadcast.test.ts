@@ -1,7 +1,7 @@
 import { createPool, OptionError, type Pool, PoolClosedError, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { closed, expectEnd, open, type TestTask, typedFixture, until, workersIn } from '../support/pools.js';
 
 expectNothingLeftBehind();

@@ -4,8 +4,8 @@ import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
 import { createPool } from '../../src/pool/api/create-pool.js';
 import type { Pool } from '../../src/pool/api/pool.js';
-import { expectNothingLeftBehind } from '../support/footprint.js';
-import { OldController } from '../support/foreign.js';
+import { OldController } from '../support/interop-fakes.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 
 const solver = inlineWorker((task: unknown, { signal }) => {
   if (task === 'throw') throw new Error('as asked');

@@ -13,9 +13,9 @@ import { inlineWorker } from 'rearguard/testing';
 import { asyncScheduler, concat, NEVER, type Observable, of, range, Subject } from 'rxjs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { drainOnSignals } from '../../src/pool/api/drain-on-signals.js';
+import { withoutStall } from '../support/frozen-clock.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { iterateOn, outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
-import { withoutStall } from '../support/without-stall.js';
 
 const twice = inlineWorker((n: number) => n * 2);
 const pool = (options = {}) => createPool(twice, { size: 2, queueCapacity: 20, ...options });

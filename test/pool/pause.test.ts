@@ -4,9 +4,9 @@ import type { Solve } from 'rearguard/worker';
 import { NEVER } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { settled } from '../scheduler/settled.js';
+import { withoutStall } from '../support/frozen-clock.js';
 import { all, expectConservation, latest, until } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
-import { withoutStall } from '../support/without-stall.js';
 
 const pools: Pool<number, number>[] = [];
 

@@ -2,7 +2,7 @@ import { createPool, type Pool, type SolveOptions, TeardownError, workerPool } f
 import { inlineWorker } from 'rearguard/testing';
 import { Subscription } from 'rxjs';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { anyWorker, echoes, expectEnd, open, report, type TestTask } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';

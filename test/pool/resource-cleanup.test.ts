@@ -4,8 +4,8 @@ import { Worker } from 'node:worker_threads';
 import { drainOnSignals, type Pool, workerPool } from 'rearguard';
 import { lastValueFrom, NEVER, of, Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { openInline } from '../support/inline-pool.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { fixture, type TestTask } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 

@@ -8,7 +8,7 @@ import { onAbort } from '../../src/base/interop/abort-listeners.js';
 import { createPool } from '../../src/pool/api/create-pool.js';
 import { drainOnSignals } from '../../src/pool/api/drain-on-signals.js';
 import { workerPool } from '../../src/pool/api/worker-pool.js';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 

@@ -10,8 +10,8 @@ import { createPool } from '../../src/pool/api/create-pool.js';
 import type { Pool } from '../../src/pool/api/pool.js';
 import { solveWith } from '../../src/pool/api/solve-with.js';
 import { workerPool } from '../../src/pool/api/worker-pool.js';
-import { expectNothingLeftBehind } from '../support/footprint.js';
-import { type Behind, browserObservable, draftObservable, oldRxObservable } from '../support/foreign.js';
+import { type Behind, browserObservable, draftObservable, oldRxObservable } from '../support/interop-fakes.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 
 /** An object of the user that outlives the stream. */

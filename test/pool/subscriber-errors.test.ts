@@ -1,6 +1,6 @@
 import { workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { anyWorker, closed, echoes, expectEnd, open, runPool } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
 import { reportsUnhandled } from '../support/unhandled.js';

@@ -1,8 +1,8 @@
 import { type PoolObservable, type WorkerPoolOptions, workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
 import { isolation } from '../support/isolation.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { anyWorker, echoes, expectEnd, latest, open, type TestTask, until, workersIn } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 

@@ -3,7 +3,7 @@ import type { Worker } from 'node:worker_threads';
 import { workerPool } from 'rearguard';
 import { tap } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, anyWorker, closed, echoes, open, until, workersIn } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
 

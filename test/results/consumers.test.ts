@@ -2,9 +2,9 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { type Pool, SourceError, TaskError } from 'rearguard';
 import { afterEach, describe, expect, it } from 'vitest';
 import { endless } from '../support/endless.js';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
 import { openInline } from '../support/inline-pool.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, type TestTask, until } from '../support/pools.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
 

@@ -4,8 +4,8 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { type Pool, type SolveOptions, TaskError } from 'rearguard';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type Endless, endless } from '../support/endless.js';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { openInline } from '../support/inline-pool.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, type TestTask, until } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 

@@ -10,8 +10,8 @@ import {
 } from 'rearguard';
 import { config, take } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate } from '../support/gate.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import {
   all,
   anyWorker,
@@ -140,7 +140,7 @@ describe('a scheduler in a dedicated thread', () => {
   });
 
   it('may be in one file with the solver', async () => {
-    const both = typedFixture<number, number>('both.worker.mjs');
+    const both = typedFixture<number, number>('scheduler-and-solver.worker.mjs');
     const results = await all(workerPool({ scheduler: fromThread<number>(both), worker: both, size: 1 }));
     expect(results).toEqual([2, 4, 6]);
   });

@@ -9,7 +9,13 @@ import { createPool } from '../../src/pool/api/create-pool.js';
 import { pullFrom } from '../../src/pool/api/pull-from.js';
 import { workerPool } from '../../src/pool/api/worker-pool.js';
 import { sourceOf } from '../../src/scheduler/open-scheduler.js';
-import { type Behind, browserObservable, draftObservable, OldController, oldRxObservable } from '../support/foreign.js';
+import {
+  type Behind,
+  browserObservable,
+  draftObservable,
+  OldController,
+  oldRxObservable,
+} from '../support/interop-fakes.js';
 import { solveOn } from '../support/solve-on.js';
 import { record, watchRecordings } from './recording-sink.js';
 

@@ -1,7 +1,7 @@
 import { OverflowError, pullFrom, SourceError, workerPool } from 'rearguard';
 import { firstValueFrom, Subject } from 'rxjs';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { anyWorker, expectEnd, report, runPool, type TestTask, until } from '../support/pools.js';
 import { reportsUnhandled } from '../support/unhandled.js';
 

@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { isObservable } from 'rxjs';
-import { carelessSolver } from '../fixtures/careless-solver.mjs';
+import { carelessSolver } from '../fixtures/mutating-solver.mjs';
 
-/** A task for `fixtures/careless-solver.mjs`. */
+/** A task for `fixtures/mutating-solver.mjs`. */
 export interface CarelessTask {
   readonly id: string;
   readonly way: string;

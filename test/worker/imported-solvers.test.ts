@@ -3,7 +3,7 @@ import { Worker } from 'node:worker_threads';
 import { createPool, fromThread } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { fixture, typedFixture } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 

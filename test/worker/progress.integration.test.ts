@@ -2,7 +2,7 @@ import { createPool } from 'rearguard';
 import { expect, it } from 'vitest';
 
 it.each(['thread', 'process'] as const)('a loop that never awaits reports from a %s, with gaps', async (isolation) => {
-  const pool = createPool(new URL('../fixtures/reporting.worker.mjs', import.meta.url), { size: 1, isolation });
+  const pool = createPool(new URL('../fixtures/progress.worker.mjs', import.meta.url), { size: 1, isolation });
   const abort = new AbortController();
   let reports = 0;
   const onProgress = (step: number) => step > reports++ && abort.abort('a step was left out');

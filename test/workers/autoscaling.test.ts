@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, latest, open, runPool, until, workersIn } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 

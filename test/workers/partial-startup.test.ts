@@ -1,8 +1,8 @@
 import { Worker } from 'node:worker_threads';
 import { createPool, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, anyWorker, closed, echoes, expectEnd, fixture, open, until } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, open, type TestTask } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createPool, type Pool } from 'rearguard';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Recycle } from '../../src/base/types/pool-options.js';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { expectEnd, type TestTask, typedFixture } from '../support/pools.js';
 
 expectNothingLeftBehind();

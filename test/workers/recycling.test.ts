@@ -1,8 +1,8 @@
 import type { Quorum } from 'rearguard';
 import { expect, it } from 'vitest';
 import { read } from '../fixtures/shared-cells.mjs';
-import { expectNothingLeftBehind } from '../support/footprint.js';
 import { gate, sharedCells } from '../support/gate.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, latest, open, type TestTask, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 

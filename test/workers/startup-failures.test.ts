@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import { createPool, fromThread, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { anyWorker, fixture, runPool, type TestTask, typedFixture } from '../support/pools.js';
 import { withoutExtensions } from '../support/start-timeout.js';
 

@@ -1,6 +1,6 @@
 import { createPool, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { closed, fixture, open } from '../support/pools.js';
 import { warnings } from '../support/warnings.js';
 

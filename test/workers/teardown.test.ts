@@ -1,6 +1,6 @@
 import { createPool, TeardownError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { anyWorker, runPool } from '../support/pools.js';
 
 expectNothingLeftBehind();

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { createPool } from 'rearguard';
 import { afterEach, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../support/footprint.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
 import { anyWorker } from '../support/pools.js';
 
 expectNothingLeftBehind();

@@ -1,8 +1,8 @@
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { JournalError, readJournal } from 'rearguard/journal';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { job, numbered, sql } from '../../support/journaled.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 
 expectNothingLeftBehind();
 

@@ -17,8 +17,8 @@ import { fileJournal, JournalError, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, take, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { copyJournal, failWrites, folder, job, numbered, sql } from '../../support/journaled.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { solveOn } from '../../support/solve-on.js';
 import { waitUntil } from '../../support/wait-for.js';
 

@@ -14,8 +14,8 @@ import { type FileJournalOptions, fileJournal, readJournal } from 'rearguard/jou
 import { inlineWorker } from 'rearguard/testing';
 import { from, lastValueFrom, Subject, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { failWrites, folder } from '../../support/journaled.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { collect } from '../../support/pipes.js';
 import { latest } from '../../support/pools.js';
 import { waitUntil } from '../../support/wait-for.js';

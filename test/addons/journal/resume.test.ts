@@ -6,8 +6,8 @@ import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { lastValueFrom, of, takeWhile, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { acknowledged, copyJournal, folder, job, numbered, sql, type Task } from '../../support/journaled.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { iterateOn, solveOn } from '../../support/solve-on.js';
 import { waitUntil } from '../../support/wait-for.js';
 

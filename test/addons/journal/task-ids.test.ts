@@ -4,8 +4,8 @@ import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, range, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { folder, type JobOptions, job, type Task } from '../../support/journaled.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { outcomesOn } from '../../support/solve-on.js';
 
 expectNothingLeftBehind();

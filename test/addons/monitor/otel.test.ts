@@ -11,7 +11,7 @@ import { type InstrumentOptions, instrument, traced } from 'rearguard/otel';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, take, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all } from '../../support/pools.js';
 import { solveOn } from '../../support/solve-on.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';

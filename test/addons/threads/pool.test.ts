@@ -2,7 +2,7 @@
 import { OptionError, PoolClosedError, QueueFullError, SpawnError, WorkerLostError } from 'rearguard';
 import { BlobWorker, Pool, type PoolOptions, spawn, Thread, Transfer, Worker } from 'rearguard/threads';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 
 expectNothingLeftBehind();
 

@@ -1,8 +1,8 @@
 import { createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
-import { whatTravels } from '../../compat/browser/app/travellers.js';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { whatTravels } from '../../compat/browser/app/supported-values.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { open } from '../../support/pools.js';
 import { travelColumn } from '../../support/supported-values-table.js';
 

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { temporaryFolder } from '../../support/programs.js';
 
-const PROGRAM = fileURLToPath(new URL('./give-up.mjs', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('./stop-worker.mjs', import.meta.url));
 
 async function giveUp(addon: string, how: 'time-out' | 'close', isolation = 'thread'): Promise<unknown> {
   // The databases leave hundreds of megabytes there.

@@ -42,7 +42,7 @@ export class Consumers {
   private started = 0;
 
   constructor() {
-    cpSync(join(ROOT, 'test/compat/brokers/stand-ins'), this.home, { recursive: true });
+    cpSync(join(ROOT, 'test/compat/brokers/stubs'), this.home, { recursive: true });
     writeFileSync(join(this.home, 'executions'), '');
   }
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { postgreSql } from './brokers.js';
 import { bodyOf, Consumers, ids } from './consumers.js';
-import { keepsThePromises } from './promises.js';
+import { keepsThePromises } from './guarantees.js';
 
 const { url, queue } = keepsThePromises(postgreSql);
 

@@ -1,4 +1,4 @@
 import { rabbitMq } from './brokers.js';
-import { keepsThePromises } from './promises.js';
+import { keepsThePromises } from './guarantees.js';
 
 keepsThePromises(rabbitMq);

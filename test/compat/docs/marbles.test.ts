@@ -3,7 +3,7 @@ import { createPool, fromDemand, mapAsync, pullFrom, type Scheduler, solveWith, 
 import { concatMap, delay, filter, from, take, tap } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { drawMarbles } from '../../../scripts/draw-marbles.mjs';
-import { Film, FRAME_MS, letters, pulled, type Script } from './marbles/film.js';
+import { Film, FRAME_MS, letters, pulled, type Script } from './marbles/recorder.js';
 import { referenceDiagrams } from './marbles/reference-diagrams.js';
 import { filesIn, PAGES, read, root } from './pages.js';
 

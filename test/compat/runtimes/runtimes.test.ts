@@ -1,4 +1,4 @@
-// Runs every check in suite/promises against the packed package in every runtime, with one process per file.
+// Runs every check in suite/checks against the packed package in every runtime, with one process per file.
 import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
@@ -7,15 +7,15 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RUNTIMES } from '../../support/runtimes.mjs';
 import { uninstallPackage } from '../package/install-package.js';
 import { withAbilities } from './ability-table.js';
-import { installSuite, type Part, type Run, runPromises, SUITE } from './run-promises.js';
+import { installSuite, type Part, type Run, runChecks, SUITE } from './run-checks.js';
 import { ALSO_FOR_PROCESSES } from './suite/also-for-processes.mjs';
 
 const PAGE = fileURLToPath(new URL('../../../docs/guides/bundling.md', import.meta.url));
 
-const files = readdirSync(`${SUITE}promises`);
+const files = readdirSync(`${SUITE}checks`);
 /** The names of the checks, by file. Loading a file does not run them. */
 const names = new Map<string, string[]>();
-for (const file of files) names.set(file, Object.keys((await import(`${SUITE}promises/${file}`)).promises));
+for (const file of files) names.set(file, Object.keys((await import(`${SUITE}checks/${file}`)).checks));
 
 const onlyForThreads = new Map(Object.entries(ALSO_FOR_PROCESSES).map(([file, why]) => [file, Object.keys(why)]));
 const withThreads = files.map((file): Part => ({ file, isolation: 'thread' }));
@@ -39,7 +39,7 @@ const runs = new Map<string, Promise<Run>>();
 function runOf(runtime: string, part: Part): Promise<Run> {
   const key = `${runtime} ${part.file} ${part.isolation}`;
   const { command = [] } = RUNTIMES.find(({ name }) => name === runtime) ?? {};
-  const run = runs.get(key) ?? limit(() => runPromises(home, command, part));
+  const run = runs.get(key) ?? limit(() => runChecks(home, command, part));
   runs.set(key, run);
   return run;
 }
@@ -72,7 +72,7 @@ it('every check that is excluded for processes exists in its file', () => {
 
 it('Deno needs only the permission to read files', async () => {
   const [program = '', run = ''] = RUNTIMES.find(({ name }) => name === 'Deno')?.command ?? [];
-  const { reports, end } = await runPromises(home, [program, run, '--allow-read'], {
+  const { reports, end } = await runChecks(home, [program, run, '--allow-read'], {
     file: 'tasks.mjs',
     isolation: 'thread',
   });

@@ -1,6 +1,6 @@
 import { mergeMap, of, repeat, retry, share, switchMap, take, takeUntil } from 'rxjs';
 import { describe, it } from 'vitest';
-import { error, marbles, noX, project, upper, WAYS } from './four-ways.js';
+import { error, marbles, noX, project, upper, WAYS } from './variants.js';
 
 describe.each(WAYS)('%s in a chain', (_, solve) => {
   it(

@@ -1,7 +1,7 @@
 import { inlineWorker } from 'rearguard/testing';
 import { take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { error, marbles, WAYS } from './four-ways.js';
+import { error, marbles, WAYS } from './variants.js';
 
 /** Creates a solver that yields `count` numbers and logs what happens to its generators. */
 function counting(count: number, log: string[], end: () => void = () => undefined) {

@@ -1,6 +1,6 @@
 import { concat, EMPTY, map, of, Subject, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { error, marbles, noX, project, WAYS } from './four-ways.js';
+import { error, marbles, noX, project, WAYS } from './variants.js';
 
 describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   it(

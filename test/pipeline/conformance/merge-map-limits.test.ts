@@ -2,7 +2,7 @@ import type { PoolOptions } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { error, marbles, project, WAYS } from './four-ways.js';
+import { error, marbles, project, WAYS } from './variants.js';
 
 describe.each(WAYS)('the slots of %s', (_, solve) => {
   it.each<[string, PoolOptions, string, string, string]>([

@@ -4,7 +4,7 @@ import { ignoreElements, map, type Observable, of, take, tap, timer } from 'rxjs
 import { describe, expect, it } from 'vitest';
 import type { Overflow } from '../../../src/base/types/source.js';
 import { solveOn } from '../../support/solve-on.js';
-import { error, marbles, WAYS } from './four-ways.js';
+import { error, marbles, WAYS } from './variants.js';
 
 /** Takes three milliseconds for each task. */
 const slow = inlineWorker((task: string) => timer(3).pipe(map(() => task)));

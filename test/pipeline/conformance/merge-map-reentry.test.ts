@@ -1,6 +1,6 @@
 import { concatMap, type Observable, Subject, tap } from 'rxjs';
 import { describe, it } from 'vitest';
-import { error, marbles, noX, project, upper, WAYS } from './four-ways.js';
+import { error, marbles, noX, project, upper, WAYS } from './variants.js';
 
 /** Runs the answer to each result, which acts on the source of the stream. */
 const answering = (answers: Readonly<Record<string, () => void>>) => tap((result: string) => answers[result]?.());

@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import { error, marbles, project, upper, WAYS } from './four-ways.js';
+import { error, marbles, project, upper, WAYS } from './variants.js';
 
 describe.each(WAYS)('the source of %s', (_, solve) => {
   it(

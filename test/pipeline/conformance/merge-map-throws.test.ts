@@ -2,7 +2,7 @@ import type { SolveOptions } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { catchError, of, Subject, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { error, marbles, project, WAYS } from './four-ways.js';
+import { error, marbles, project, WAYS } from './variants.js';
 
 type Options = SolveOptions<string, string>;
 

@@ -1,7 +1,7 @@
 import { inlineWorker } from 'rearguard/testing';
 import { type Observable, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { error, marbles, noX, project, upper, WAYS } from './four-ways.js';
+import { error, marbles, noX, project, upper, WAYS } from './variants.js';
 
 /** Solves the first attempt of each task with `first` and the next one with `second`. */
 const attempts = (

@@ -4,7 +4,7 @@ import { open as openFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as after } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { closed, open } from '../../support/pools.js';
 import { temporaryFolder } from '../../support/programs.js';
 

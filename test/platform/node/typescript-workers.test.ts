@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { createPool, type PoolOptions } from 'rearguard';
 import { describe, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { fixture, typedFixture } from '../../support/pools.js';
 
 expectNothingLeftBehind();

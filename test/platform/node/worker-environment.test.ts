@@ -13,7 +13,7 @@ it('takes options from a class or from defaults', async () => {
   const same = inlineWorker((n: number) => n);
   expect(await lastValueFrom(of(1).pipe(solveWith(same, new Options())))).toBe(10);
   const pool = createPool(
-    fixture('surroundings.worker.mjs'),
+    fixture('environment.worker.mjs'),
     Object.create({ size: 1, env: Object.create({ COLOUR: 'red' }) }),
   );
   expect(await pool.run(0)).toMatchObject({ colour: 'red' });

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { createPool } from 'rearguard';
 import { expect, it, vi } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { fixture } from '../../support/pools.js';
 import { start } from '../../support/programs.js';
 

@@ -18,7 +18,7 @@ import { of, take, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fromText, toText } from '../../../src/addons/journal/values/value-text.js';
 import { Money, NoFunds, serializer } from '../../fixtures/threads-js/money.mjs';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, fixture, latest } from '../../support/pools.js';
 import { start, temporaryFolder } from '../../support/programs.js';
 import { waitFor } from '../../support/wait-for.js';

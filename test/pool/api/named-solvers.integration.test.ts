@@ -3,8 +3,8 @@ import { createPool, namedSolver, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { folder } from '../../support/journaled.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, fixture } from '../../support/pools.js';
 
 expectNothingLeftBehind();

@@ -4,8 +4,8 @@ import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { createPool, OptionError, type Pool, type PoolOptions, sharedPool } from 'rearguard';
 import { afterAll, expect, it, vi } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { gate } from '../../support/gate.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { closed, expectEnd, fixture, type TestTask } from '../../support/pools.js';
 
 expectNothingLeftBehind();

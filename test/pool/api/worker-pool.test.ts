@@ -1,7 +1,7 @@
 import { type Quorum, SourceError, workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { sharedCells, valuesOf } from '../../support/gate.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, anyWorker, latest, report, runPool, type TestTask } from '../../support/pools.js';
 
 expectNothingLeftBehind();

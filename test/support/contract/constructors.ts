@@ -2,7 +2,7 @@ import type { CreatePoolOptions, Pool, PoolObservable, PoolOptions, Scheduler, S
 import { createPool, namedSolver, workerPool } from 'rearguard';
 import { afterEach, describe } from 'vitest';
 import { entries, note, numbersOf, once, openLedger } from '../../fixtures/contract-ledger.mjs';
-import { expectNothingLeftBehind } from '../footprint.js';
+import { expectNothingLeftBehind } from '../leaks.js';
 import { expectConservation, expectEnd, fixture } from '../pools.js';
 
 /** A task for `fixtures/contract.worker.mjs`. */

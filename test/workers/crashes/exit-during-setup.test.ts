@@ -1,7 +1,7 @@
 import { SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { gate, sharedCells, valuesOf } from '../../support/gate.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { closed, echoes, expectEnd, open, runPool } from '../../support/pools.js';
 
 expectNothingLeftBehind();

@@ -1,7 +1,7 @@
 import { TeardownError, workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { gate } from '../../support/gate.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { anyWorker, echoes, report, runPool, until, workersIn } from '../../support/pools.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 

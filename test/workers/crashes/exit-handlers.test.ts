@@ -1,8 +1,8 @@
 import { SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { read } from '../../fixtures/shared-cells.mjs';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { type Gate, gate, sharedCells } from '../../support/gate.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { closed, echoes, expectEnd, open, runPool, until } from '../../support/pools.js';
 import { withoutExtensions } from '../../support/start-timeout.js';
 

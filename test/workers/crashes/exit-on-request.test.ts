@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { read } from '../../fixtures/shared-cells.mjs';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { gate } from '../../support/gate.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { expectEnd, open, until } from '../../support/pools.js';
 
 expectNothingLeftBehind();

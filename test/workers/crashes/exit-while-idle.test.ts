@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { gate } from '../../support/gate.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { closed, latest, open, until, workersIn } from '../../support/pools.js';
 
 expectNothingLeftBehind();

@@ -1,6 +1,6 @@
 import { WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, closed, echoes, open, runPool } from '../../support/pools.js';
 import { outcomesOn } from '../../support/solve-on.js';
 

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { createPool } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
 import { gate, sharedCells } from '../../support/gate.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, closed, echoes, fixture, open, typedFixture, until } from '../../support/pools.js';
 import { solveOn } from '../../support/solve-on.js';
 
@@ -13,7 +13,7 @@ expectNothingLeftBehind();
 
 it('has threads, worker processes and other processes of its own', async () => {
   const pool = createPool(
-    typedFixture<{ do: string; [detail: string]: unknown }, unknown>('starts-others.worker.mjs'),
+    typedFixture<{ do: string; [detail: string]: unknown }, unknown>('spawns-children.worker.mjs'),
     {
       size: 1,
       isolation: 'process',

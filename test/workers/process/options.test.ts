@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { createPool, type OptionError } from 'rearguard';
 import { expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../support/footprint.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { anyWorker, closed, fixture, open } from '../../support/pools.js';
 
 expectNothingLeftBehind();

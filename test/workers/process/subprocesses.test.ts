@@ -66,7 +66,7 @@ it.runIf(process.platform !== 'win32')(
     const { port, started } = await listen();
     const program = `
     import { createPool } from 'rearguard';
-    const pool = createPool(new URL('${fixture('starts-others.worker.mjs')}'), { size: 1, isolation: 'process' });
+    const pool = createPool(new URL('${fixture('spawns-children.worker.mjs')}'), { size: 1, isolation: 'process' });
     for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => undefined);
     console.log(await pool.run({ do: 'signalled', port: '${port}' }));
     await pool.close();`;

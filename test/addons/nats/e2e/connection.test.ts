@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { ConnectionError, type NatsQueueOptions, ServerVersionError } from 'rearguard/nats';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { expectNothingLeftBehind } from '../../../support/footprint.js';
+import { expectNothingLeftBehind } from '../../../support/leaks.js';
 import { findNatsServer, freePorts, tie } from '../../../support/nats/nats-server.mjs';
 import { echoThroughQueue } from '../../../support/nats/queue-job.js';
 import { natsServer } from '../../../support/nats/server.js';

@@ -1,6 +1,6 @@
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
-import { whatTravels } from './travellers.js';
+import { whatTravels } from './supported-values.js';
 
 const namedWorker: WorkerOf<typeof import('./workers/named.worker.js')> = () =>
   new Worker(new URL('./workers/named.worker.ts', import.meta.url), { type: 'module' });

@@ -8,7 +8,7 @@ import { concat, delay, type Observable, throwError } from 'rxjs';
 import { onTestFinished } from 'vitest';
 import { fileJournal } from '../../../../src/addons/journal/file-journal.js';
 import { folder } from '../../../support/journaled.js';
-import { type Film, FRAME_MS, letters, pulled } from './film.js';
+import { type Film, FRAME_MS, letters, pulled } from './recorder.js';
 
 const ONE = { size: 1 };
 

@@ -21,7 +21,7 @@ test('an abort ends the thread, and the call rejects with its reason', async () 
 });
 
 test.each(['piscina', 'tinypool'])('a worker may import %s to transfer its result', async (solver) => {
-  const pool = poolOf('./moves.worker.mjs', { workerData: 2 ** 20 });
+  const pool = poolOf('./transfer.worker.mjs', { workerData: 2 ** 20 });
   expect(await pool.solver(solver).run(undefined)).toHaveLength(2 ** 20);
   expect(await pool.solver('bytesLeft').run(undefined)).toBe(0);
 });

@@ -6,14 +6,14 @@ import { closeSharedPool, isolation } from './support.mjs';
 const LIMIT_MS = 30_000;
 
 const file = process.argv[2];
-const { promises } = await import(new URL(`./promises/${file}`, import.meta.url).href);
+const { checks } = await import(new URL(`./checks/${file}`, import.meta.url).href);
 const leftOut = isolation === 'process' ? (ALSO_FOR_PROCESSES[file] ?? {}) : {};
 
 /** Times out a check that hangs, so that the others still run. */
 async function withinLimit(work) {
   let timer;
   const limit = new Promise((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`not kept within ${LIMIT_MS} ms`)), LIMIT_MS);
+    timer = setTimeout(() => reject(new Error(`timed out after ${LIMIT_MS} ms`)), LIMIT_MS);
   });
   try {
     await Promise.race([work, limit]);
@@ -22,13 +22,13 @@ async function withinLimit(work) {
   }
 }
 
-for (const [name, keep] of Object.entries(promises)) {
+for (const [name, check] of Object.entries(checks)) {
   if (name in leftOut) continue;
   /** What this runtime can do, for the table in docs/guides/bundling.md. */
   const abilities = {};
   let error;
   try {
-    await withinLimit(keep((ability, answer) => (abilities[ability] = answer)));
+    await withinLimit(check((ability, answer) => (abilities[ability] = answer)));
   } catch (thrown) {
     error = thrown?.stack ? `${thrown.message}\n${thrown.stack}` : String(thrown);
   }

@@ -27,7 +27,7 @@ function project(): { home: string; away: string } {
 }
 
 async function run(flags: string[], home: string, moves: object, pools: object[]): Promise<unknown> {
-  const args = [...flags, path('changes-folder.mjs'), JSON.stringify(moves), JSON.stringify(pools)];
+  const args = [...flags, path('changes-directory.mjs'), JSON.stringify(moves), JSON.stringify(pools)];
   const env = { NODE_OPTIONS: '--title=app --require "./c d.cjs"', PWD: home };
   const { stdout, stderr } = await start('node', args, home, env).ended;
   expect(stderr).toBe('');
@@ -65,6 +65,6 @@ it.each([
 });
 
 it('takes no option from Object.prototype', async () => {
-  const { stdout, stderr } = await start('node', [path('polluted.mjs')]).ended;
+  const { stdout, stderr } = await start('node', [path('polluted-prototype.mjs')]).ended;
   expect({ stdout, stderr }).toEqual({ stdout: `${'1,2,3,4,5\n'.repeat(3)}1\n`, stderr: '' });
 });

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { expectNothingLeftBehind } from '../../../support/footprint.js';
+import { expectNothingLeftBehind } from '../../../support/leaks.js';
 
 expectNothingLeftBehind();
 

@@ -116,7 +116,7 @@ describe('a process that receives a termination signal', () => {
 });
 
 describe('unhandled errors of a pool that a signal has stopped', () => {
-  const file = fileURLToPath(fixture('unheard.mjs'));
+  const file = fileURLToPath(fixture('no-error-handler.mjs'));
   const unheard = async (...args: string[]): Promise<Running> => {
     const process = start('node', [file, ...args]);
     await process.until('stdout', /^working$/m);

@@ -10,7 +10,7 @@ function* endless() {
 
 const signalListeners = () => ['SIGINT', 'SIGTERM'].map((signal) => process.listenerCount(signal));
 
-export const promises = {
+export const checks = {
   'a pool adds no signal handlers': () =>
     withPool({}, async (pool) => {
       await pool.run(echo(1));

@@ -19,7 +19,7 @@ function isAlive(pid) {
   }
 }
 
-export const promises = {
+export const checks = {
   'a worker can be a separate process': async (ability) => {
     assert.notEqual(await withPool({ isolation }, (pool) => pool.run({ do: 'pid' })), process.pid);
     const needs = process.versions.deno ? 'needs `--allow-read --allow-write --allow-env --allow-run`' : 'yes';

@@ -45,7 +45,7 @@ export interface Part {
 }
 
 /** Runs a part of the suite in a runtime. */
-export function runPromises(
+export function runChecks(
   home: string,
   [program = '', ...args]: readonly string[],
   { file, isolation }: Part,

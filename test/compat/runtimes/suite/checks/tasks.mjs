@@ -8,7 +8,7 @@ import { actions, all, errorOf, gate, isolation, outcomesOf, status, withPool, w
 const echo = (value) => ({ do: 'echo', value });
 const numbers = Array.from({ length: 200 }, (_, n) => n);
 
-export const promises = {
+export const checks = {
   'a pool solves a task in a dedicated thread': () =>
     withSharedPool(async (pool) => {
       assert.equal(await pool.run({ do: 'double', value: 21 }), 42);

@@ -5,7 +5,7 @@ import { all, collector, errorOf, gate, status, withPool, withSharedPool } from 
 
 const echo = (value) => ({ do: 'echo', value });
 
-export const promises = {
+export const checks = {
   'a task over its timeout fails with a TaskTimeoutError, and the others continue': () =>
     withPool({}, async (pool) => {
       const letters = collector();

@@ -29,7 +29,7 @@ async function lostWith(task) {
   return error;
 }
 
-export const promises = {
+export const checks = {
   'an error keeps its class, message, code, cause and properties': () =>
     withSharedPool(async (pool) => {
       const task = { do: 'throw' };

@@ -15,7 +15,7 @@ const doubled = (worker, options) => withPool(options, (pool) => pool.run(21), w
 /** The error of a pool whose workers cannot be started. */
 const startError = (worker, options) => errorOf(doubled(worker, options));
 
-export const promises = {
+export const checks = {
   'a worker is started from the URL of its file': async () => {
     assert.equal(await doubled(file('compiled.js')), 42);
   },

@@ -39,7 +39,7 @@ function counted(task, to = Number.POSITIVE_INFINITY) {
   return { counts, scheduler };
 }
 
-export const promises = {
+export const checks = {
   'tasks come from an array, a set, a generator or an async generator': async () => {
     async function* slowly() {
       for (const task of tasks) yield await task;

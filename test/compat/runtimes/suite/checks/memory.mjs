@@ -15,7 +15,7 @@ function printedBy(program, ...flags) {
   return stdout + stderr;
 }
 
-export const promises = {
+export const checks = {
   'a worker over its maxHeapMb is replaced, and no task is lost': () =>
     withPool({ recycle: { maxHeapMb: 1 } }, async (pool) => {
       const first = await pool.run({ do: 'facts' });
@@ -53,7 +53,7 @@ export const promises = {
   'the limit holds in a process with --max-old-space-size, whether that is higher or lower': () => {
     if (!isNode) return;
     for (const size of [2_000, 45]) {
-      assert.equal(printedBy('outgrow.mjs', `--max-old-space-size=${size}`), 'ran out of memory\n');
+      assert.equal(printedBy('exhaust-heap.mjs', `--max-old-space-size=${size}`), 'ran out of memory\n');
     }
   },
 
@@ -68,7 +68,7 @@ export const promises = {
     const mayRead = '--allow-fs-read=*';
     assert.match(printedBy('echo.mjs', flag, mayRead), /^SpawnError: .*Access to this API has been restricted/);
     assert.equal(printedBy('echo.mjs', flag, mayRead, '--allow-worker'), '1\n');
-    const freed = printedBy('freed.mjs', flag, mayRead, '--allow-worker');
+    const freed = printedBy('custom-exec-argv.mjs', flag, mayRead, '--allow-worker');
     assert.match(freed, /^OptionError: execArgv must repeat the flag --permission/);
   },
 };

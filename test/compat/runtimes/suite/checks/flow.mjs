@@ -5,7 +5,7 @@ import { all, gate, outcomesOf, sharedCells, status, withPool, withSharedPool } 
 
 const echo = (value) => ({ do: 'echo', value });
 
-export const promises = {
+export const checks = {
   'with ordered, results come in the order of their tasks': () =>
     withSharedPool(async (pool) => {
       const tasks = [30, 1, 10, 1, 1].map((ms, value) => ({ do: 'sleep', ms, value }));

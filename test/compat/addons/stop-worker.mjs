@@ -1,4 +1,4 @@
-// Stops a worker during a native call and prints the outcome as JSON. Usage: node give-up.mjs ADDON (time-out|close)
+// Stops a worker during a native call and prints the outcome as JSON. Usage: node stop-worker.mjs ADDON (time-out|close)
 // (thread|process)
 import { firstValueFrom } from 'rxjs';
 import { createPool } from '../../../dist/node/index.js';

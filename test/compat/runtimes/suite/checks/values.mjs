@@ -7,7 +7,7 @@ const echo = (value) => ({ do: 'echo', value });
 /** Smaller buffers are copied. */
 const LARGE = 2 ** 17;
 
-export const promises = {
+export const checks = {
   'values arrive as structuredClone copies them': () =>
     withSharedPool(async (pool) => {
       const circular = { name: 'circular' };

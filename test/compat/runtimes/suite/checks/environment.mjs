@@ -8,7 +8,7 @@ import { actions, all, errorOf, outcomesOf, status, withPool, withSharedPool } f
 const require = createRequire(import.meta.url);
 const echo = (value) => ({ do: 'echo', value });
 
-export const promises = {
+export const checks = {
   "the package works with CommonJS: require('rearguard')": async () => {
     const { createPool } = require('rearguard');
     const pool = createPool(actions, { size: 1 });
