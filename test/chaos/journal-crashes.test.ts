@@ -8,7 +8,7 @@ it.each([
   ['iterate', { count: 50, kills: 1 }],
   ['mapAsync', { isolation: 'process', ordered: true }],
   ['output', {}],
-])('a job that is killed again and again loses nothing and gives nothing wrong: %s %j', async (scenario, changes) => {
+])('a repeatedly killed job has no lost or incorrect results: %s %j', async (scenario, changes) => {
   const random = randomFrom(`1 ${scenario}`);
   const small = { count: 400, size: 2, kills: 2, workMs: 30 };
   const { violations, kills } = await crashJob({ ...jobOf(scenario, random), ...small, ...changes }, random);

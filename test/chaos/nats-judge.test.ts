@@ -22,7 +22,7 @@ test.each([
   expect(judgeOutcomes({ mode: 'remote', tasks: 3, features }, results.split(',')).complaints).toEqual(expected);
 });
 
-test('a large value with two pieces in the wrong order is damaged', () => {
+test('a large value with two swapped chunks is reported as corrupt', () => {
   const settings = { features: ['large'] };
   const ballast = ballastOf('40', settings);
   const swapped =
@@ -38,7 +38,7 @@ test.each([
   { blocks: false, seconds: [21, 30], gap: '21.0' },
   { blocks: true, seconds: [34], gap: undefined },
   { blocks: true, seconds: [36], gap: '16.0' },
-  // An outcome that was in flight hides no stall.
+  // An outcome that was already in flight must not hide a stall.
   { blocks: false, seconds: [0.1, 19, 30], gap: '18.9' },
   { blocks: true, seconds: [21], gap: '19.0' },
 ])('with a fault from 0 to 20 s and outcomes at $seconds, it finds a gap of $gap', ({ blocks, seconds, gap }) => {

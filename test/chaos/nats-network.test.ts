@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { openNetwork } from '../../bench/chaos/nats/network.mjs';
 
-test('a machine that is cut off answers nothing, not even that a port is closed', async () => {
+test('a partitioned machine does not respond, not even to refuse a connection', async () => {
   const { machines, close } = await openNetwork(['here', 'there']);
   onTestFinished(async () => void (await close()));
   const { here, there } = machines;

@@ -54,7 +54,7 @@ it.concurrent.for([
   ['in a thread', false],
   ['on the main thread', true],
 ] as const)(
-  'a long task is not blamed for kills from outside: %s',
+  'a long task is not blamed for external kills: %s',
   { timeout: TIME_LIMIT },
   async ([, isInline], { expect }) => {
     const job = { count: 3, size: 1, isInline, special: { 1: { blocksMs: 5_000 } } };

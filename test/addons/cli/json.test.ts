@@ -16,11 +16,11 @@ describe('a line of JSON', () => {
     expect(jsonLine(parseJson(line))).toBe(line);
   });
 
-  it('has a bigint only where a number is not enough', () => {
+  it('uses a bigint only where a number would lose precision', () => {
     expect(parseJson('[9007199254740991, 9007199254740992, 1e21]')).toEqual([2 ** 53 - 1, 2n ** 53n, 1e21]);
   });
 
-  it('may have any double, as JavaScript or C print it', () => {
+  it('can contain any double, as printed by JavaScript or C', () => {
     fc.assert(
       fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (number) =>
         [undefined, 16, 30].every((digits) => parseJson(number.toExponential(digits)) === number),
@@ -31,7 +31,7 @@ describe('a line of JSON', () => {
   });
 
   it.each(['1e400', '-1e-400', '99999999999999.99', '9007199254740993.0', '0.33333333333333333333'])(
-    'is rejected with %s, which would change',
+    'is rejected if it contains %s, which parsing would alter',
     (number) => expect(() => parseJson(`{"a": ${number}}`)).toThrow(`the number ${number} would become`),
   );
 
@@ -60,11 +60,11 @@ describe('a result', () => {
     expect(jsonLine(value)).toBe(line);
   });
 
-  it('of bytes is printed as it is among lines of text', () => {
+  it('that consists of bytes is printed unchanged in text mode', () => {
     expect(plainLine(Uint8Array.of(0, 255).subarray(1))).toEqual(Buffer.of(255));
   });
 
-  it('may hold a part twice, but not itself or a Blob', () => {
+  it('can contain a repeated reference, but not a cycle or a Blob', () => {
     const part: unknown[] = [1n];
     expect(jsonLine([part, part])).toBe('[[1],[1]]');
     expect(() => jsonLine([new Blob([])])).toThrow('it contains a Blob');
@@ -73,7 +73,7 @@ describe('a result', () => {
     expect(taskLine(part)).toBe('"a task that is not serializable as JSON: it contains a circular reference"');
   });
 
-  it('has a limit of depth that does not depend on the stack', () => {
+  it('has a depth limit that does not depend on the stack size', () => {
     expect(jsonLine(JSON.parse(nested(2_000)))).toBe(nested(2_000));
     expect(() => jsonLine(JSON.parse(nested(2_001)))).toThrow('nested more than 2000 levels deep');
   });

@@ -40,7 +40,7 @@ describe('a file that a resumed run appends to', () => {
     expect(resumed(12)).toBe('old\none\ntwo\nthree\n');
   });
 
-  it('keeps what others wrote, and begins a new line after it', () => {
+  it('preserves data from other writers, and starts a new line after it', () => {
     expect(resumed(4, 'own')).toBe('old\nown\nthree\n');
     expect(resumed(6, '!\n')).toBe('old\non!\nthree\n');
     expect(resumed(12, 'on')).toBe('old\none\ntwo\non\nthree\n');
@@ -51,7 +51,7 @@ describe('a file that a resumed run appends to', () => {
   });
 });
 
-describe('the file of --output', () => {
+describe('the --output file', () => {
   const WHOLE = 'one\ntwo\n';
 
   function opened(old: string) {
@@ -69,7 +69,7 @@ describe('the file of --output', () => {
     ['one\ntoo\n', 1],
     ['two\n', 1],
     [`${WHOLE}more`, 1],
-  ])('has each piece once if it began as %j', (old, told) => {
+  ])('contains each record once if its initial content was %j', (old, told) => {
     const { path, file, messages } = opened(old);
     file.write(Buffer.from('two\n'));
     file.finish();

@@ -11,7 +11,7 @@ import { folder } from '../../support/journaled.js';
 
 const upTo = (count: number) => [...Array(count).keys()];
 
-/** A job that is set up as `rearguard run --output` does it. */
+/** Sets up a job in the same way as `rearguard run --output`. */
 function printingJob(solve: Solve<number, unknown>, options: Partial<WorkerPoolOptions<number, unknown>> = {}) {
   const path = join(folder(), 'job.journal');
   const given = { worker: new URL('file:///w.js'), output: 'out', outcomes: false } as RunArguments;
@@ -40,7 +40,7 @@ describe.each([
   { ordered: true },
   { ordered: true, concurrencyPerWorker: 3, queueCapacity: 1 },
 ])('with %o', (options) => {
-  it('a resumed run begins with what the last one has printed, which is nothing of a failed task', async () => {
+  it('a resumed run starts from the previous output, which excludes failed tasks', async () => {
     const partsOf = (task: number) => upTo((task * 5) % 7).map((part) => `${task}.${part}`);
     const { run } = printingJob(async function* (task) {
       for (const part of partsOf(task)) yield await turn(part);
@@ -54,7 +54,7 @@ describe.each([
     expect(options.ordered ? second.printed : second.printed.sort()).toEqual(options.ordered ? all : all.sort());
   });
 
-  it('the results of an earlier attempt are printed as the journal has them', async () => {
+  it('the results of an earlier attempt are printed as stored in the journal', async () => {
     async function* failing() {
       yield 'early';
       throw new Error('again');
@@ -71,7 +71,7 @@ describe.each([
 it.each([
   ['a result', (value: unknown) => value],
   [
-    'one of several results',
+    'a streamed result',
     function* (value: unknown) {
       yield value;
     },

@@ -30,7 +30,7 @@ describe('the arguments of rearguard run', () => {
     });
   });
 
-  it('may be only a worker', () => {
+  it('can consist of only a worker', () => {
     expect(read('file:///w.js')).toMatchObject({ files: ['-'], lines: false, outcomes: false, progress: 'auto' });
   });
 
@@ -40,7 +40,7 @@ describe('the arguments of rearguard run', () => {
     ['10', 10_000],
     ['0.5', 500],
     ['2h', 7_200_000],
-  ])('take a time like %s', (text, timeout) => {
+  ])('accept a duration such as %s', (text, timeout) => {
     expect(read(`w --timeout ${text}`)?.options.timeout).toBe(timeout);
   });
 
@@ -74,7 +74,7 @@ describe('the arguments of rearguard run', () => {
     expect(() => read(line)).toThrow(new UsageError(message));
   });
 
-  it('are in the documentation as in the help', () => {
+  it('are the same in the documentation and the help text', () => {
     const page = readFileSync(new URL('../../../docs/guides/cli.md', import.meta.url), 'utf8');
     const [, shown] = /^<!-- help: rearguard run -->\n```text\n([\s\S]*?)^```$/m.exec(page) ?? [];
     expect(shown).toBe(`${RUN_HELP}\n`);

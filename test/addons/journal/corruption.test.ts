@@ -58,7 +58,7 @@ it('the error for a corrupt outcome contains the statement that repairs the job'
 it.each<[string, (log: Buffer, offset: number) => Buffer]>([
   ['missing', (log, offset) => log.subarray(0, offset)],
   ['zeros', (log, offset) => log.fill(0, offset)],
-  ['partly there', (log, offset) => log.fill(0, offset, offset + 512)],
+  ['partially written', (log, offset) => log.fill(0, offset, offset + 512)],
 ])('if the end of the log is %s after a power loss, only its tasks run again', async (_, damage) => {
   const { run, path } = job({ ...fruit, journal: { replay: 'results' } });
   await run({ killAfter: 3 });

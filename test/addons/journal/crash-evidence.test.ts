@@ -36,13 +36,13 @@ function endsUntilBlame(taskMs: number, lifeOf: (waitMs: number) => number, most
 }
 
 describe.each([1, 100, 2_000, Number.POSITIVE_INFINITY])(
-  '1,000 kills from outside blame no task of %d ms',
+  '1,000 external kills do not mark a task of %d ms as poison',
   (taskMs) => {
     it.each<[string, (random: number) => number]>([
       ['at a fixed time', () => 1],
       ['at about the same time', (random) => 0.95 + 0.1 * random],
       ['at any time', (random) => 2 * random],
-      ['without memory', (random) => -Math.log(1 - random)],
+      ['at exponentially distributed times', (random) => -Math.log(1 - random)],
     ])('%s', (_, share) => {
       const random = randomFrom(1);
       const means = [100, 1_002, 1_500, 2_003, 3_000, 10_000, 3_600_000];
@@ -55,7 +55,7 @@ it.each([
   ['at once', 1, 0, 3],
   ['after a second', 1_000, 0.02, 5],
   ['after 8 to 12 minutes', 600_000, 0.4, 6],
-])('a task that kills %s is blamed soon', (_, meanMs, spread, most) => {
+])('a task that kills the process %s is identified quickly', (_, meanMs, spread, most) => {
   const random = randomFrom(1);
   const lifeOf = (waitMs: number) => waitMs + meanMs * (1 + spread * (random() - 0.5));
   for (let round = 0; round < 100; round++) {

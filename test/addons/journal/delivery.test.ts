@@ -51,7 +51,7 @@ async function each<V>(values: AsyncIterable<V>, save: (value: V) => Promise<unk
 
 const webStream = (pool: Pool<number, number>, options: Options) => ReadableStream.from(solveOn(pool, TASKS, options));
 
-/** Each saves one result at a time, in the order in which they come. */
+/** Each consumer saves one result at a time, in order of arrival. */
 const WAYS: Record<string, (pool: Pool<number, number>, options: Options, save: Save) => Promise<unknown>> = {
   iterate: (pool, options, save) => each(iterateOn(pool, TASKS, options), save),
   'a loop over solve': (pool, options, save) => each(solveOn(pool, TASKS, options), save),

@@ -79,7 +79,7 @@ it('after a row was deleted, its task and its child tasks are executed again, an
     const options = { scheduler: tasks, size: 1, journal: fileJournal(path, { id: String }) };
     return lastValueFrom(workerPool({ ...options, worker }).pipe(take(count), toArray()));
   };
-  // Each run ends with a record of what its consumer has taken, and leaves results behind.
+  // Each run records what its consumer has received, and leaves some results undelivered.
   const taken = [...(await run(2)), ...(await run(2)), ...(await run(3)), ...(await run(2))];
   copyJournal(path, `${path}.copy`);
   const done = sql(path, "SELECT task ->> '$' FROM outcomes").map(String);
@@ -137,7 +137,7 @@ it('reading a file that is not a journal fails with an explanation', async () =>
   await expect(readJournal(path).summary()).rejects.toThrow(advice);
 });
 
-describe('a path that cannot be a journal is an error that says what to do:', () => {
+describe('an unusable journal path causes an error with advice:', () => {
   it.each<[string, string, (path: string) => void, string]>([
     ['a folder that does not exist', 'no/such.journal', () => undefined, 'create the folder '],
     ['a folder', 'here', (path) => mkdirSync(path), 'because it is a folder or a device: give the path of a file'],
@@ -204,7 +204,7 @@ describe('one run at a time', () => {
     expect(sql(path, "SELECT result ->> '$' FROM outcomes").flat()).toEqual([0, 1, '2!', '3!', '4!']);
   });
 
-  it('another process keeps the journal while it is frozen, and frees it when it is killed', async () => {
+  it('a suspended process keeps the journal locked until it is killed', async () => {
     const { run, path } = job({ scheduler: numbered(2) });
     const options = { path, count: 1, size: 1, isInline: true, special: { 0: { blocksMs: 60_000 } } };
     const child = spawn(process.execPath, [

@@ -20,7 +20,7 @@ function write(path: string, text = ''): string {
 const solver = (path: string, word: string): URL =>
   pathToFileURL(write(path, `import { exposeSolver } from '${WORKER}';\nexposeSolver(() => '${word}');`));
 
-describe('a worker file', () => {
+describe('the identity of a worker file', () => {
   const jobAt = (worker: string, journal: string) =>
     jobOf(
       { poolOptions: { worker: { kind: 'url', url: pathToFileURL(worker) } }, options: {} } as never,
@@ -33,8 +33,8 @@ describe('a worker file', () => {
     ['the journal has moved', 'a/w.js', 'a/j', 'a/w.js', 'b/j', true],
     ['both have moved', 'a/src/w.js', 'a/j', 'b/src/w.js', 'b/j', true],
     ['it has the same name in another folder', 'a/w.js', 'j', 'b/w.js', 'j', false],
-    ['Rollup has built it again', 'w-BxK3a9_Z.js', 'j', 'w-D-qPm0cs.js', 'j', true],
-    ['webpack has built it again', '7.0a1b2c3d4e5f6a7b.js', 'j', '7.99ffee0011223344.js', 'j', true],
+    ['Rollup has rebuilt it', 'w-BxK3a9_Z.js', 'j', 'w-D-qPm0cs.js', 'j', true],
+    ['webpack has rebuilt it', '7.0a1b2c3d4e5f6a7b.js', 'j', '7.99ffee0011223344.js', 'j', true],
     ['another file has a hash', 'a-BxK3a9_Z.js', 'j', 'b-BxK3a9_Z.js', 'j', false],
     ['words are as long as a hash', 'step-download.js', 'j', 'step-compress.js', 'j', false],
     ['dates are as long as a hash', 'w-20260101.js', 'j', 'w-20260102.js', 'j', false],
@@ -53,7 +53,7 @@ describe('a worker file', () => {
     expect([copy, other].map((each) => one && each && isSameJob(one, each))).toEqual([true, false]);
   });
 
-  it('is the same through a link, also if that leads to a new release, but not if it leads to another file', () => {
+  it('is the same through a symbolic link, even to a new release, but not to a different file', () => {
     const home = folder();
     const through = (target: string, file = '') => {
       rmSync(join(home, 'link'), { force: true });
@@ -87,7 +87,7 @@ describe('a worker file', () => {
   });
 });
 
-it('force keeps the outcomes, and gives the journal to the new job permanently', async () => {
+it('force keeps the outcomes, and assigns the journal to the new job permanently', async () => {
   const { run, path } = job();
   await run({ scheduler: numbered(1), journal: { job: 'May' } });
   expect((await run({ scheduler: numbered(2), journal: { job: 'June', force: true } })).ran).toEqual([1]);

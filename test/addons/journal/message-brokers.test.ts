@@ -82,7 +82,7 @@ describe.each([false, true])('a journal with a message broker (ordered: %s)', (o
     await pool.close();
   });
 
-  it('saves a stored result when its message comes again, and leaves the old message alone', async () => {
+  it('saves a stored result when its message is redelivered, and ignores the old message', async () => {
     const { pool, path, options, run, solved, saved } = consumer({ ordered });
     const first = upTo(5).map(messageOf);
     const leave = new AbortController();
@@ -103,7 +103,7 @@ describe.each([false, true])('a journal with a message broker (ordered: %s)', (o
     await pool.close();
   });
 
-  it('answers a message that comes twice in one run, while it is solved or after that', async () => {
+  it('answers a message that is delivered twice in one run, during or after its execution', async () => {
     const { pool, path, options, solved } = consumer({ ordered });
     const messages$ = new Subject<Message>();
     const messages = [1, 1, BAD, BAD, 1, BAD].map(messageOf);
@@ -118,7 +118,7 @@ describe.each([false, true])('a journal with a message broker (ordered: %s)', (o
     await pool.close();
   });
 
-  it('holds a bounded number of redeliveries, and gives them back when it is cancelled', async () => {
+  it('holds a bounded number of redeliveries, and returns them when it is cancelled', async () => {
     const { pool, options } = consumer({ ordered });
     const messages: Message[] = [];
     function* redeliver() {
@@ -147,7 +147,7 @@ describe.each([false, true])('a journal with a message broker (ordered: %s)', (o
   });
 
   it.each([1_000, 'always'] as const)(
-    'returns what a failing disk has not stored (syncInterval: %s)',
+    'returns messages whose outcomes could not be written to disk (syncInterval: %s)',
     async (syncInterval) => {
       const { pool, path, run } = consumer({ ordered });
       await run([]);
@@ -222,7 +222,7 @@ it('fails a message whose id throws, and continues', async () => {
   await pool.close();
 });
 
-it('returns the messages behind one whose id ends the stream', async () => {
+it('returns the messages that follow one whose id ends the stream', async () => {
   const { pool, run } = consumer({ id: ({ n }) => n as never });
   const messages = upTo(2).map(messageOf);
   await expect(run(messages)).rejects.toThrow('the option id must return a string');

@@ -55,7 +55,7 @@ describe.each<[string, Options, number?]>([
     expect([...learned.values()].filter(({ suspect }) => suspect)).toEqual([]);
   });
 
-  it('as many tasks as were in flight run alone, and the others do not', async () => {
+  it('only as many tasks as were in flight run in isolation', async () => {
     const { learned } = await afterACrash({ open: 3 }, options);
     const suspects = [...learned.values()].flatMap(({ suspect }) => suspect?.name ?? []);
     expect([suspects, learned.size]).toEqual([['task "0"', 'task "1"', 'task "2"'], 20]);
@@ -69,7 +69,7 @@ describe.each<[string, Options, number?]>([
   });
 });
 
-it('what was noted for an earlier journal at the same path does not count', async () => {
+it('crash records of an earlier journal at the same path are ignored', async () => {
   const { letters } = await afterACrash({ open: 3, guilty: { 'task "1"': 3 }, journal: 1 } as Partial<Evidence>);
   expect(letters).toEqual([]);
 });

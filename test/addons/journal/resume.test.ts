@@ -26,7 +26,7 @@ const records = async (path: string) => {
   return all;
 };
 
-/** What identifies tasks, and a scheduler for it. */
+/** The ways to identify tasks, each with a matching scheduler. */
 const KINDS = {
   'from, an iterable': { scheduler: numbered(6) },
   'from, an async iterable': {
@@ -40,7 +40,7 @@ const KINDS = {
   'id, a function': { scheduler: () => numbered(6)(0), id: String },
 };
 
-describe.each(Object.entries(KINDS))('a job that was killed, by %s', (_name, kind) => {
+describe.each(Object.entries(KINDS))('a killed job that resumes by %s', (_name, kind) => {
   it('continues with the tasks that have no outcome', async () => {
     const { run, path } = job(kind);
     const first = await run({ killAfter: 3 });
@@ -72,7 +72,7 @@ describe.each([
   ['from', { scheduler: numbered(8) }],
   ['id', { scheduler: numbered(8)(0), id: String }],
 ])('a job that was killed and identifies its tasks by %s', (_name, kind) => {
-  it('continues with child tasks, and never finds them twice', async () => {
+  it('resumes child tasks without duplicating them', async () => {
     const solve: Solve<Task, unknown> = (task, { enqueue }) => {
       if (task === 1 || task === 'child of 1') enqueue(`child of ${task}`);
       return task;
@@ -90,7 +90,7 @@ describe.each([
     expect(await readJournal(path).summary()).toMatchObject({ done: 10, pendingChildren: 0, runs: 4 });
   });
 
-  it('keeps the order where results are ordered, also of those that waited for their turn', async () => {
+  it('preserves the order of ordered results, including buffered ones', async () => {
     const { run } = job({ ...kind, ordered: true, size: 2, solve: (task) => (task === 2 ? slowly(task) : `${task}!`) });
     // Later tasks have their outcome already, but 2 does not.
     const first = await run({ killAfter: 2 });
@@ -114,7 +114,7 @@ describe.each([
     };
     const { run, path } = job({ ...kind, solve });
     const all = ['1a', '2a', '2b', '3a', '3b', '3c', '5a', '6a', '6b', '7a', '7b', '7c'];
-    // Task 3 has given one of its three results.
+    // Task 3 has emitted one of its three results.
     const first = await run({ killAfter: 4 });
     expect(first.results).toEqual(all.slice(0, 4));
     const second = await run();
@@ -125,7 +125,7 @@ describe.each([
     expect((await records(path)).map(({ results }) => results.length)).toEqual([0, 1, 2, 3, 0, 1, 2, 3]);
   });
 
-  it('skips dead letters, or gives them another chance', async () => {
+  it('skips or retries dead letters', async () => {
     let isBroken = true;
     const solve = (task: Task) => {
       if (isBroken && Number(task) % 3 === 1) throw new TypeError(`no ${task}`);
@@ -150,7 +150,7 @@ describe.each([
     expect(await readJournal(path).summary()).toMatchObject({ done: 8, failed: 0 });
   });
 
-  it('executes the task again that ended a run without dead letters', async () => {
+  it('reruns the task that failed a run without deadLetters', async () => {
     let isBroken = true;
     const { run } = job({
       ...kind,
@@ -187,7 +187,7 @@ describe.each([
     }
   });
 
-  it('executes cancelled tasks, and those that drain() left', async () => {
+  it('executes cancelled tasks, and those that drain() did not start', async () => {
     const { run, path } = job({ ...kind, size: 2 });
     const leave = new AbortController();
     const solve = (task: Task) => {
@@ -203,7 +203,7 @@ describe.each([
     expect(new Set([...first.results, ...second.results]).size).toBe(8);
   });
 
-  it('gives a result again whose processing was interrupted, without solving its task again', async () => {
+  it('redelivers a result whose processing was interrupted, without rerunning its task', async () => {
     const processed: unknown[] = [];
     let isHanging = true;
     const { run, path } = job({
@@ -244,7 +244,7 @@ describe('every kind of consumer can resume', () => {
     for await (const value of iterateOn(pool, tasks, kept)) if (first.push(value) === 4) break;
     const rest: { half: number }[] = [];
     for await (const value of iterateOn(pool, tasks, kept)) rest.push(value);
-    // The result at the `break` comes again.
+    // The result at the `break` is redelivered.
     expect([...halves(first.slice(0, -1)), ...halves(rest)]).toEqual(tasks.map((task) => task / 2));
     await pool.close();
   });
@@ -269,15 +269,15 @@ describe('a stream that could not be resumed is rejected immediately:', () => {
   const worker = inlineWorker((task: number) => task);
   it.each<[string, object, RegExp]>([
     ['an array without id', { scheduler: [1] }, /must be able to identify tasks: set the id option/],
-    ['a function that ignores where to begin', { scheduler: () => [1] }, /make scheduler a function \(from\)/],
-    ['moved tasks', { scheduler: [1], transferList: () => [] }, /transferList cannot be combined/],
+    ['a function that ignores the start offset', { scheduler: () => [1] }, /make scheduler a function \(from\)/],
+    ['transferred tasks', { scheduler: [1], transferList: () => [] }, /transferList cannot be combined/],
     [
       'tasks that are dropped and counted',
       { scheduler: pullFrom((from) => [from], { overflow: { strategy: 'drop-newest' } }) },
       /cannot count tasks if overflow drops/,
     ],
     [
-      'something else as a journal',
+      'a value that is not a journal',
       { scheduler: [1], journal: 'run.journal' },
       /journal must be a journal, such as fileJournal\(path\): got "run.journal"/,
     ],
@@ -316,7 +316,7 @@ describe('consumed results are recorded', () => {
     return left.sort((a, b) => a - b);
   };
 
-  it('also while it blocks the event loop', async () => {
+  it('even while the consumer blocks the event loop', async () => {
     const path = join(folder(), 'job.journal');
     // Each read of the clock advances it by 100 ms.
     let now = performance.now();
@@ -356,7 +356,7 @@ describe('consumed results are recorded', () => {
     expect(processed).toBe(3_000);
   });
 
-  it('when the process exits, and the journal is free then', async () => {
+  it('when the process exits, which also unlocks the journal', async () => {
     const path = join(folder(), 'job.journal');
     const before = process.listeners('exit');
     const pool = open();
@@ -399,7 +399,7 @@ it('two tasks with one id end the run with an error that names it', async () => 
   expect(results).toEqual(['a!', 'b!']);
 });
 
-it('a job with one long task behind continues without pulling what is done', async () => {
+it('a job with one unfinished early task resumes without pulling completed tasks', async () => {
   const pulled: number[] = [];
   const scheduler = function* (from: number) {
     for (let n = from; n < 8_000; n++) {
@@ -430,7 +430,7 @@ it('unsubscribing during a replay stops it without losing results', async () => 
   expect(await run({ journal })).toMatchObject({ results: { length: 3_000 }, ran: [] });
 });
 
-it('runs a task of an ordered job behind which more stored results wait than queueCapacity', async () => {
+it('an ordered job runs a task that is followed by more than queueCapacity stored results', async () => {
   const path = join(folder(), 'job.journal');
   const run = (bad?: Task) =>
     lastValueFrom(

@@ -22,7 +22,7 @@ describe('a task without an id', () => {
     ['in order, among stored results', { ordered: true, queueCapacity: 2, journal: { replay: 'results' } }],
     ['with keys', { key: (task) => Number(task) % 2, concurrencyPerWorker: 3 }],
     ['if results wait for the disk', { journal: { syncInterval: 'always' }, batchSize: 8 }],
-  ])('fails alone, in each run: %s', async (_, options) => {
+  ])('fails without affecting other tasks, in each run: %s', async (_, options) => {
     const { run, path } = job({ id: throwing, ...options });
     for (const count of [10, 20]) {
       const { error, letters, ran, results } = await run({ scheduler: upTo(count) });
@@ -44,7 +44,7 @@ describe('a task without an id', () => {
     expect(outcomes.map(({ task, status }) => `${task} ${status}`)).toEqual(['2 done', '3 failed', '4 done']);
   });
 
-  it('waits for a slow receiver of dead letters', async () => {
+  it('waits for a slow dead-letter handler', async () => {
     let ahead = 0;
     let most = 0;
     function* scheduler() {

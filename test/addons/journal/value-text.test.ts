@@ -19,7 +19,7 @@ describe('values that JSON cannot represent also round-trip', () => {
   it.each<[string, unknown]>([
     ['undefined', undefined],
     ['undefined in an object', { a: undefined }],
-    ['a hole', Object.assign(new Array(3), { 0: 1, 2: 3 })],
+    ['a sparse array', Object.assign(new Array(3), { 0: 1, 2: 3 })],
     ['-0', -0],
     ['NaN', [Number.NaN, Number.POSITIVE_INFINITY]],
     ['a date', { at: new Date(5) }],

@@ -54,14 +54,14 @@ const leaf = fc.oneof(
     )
     .map((make) => make()),
 );
-/** The same parts in several places, and in a cycle. */
+/** Creates shared references and a cycle. */
 const value = fc.tuple(leaf, leaf, fc.nat(5)).map(([one, other, form]): unknown => {
   const ring: Record<string, unknown> = { one };
   ring.next = [ring, other];
   return [one, [one, other], { one, again: one }, [[one], [one]], new Map([[one, [one, other]]]), ring][form];
 });
 
-it('results, tasks, child tasks, dead letters and ids come back as they were delivered', async () => {
+it('results, tasks, child tasks, dead letters and ids are restored unchanged', async () => {
   const home = folder();
   let count = 0;
   const id = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('\ud800', '"\\', '\0\n', '__proto__'));
@@ -106,7 +106,7 @@ it('results, tasks, child tasks, dead letters and ids come back as they were del
   await fc.assert(property, runs(300));
 });
 
-it('a child task that was left is executed with the value that its parent gave', async () => {
+it('a pending child task runs with the value that its parent enqueued', async () => {
   const row = { name: 'twice' };
   const solve: Solve<unknown, unknown> = (task, { enqueue }) => (task === 0 ? void enqueue([row, row]) : task);
   const { run } = job({ scheduler: numbered(1), solve: solve as never });
@@ -114,7 +114,7 @@ it('a child task that was left is executed with the value that its parent gave',
   expect((await run()).ran.map(partsOf)).toEqual([partsOf([row, row])]);
 });
 
-it('of a view, only its own bytes are in the file', async () => {
+it('a view is stored without the rest of its buffer', async () => {
   const memory = Buffer.alloc(100_000, 'SECRET');
   const own = (from: number, to: number) => memory.subarray(from, to).fill(1);
   // The two that overlap share memory, which begins at a multiple of 8.
@@ -131,8 +131,8 @@ it('of a view, only its own bytes are in the file', async () => {
   expect(Buffer.from(stored, 'base64').toString('latin1')).not.toMatch(/[SECRT]/);
 });
 
-it('a packed value of this format can be read', () => {
-  // If this fails, the bytes of values have changed: raise the version of the journal.
+it('a value that was encoded in the current format can be read', () => {
+  // If this fails, the encoding of values has changed, and the journal's format version must be increased.
   expect(
     fromText({
       $packed: [
@@ -156,7 +156,7 @@ describe('a value that cannot be stored fails only its own task', () => {
     ['a result', () => shared, refused('result'), []],
     ['a child task', (_, { enqueue }) => void [enqueue('fine'), enqueue(shared)], refused('child task'), []],
     [
-      'one of results without end',
+      'one result of an infinite stream',
       function* () {
         yield 'first';
         for (;;) yield shared;
@@ -179,8 +179,8 @@ describe('a value that cannot be stored fails only its own task', () => {
   });
 
   it.each([
-    ['can travel', shared],
-    ['cannot travel', { call: () => 1 }],
+    ['can be cloned', shared],
+    ['cannot be cloned', { call: () => 1 }],
   ])('a task that %s is described in its record, and counted as failed', async (_, task) => {
     const path = join(folder(), 'job.journal');
     const pool = createPool(

@@ -60,7 +60,7 @@ describe('the timeline of attempts', () => {
     ]);
   });
 
-  it('gives the replacement of a lost worker its row, and reports the last attempt there', () => {
+  it('assigns the row of a crashed worker to its replacement, and shows the last attempt there', () => {
     const { observer, runs } = observed();
     observer.workerReady(1);
     observer.workerReady(2);
@@ -95,7 +95,7 @@ describe('the timeline of attempts', () => {
     expect(Math.max(...(runs[0]?.attempts ?? []).map(({ lane }) => lane))).toBe(1);
   });
 
-  it('begins again for each run', () => {
+  it('is reset for each run', () => {
     const { observer, runs } = observed();
     observer.opened();
     observer.phase('stopped');

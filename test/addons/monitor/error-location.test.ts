@@ -14,7 +14,7 @@ const PACKAGE = 'parse (/app/node_modules/yaml/index.js:1:2)';
 
 it.each([
   ['a function', ['solve (file:///app/a.mjs:3:4)', POOL], '/app/a.mjs:3:4'],
-  ['a function without a name', ['async file:///app/a%20b.mjs?v=1:3:4'], '/app/a b.mjs:3:4'],
+  ['an anonymous function', ['async file:///app/a%20b.mjs?v=1:3:4'], '/app/a b.mjs:3:4'],
   ['CommonJS, with brackets in the path', ['Object.solve [as a] (/app (old)/a.cjs:3:4)'], '/app (old)/a.cjs:3:4'],
   ['the same without a name', ['/app (old)/a.cjs:3:4'], '/app (old)/a.cjs:3:4'],
   ['a Windows path', ['solve (C:\\app\\a.cjs:3:4)'], 'C:\\app\\a.cjs:3:4'],
@@ -22,8 +22,8 @@ it.each([
   ['the caller of Node', ['JSON.parse (<anonymous>)', 'open (node:fs:1:2)', '/app/a.js:3:4'], '/app/a.js:3:4'],
   ['the caller of eval', ['eval (eval at f (/app/a.js:1:1), <anonymous>:1:1)', 'f (/app/a.js:3:4)'], '/app/a.js:3:4'],
   ['the caller of a package', [PACKAGE, '/app/a.js:3:4'], '/app/a.js:3:4'],
-  ['a package that nobody is seen to call', [POOL, PACKAGE], '/app/node_modules/yaml/index.js:1:2'],
-  ['nothing of the pool', [POOL], undefined],
+  ['a package with no visible caller', [POOL, PACKAGE], '/app/node_modules/yaml/index.js:1:2'],
+  ['frames of the pool are ignored', [POOL], undefined],
 ])('the location of an error: %s', (_, frames, place) => {
   expect(errorPlace(failed(thrownAt(frames)))).toBe(place);
 });

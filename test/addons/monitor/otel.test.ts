@@ -191,7 +191,7 @@ it('spans and metrics name the solver, also of calls that began before the pool 
   expect(solvers).toEqual(Array(5).fill(['a', 'b']));
 });
 
-it('an iterable whose next means something else is read through its iterator', async () => {
+it('an iterable with an unrelated next method is read through its iterator', async () => {
   const selection = { next: () => selection, [Symbol.iterator]: () => [1, 2].values() };
   const pool = createPool(inlineWorker(traced<number, unknown>(() => selection)), { size: 1 });
   instrument(pool);

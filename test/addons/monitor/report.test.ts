@@ -10,14 +10,14 @@ describe.each([
   ['report', report],
   ['trace', trace],
 ])('%s', (_, write) => {
-  it('leaves the pool alone if the file cannot be written', () => {
+  it('does not affect the pool if the file cannot be written', () => {
     const observe = vi.fn();
     const pool = { status$: NEVER, observe };
     expect(() => write(pool, join(temporaryFolder(), 'missing', 'run'))).toThrow('file cannot be written: ENOENT');
     expect(observe).not.toHaveBeenCalled();
   });
 
-  it('leaves the file alone if there is no pool', () => {
+  it('does not touch the file if there is no pool', () => {
     const file = join(temporaryFolder(), 'run');
     expect(() => write({ status$: NEVER }, file)).toThrow('pool must be the return value of createPool or workerPool');
     expect(existsSync(file)).toBe(false);

@@ -61,10 +61,10 @@ describe('the recording of a run', () => {
     expect(sum(record.doneByTime)).toBe(50_000);
     expect(sum(record.failedByTime)).toBe(5_000);
     expect(sum(record.durations.map(([, count]) => count))).toBe(55_000);
-    // Short as they are, the first failures are in the timeline.
+    // The timeline includes the first failures even though they are short.
     expect(record.failedBars.slice(0, 2)).toMatchObject([{ from: 0 }, { from: 10 }]);
     expect(sum(record.deadByTime)).toBe(5_000);
-    // The slowest of all are there, the slowest first.
+    // The slowest tasks are listed in descending order of duration.
     expect(record.slowest.map(({ from }) => from)).toEqual(Array.from({ length: 20 }, (_, i) => 49_900 - 100 * i));
   });
 });

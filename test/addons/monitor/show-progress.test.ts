@@ -61,7 +61,7 @@ afterEach(() => {
 });
 
 describe('the display', () => {
-  it('is not drawn again by a line that comes after its end', () => {
+  it('is not redrawn by a line that is logged after it has stopped', () => {
     const to = terminal(120);
     const { progress } = shown(to);
     progress.end();
@@ -94,7 +94,7 @@ describe('the display', () => {
     [30, ['━━━──────  41 %  3s left', '█▁  2 workers: 1 busy, 1 idle', '✖ 4 failed']],
     [12, ['━━────  41 %', '█▁  2 worke…', '✖ 4 failed']],
     [6, ['41 %', '█▁  2…', '✖ 4 f…']],
-  ])('leaves out what matters least on %d columns, and never wraps', (columns, lines) => {
+  ])('omits the least important fields on %d columns, and never wraps', (columns, lines) => {
     const to = terminal(columns + 1);
     const { progress } = shown(to);
     vi.advanceTimersByTime(80);
@@ -104,7 +104,7 @@ describe('the display', () => {
     progress.end();
   });
 
-  it('uses the given total while the pool knows none', () => {
+  it("uses the configured total while the pool's total is unknown", () => {
     const to = terminal(100);
     const { progress } = shown(to, { total: 7_400 }, { ...RUNNING, total: undefined, remainingTime: undefined });
     vi.advanceTimersByTime(80);
@@ -126,7 +126,7 @@ describe('the display', () => {
     progress.end();
   });
 
-  it('has colours only where the terminal has them', () => {
+  it('uses colours only if the terminal supports them', () => {
     const [plain, colored] = [terminal(80), terminal(80, true)];
     for (const to of [plain, colored]) {
       const { progress } = shown(to);
@@ -134,7 +134,7 @@ describe('the display', () => {
       progress.end();
     }
     expect(colored.written.join('')).toContain('\u001b[32m');
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: it is what is looked for
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: the test looks for escape sequences
     expect(plain.written.join('')).not.toMatch(/\u001b\[[\d;]*m/);
   });
 
@@ -159,7 +159,7 @@ describe('the display', () => {
     expect(to.written.join('')).not.toContain('\u001b[?25l');
   });
 
-  it('does not count what was cancelled as done', async () => {
+  it('does not count cancelled tasks as done', async () => {
     const to = terminal(80);
     const { status$ } = shown(to);
     vi.advanceTimersByTime(2_000);
@@ -230,7 +230,7 @@ describe('the display', () => {
 describe('without an interactive terminal', () => {
   it.each([
     ['in a pipe', {}, {}],
-    ['on a terminal of a CI', { isTTY: true, hasColors: () => true }, { CI: 'true' }],
+    ['on a CI terminal', { isTTY: true, hasColors: () => true }, { CI: 'true' }],
     ['on a dumb terminal', { isTTY: true }, { TERM: 'dumb' }],
   ])('%s it prints a plain line periodically and at the end', async (_where, options, environment) => {
     for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);

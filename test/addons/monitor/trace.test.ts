@@ -14,7 +14,7 @@ interface Event {
   readonly dur: number;
 }
 
-/** Writes a trace of what `run` tells the observer, and returns the events of attempts. */
+/** Writes a trace of what `run` reports to the observer, and returns the events of attempts. */
 function traced(run: (observer: AttemptObserver) => void, mostSingle?: number): Event[] {
   const file = join(temporaryFolder(), 'run.json');
   const observer = new AttemptObserver(() => new TraceWriter(openSync(file, 'w'), mostSingle));
@@ -26,7 +26,7 @@ function traced(run: (observer: AttemptObserver) => void, mostSingle?: number): 
 const batch = (count: number, leasedAt: number): Task[] =>
   Array.from({ length: count }, (_, value) => ({ value, attempts: 0, leasedAt }) as unknown as Task);
 
-it('gives tasks that run at the same time rows of their own, because events of one thread may not overlap', () => {
+it('puts concurrent tasks in separate rows, because the events of one thread must not overlap', () => {
   const events = traced((observer) => {
     observer.workerReady(1);
     for (const until = performance.now() + 30; performance.now() < until; );
@@ -37,11 +37,11 @@ it('gives tasks that run at the same time rows of their own, because events of o
   expect(new Set(events.map(({ tid }) => tid)).size).toBe(3);
 });
 
-it('puts tasks that follow each other into one row, each where the last one has ended', () => {
+it('puts consecutive tasks end to end in one row', () => {
   const file = join(temporaryFolder(), 'run.json');
   const writer = new TraceWriter(openSync(file, 'w'));
   const [task] = batch(1, 0) as [Task];
-  // The clock of the worker says that they took longer than the time in which they ran.
+  // The durations that the worker reports add up to more than the elapsed time.
   for (const from of [0, 10, 20]) writer.attempt({ lane: 0, from, to: from + 10.2001, end: 'done', task });
   writer.over('stopped');
   const events = (JSON.parse(readFileSync(file, 'utf8')) as Event[]).filter(({ ph }) => ph === 'X');
@@ -52,7 +52,7 @@ it('puts tasks that follow each other into one row, each where the last one has 
   ]);
 });
 
-it('puts short tasks together when there are very many', () => {
+it('merges short tasks when there are very many', () => {
   const events = traced((observer) => {
     observer.workerReady(1);
     for (let i = 0; i < 60; i++) {

@@ -6,7 +6,7 @@ interface Stored {
   readonly data: Uint8Array;
   readonly header: MsgHdrs;
   deliveries: number;
-  /** When it may be delivered again. */
+  /** The earliest time of redelivery. */
   dueAt: number;
 }
 

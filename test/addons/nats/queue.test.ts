@@ -119,7 +119,7 @@ it('leaves no worker idle for a task that waits for its retry', async () => {
   expect(run.values).toEqual([1]);
 });
 
-it('acknowledges a task only after its result was taken', async () => {
+it('acknowledges a task only after its result was consumed', async () => {
   const { queue, counts } = await queueOf([7]);
   const pool = createPool(sleeper(1), { size: 1 });
   ends.push(() => pool.close());
@@ -177,7 +177,7 @@ it.for([
   expect([rest.values.length, Math.max(...rest.values), warnings]).toEqual([55, 2, []]);
 });
 
-it.for(['take', 'mapAsync', 'terminate', 'close'])('returns the results that are dropped: %s', async (how) => {
+it.for(['take', 'mapAsync', 'terminate', 'close'])('requeues tasks whose results are dropped: %s', async (how) => {
   const { queue } = await queueOf(numbers(60), { ackWait: 3_600_000 });
   const pool$ = workerPool({ ...queue.consume(sleeper(1)), size: 2 });
   const saved$ = how === 'take' ? pool$ : pool$.pipe(mapAsync((n) => wait(1_000).then(() => n), { concurrency: 1 }));
@@ -204,7 +204,7 @@ it('acknowledges a task with streaming results after the last of them', async ()
   expect([inQueue(), run.end]).toEqual([[], 'complete']);
 });
 
-it.for([1, 2])('ends when the queue is empty although operators keep results: %i consumers', async (count) => {
+it.for([1, 2])('ends when the queue is empty although operators buffer results: %i consumers', async (count) => {
   const { queue } = await queueOf(numbers(9), { ackWait: 3_000 });
   const runs = numbers(count).map(() =>
     watch(
@@ -233,7 +233,7 @@ it('finishes its task during a drain, and requeues messages from a pending fetch
   expect([first.values, second.values]).toEqual([[0], [1]]);
 });
 
-it.for(['terminate', 'signal', 'close'])('makes no dead letter of a task that was only returned: %s', async (how) => {
+it.for(['terminate', 'signal', 'close'])('does not dead-letter a task that was only requeued: %s', async (how) => {
   const options = { maxDeliveries: 2, ackWait: 3_600_000 };
   const { queue, counts } = await queueOf([0, 1], options);
   for (const _ of numbers(4)) {
@@ -250,7 +250,7 @@ it.for(['terminate', 'signal', 'close'])('makes no dead letter of a task that wa
   expect(server.streams.get('RG_q_DEAD')?.messages).toEqual([]);
 });
 
-it('makes a dead letter of a task that ends each stream, and of none alongside it', async () => {
+it('dead-letters a task that fails every stream, but not the tasks that ran with it', async () => {
   const { queue, letters } = await queueOf([0, 1, 2], { maxDeliveries: 2 });
   const key = ({ data }: { data: number }) => {
     if (data === 1) throw new Error('no key');
@@ -266,7 +266,7 @@ it('makes a dead letter of a task that ends each stream, and of none alongside i
   expect(await letters()).toMatchObject([{ data: 1, error: { message: 'no key' }, deliveries: 2 }]);
 });
 
-it('makes a dead letter of a task whose consumer was lost while it ran alone', async () => {
+it('dead-letters a task whose consumer crashed while it ran in isolation', async () => {
   const { queue, letters } = await queueOf([0], { maxDeliveries: 2, ackWait: 3_600_000 });
   for (const _ of numbers(3)) {
     watch(workerPool({ ...queue.consume(sleeper(1_000)), size: 1 }));
@@ -276,7 +276,7 @@ it('makes a dead letter of a task whose consumer was lost while it ran alone', a
   expect(await letters()).toMatchObject([{ data: 0, error: { name: 'ConsumerLostError' }, deliveries: 3 }]);
 });
 
-it('keeps what fails or cannot be decoded, for a retry', async () => {
+it('keeps failed and undecodable tasks so that they can be retried', async () => {
   const { queue, counts, letters } = await queueOf([1]);
   await after(10, server.js.publish('rg.q.tasks', '{'));
   const worker = inlineWorker((_: number) => Promise.reject('no'));
@@ -289,7 +289,7 @@ it('keeps what fails or cannot be decoded, for a retry', async () => {
   expect(await counts()).toEqual({ ...EMPTY, waiting: 1 });
 });
 
-it('says only once that the server does not answer at all', async () => {
+it('warns only once that the server is not responding', async () => {
   const { queue } = await queueOf([]);
   const flush = vi.spyOn(server.connection, 'flush').mockRejectedValue(new Error('disconnected'));
   server.isDown = true;
@@ -301,7 +301,7 @@ it('says only once that the server does not answer at all', async () => {
   await after(5_000, added);
 });
 
-it('says within 5 s that it waits, continues afterwards, and does not repeat a task that it still runs', async () => {
+it('warns of an outage within 5 s, recovers, and does not repeat a task that is still running', async () => {
   const { queue } = await queueOf([0], { ackWait: 4_000 });
   const run = watch(workerPool({ ...queue.consume(sleeper(12_000)), size: 4 }));
   await pass(100);
@@ -347,7 +347,7 @@ it('rejects invalid options and tasks', async () => {
   await expect(mute.queue.add(1)).rejects.toThrow('text or bytes');
 });
 
-it('takes the serializer of the pool as its codec', async () => {
+it('accepts the serializer of the pool as its codec', async () => {
   const { queue } = await queueOf([new Money(1), new Money(2)] as never, { codec: serializer });
   const cents: unknown[] = [];
   const worker = inlineWorker((money: unknown) => void cents.push((money as Money).cents), { serializer });
@@ -379,7 +379,7 @@ it('rejects a subject that its stream does not store', async () => {
   for (const subject of ['a.b', 'b.c.d']) expect(await endOf(subject)).toBe('complete');
 });
 
-it('from a shell, makes dead letters of a task without its key and of a result that cannot be printed', async () => {
+it('on the command line, dead-letters tasks with a missing key or an unprintable result', async () => {
   await queueOf([{ user: 'ada' }, { user: 'bob' }, {}] as never);
   const given = readRunArguments('w.js --nats a --queue q --until-empty --key user'.split(' '));
   const failures = { task: vi.fn() };
@@ -485,35 +485,32 @@ it('continues after an outage with a consumer that allows only short fetches', a
 
 const failing = () => inlineWorker((_: number) => Promise.reject(new Error('not mounted')));
 
-it.for(['mapAsync', 'for await', 'batches'])(
-  'makes a dead letter of a result that cannot be saved: %s',
-  async (how) => {
-    const { queue, counts, letters } = await queueOf(numbers(20), { maxDeliveries: 3 });
-    const saved = new Set<number>();
-    const save = async (...batch: number[]) => {
-      await wait(20);
-      if (batch.includes(3)) throw new Error('violates a constraint');
-      for (const n of batch) saved.add(n);
-    };
-    const consume = async () => {
-      const pool$ = workerPool({ ...queue.consume(sleeper(1), { untilEmpty: true }), size: 1 });
-      if (how === 'for await') for await (const n of pool$) await save(n);
-      else
-        await lastValueFrom(
-          pool$.pipe(
-            bufferCount(how === 'batches' ? 2 : 1),
-            mapAsync((batch) => save(...batch)),
-          ),
-        );
-    };
-    for (const _ of numbers(3)) await expect(after(1_000, consume())).rejects.toThrow('violates a constraint');
-    await after(2_000, consume());
-    const dead = how === 'batches' ? [2, 3] : [3];
-    expect((await letters()).map(({ data }) => data).sort()).toEqual(dead);
-    expect([saved.size, await counts()]).toEqual([20 - dead.length, { ...EMPTY, dead: dead.length }]);
-    expect(server.streams.get('RG_q_DEAD')?.messages).toHaveLength(dead.length);
-  },
-);
+it.for(['mapAsync', 'for await', 'batches'])('dead-letters a task whose result cannot be saved: %s', async (how) => {
+  const { queue, counts, letters } = await queueOf(numbers(20), { maxDeliveries: 3 });
+  const saved = new Set<number>();
+  const save = async (...batch: number[]) => {
+    await wait(20);
+    if (batch.includes(3)) throw new Error('violates a constraint');
+    for (const n of batch) saved.add(n);
+  };
+  const consume = async () => {
+    const pool$ = workerPool({ ...queue.consume(sleeper(1), { untilEmpty: true }), size: 1 });
+    if (how === 'for await') for await (const n of pool$) await save(n);
+    else
+      await lastValueFrom(
+        pool$.pipe(
+          bufferCount(how === 'batches' ? 2 : 1),
+          mapAsync((batch) => save(...batch)),
+        ),
+      );
+  };
+  for (const _ of numbers(3)) await expect(after(1_000, consume())).rejects.toThrow('violates a constraint');
+  await after(2_000, consume());
+  const dead = how === 'batches' ? [2, 3] : [3];
+  expect((await letters()).map(({ data }) => data).sort()).toEqual(dead);
+  expect([saved.size, await counts()]).toEqual([20 - dead.length, { ...EMPTY, dead: dead.length }]);
+  expect(server.streams.get('RG_q_DEAD')?.messages).toHaveLength(dead.length);
+});
 
 it.for(['map', 'mapAsync after a journal'])('saves all results but the one that throws in %s', async (where) => {
   const { queue, counts, letters } = await queueOf(numbers(20), { maxDeliveries: 3 });
@@ -540,7 +537,7 @@ it.for(['map', 'mapAsync after a journal'])('saves all results but the one that 
   expect([saved.size, await counts()]).toEqual([19, { ...EMPTY, dead: 1 }]);
 });
 
-it('makes no dead letter when a loop breaks at a different task each time', async () => {
+it('dead-letters nothing when a loop breaks at a different task each time', async () => {
   const { queue, counts } = await queueOf(numbers(8), { maxDeliveries: 2 });
   const saveOne = async () => {
     let count = 0;
@@ -556,16 +553,19 @@ it.for([
   { options: { retry: 2, key: ({ data }: { data: number }) => data }, maxDead: 3 },
   { options: { retry: 2, ordered: true }, maxDead: 10 },
   { options: { concurrencyPerWorker: 16 }, maxDead: 5 },
-])('leaves the tasks to others while everything fails in one consumer: $options', async ({ options, maxDead }) => {
-  const { queue, counts } = await queueOf(numbers(100));
-  const healthy = watch(workerPool({ ...queue.consume(sleeper(100)), size: 3 }));
-  watch(workerPool({ ...queue.consume(failing()), ...options, size: 1, deadLetters: () => undefined }));
-  await pass(5_000);
-  const { dead } = await counts();
-  expect(dead).toBeLessThanOrEqual(maxDead);
-  expect(healthy.values).toHaveLength(100 - dead);
-  expect(warnings).toEqual([expect.stringMatching(/failed in a row.*not mounted/)]);
-});
+])(
+  'a consumer in which every task fails leaves the tasks to other consumers: $options',
+  async ({ options, maxDead }) => {
+    const { queue, counts } = await queueOf(numbers(100));
+    const healthy = watch(workerPool({ ...queue.consume(sleeper(100)), size: 3 }));
+    watch(workerPool({ ...queue.consume(failing()), ...options, size: 1, deadLetters: () => undefined }));
+    await pass(5_000);
+    const { dead } = await counts();
+    expect(dead).toBeLessThanOrEqual(maxDead);
+    expect(healthy.values).toHaveLength(100 - dead);
+    expect(warnings).toEqual([expect.stringMatching(/failed in a row.*not mounted/)]);
+  },
+);
 
 it('works through a run of bad tasks if it is the only consumer, with a few warnings', async () => {
   const { queue, counts } = await queueOf(numbers(40));
@@ -575,7 +575,7 @@ it('works through a run of bad tasks if it is the only consumer, with a few warn
   expect(warnings).toEqual(numbers(3).map(() => expect.stringContaining('is a dead letter: Error: not mounted')));
 });
 
-it('counts attempts across consumers, and does not count a task that was only returned', async () => {
+it('counts attempts across consumers, and does not count a task that was only requeued', async () => {
   const { queue, letters } = await queueOf([0], { maxDeliveries: 2 });
   const cancelled$ = workerPool({ ...queue.consume(sleeper(500)), size: 1 });
   watch(cancelled$);
@@ -642,7 +642,7 @@ it('adds each state of an object that an Observable reuses', async () => {
   expect(run.values).toEqual(numbers(300));
 });
 
-it('pauses an Observable while the server is away, and unsubscribes when the queue is closed', async () => {
+it('pauses an Observable while the server is down, and unsubscribes when the queue is closed', async () => {
   const { queue } = await queueOf([0]);
   server.isDown = true;
   let pulled = 0;

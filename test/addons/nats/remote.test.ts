@@ -59,7 +59,7 @@ const solveAll = (count: number, options: object = {}) =>
 
 it.each([
   ['enqueues a child', (n: number, { enqueue }: TaskContext) => n || enqueue(1), /enqueue\(\).*remote\(\)/],
-  ['has several results', (n: number) => of(n, n), /return an array.*remote\(\)/],
+  ['streams results', (n: number) => of(n, n), /return an array.*remote\(\)/],
 ])('a task that %s fails on the caller', async (_, solver, message) => {
   const solve = vi.fn<Parameters<typeof machine>[0]>(solver);
   const { pool } = machine(solve);
@@ -154,7 +154,7 @@ describe('failures', () => {
     expect(names).toEqual(['TaskTimeoutError', 'DataCloneError', 'DataCloneError', 'OptionError']);
   });
 
-  it.each([1, 2])('fails no task because %i machines break', async (count) => {
+  it.each([1, 2])('fails no task when %i machines are unhealthy', async (count) => {
     for (const _ of numbers(count)) machine((n) => (n < 10 ? n : fail()));
     machine((n) => delayed(20, n));
     expect(await settled(solveAll(100))).toEqual(numbers(100));
@@ -187,7 +187,7 @@ describe('failures', () => {
     expect([results.length, deaths]).toEqual([19, 4]);
   });
 
-  it('stops the tasks of a caller that is gone, which sends them again if it returns', async () => {
+  it('stops the tasks of a disconnected caller, which resends them when it reconnects', async () => {
     const signals: AbortSignal[] = [];
     machine((n, { signal }) => (signals.push(signal) === 1 ? delayed(4_000, n) : n));
     const results = solveAll(5);
@@ -201,7 +201,7 @@ describe('failures', () => {
 });
 
 describe('shutdown', () => {
-  it('aborts a cancelled task, and does not start those behind it', async () => {
+  it('aborts a cancelled task, and does not start those queued after it', async () => {
     const solve = vi.fn((n: number, _: TaskContext) => delayed(200, n));
     machine(solve);
     const pool = createPool(worker);

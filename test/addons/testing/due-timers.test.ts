@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 
 // The TestScheduler of RxJS can throw if a timer is cancelled in the frame in which it is due.
 
-/** Emits as a message of an inline worker arrives: before the other timers of its frame. */
+/** Emits before the other timers of its frame, as a message from an inline worker does. */
 const messageAt = (frame: number) => timer(frame).pipe(observeOn(asapScheduler));
 
 it.each([5, 100])('a pool whose solver hangs can be unsubscribed from in frame %i', (frame) => {

@@ -14,16 +14,16 @@ test('an inline worker is a module, with faults only if some were given', () => 
 });
 
 test.each<[string, unknown, string]>([
-  ['no list', { faults: {} }, 'faults must be an array of faults: got {}'],
-  ['no fault', { faults: [1] }, 'faults[0] must be an object: got 1'],
-  ['nothing in it', { faults: [{}] }, 'faults[0].frame must be a positive integer: got undefined'],
+  ['faults that are not an array', { faults: {} }, 'faults must be an array of faults: got {}'],
+  ['a fault that is not an object', { faults: [1] }, 'faults[0] must be an object: got 1'],
+  ['an empty fault', { faults: [{}] }, 'faults[0].frame must be a positive integer: got undefined'],
   [
-    'a frame before the first',
+    'a frame number that is too low',
     { faults: [{ frame: 0, direction: 'to-worker', do: 'lose' }] },
     'faults[0].frame must be a positive integer: got 0',
   ],
   [
-    'no direction',
+    'an invalid direction',
     { faults: [{ frame: 1, do: 'lose' }] },
     'faults[0].direction must be "to-worker" or "from-worker": got undefined',
   ],
@@ -33,27 +33,27 @@ test.each<[string, unknown, string]>([
     'faults[0].do must be "lose" or "delay" or "duplicate" or "crash": got "drop"',
   ],
   [
-    'a delay of no time',
+    'a delay without a duration',
     { faults: [{ frame: 1, direction: 'to-worker', do: 'delay' }] },
     'faults[0].duration must be a number of milliseconds with do: "delay": got undefined',
   ],
   [
-    'a delay that goes back in time',
+    'a negative delay',
     { faults: [{ frame: 1, direction: 'to-worker', do: 'delay', duration: -1 }] },
     'faults[0].duration must be a positive number of milliseconds, up to 2147483647: got -1',
   ],
   [
-    'a time without a delay',
+    'a duration on a fault that is not a delay',
     { faults: [{ frame: 1, direction: 'to-worker', do: 'lose', duration: 5 }] },
     'faults[0].duration must be omitted with do: "lose": got 5',
   ],
   [
-    'a worker before the first',
+    'a worker number that is too low',
     { faults: [{ frame: 1, direction: 'to-worker', do: 'lose', worker: 0 }] },
     'faults[0].worker must be a positive integer: got 0',
   ],
   [
-    'the second of two',
+    'an invalid second fault',
     {
       faults: [
         { frame: 1, direction: 'to-worker', do: 'lose' },
@@ -69,7 +69,7 @@ test.each<[string, unknown, string]>([
   expect(call).toThrow(message);
 });
 
-test('rejects a misspelt hook where it is called', () => {
+test('rejects a misspelt hook synchronously', () => {
   const call = () => inlineWorker(solve, { tearDown() {} } as never);
   expect(call).toThrow(OptionError);
   expect(call).toThrow('unknown option "hooks.tearDown": did you mean "hooks.teardown"?');

@@ -61,7 +61,7 @@ it(
 );
 
 it(
-  'reads a page again if its answer is lost',
+  'reads a page again if its response is lost',
   inVirtualTime(({ cold, expectObservable }) => {
     // The frames of a worker: 1 ready, 2 outcomes.
     const loses = inlineWorker(read, {}, { faults: [{ worker: 1, direction: 'from-worker', frame: 2, do: 'lose' }] });

@@ -142,7 +142,7 @@ describe('as in threads.js', () => {
     await queue();
   });
 
-  it('cancels a task that waits, and none that a worker has', async () => {
+  it('cancels a queued task, but not a running one', async () => {
     await using opened = open(1);
     const { pool, seen } = opened;
     const ran: number[] = [];
@@ -154,7 +154,7 @@ describe('as in threads.js', () => {
     await expect(Promise.all(tasks)).rejects.toMatchObject({ name: 'AbortError' });
   });
 
-  it('rejects completed at the first failure, and resolves settled at the end with all', async () => {
+  it('completed() rejects at the first failure, and settled() resolves with all failures', async () => {
     await using opened = open(1);
     const { pool } = opened;
     const [first, second] = [new Error('first'), new Error('second')];
@@ -167,7 +167,7 @@ describe('as in threads.js', () => {
   });
 
   it.each(['completed', 'settled'] as const)(
-    '%s waits for tasks to come, unless it may resolve immediately',
+    '%s waits for future tasks, unless it may resolve immediately',
     async (how) => {
       await using opened = open(1);
       const { pool, seen } = opened;
@@ -196,7 +196,7 @@ describe('as in threads.js', () => {
     const buffer = new ArrayBuffer(8);
     expect(await pool.queue((worker) => worker.giveBack(Transfer(buffer)))).toHaveProperty('byteLength', 8);
     expect(buffer.byteLength).toBe(0);
-    // These calls are answered before anybody listens.
+    // These calls complete before anything subscribes to them.
     const late = await pool.queue(async (worker) => {
       const [values, sum] = [worker.values(), worker.add(1, 2)];
       await worker.fail('last').catch(() => undefined);
@@ -212,7 +212,7 @@ describe('as in threads.js', () => {
 });
 
 describe('terminate', () => {
-  it('finishes the tasks that wait, and takes no more', async () => {
+  it('finishes queued tasks, and rejects new ones', async () => {
     const { pool, workers } = open(1);
     const tasks = [1, 2, 3].map((value) => pool.queue((echo) => echo(value)));
     const ended = pool.terminate();
@@ -222,7 +222,7 @@ describe('terminate', () => {
     expect(workers[0]?.isTerminated).toBe(true);
   });
 
-  it('rejects with a failure that comes meanwhile, and still ends the workers', async () => {
+  it('rejects if a task fails in the meantime, and still stops the workers', async () => {
     const { pool, workers } = open(1);
     const error = new Error('late');
     pool.queue(throwing(error));
@@ -245,7 +245,7 @@ describe('terminate', () => {
     await gentle;
   });
 
-  it('ends workers that are starting, and one that comes later', async () => {
+  it('stops workers that are starting, including one that is created later', async () => {
     const { held, release } = latch();
     const late = latch();
     const worker = Object.assign(new PageWorker(), { terminate: late.release });
@@ -257,8 +257,8 @@ describe('terminate', () => {
   });
 });
 
-describe('a worker that is lost', () => {
-  it('fails its task and is replaced, whatever has ended it', async () => {
+describe('a crashed worker', () => {
+  it('fails its task and is replaced, regardless of the cause', async () => {
     const limited = () => real({ resourceLimits: { maxOldGenerationSizeMb: 16 } });
     await using opened = open({ size: 1, name: 'sums' }, limited);
     const { pool, seen } = opened;
@@ -279,7 +279,7 @@ describe('a worker that is lost', () => {
     expect(seen('initialized')).toHaveLength(1);
   });
 
-  it('costs no task if it was idle, and its events end', async () => {
+  it('fails no task if it was idle, and its events complete', async () => {
     await using opened = open(1);
     const { pool, workers } = opened;
     const { ended } = await pool.queue((thread) => ({ ended: Thread.events(thread).forEach(ignore) }));
@@ -289,7 +289,7 @@ describe('a worker that is lost', () => {
     await ended;
   });
 
-  it('fails open and later calls, so that a function can queue its work again', async () => {
+  it('fails pending and later calls, so that a function can queue its work again', async () => {
     await using opened = open(1);
     const { pool, workers } = opened;
     const task = pool.queue(async (echo) => {
@@ -317,8 +317,8 @@ describe('a worker that is lost', () => {
   });
 });
 
-describe('a start that fails', () => {
-  it('is tried again, also if the worker is made after an await', async () => {
+describe('a failed startup', () => {
+  it('is retried, even if the worker is created after an await', async () => {
     const starts = [
       () => Promise.reject(new Error('not yet')),
       () => real({ workerData: 'throws' }),
@@ -335,7 +335,7 @@ describe('a start that fails', () => {
       () => spawn(BlobWorker.fromText('')),
       { name: 'SpawnError', message: expect.stringContaining('does its file call expose?') },
     ],
-    ['is no thread', async () => 1, { name: 'OptionError', message: expect.stringContaining('spawn()') }],
+    ['is not a thread', async () => 1, { name: 'OptionError', message: expect.stringContaining('spawn()') }],
   ])('fails everything if each worker %s', async (_, spawnWorker, expected) => {
     const { pool } = open(1, spawnWorker);
     const waiting = [pool.queue(() => 1), pool.completed(), pool.settled(), pool.events().forEach(ignore)];
@@ -345,7 +345,7 @@ describe('a start that fails', () => {
     await pool.terminate();
   });
 
-  it('is not tried again if no worker has called expose within the timeout of spawn', async () => {
+  it('is not retried if no worker has called expose within the timeout of spawn', async () => {
     let starts = 0;
     const { pool } = open(2, () => {
       starts++;

@@ -39,7 +39,7 @@ it('is first in, first out under any sequence of operations', () => {
   );
 });
 
-it('takes the oldest of many without moving the others', () => {
+it('dequeues from a long queue without moving the other values', () => {
   const values = new ArrayQueue<number>();
   for (let n = 0; n < 65_536; n++) values.push(n);
   for (let n = 0; n < 200_000; n++) {

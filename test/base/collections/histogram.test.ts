@@ -32,7 +32,7 @@ it.each([0, 0.0001, 5, 2 ** 40])('never exceeds the maximum, which is exact: %d'
   expect(times.read()?.p50).toBeLessThanOrEqual(ms);
 });
 
-it('weighs a batch by the tasks in it', () => {
+it('weights a batch by its number of tasks', () => {
   const times = new DurationHistogram();
   times.record(1, 89);
   times.record(100, 11);
@@ -40,7 +40,7 @@ it('weighs a batch by the tasks in it', () => {
   expect(times.read()?.p90).toBeGreaterThan(99);
 });
 
-it('counts every task of a batch, though only eight are looked at', () => {
+it('counts every task of a batch, though only eight are sampled', () => {
   const times = new TaskDurations();
   const tasks = Array.from({ length: 1000 }, (_, i) => task(i));
   times.started(1, tasks, 50);
@@ -52,7 +52,7 @@ it('counts every task of a batch, though only eight are looked at', () => {
   expect(times.ran.read()?.p99).toBeCloseTo(2, 0);
 });
 
-it('counts attempts that failed among those that ran', () => {
+it('includes failed attempts in the number of executions', () => {
   const times = new TaskDurations();
   times.failed(task(1), { runTime: 7 });
   times.retried(task(2), { runTime: 7 });

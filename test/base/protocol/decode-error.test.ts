@@ -14,14 +14,14 @@ describe('in a worker an error arrives', () => {
     expect(arrived).toMatchObject({ name: thrown.name, message: thrown.message, stack: thrown.stack, own: 1 });
   });
 
-  test('with its name and the built-in class above it, where its own is not known', () => {
+  test('with its name and its built-in base class if its own class is unknown', () => {
     class LimitError extends RangeError {}
     const arrived = decodeError(structuredClone(encodeError(new LimitError('too much')))) as Error;
     expect(arrived).toBeInstanceOf(RangeError);
     expect(arrived.name).toBe('LimitError');
   });
 
-  test('as an abort does, with its code', () => {
+  test('with its code if it is an abort error', () => {
     const arrived = decodeError(structuredClone(encodeError(AbortSignal.abort().reason)));
     expect(arrived).toBeInstanceOf(DOMException);
     expect(arrived).toMatchObject({ name: 'AbortError', code: 20 });

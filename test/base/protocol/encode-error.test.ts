@@ -70,7 +70,7 @@ describe('an error arrives with', () => {
     expect(errorAcross(new HttpError('gone'))).toMatchObject({ name: 'HttpProblem', message: 'gone', status: 404 });
   });
 
-  test('the name of its class, where the class sets none, and the built-in class above it', () => {
+  test('its class name and its built-in base class if the class sets no name', () => {
     class LimitError extends RangeError {}
     class TightLimitError extends LimitError {}
     const error = errorAcross(new TightLimitError('too much'));
@@ -79,7 +79,7 @@ describe('an error arrives with', () => {
     expect(errorAcross(new (class extends Error {})('nameless')).name).toBe('Error');
   });
 
-  test('the name it was given itself', () => {
+  test('a name that was set on the instance', () => {
     expect(errorAcross(Object.assign(new Error('stop'), { name: 'AbortError' })).name).toBe('AbortError');
     expect(errorAcross(Object.assign(new TypeError('stop'), { name: 'Error' }))).toMatchObject({ name: 'Error' });
   });
@@ -96,7 +96,7 @@ describe('an error arrives with', () => {
     expect(Object.keys(error).sort()).toEqual(['code', 'errno', 'path', 'syscall']);
   });
 
-  test('properties that structured clone knows, unchanged', () => {
+  test('its cloneable properties unchanged', () => {
     const own = {
       date: new Date(5),
       map: new Map([['a', new Set([1n])]]),
@@ -121,7 +121,7 @@ describe('an error arrives with', () => {
 });
 
 describe('a cause arrives', () => {
-  test('with its class and properties, and hidden as on any error', () => {
+  test('with its class and properties, and is not enumerable', () => {
     const cause = Object.assign(new TypeError('inner'), { code: 'E_INNER' });
     const error = errorAcross(new RangeError('outer', { cause }));
     expect(error.cause).toBeInstanceOf(TypeError);
@@ -144,7 +144,7 @@ describe('a cause arrives', () => {
     expect(error).toBeUndefined();
   });
 
-  test('cut off where the chain has no end', () => {
+  test('truncated if the chain is infinite', () => {
     withoutStackTraces();
     class Endless extends Error {
       override get cause(): unknown {
@@ -161,7 +161,7 @@ describe('a cause arrives', () => {
     expect(last).toContain('the rest is omitted');
   });
 
-  test('as the same object where it is the same, in cycles too', () => {
+  test('with its identity preserved, including in cycles', () => {
     const thrown = Object.assign(new Error('a'), { cause: {}, twin: {}, self: {} });
     const other = new TypeError('b', { cause: thrown });
     Object.assign(thrown, { cause: other, twin: other, self: thrown });
@@ -192,12 +192,12 @@ describe('an AggregateError arrives', () => {
     expect(Object.keys(error)).toEqual([]);
   });
 
-  test('with none, and with values only', () => {
+  test('with no errors, or with only non-error values', () => {
     expect(errorAcross(new AggregateError([], 'none')).errors).toEqual([]);
     expect(errorAcross(new AggregateError([1, 'a'], 'values')).errors).toEqual([1, 'a']);
   });
 
-  test('all 1,500 of them, and an error that says how many are missing where there are more than 5,000', () => {
+  test('with all of 1,500 errors, and with a count of the omitted ones above 5,000', () => {
     withoutStackTraces();
     const many = (count: number) =>
       errorAcross(new AggregateError(Array.from({ length: count }, (_, at) => new Error(String(at)))))
@@ -241,7 +241,7 @@ describe('a non-error arrives unchanged:', () => {
   });
 });
 
-describe('what cannot be cloned arrives as a NonError that shows it:', () => {
+describe('an uncloneable value arrives as a NonError that describes it:', () => {
   test.each<[string, unknown, string]>([
     ['a symbol', Symbol('stop'), 'Non-error value: Symbol(stop)'],
     ['a function', function stop() {}, 'Non-error value: [Function stop]'],
@@ -276,7 +276,7 @@ test('a description of a property that cloning would empty', () => {
   });
 });
 
-test('what a SuppressedError suppressed', () => {
+test('the suppressed error of a SuppressedError', () => {
   const thrown = new Error('last');
   for (const [key, value] of Object.entries({
     name: 'SuppressedError',
@@ -302,7 +302,7 @@ describe('an error arrives without its uncloneable parts:', () => {
     if (key !== 'message') expect(error.message).toBe('broken');
   });
 
-  test('of a property that cannot be cloned, all but its JSON-like part', () => {
+  test('an uncloneable property keeps only its JSON-like part', () => {
     const request = { url: '/x', headers: { accept: '*' }, retry() {}, socket: { parent: { parent: { parent: {} } } } };
     const error = errorAcross(Object.assign(new Error('broken'), { request }));
     expect(error.request).toStrictEqual({ url: '/x', headers: { accept: '*' }, socket: { parent: { parent: {} } } });
@@ -311,7 +311,7 @@ describe('an error arrives without its uncloneable parts:', () => {
     );
   });
 
-  test('in the lists of such a property too; errors as errors, buffers and streams by their kind', () => {
+  test('arrays in such a property keep their errors, and describe buffers and streams by type', () => {
     const bad = () => {};
     const inner = Object.assign(new RangeError('inner'), { bad });
     const list = [bad, 1n, [bad, 'kept'], inner];
@@ -424,7 +424,7 @@ test('a decoded error can be encoded again', () => {
   expect(across(across(thrown))).toStrictEqual(across(thrown));
 });
 
-describe('whatever is thrown', () => {
+describe('any thrown value', () => {
   const anything = fc.anything({
     withBigInt: true,
     withBoxedValues: true,

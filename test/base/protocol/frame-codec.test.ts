@@ -24,7 +24,7 @@ const tasksFrame: fc.Arbitrary<TasksFrame> = fc.record({
 const writer = new ValueWriter({});
 const arrive = (frame: DownFrame): DownFrame => unpackDown(structuredClone(packDown(frame, writer)));
 
-test('a frame with tasks arrives as it was, also after one that could not be sent', () => {
+test('a frame with tasks round-trips, even after one that could not be sent', () => {
   fc.assert(
     fc.property(tasksFrame, (frame) => {
       expect(() => arrive({ ...frame, values: [...frame.values, Symbol('a')] })).toThrow('a symbol');

@@ -41,7 +41,7 @@ class Line {
     this.frames.push(...this.reader.collect(this.shared, isGone));
   }
 
-  /** What was reported, as lease and value. */
+  /** The reported outcomes, as pairs of lease and value. */
   get entries(): unknown[] {
     return this.frames.flatMap((frame) => {
       if (frame.type === 'parts') return frame.runs.flatMap(([lease, , values]) => values.map((each) => [lease, each]));
@@ -110,7 +110,7 @@ test('a worker that is still adding results is not collected from until the thir
   expect(found).toEqual([0, 0, 1]);
 });
 
-test('nothing is collected that the worker writes over while it is copied', () => {
+test('data that the worker overwrites during the copy is not collected', () => {
   const line = new Line();
   const { shared, outbox } = line;
   line.result(0, 'a');
@@ -126,7 +126,7 @@ test('nothing is collected that the worker writes over while it is copied', () =
   expect(line.entries).toEqual([[0, 'a']]);
 });
 
-test('what outgrows the shared memory is sent immediately', () => {
+test('results that do not fit in shared memory are sent immediately', () => {
   const line = new Line();
   for (let lease = 0; lease < 7; lease++) line.result(lease, new Uint8Array(10_000));
   expect(line.underWay).toHaveLength(1);
@@ -144,7 +144,7 @@ const step = fc.oneof(
   fc.constantFrom('publish', 'publish', 'collect', 'collect', 'flush', 'receive', 'together'),
 );
 
-test.each(['goes on', 'dies'])(
+test.each(['keeps running', 'dies'])(
   'each entry is reported once and in order, however it is found, if the worker %s',
   (end) => {
     const property = fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {

@@ -31,7 +31,7 @@ describe('the list of running leases', () => {
     ]);
   });
 
-  test('does not grow older while it waits for credit', () => {
+  test('does not count the time that a lease waits for credit', () => {
     const block = shared(2);
     markStarted(block, 1, 7, 100);
     pauseTimer(block, 1, 20.9);
@@ -53,7 +53,7 @@ describe('the list of running leases', () => {
     expect(isAborted(undefined, 0, 1)).toBe(false);
   });
 
-  test('is what another holder of the memory sees', () => {
+  test('is visible through another view of the same memory', () => {
     const block = shared(1);
     const other = new Int32Array(block.buffer);
     markStarted(block, 0, 3, 5);
@@ -93,13 +93,13 @@ describe('a tag', () => {
 
 describe('elapsed time', () => {
   test.each([
-    ['a moment', 10, 35.5, 25],
+    ['a short interval', 10, 35.5, 25],
     ['less than a millisecond', 10.2, 10.9, 0],
-    ['across the end of the 32 bits', MOST - 5, MOST + 20, 25],
-    ['across their wrap to nothing', 2 ** 32 - 5, 2 ** 32 + 20, 25],
+    ['across the signed 32-bit overflow', MOST - 5, MOST + 20, 25],
+    ['across the wraparound to zero', 2 ** 32 - 5, 2 ** 32 + 20, 25],
     ['by a clock that counts from 1970', 1_795_550_000_000, 1_795_550_000_250, 250],
     ['of a worker whose clock is a little ahead', 100, 98, 0],
-    ['before the clock began', -500, 1_000, 1_500],
+    ['before the time origin', -500, 1_000, 1_500],
   ])('%s', (_, since, now, elapsed) => {
     const block = shared(1);
     markStarted(block, 0, 1, since);

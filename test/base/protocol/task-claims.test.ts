@@ -46,7 +46,7 @@ test('nothing more is reclaimed while the worker has not read the revocations th
 /** The loads and stores that one side has made. */
 type History = readonly (readonly [cell: number, value: number, isStore: boolean])[];
 
-/** A cell of this test: the link stores to it once for each batch that it sends. */
+/** An extra cell for this test, which the link writes once for each batch that it sends. */
 const SENT = -1;
 const PAUSE = Symbol('pause');
 
@@ -76,13 +76,13 @@ function step<R>(side: (memory: SharedMemory) => R, own: History, other: History
 const round = (size: number, ...counts: number[]) => ({ size, counts });
 
 test.each([
-  ['a batch is taken back whole', 0, [round(3, 3)]],
-  ['a batch is taken back in two parts', 0, [round(3, 1, 1)]],
+  ['a whole batch is reclaimed', 0, [round(3, 3)]],
+  ['a batch is reclaimed in two parts', 0, [round(3, 1, 1)]],
   ['one revocation spans two batches', 0, [round(2), round(2, 3)]],
-  ['a batch follows one that was taken back in part', 0, [round(2, 1), round(1, 2)]],
-  ['the leases outgrow a cell', 2 ** 31 - 2, [round(2), round(2, 3)]],
+  ['a batch follows one that was partly reclaimed', 0, [round(2, 1), round(1, 2)]],
+  ['the lease numbers overflow a cell', 2 ** 31 - 2, [round(2), round(2, 3)]],
 ])(
-  'in every order of single loads and stores, each task is either started or returned, once: %s',
+  'in every interleaving of loads and stores, each task is either started or returned, once: %s',
   (_, start, script) => {
     let end = start;
     const batches = script.map(({ size, counts }) => {
@@ -126,7 +126,7 @@ test.each([
   },
 );
 
-test('a revocation that the worker meets immediately says that more may follow', () => {
+test('a revocation that the worker encounters immediately indicates that more may follow', () => {
   const shared = new ThreadMemory(createSharedBuffer() as SharedArrayBuffer);
   const worker = new TaskClaims(shared);
   const link = new RevocableTasks({

@@ -33,7 +33,7 @@ describe.each(['thread', 'process'] as const)('in development, with a worker %s'
 });
 
 describe('a pool', () => {
-  it('sends what production sends, and only development warns', async () => {
+  it('sends the same values in development and production, but warns only in development', async () => {
     expect((await runPool([echo])).results).toEqual([{ to: {} }]);
     vi.stubEnv('NODE_ENV', 'production');
     expect((await runPool([echo])).results).toEqual([{ to: {} }]);

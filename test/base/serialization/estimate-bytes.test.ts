@@ -9,7 +9,7 @@ const revoked = Proxy.revocable({}, {});
 revoked.revoke();
 
 it.each<[string, number, unknown]>([
-  ['a text', 1, 'x'.repeat(MB)],
+  ['a string', 1, 'x'.repeat(MB)],
   ['a buffer deep in a record', 1, { id: 1, image: { planes: [bytes.buffer] } }],
   ['a list of numbers', 0.8, new Array(100_000).fill(0.5)],
   ['a map', 2, new Map([1, 2].map((key) => [key, new Uint8Array(MB)]))],

@@ -30,7 +30,7 @@ const isRefused = (value: unknown): boolean => {
   return error !== undefined;
 };
 
-/** Does what the sender does, and returns its error or its warning. */
+/** Checks and clones a value as the sender does, and returns the error or warning. */
 function failing(value: unknown): Error | undefined {
   const cloneWarning = new CloneWarning((loss) => {
     throw new Error(loss);
@@ -65,9 +65,9 @@ describe('values rejected by the check or by the clone, depending on the runtime
     ['a map with a property', new Limited([[1, 2]])],
     ['a date with a property', Object.assign(new Date(5), { zone: 'UTC' })],
     ['AggregateError', new AggregateError([new Error('one')], 'many')],
-    ['an error with a name of its own', new HttpError('404')],
+    ['an error with a custom name', new HttpError('404')],
     ['an error with a code', Object.assign(new Error('gone'), { code: 'ENOENT' })],
-    ['a cause that loses', new Error('outer', { cause: new AggregateError([], 'inner') })],
+    ['a cause that loses data', new Error('outer', { cause: new AggregateError([], 'inner') })],
     ['a function', () => 1],
     ['a symbol', Symbol('s')],
   ])('%s', (_, value) => {
@@ -93,7 +93,7 @@ describe('accepted values', () => {
     ['an error', new TypeError('m', { cause: new Error('c') })],
     ['a sparse array', Object.assign([1], { 2: 3 })],
     ['an array with a property', Object.assign([1], { index: 0 })],
-    ['symbols beside strings', { a: 1, [Symbol('b')]: 2 }],
+    ['symbol keys alongside string keys', { a: 1, [Symbol('b')]: 2 }],
   ])('%s', (_, value) => {
     expect(findCloneLoss({ value })).toBeUndefined();
     expect(isRefused({ value })).toBe(false);
@@ -124,7 +124,7 @@ describe('paths', () => {
     ['task.list[1].f is a function', { list: [0, { f: () => 1 }] }],
     ['task.get("p") is a Promise', new Map([['p', Promise.resolve()]])],
     ['task.s is a symbol', { s: Symbol('x') }],
-  ])('of what the clone rejects: %s', (message, value) => {
+  ])('of values that structured clone rejects: %s', (message, value) => {
     const error = failing(value);
     expect(error?.message).toBe(`${message}, which cannot be cloned`);
   });
@@ -158,7 +158,7 @@ describe('the traversal', () => {
     expect(calls).toBe(0);
   });
 
-  test('does not walk a column', () => {
+  test('does not iterate over a long array of primitives', () => {
     let reads = 0;
     const count = (target: object, key: PropertyKey, self: unknown): unknown => {
       reads++;
@@ -168,7 +168,7 @@ describe('the traversal', () => {
     expect(reads).toBeLessThan(10);
   });
 
-  test('looks at 10,000 values and no more', () => {
+  test('inspects at most 10,000 values', () => {
     const rows = Array.from({ length: 20_000 }, () => ({}));
     expect(findCloneLoss(rows.with(9_000, new Headers()))?.steps).toEqual(['[9000]']);
     expect(findCloneLoss(rows.with(11_000, new Headers()))).toBeUndefined();
@@ -180,7 +180,7 @@ describe('the traversal', () => {
   });
 });
 
-test('what is made of types that structured clone knows is never rejected, and arrives equal', () => {
+test('values that consist of cloneable types are never rejected, and arrive unchanged', () => {
   const known = fc.anything({
     withBigInt: true,
     withDate: true,

@@ -34,7 +34,7 @@ describe.each(['thread', 'process'] as const)('in a %s, each task gets its own r
     )) as Float32Array[];
     // The first number of a spectrum is the sum of the samples.
     expect(spectra.map((spectrum) => spectrum[0])).toEqual(levels.map((level) => 16 * level));
-    // Not the 16 MB of the whole module.
+    // The result must not include the module's entire 16 MB of memory.
     expect(new Set(spectra.map(({ buffer }) => buffer.byteLength))).toEqual(new Set([18 * 4]));
   });
 });

@@ -36,7 +36,7 @@ const file = fixture('serializer/echo.worker.mjs');
 const inlineEcho = () => inlineWorker(...(echoSolver() as [Solve<Echo, unknown>, SolverHooks]));
 const id = new ObjectId('0123456789abcdef01234567');
 const order = (cents: number) => ({ id, prices: [new Money(cents)] });
-/** Equality does not see private fields. */
+/** Equality checks ignore private fields. */
 const centsOf = (value: unknown): unknown => {
   const { id: its, prices } = Object(value);
   return prices ? its instanceof ObjectId && its.equals(id) && (prices[0] as Money).cents : value;
@@ -61,7 +61,7 @@ describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (
     expect(reports.map(centsOf)).toEqual([13]);
   });
 
-  it('and in workerData and broadcasts', async () => {
+  it('preserves class instances in workerData and broadcasts', async () => {
     expect(() => pool.broadcast(new Fuse(0))).toThrow('the fuse has blown');
     pool.broadcast(order(2));
     expect(((await pool.run({ way: 'heard' })) as unknown[]).map(centsOf)).toEqual([1, 2]);
@@ -79,7 +79,7 @@ describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (
     expect((moved as Uint8Array).at(-1)).toBe(7);
   });
 
-  it.each(['result', 'several', 'child', 'report'])('fails only the task at which it throws: %s', async (way) => {
+  it.each(['result', 'several', 'child', 'report'])('fails only the task for which it throws: %s', async (way) => {
     const bad = [0, 1, 2, 3].map((left) => ({ way, value: new Fuse(left) }));
     const tasks = bad.flatMap((task) => [{ way: 'result', value: 'good' }, task]);
     const letters: DeadLetter<Echo>[] = [];
@@ -102,11 +102,11 @@ describe('a scheduler in a thread', () => {
     return { results, dropped, error };
   };
 
-  it('gives instances', async () => {
+  it('emits class instances', async () => {
     expect(await run(fromThread(file, [1, 2]), serializer)).toEqual({ results: [1, 2], dropped: [] });
   });
 
-  it.each([0, 1])('ends after the tasks before one at which the serializer throws: %i', async (left) => {
+  it.each([0, 1])('delivers the preceding tasks, then fails, if the serializer throws: %i', async (left) => {
     const tasks = [new Money(1), new Fuse(left), new Money(2)];
     const { results, dropped, error } = await run(fromThread(exposeScheduler(() => tasks, { serializer })), serializer);
     expect([results, error]).toEqual([[1], 'SourceError: RangeError: the fuse has blown']);
@@ -117,7 +117,7 @@ describe('a scheduler in a thread', () => {
     [serializer, undefined],
     [undefined, serializer],
     [json, serializer],
-  ])('gives no task if it disagrees with the pool: %#', async (ofPool, its) => {
+  ])("emits no task if its serializer does not match the pool's: %#", async (ofPool, its) => {
     const scheduler = fromThread(exposeScheduler(() => [new Money(1)], { serializer: its }));
     const error = 'OptionError: serializer must be the same in the pool and in exposeScheduler(tasks, { serializer })';
     expect(await run(scheduler, ofPool)).toEqual({ results: [], dropped: [], error });
@@ -130,7 +130,7 @@ it('msgpackr loses a port, as the guide says', () => {
   port1.close();
 });
 
-it('the command says what to do with a worker that names one', async () => {
+it('the command prints advice for a worker that has a serializer', async () => {
   const { ended } = start('node', [
     join(ROOT, 'dist/node/cli/rearguard.js'),
     'run',
@@ -151,7 +151,7 @@ it.each<[string, Serializer]>([
   ['text', json],
   ['bytes of node:v8', { encode: serialize, decode: deserialize }],
   ['plain data', { encode: (value) => [value], decode: ([value]: unknown[]) => value }],
-])('may give %s, and never gets undefined', async (_, serializer) => {
+])('can return %s, and is never called with undefined', async (_, serializer) => {
   await using pool = createPool(
     inlineWorker((task: unknown) => task, { serializer }),
     { size: 1, serializer },
@@ -204,7 +204,7 @@ it('values that it passes through can be transferred, and are checked', async ()
   expect(warned.join()).toContain('task[0] is a Money');
 });
 
-it('msgpackr changes what the guide says', () => {
+it('msgpackr alters values as the guide describes', () => {
   const trip = (value: unknown, packr = serializer) => packr.decode(Buffer.from(packr.encode(value)));
   const ring: unknown[] = [{}];
   ring.push(ring[0]);
@@ -220,20 +220,20 @@ it('msgpackr changes what the guide says', () => {
   expect([trip(kept), trip(kept, new Packr()).every(Array.isArray)]).toEqual([kept, true]);
 });
 
-it('a shared pool stays if its serializer is made again', async () => {
+it('a shared pool is reused if its serializer is recreated', async () => {
   const open = () => sharedPool('packed', () => createPool(inlineEcho(), { size: 1, serializer: new Packr() }));
   await using pool = open();
   expect(open()).toBe(pool);
 });
 
-describe('a pool and a worker that disagree', () => {
+describe('mismatched serializers in the pool and the worker', () => {
   const unbound = { ...json, decode: TextDecoder.prototype.decode };
   const rejecting = { ...json, decode: () => Promise.reject(new Error('not now')) };
   const DIFFERS = 'serializer differs from that of the worker, or keeps state between values';
   it.each<[string, Serializer | undefined, Serializer | undefined, string]>([
     ['only the pool', serializer, undefined, 'write exposeSolver(solve, { serializer })'],
     ['only the worker', undefined, serializer, 'the worker has one, and the pool needs the same'],
-    ['two kinds', serializer, json, DIFFERS],
+    ['different serializers', serializer, json, DIFFERS],
     ['shared structures', new Packr({ structures: [] }), new Packr({ structures: [] }), DIFFERS],
     ['sequential', new Packr({ sequential: true }), new Packr({ sequential: true }), DIFFERS],
     ['state in the pool', new Packr({ structures: [] }), serializer, DIFFERS],
@@ -251,7 +251,7 @@ describe('a pool and a worker that disagree', () => {
     for (const [data] of setup.mock.calls) expect(data).toEqual({ a: 1 });
   });
 
-  it('a threads.js worker has its own', async () => {
+  it('rejects a serializer for a threads.js worker, and suggests registerSerializer', async () => {
     const worker = fixture('threads-js/money.worker.mjs');
     await expect(all(workerPool({ worker, scheduler: [1], size: 1, serializer }))).rejects.toThrow(
       'use registerSerializer, or exposeSolver',
@@ -282,7 +282,7 @@ describe('a journal', () => {
       ...more,
     });
 
-  it('gives the same instances again, and needs the same serializer', async () => {
+  it('restores class instances, and requires the same serializer', async () => {
     const path = join(temporaryFolder(), 'orders.jsonl');
     const first = (await all(run(path))).map(centsOf);
     const letters: unknown[] = [];
@@ -313,14 +313,14 @@ describe('a journal', () => {
     expect(letters).toMatchObject([{ task: "{ way: 'result', value: Fuse { left: 1 } }" }]);
   });
 
-  it('says that the serializer cannot decode a stored result', async () => {
+  it('reports that the serializer cannot decode a stored result', async () => {
     const path = join(temporaryFolder(), 'orders.jsonl');
     const worker = inlineWorker(() => new Fuse(3), { serializer });
     await all(run(path, { worker }));
     await expect(all(run(path, { worker }))).rejects.toThrow('the serializer cannot decode a value in the journal');
   });
 
-  it('keeps the instances in child tasks that are still open', async () => {
+  it('preserves class instances in pending child tasks', async () => {
     const path = join(temporaryFolder(), 'orders.jsonl');
     const scheduler = (from: number) => tasks.slice(3 + from);
     const [solve] = echoSolver() as [Solve<Echo, unknown>];

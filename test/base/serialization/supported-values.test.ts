@@ -13,12 +13,12 @@ const WAYS = {
   processes: () => open({ size: 1, isolation: 'process' }),
 };
 
-it.each(Object.entries(WAYS))('the table in the guide is true for %s', async (column, openWay) => {
+it.each(Object.entries(WAYS))('the table in the guide is accurate for %s', async (column, openWay) => {
   await using pool = await openWay();
   expect(await whatTravels((value) => pool.run({ do: 'echo', value }))).toEqual(travelColumn(column));
 });
 
-it('inline workers get what threads get', async () => {
+it('inline workers receive the same values as threads', async () => {
   await using pool = createPool(inlineWorker(({ value }: { value: unknown }) => value));
   expect(await whatTravels((value) => pool.run({ value }))).toEqual(travelColumn('threads'));
 });

@@ -12,7 +12,7 @@ const bystanders = echoes(60);
 it.each([
   ['task', { do: 'echo', value: () => 'a function' }, 'task.value is a function'],
   ['result', { do: 'uncloneable' }, 'result is a function'],
-])('fails the one whose %s cannot be cloned as it is, and no other', async (_, task, why) => {
+])('fails only the task whose %s cannot be cloned', async (_, task, why) => {
   useBatchesOf(16);
   const letters: { error: Error; task: unknown }[] = [];
   const { results, failure } = await runPool([...bystanders, task, ...bystanders], {
@@ -34,7 +34,7 @@ it('accepts every value that can be cloned in some form', async () => {
   expect(results).toEqual(expect.arrayContaining([{ rows: [{}, { signal: {} }] }, [{}]]));
 });
 
-it('sends an error on without the property that cannot be cloned', async () => {
+it('forwards an error without its uncloneable property', async () => {
   const { failure, status } = await runPool([{ do: 'throwUncloneable', message: 'call me back' }, ...bystanders]);
   const cause = (failure?.error as TaskError | undefined)?.cause;
   expect(cause).toBeInstanceOf(TypeError);
@@ -43,7 +43,7 @@ it('sends an error on without the property that cannot be cloned', async () => {
   expect(status.lostWorkers).toBe(0);
 });
 
-it('does not try a task again that cannot be cloned, whatever retry says', async () => {
+it('does not retry an uncloneable task, regardless of the retry option', async () => {
   const asked: unknown[] = [];
   const pool = open();
   const tasks = [{ do: 'echo', value: Symbol('of nothing') }, ...bystanders];
@@ -56,7 +56,7 @@ it('does not try a task again that cannot be cloned, whatever retry says', async
   expect(await closed(pool)).toMatchObject({ done: 60, failed: 1, retried: 0 });
 });
 
-it('tries a task again whose result could not be cloned, where retry says so', async () => {
+it('retries a task with an uncloneable result if the retry option is set', async () => {
   const pool = open();
   const turns = [{ do: 'uncloneable' }, { do: 'echo', value: 'better' }];
   const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { retry: 1 }));
@@ -64,7 +64,7 @@ it('tries a task again whose result could not be cloned, where retry says so', a
   await closed(pool);
 });
 
-it('loses the children of a task whose result cannot be cloned together with its result', async () => {
+it('discards the child tasks of a task whose result cannot be cloned', async () => {
   const letters: unknown[] = [];
   const children = echoes(3);
   const { results, status } = await runPool([{ do: 'parentThen', children, next: { do: 'uncloneable' } }], {

@@ -70,7 +70,7 @@ describe('values in one message', () => {
     );
   });
 
-  it('keep strings that come again, also after a value that was rejected or written twice', () => {
+  it('preserve repeated strings, even after a value that was rejected or written twice', () => {
     // Many of these have the same slot.
     const word = fc.string({ unit: fc.constantFrom('a', 'b', 'Ā'), maxLength: 6 });
     const value = fc.record(
@@ -117,11 +117,11 @@ describe('frequently used keys', () => {
   });
 
   it('get no generated code if one is not a string or would set the prototype', () => {
-    // In Deno, Object.prototype has no `__proto__`, but a literal still knows it.
+    // In Deno, Object.prototype has no `__proto__`, but a literal still treats that key specially.
     for (const key of ['__proto__', ['a'], 1]) expect(compileRecord(['b', key as string])).toBeUndefined();
   });
 
-  it('reach no setter that Object.prototype gets later', () => {
+  it('do not trigger setters that are later added to Object.prototype', () => {
     const cache = new ReaderCache(compileRecord);
     together([{ later: 1 }], cache);
     Object.defineProperty(Object.prototype, 'later', { set: () => undefined, configurable: true });
@@ -215,13 +215,13 @@ const tagged = (object: object, value: string): object =>
   Object.defineProperty(Object.assign(object, { field: 1 }), Symbol.toStringTag, { value });
 
 it.each([
-  ['numbers at the edges', [-0, Number.NaN, 2 ** 31, -(2 ** 31)]],
-  ['texts beyond ASCII', ['ÿ', 'Ā', '\ud800'].flatMap((each) => [1, 50, 20_000].map((count) => each.repeat(count)))],
-  ['an array with names', /b/.exec('abc')],
-  ['an array with as many names as gaps', Object.assign(new Array(1), { name: 1 })],
+  ['boundary numbers', [-0, Number.NaN, 2 ** 31, -(2 ** 31)]],
+  ['non-ASCII strings', ['ÿ', 'Ā', '\ud800'].flatMap((each) => [1, 50, 20_000].map((count) => each.repeat(count)))],
+  ['an array with named properties', /b/.exec('abc')],
+  ['an array with as many named properties as holes', Object.assign(new Array(1), { name: 1 })],
   ['long arrays', [0.5, 1, -0, 'a', undefined].map((last) => [...Array(300).keys(), last])],
   [
-    'long arrays with a name or a gap',
+    'long arrays with a named property or a hole',
     [{ name: 1 }, { 301: 1 }].map((more) => Object.assign([...Array(300).keys()], more)),
   ],
   ['keys that Object.prototype has', JSON.parse('[{"__proto__":{"a":1},"toString":1},{"__proto__":2,"toString":1}]')],
@@ -231,22 +231,19 @@ it.each([
     runInNewContext('({ map: new Map([[1, [2]]]), date: new Date(3), bytes: new Int8Array(2) })'),
   ],
   ['an instance with a tag', new Tagged()],
-  ['instances that call themselves built-in', ['Date', 'Map', 'Error'].map((tag) => tagged(new Point(), tag))],
-  [
-    'built-in objects that call themselves otherwise',
-    [new Date(5), new Set([1]), /a/].map((each) => tagged(each, 'Own')),
-  ],
+  ['instances with the tag of a built-in class', ['Date', 'Map', 'Error'].map((tag) => tagged(new Point(), tag))],
+  ['built-in objects with a custom tag', [new Date(5), new Set([1]), /a/].map((each) => tagged(each, 'Own'))],
   ['an error with a cause', new TypeError('outer', { cause: { inner: new RangeError('inner') } })],
-  ['a buffer that can grow', Reflect.construct(ArrayBuffer, [4, { maxByteLength: 8 }])],
+  ['a resizable buffer', Reflect.construct(ArrayBuffer, [4, { maxByteLength: 8 }])],
 ])('keeps %s', (_what, value) => deepStrictEqual(copy(value), structuredClone(value)));
 
-it('views that overlap take along only what they cover', () => {
+it('overlapping views copy only the bytes that they cover', () => {
   const memory = new Uint8Array(2 ** 20);
   const views = copy([0, 8, 900_000, 900_008].map((from) => memory.subarray(from, from + 16)));
   expect(views.map(({ buffer }) => buffer.byteLength)).toEqual([24, 24, 24, 24]);
 });
 
-it('a histogram of Node arrives as one, although it has a field', () => {
+it('a Node histogram keeps its class, although it has a field', () => {
   expect(copy(createHistogram()).percentile).toBeTypeOf('function');
 });
 
@@ -255,12 +252,12 @@ it.for([
   ['certificate', new X509Certificate(rootCertificates[0] as string), 'verify'],
   ['block list', new BlockList(), 'check'],
   ['address', new SocketAddress({ port: 80 }), 'family'],
-] as const)('a %s of Node arrives as one, although it was given a field', ([, handle, member]) => {
+] as const)('a Node %s keeps its class, although a field was added', ([, handle, member]) => {
   expect(copy({ handle: Object.assign(handle, { note: 'mine' }) }).handle).toHaveProperty(member);
 });
 
 it.for([new Map([[1, 2]]), new Set([1]), new Date(7), new RangeError('no')])(
-  'a tag that says Object does not make a plain object of %o',
+  'the tag Object does not turn %o into a plain object',
   (value) => {
     const sent = Object.defineProperty(Object.assign(value, { note: 'mine' }), Symbol.toStringTag, { value: 'Object' });
     expect(copy(sent)).toStrictEqual(structuredClone(sent));
@@ -281,7 +278,7 @@ it('data loss is detected after a map of many dates', () => {
   expect(losses.join()).toContain('task[1] has only symbols as keys');
 });
 
-it('a loop that packs values keeps none of their memory', () => {
+it('packing values in a loop does not retain their memory', () => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   const used = (): number => {
@@ -307,7 +304,7 @@ it.each([
   ['a key', createSecretKey(new Uint8Array(2)), 'a SecretKeyObject, which cannot be sent to another process'],
   ['shared memory', new SharedArrayBuffer(4), 'a SharedArrayBuffer, which cannot be sent to another process'],
   [
-    'a view of it',
+    'a view of shared memory',
     new Int8Array(new SharedArrayBuffer(4)),
     'an Int8Array, which cannot share its memory with another process',
   ],
@@ -320,7 +317,7 @@ it('a long path is abbreviated in the middle', () => {
   expect(() => copy(chain)).toThrow(`task${'.next'.repeat(6)}…${'.next'.repeat(5)}.last is a function`);
 });
 
-it('a message whose end is missing cannot be read', () => {
+it('a truncated message cannot be read', () => {
   const writer = new ValueWriter({});
   writer.write({ text: 'abc', list: [1.5, new Uint8Array(3)] });
   const bytes = writer.take() as Uint8Array;

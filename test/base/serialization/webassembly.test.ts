@@ -6,7 +6,7 @@ import { all, fixture } from '../../support/pools.js';
 
 const NUMBERS = [...Array(300).keys()];
 
-/** All of the memory that has arrived with each view. */
+/** The whole underlying buffer of each received view. */
 const memoryOf = (views: unknown[]) =>
   (views as Int32Array[]).map(({ buffer }) =>
     buffer.byteLength > 4 ? `${buffer.byteLength} bytes` : new Int32Array(buffer)[0],
@@ -22,9 +22,9 @@ describe('a view of the memory of WebAssembly', () => {
   it.each([
     ['returned', NUMBERS],
     ['yielded', NUMBERS],
-    // More than may be in flight, so some have to wait in the worker.
+    // This exceeds the limit on results in flight, so some have to wait in the worker.
     ['emitted', [NUMBERS.length]],
-  ])('that is %s with `transfer` leaves the rest of the memory behind', async (solver, tasks) => {
+  ])('that is %s with `transfer` is sent without the rest of the memory', async (solver, tasks) => {
     expect(memoryOf(await all(pullFrom(tasks).pipe(solveWith(pool.solver(solver), { ordered: true }))))).toEqual(
       NUMBERS,
     );
@@ -35,7 +35,7 @@ describe('a view of the memory of WebAssembly', () => {
   });
 });
 
-it('views that together cover most of a buffer are moved with it', async () => {
+it('views that together cover most of a buffer are transferred with it', async () => {
   const worker = inlineWorker((_: number) => {
     const bytes = new Uint8Array(4 * 2 ** 16);
     const planes = [0, 1, 2].map((at) => bytes.subarray(at * 2 ** 16, (at + 1) * 2 ** 16));

@@ -45,7 +45,7 @@ const CALLS = {
     const { ClassicLevel } = await import('classic-level');
     const database = new ClassicLevel(temporaryFolder());
     await database.open();
-    // To sort many keys takes long on any disk.
+    // Sorting many keys is slow on any disk.
     const batch = database.batch();
     for (let count = 0; count < 1_500_000; count++) batch.put(`${Math.random()}`, '');
     return () => batch.write();
@@ -80,7 +80,7 @@ const CALLS = {
 
 let begin;
 
-/** Loads an add-on once, or also calls it, and waits for the result if told to. Answers at once without an add-on. */
+/** Loads an add-on once, and optionally calls it and awaits the result. Returns immediately if no add-on is given. */
 export default exposeSolver(async ({ addon, action }) => {
   if (!addon) return 'answers';
   begin ??= await CALLS[addon]();

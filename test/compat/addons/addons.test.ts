@@ -28,7 +28,7 @@ const FOR_THREADS = [
 /** With these add-ons, ending a thread aborts or blocks the whole process, however long the pool waits. */
 const FOR_PROCESSES = ['lmdb', 'zeromq'];
 
-describe.each(FOR_THREADS)('while %s works', (addon) => {
+describe.each(FOR_THREADS)('during a native call to %s', (addon) => {
   it('its worker is replaced after a timeout', async () => {
     expect(await giveUp(addon, 'time-out')).toMatchObject({
       error: 'TaskTimeoutError',
@@ -43,7 +43,7 @@ describe.each(FOR_THREADS)('while %s works', (addon) => {
   });
 });
 
-it.each(FOR_PROCESSES)('while %s works, its worker can be terminated if it is a process', async (addon) => {
+it.each(FOR_PROCESSES)('during a native call to %s, a worker process can be terminated', async (addon) => {
   const expected = { error: 'TaskTimeoutError', next: 'answers', lostWorkers: 1 };
   expect(await giveUp(addon, 'time-out', 'process')).toMatchObject(expected);
 });

@@ -1,4 +1,4 @@
-// Runs the programs in the guide as they are. Only the two files that a user replaces are stand-ins.
+// Runs the programs in the guide as they are. Only the two files that a user replaces are stubs.
 import { once } from 'node:events';
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -30,7 +30,7 @@ export interface Consumer extends Running {
   allow(count: number, then?: () => void): void;
   /** Its next save never happens, and is never answered. */
   loseNextSave(): void;
-  /** Waits for `check`, and fails at once if the process ends before. */
+  /** Waits for `check`, and fails immediately if the process exits first. */
   reaches(check: () => unknown): Promise<void>;
 }
 

@@ -13,12 +13,15 @@ import { bodyOf, type Consumer, Consumers, ids, projectOfGuide, wordsOf } from '
 import type { Server } from './servers.js';
 
 const MESSAGES = 10_000;
-/** With what they finish in a drain, two consumers cannot use up the messages in five rounds. */
+/**
+ * Low enough that two consumers cannot exhaust the messages in five rounds, even with those that they finish while
+ * draining.
+ */
 const SAVES_IN_A_ROUND = 600;
 const SHORT_LEASE_MS = 2_000;
 const DRAINED = { code: 143, stdout: '', stderr: '' };
 
-/** One of the two consumers gets a signal, after so many more saves. */
+/** One of the two consumers gets a signal, after the given number of further saves. */
 interface Round {
   readonly signal: 'SIGKILL' | 'SIGTERM';
   readonly victim: 0 | 1;
@@ -80,7 +83,8 @@ export function keepsThePromises(broker: Broker): { url(): string; queue(): Insp
       await bothWork();
       const consumer = two[victim];
       two[1 - victim]?.allow(SAVES_IN_A_ROUND);
-      // An acknowledged message never comes again. If this one is acknowledged unsaved, its result is missing at the end.
+      // An acknowledged message is never redelivered. If this one is acknowledged unsaved, its result is missing at the
+      // end.
       if (signal === 'SIGKILL') consumer.loseNextSave();
       consumer.allow(saves, () => {
         consumer.signal(signal);
@@ -100,7 +104,8 @@ export function keepsThePromises(broker: Broker): { url(): string; queue(): Insp
     const rounds = randomRounds(['SIGTERM', 'SIGTERM', 'SIGKILL', 'SIGTERM', 'SIGKILL']);
     await queue.publish(ids(MESSAGES).map(bodyOf));
 
-    // Only SIGTERM: what was solved was solved once, saved and acknowledged. All the rest can be taken at once.
+    // With only SIGTERM, each solved message was solved once, saved and acknowledged. The rest are available
+    // immediately.
     await play(rounds.slice(0, 2), withLease(LONG_LEASE_MS));
     expect(consumers.executions()).toEqual(consumers.savedIds());
     expect(await queue.unacknowledged()).toBe(MESSAGES - consumers.saved.size);
@@ -108,7 +113,7 @@ export function keepsThePromises(broker: Broker): { url(): string; queue(): Insp
 
     await play(rounds.slice(2), withLease(SHORT_LEASE_MS));
 
-    // RabbitMQ tells how many messages are left only while no consumer holds any. So one more does the rest.
+    // RabbitMQ's message count is accurate only while no consumer holds any, so one more consumer processes the rest.
     const left = await queue.unacknowledged();
     const last = await withLease(SHORT_LEASE_MS)();
     last.allow(Number.POSITIVE_INFINITY);
@@ -141,7 +146,7 @@ export function keepsThePromises(broker: Broker): { url(): string; queue(): Insp
     expect(await queue.unacknowledged()).toBe(1_000 - consumers.saved.size);
   });
 
-  it('with the worker and the save in the guide: what fails is dead-lettered, and the run continues', async () => {
+  it('the worker and save function in the guide dead-letter failed messages, and the run continues', async () => {
     const home = projectOfGuide();
     const bad = ['no JSON', '{"id":9}'];
     await queue.publish([...bad, bodyOf(1)]);
@@ -159,7 +164,7 @@ export function keepsThePromises(broker: Broker): { url(): string; queue(): Insp
 
   it.each([
     ['it waits for messages', 1],
-    ['it works', 1_000],
+    ['it processes messages', 1_000],
   ])('a connection that is lost while %s ends the program with an error', async (_, count) => {
     const proxy = await proxyTo(server.port);
     await queue.publish(ids(count).map(bodyOf));

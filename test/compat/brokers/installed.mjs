@@ -1,4 +1,5 @@
-// Where Debian puts the servers that are not on the PATH. Its `rabbitmq-server` there only starts the system's own.
+// Finds Debian's server binaries that are not on the PATH. The `rabbitmq-server` on the PATH only starts the system
+// service.
 import { existsSync, readdirSync } from 'node:fs';
 
 const POSTGRESQL = '/usr/lib/postgresql';

@@ -12,7 +12,7 @@ export interface Server {
   close(): Promise<void>;
 }
 
-/** Starts a program and waits until it says `ready`. Returns a function that ends it. */
+/** Starts a program and waits until it prints `ready`. Returns a function that ends it. */
 async function serve(line: string[], options: SpawnOptions, ready: string, stopSignal: NodeJS.Signals = 'SIGKILL') {
   const [command, ...args] = [...mortally(), ...line];
   const child = spawn(command as string, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });

@@ -6,7 +6,7 @@ import type { BrowserName } from '../../support/browsers.mjs';
 import { ROOT, type Served, serveExample } from './support/app.js';
 import { BROWSER, startBrowser } from './support/browsers.js';
 
-/** With UPDATE_SCREENSHOTS the picture in docs/guides/browsers.md is taken again; else the pictures only go to `build`. */
+/** UPDATE_SCREENSHOTS regenerates the screenshot in the docs. Otherwise, screenshots are only written to `build`. */
 const screenshotOf = ({ browser, isolated }: Way): string =>
   process.env.UPDATE_SCREENSHOTS && browser === 'chromium' && isolated
     ? join(ROOT, 'docs/images/demo.jpg')
@@ -80,7 +80,7 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
   const viewport = way.isolated ? { width: 1440, height: 900 } : { width: 960, height: 600 };
   useDemo(way, { viewport, colorScheme: 'dark' });
 
-  test('the picture is drawn to its end, every member is listed, and the task counts balance', async () => {
+  test('the picture is fully drawn, every member is listed, and the task counts balance', async () => {
     await drawn();
     await expect.poll(states).toEqual(['stopped', ...Array(await workers()).fill('idle')]);
     await expect.poll(() => text('#progress')).toBe('complete');
@@ -114,7 +114,7 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
   // The rest does not depend on shared memory.
   if (!way.isolated) return;
 
-  test('tiles of a view that has moved on are cancelled', async () => {
+  test('tiles of an outdated view are cancelled', async () => {
     await page.locator('canvas').focus();
     await page.keyboard.press('h');
     await page.keyboard.press('+');
@@ -125,7 +125,7 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     await drawn();
   });
 
-  test('while it is paused nothing is handed out, and the scheduler waits', async () => {
+  test('while it is paused no task is dispatched, and the scheduler waits', async () => {
     await page.locator('#pause').click();
     expect(await page.locator('#pause').getAttribute('aria-pressed')).toBe('true');
     await expect.poll(() => text('#pressure')).toBe('paused');
@@ -136,7 +136,7 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     await drawn();
   });
 
-  test('drain finishes the accepted tiles, says how far the picture is, and the pool can start again', async () => {
+  test('drain finishes the accepted tiles, shows the progress, and the pool can start again', async () => {
     await drawn();
     await page.locator('canvas').focus();
     // The pause keeps the picture from being complete too early. The drain ends it.
@@ -159,7 +159,7 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     await canvas.hover({ position: { x: 420, y: 330 } });
     await appears('[data-picture=drawing]', () => page.mouse.wheel(0, -420));
     await page.keyboard.press('p');
-    // Half-way, if the machine is not too quick for that; nothing moves while it is paused.
+    // Pause about halfway, unless the machine is too fast, so that nothing moves during the screenshot.
     await page.waitForFunction(() => {
       const said = (id: string): string => document.getElementById(id)?.textContent ?? '';
       return said('log').includes('failed after') && /^[4-9]\d %$|complete/.test(said('progress'));

@@ -15,7 +15,7 @@ const PAGES = { few: 10, many: 20_000 };
 
 let browser: Browser;
 
-/** Writes the report of a run with as many tasks, one of which fails and one of which costs a worker. */
+/** Writes the report of a run with the given number of tasks, one of which fails and one of which crashes a worker. */
 async function write(name: string, count: number): Promise<void> {
   const pool = createPool(new URL('../../fixtures/any.worker.mjs', import.meta.url), {
     size: 2,
@@ -88,7 +88,7 @@ test('the charts of millions of tasks have room for their numbers, and short tas
   expect(Math.min(...strengths)).toBeGreaterThan(0.3);
 });
 
-test.each([390, 1280])('the histogram has durations on its axis that do not touch, %i px wide', async (width) => {
+test.each([390, 1280])('the axis labels of the histogram do not overlap, %i px wide', async (width) => {
   const { page } = await open('many', { viewport: { width, height: 800 } });
   const boxes = await page
     .locator('svg[aria-label*="How long"] text[text-anchor=middle]')

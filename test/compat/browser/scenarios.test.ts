@@ -34,7 +34,7 @@ const lost = (reason: string, more = {}) =>
 /** Firefox writes an unhandled rejection of a worker into the console even if the worker prevents that. */
 const FIREFOX_REJECTION = /^Odd: rejected$/;
 
-/** Modules of Node, or what Vite puts in their place; not the other script of the page. */
+/** Matches Node's built-in modules and Vite's stubs for them, but not the page's other script. */
 const LEAKED = /["'`]node:|__vite-browser-external|\brequire\(["'`]|(?<!["'`])from ?["'`](?!\.\/)/;
 
 /** The result or error of a scenario, and the errors that the page logged while it ran. */
@@ -66,7 +66,7 @@ afterAll(async () => {
   await Promise.allSettled(reports.values());
 });
 
-/** Opens the page in one way, and runs each of its scenarios. */
+/** Opens the page in one configuration, and runs each of its scenarios. */
 async function runScenarios(variant: Variant): Promise<Map<string, Outcome>> {
   const served =
     variant.from === 'dev'
@@ -102,7 +102,7 @@ async function runScenario(tab: Tab, name: string): Promise<{ value: unknown } |
   }
 }
 
-test('nothing of Node is in the bundles', () => {
+test('the bundles contain no Node modules', () => {
   const { page, workers } = bundlesOf(built);
   // The page, and the inline worker runtime that it loads on demand.
   expect(page).toHaveLength(2);
@@ -136,11 +136,11 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('surroundings')).toEqual([variant.isolated, isSecure, variant.isolated]);
   });
 
-  test('twenty thousand tiny tasks come back, each once', async () => {
+  test('twenty thousand tiny tasks each complete once', async () => {
     expect(await run('tiny')).toEqual({ count: 20_000, sum: 199_990_000 });
   });
 
-  test('undefined, null, 0, empty text, false and NaN are tasks and results', async () => {
+  test('undefined, null, 0, the empty string, false and NaN are valid tasks and results', async () => {
     expect(await run('falsyValues')).toEqual(['undefined', 'null', '0', '', 'false', 'NaN']);
   });
 
@@ -195,7 +195,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
     });
   });
 
-  test('what a solver throws fails its task, with class, code and message', async () => {
+  test('an error from a solver fails its task, with class, code and message', async () => {
     expect(await run('solverThrows')).toEqual({
       done: 200,
       lostWorkers: 0,
@@ -221,7 +221,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('closesThrice')).toEqual(onceLost(3, [lost('went away')]));
   });
 
-  test('what was solved before a worker closed is not lost', async () => {
+  test('results from before a worker closed are not lost', async () => {
     expect(await run('closesAfterWork')).toBe(5);
   });
 
@@ -279,14 +279,14 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('closingFile')).toMatchObject({ name: 'SpawnError' });
   });
 
-  test('a factory that gives no Worker is a SpawnError that says so', async () => {
+  test('a factory that does not return a Worker causes a descriptive SpawnError', async () => {
     expect(await run('noWorker')).toMatchObject({
       name: 'SpawnError',
       cause: { message: 'the worker factory must return a Worker' },
     });
   });
 
-  test('solvers have names', async () => {
+  test('named solvers can be called', async () => {
     expect(await run('namedSolvers')).toEqual([4, -2]);
   });
 
@@ -301,7 +301,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
     });
   });
 
-  test('terminate() ends a loop too', async () => {
+  test('terminate() stops an infinite loop', async () => {
     const enough = expect.objectContaining({ message: 'enough' });
     expect(await run('terminates')).toEqual([enough, enough]);
   });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { serveSmallApp } from './support/small-app.js';
 
-test('a serializer brings instances across in a page', async () => {
+test('a serializer preserves class instances in a browser', async () => {
   const { url, page } = await serveSmallApp('serializer');
   await page.goto(url);
   expect(await page.evaluate('globalThis.seen')).toEqual([

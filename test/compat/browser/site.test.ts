@@ -51,13 +51,13 @@ afterAll(async () => {
 afterEach(() => Promise.all(browser.contexts().map((context) => context.close())));
 
 test('has no broken links to pages, images or anchors', async () => {
-  // The link checker of the examples, on its own documentation.
+  // Runs the link checker from the examples on the documentation site.
   const checked = await runExample('examples/crawl/main.js', join(HOME, 'dist'));
   expect(checked.stdout).toMatch(/ pages, \d+ links, 0 broken, /);
   expect(checked.code).toBe(0);
 });
 
-/** A page whose menu is there, so that every script has done its work. */
+/** Opens a page and waits for its menu, which shows that every script has run. */
 async function open(path: string, options: BrowserContextOptions): Promise<Page> {
   const page = await (await browser.newContext({ reducedMotion: 'reduce', ...options })).newPage();
   await page.goto(served.url + path);
@@ -103,7 +103,7 @@ test('the home page shows the picture of the demo', async () => {
   ).toBeGreaterThan(0);
 });
 
-test('a wide table says that it scrolls, does so by keyboard, and keeps its first column', async () => {
+test('a wide table shows a scroll hint, scrolls by keyboard, and pins its first column', async () => {
   const page = await open(PAGES['a page with wide tables'], { viewport: PHONE });
   const hint = page.locator('.table:has(> .scrolls)').first();
   const hintText = await hint.evaluate((table) => getComputedStyle(table, '::before').content);
@@ -122,7 +122,7 @@ test('a wide table says that it scrolls, does so by keyboard, and keeps its firs
   expect((await places())[0]).toBe(first);
 });
 
-test('the menu of a phone opens and closes by keyboard', async () => {
+test('the mobile menu opens and closes by keyboard', async () => {
   const page = await open(urlOf('guides/flow-control.md'), { viewport: PHONE });
   await tabTo(page, '#tsd-toolbar-menu-trigger');
   await page.keyboard.press('Enter');
@@ -185,7 +185,10 @@ describe('the reference', () => {
   const pagesIn = (...folders: string[]): string[] =>
     folders.flatMap((folder) => readdirSync(join(HOME, 'dist', folder)).map((file) => `${folder}/${file}`));
 
-  /** What pages consist of, in order, and the rows of their tables of options. They are parsed, but not shown. */
+  /**
+   * Returns the sections of each page in order, and the rows of its option tables. The pages are parsed, but not
+   * rendered.
+   */
   async function outlines(paths: string[]) {
     const page = await open('index.html', { viewport: DESKTOP });
     const sources = paths.map((path) => readFileSync(join(HOME, 'dist', path), 'utf8'));
@@ -210,7 +213,7 @@ describe('the reference', () => {
     }, sources);
   }
 
-  /** These only observe or wrap something, or report a state: a diagram would show nothing of their own. */
+  /** These only observe, wrap or report something, so a diagram would add nothing. */
   const WITHOUT_MARBLES = [
     ...['sharedPool', 'transfer', 'registerSerializer', 'readJournal', 'bundleWorkers'],
     ...['namedSolver', 'spreadArgs', 'withPayload', 'remote', 'serve'],
@@ -234,7 +237,7 @@ describe('the reference', () => {
     }
   });
 
-  test('each option has a type, a default and a meaning', async () => {
+  test('each option has a type, a default and a description', async () => {
     const pages = await outlines(pagesIn('functions', 'interfaces'));
     const rows = pages.flatMap(({ name, options }) => options.map((cells) => [name, ...cells]));
     expect(rows.map(([name]) => name)).toContain('solveWith');
@@ -253,7 +256,7 @@ describe('the reference', () => {
     expect(options).toContainEqual(['queueCapacity', 'number', '1,024', meaning]);
   });
 
-  test.each([PHONE, DESKTOP])('the menu lists it by use, and breaks no name, $width px wide', async (viewport) => {
+  test.each([PHONE, DESKTOP])('the menu is grouped by purpose, and wraps no name, $width px wide', async (viewport) => {
     const page = await open('functions/rearguard.workerPool.html', { viewport });
     if (viewport === PHONE) await page.locator('#tsd-toolbar-menu-trigger').click();
     const menu = page.locator('details:has(> [data-key="Reference"])');

@@ -33,7 +33,7 @@ describe('rearguard run', () => {
   it('reads files one after the other, and standard input where it is named', async () => {
     const folder = temporaryFolder();
     const [first, second] = [join(folder, 'first'), join(folder, 'second')];
-    // A byte order mark, line breaks of Windows, empty lines, and no line break at the end.
+    // A byte order mark, Windows line breaks, empty lines, and no line break at the end.
     writeFileSync(first, `\ufeff${JSON.stringify(echo('a'))}\r\n\r\n  \n${JSON.stringify(echo('ü'))}`);
     writeFileSync(second, ndjson(echo('d')));
     const args = ['run', worker, first, '-', second, '--ordered'];
@@ -41,21 +41,21 @@ describe('rearguard run', () => {
     expect({ code, stdout }).toEqual({ code: 0, stdout: ndjson('a', 'ü', 'c', 'd') });
   });
 
-  it('has nothing to do without tasks', async () => {
+  it('succeeds with empty input', async () => {
     expect(await runCommand(['run', worker])).toEqual({ code: 0, stdout: '', stderr: '' });
   });
 
-  it('takes lines of text as they are', async () => {
+  it('accepts plain lines of text as tasks', async () => {
     const { code, stdout } = await runCommand(['run', returnsTask, '--lines', '--ordered'], 'a b\r\n\n{"c"\n');
     expect({ code, stdout }).toEqual({ code: 0, stdout: 'a b\n\n{"c"\n' });
   });
 
-  it('prints what JSON would drop in the closest form', async () => {
+  it('prints an approximation of values that JSON would drop', async () => {
     const { code, stdout } = await runCommand(['run', returnsTask], ndjson({ wants: 'collections' }));
     expect({ code, stdout }).toEqual({ code: 0, stdout: ndjson([[['a', 1]], ['b']]) });
   });
 
-  it('counts a task as failed if its result has no form in JSON', async () => {
+  it('fails a task whose result cannot be represented in JSON', async () => {
     const { code, stdout, stderr } = await runCommand(['run', returnsTask], ndjson({ wants: 'circle' }, 1));
     expect({ code, stdout }).toEqual({ code: 1, stdout: ndjson(1) });
     expect(stderr).toContain('{"wants":"circle"}: Error: the result is not serializable as JSON');
@@ -76,7 +76,7 @@ describe('rearguard run', () => {
     ]);
   });
 
-  it('continues after a broken line and says where it was', async () => {
+  it('continues after a malformed line and reports its position', async () => {
     const dead = join(temporaryFolder(), 'dead.ndjson');
     const input = Buffer.concat([
       Buffer.from(`${ndjson(echo(1))}\n{"do":\n`),
@@ -105,7 +105,7 @@ describe('rearguard run', () => {
     });
   });
 
-  it('names ten failures, and counts the others', async () => {
+  it('lists ten failures, and counts the others', async () => {
     const { code, stderr } = await solve(Array(25).fill({ do: 'throw', message: 'no' }));
     expect(code).toBe(1);
     const lines = stderr.trimEnd().split('\n');
@@ -113,7 +113,7 @@ describe('rearguard run', () => {
     expect(lines[10]).toBe('rearguard run: 15 more failed; --dead FILE keeps them all');
   });
 
-  it.each(['thread', 'process'])('keeps what a worker %s prints out of the results', async (isolation) => {
+  it.each(['thread', 'process'])('keeps the output of a worker %s out of the results', async (isolation) => {
     const { stdout, stderr } = await solve(
       [{ do: 'print', lines: ['one', 'two'], next: echo(7) }],
       '--isolation',
@@ -140,18 +140,18 @@ describe('rearguard run', () => {
 describe('rearguard run with invalid usage', () => {
   it.each([
     ['no worker', [], 'WORKER is missing'],
-    ['a worker that is not there', ['nowhere.mjs'], 'Worker file not found: '],
-    ['a file that is not there', [worker, 'nowhere'], 'cannot read nowhere: ENOENT'],
+    ['a missing worker file', ['nowhere.mjs'], 'Worker file not found: '],
+    ['a missing input file', [worker, 'nowhere'], 'cannot read nowhere: ENOENT'],
     ['a folder', [worker, '.'], 'cannot read .: is a folder'],
-    ['no number', [worker, '--size', 'many'], '--size must be a positive integer: got "many"'],
+    ['a non-numeric value', [worker, '--size', 'many'], '--size must be a positive integer: got "many"'],
     [
-      'options that exclude each other',
+      'mutually exclusive options',
       [worker, '--ordered', '--priority', 'a'],
       'ordered cannot be combined with priority',
     ],
     ['a folder for dead letters', [worker, '--dead', '.'], '--dead: cannot write .'],
-    ['a page in no folder', [worker, '--report', 'no/run.html'], '--report: file cannot be written: ENOENT'],
-    ['a trace in no folder', [worker, '--trace', 'no/run.json'], '--trace: file cannot be written: ENOENT'],
+    ['a report in a missing folder', [worker, '--report', 'no/run.html'], '--report: file cannot be written: ENOENT'],
+    ['a trace in a missing folder', [worker, '--trace', 'no/run.json'], '--trace: file cannot be written: ENOENT'],
   ])('%s', async (_, args, message) => {
     const { code, stdout, stderr } = await runCommand(['run', ...args], ndjson(echo(1)));
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
@@ -160,7 +160,7 @@ describe('rearguard run with invalid usage', () => {
     expect(stderr).toMatch(/Try rearguard run --help\n$/);
   });
 
-  it('does not take plain text for JSON', async () => {
+  it('does not accept plain text as JSON', async () => {
     const { code, stderr } = await runCommand(['run', worker], 'hello\nworld\n');
     expect(code).toBe(2);
     expect(stderr).toMatch(/stdin:1: .*for plain text, use --lines/);
@@ -210,7 +210,7 @@ describe('rearguard run that has to end early', () => {
     ['SIGINT', 130],
     ['SIGTERM', 143],
     ['SIGHUP', 129],
-  ] as const)('finishes what has started on %s, and keeps the other tasks', async (signal, expected) => {
+  ] as const)('finishes running tasks on %s, and saves the remaining tasks', async (signal, expected) => {
     const dead = join(temporaryFolder(), 'dead.ndjson');
     const { door, child, heard, ending } = await working('--dead', dead);
     child.kill(signal);
@@ -244,7 +244,7 @@ describe('rearguard run that has to end early', () => {
     clearInterval(more);
   });
 
-  it('reads no more tasks than the reader of the results takes', async () => {
+  it('applies backpressure from its output to its input', async () => {
     const child = startCommand(['run', worker]);
     const line = ndjson(echo('x'.repeat(1_000)));
     const lines = 20_000;
@@ -389,13 +389,13 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
     expect(stderr).toContain('has the outcomes of an earlier run: add --resume to continue it, or remove it');
   });
 
-  it('gives lines of text back as they were', async () => {
+  it('returns lines of text unchanged', async () => {
     const journal = journalIn(temporaryFolder());
     await runCommand(['run', returnsTask, '--lines', '--journal', journal], 'a "b"\n');
     expect((await runCommand(['journal', journal, '--results', '--lines'])).stdout).toBe('a "b"\n');
   });
 
-  it('names the failures of a journal, and rejects other files', async () => {
+  it('lists the failures of a journal, and rejects other files', async () => {
     const journal = journalIn(temporaryFolder());
     await solve(Array(12).fill({ do: 'throw', message: 'no' }), '--journal', journal);
     const { stdout } = await runCommand(['journal', journal]);

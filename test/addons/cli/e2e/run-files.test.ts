@@ -32,7 +32,7 @@ async function shell(script: string, files: Record<string, string> = {}) {
 }
 
 describe('the input and output of rearguard run', () => {
-  // More than is read ahead.
+  // The input is larger than the read-ahead buffer.
   const tasks = numbers(30_000);
 
   it('are inaccessible to workers and their subprocesses when they are pipes', async () => {
@@ -45,12 +45,12 @@ describe('the input and output of rearguard run', () => {
     expect(read('results') === `${tasks}end\n`).toBe(true);
   });
 
-  it('may be named as descriptors', async () => {
+  it('can be given as file descriptors', async () => {
     const script = `echo { | rearguard run "$ECHO" --size 1 <(echo 1) /dev/fd/3 /dev/stdin --dead=/dev/stdout 3< two | sort`;
     expect((await shell(script, { two: '2\n' })).stdout).toMatch(/^1\n2\n\{"at":.*\n$/);
   });
 
-  it('keep long numbers, and a line beyond a limit fails alone', async () => {
+  it('preserve large integers, and a line that exceeds a limit fails only its own task', async () => {
     const [long, circle] = ['{"id":1830000000000000001}', '{"id":1830000000000000002,"wants":"circle"}'];
     const { stdout, read } = await shell(
       'rearguard run "$ECHO" tasks --size 1 --journal j --id id --key id --priority id --dead dead; echo $?',
@@ -61,7 +61,7 @@ describe('the input and output of rearguard run', () => {
   });
 });
 
-describe('one file with two uses', () => {
+describe('a file that is used for two purposes', () => {
   it.each([
     ['--dead f < f', '--dead f and standard input'],
     ['f --report link', '--report link and f'],
@@ -120,7 +120,7 @@ describe('the results of a run with a journal', () => {
     expect(readFileSync(join(folder, 'dead'), 'utf8')).toMatch(/^.+\n$/);
   });
 
-  it('fail if they cannot be printed, and a resumed run knows that', async () => {
+  it('fail if they cannot be printed, and a resumed run remembers the failure', async () => {
     const run = 'rearguard run "$ECHO" tasks --size 1 --isolation process --journal j --resume; echo $?';
     const { stdout, stderr } = await shell(`${run}; ${run}`, { tasks: '{"wants":"circle"}\n2\n' });
     expect(stdout).toBe('2\n1\n1\n');

@@ -9,7 +9,7 @@ import { temporaryFolder } from '../../../support/programs.js';
 const recordIn = (page: string): unknown =>
   JSON.parse(/id="run">(.*?)<\/script>/s.exec(readFileSync(page, 'utf8'))?.[1] as string);
 
-it('a resumed command says how far it was and where a task fails, on stderr and in its report', async () => {
+it('a resumed command shows its earlier progress and the location of an error, on stderr and in its report', async () => {
   const folder = temporaryFolder();
   const args = ['run', fileURLToPath(anyWorker), 'tasks', '--size', '1', '--journal', 'journal', '--resume'];
   const tasks = '{"do":"echo","value":1}\n{"do":"throw","message":"old"}\n';

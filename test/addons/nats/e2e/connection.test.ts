@@ -83,8 +83,8 @@ describe('a user with restricted permissions', () => {
     expectBothToFail({ ...as('limited'), tls: {} }, /the server offers no TLS/));
 });
 
-describe('a server that loses tasks', () => {
-  it('is rejected by a publisher, with its version and what is needed', async () => {
+describe('a server version that is known to lose tasks', () => {
+  it('is rejected by a publisher, with its version and the required one', async () => {
     const connection = await pretender('2.9.10');
     const job = echoThroughQueue({ connection, name: 'old' }, [1]);
     const error = await job.catch((error: unknown) => error);

@@ -33,7 +33,7 @@ test('it leaves nothing behind when it is killed', async () => {
   await expect.poll(() => leftovers(TMPDIR), { timeout: 60_000 }).toEqual([]);
 });
 
-test('it says what to do without a nats-server', async () => {
+test('it prints instructions if nats-server is missing', async () => {
   const stderr = expect.stringMatching(/found no nats-server .*: name another one/);
   expect(await startExample({ NATS_SERVER_BIN: 'missing' }).ended).toEqual({ code: 1, stdout: '', stderr });
 });

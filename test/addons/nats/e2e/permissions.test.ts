@@ -13,7 +13,7 @@ beforeAll(async () => {
   return site.close;
 });
 
-/** Returns its task. It fails `fail`. */
+/** This worker echoes its task, and throws for the task `fail`. */
 const worker = inlineWorker<string, string>((task) => {
   if (task === 'fail') throw new Error('no');
   return task;
@@ -84,7 +84,7 @@ describe('a queue with the permissions in the guide', () => {
     expect(await open('admin').counts()).toEqual(EMPTY);
   });
 
-  it('runs a task alone that was delivered before', async () => {
+  it('runs a redelivered task in isolation', async () => {
     await consume();
     await open('publisher').add('again');
     (await take())?.nak();
@@ -102,7 +102,7 @@ describe('a queue with the permissions in the guide', () => {
     expect(await consume()).toEqual([]);
   });
 
-  it('lets a consumer change the settings that all share', async () => {
+  it('lets a consumer change the shared settings', async () => {
     await consume();
     const nc = await login('consumer');
     const { consumers } = await jetstreamManager(nc, { checkAPI: false });

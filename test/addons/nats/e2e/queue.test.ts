@@ -48,7 +48,7 @@ const numbers = (length: number) => Array.from({ length }, (_, n) => n);
 const sorted = (results: unknown[]) => (results as number[]).toSorted((a, b) => a - b);
 
 describe('a queue', () => {
-  it('gives each task to one of its consumers, whoever has published it', async () => {
+  it('delivers each task to one consumer, regardless of its publisher', async () => {
     const queue = open<number>('shared');
     expect(await queue.addAll(numbers(500))).toBe(500);
     await Promise.all([queue.add(500, { id: 'once' }), queue.add(500, { id: 'once' })]);
@@ -86,7 +86,7 @@ describe('a queue', () => {
     expect(await queue.counts()).toEqual(EMPTY);
   });
 
-  it.for(['kill', 'unsavable'])('makes a dead letter of only the task that kills each consumer: %s', async (poison) => {
+  it.for(['kill', 'unsavable'])('dead-letters only the task that crashes every consumer: %s', async (poison) => {
     const connection = { servers: server().url, user: 'all', pass: 'p' };
     const options = { connection, name: 'texts', ackWait: 500, maxDeliveries: 2 };
     const queue = open<string>('texts', options);
@@ -136,7 +136,7 @@ describe('a queue', () => {
     await pool$.terminate();
   });
 
-  it('ends a consumer that may not acknowledge', async () => {
+  it('fails a consumer that lacks permission to acknowledge', async () => {
     const queue = open('texts', { connection: { servers: server().url, user: 'noAck', pass: 'p' } });
     await queue.add('d');
     await expect(solveAll(queue)).rejects.toThrow(/\$JS\.ACK.*permissions/);
@@ -179,7 +179,7 @@ describe('a queue', () => {
     await expect(astray?.retry()).rejects.toThrow('stores users.create');
   });
 
-  it('consumes and retries in a stream that changes subjects', async () => {
+  it('consumes and retries in a stream that transforms subjects', async () => {
     const { jsm } = await client();
     await jsm.streams.add({ name: 'MAPPED', subjects: ['in'], subject_transform: { src: 'in', dest: 'out' } });
     await jsm.consumers.add('MAPPED', { durable_name: 'workers', ack_policy: 'explicit', filter_subject: 'out' });
@@ -190,7 +190,7 @@ describe('a queue', () => {
     expect(await solveAll(queue)).toEqual([1]);
   });
 
-  it('rejects what a stream that changes subjects would hide, or give another subject', async () => {
+  it('rejects tasks that a subject transform would hide or reroute', async () => {
     const { js, jsm } = await client();
     await jsm.streams.add({ name: 'MOVED', subjects: ['old.>'], subject_transform: { src: 'old.>', dest: 'new.>' } });
     const queue = open('moved', { stream: 'MOVED', subject: 'old.delete' });
@@ -201,7 +201,7 @@ describe('a queue', () => {
     await expect((await lettersOf(queue))[0]?.retry()).rejects.toThrow('stores new.create');
   });
 
-  it('uses a stream and a consumer of your own, unless that would strand messages', async () => {
+  it('uses an existing stream and consumer, unless that would strand messages', async () => {
     const { nc, js, jsm } = await client();
     await jsm.streams.add({ name: 'ORDERS', subjects: ['orders.*'] });
     await jsm.consumers.add('ORDERS', { durable_name: 'mine', ack_policy: 'explicit', max_batch: 1 });

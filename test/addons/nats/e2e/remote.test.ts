@@ -99,7 +99,7 @@ it('resumes from a journal', async () => {
   expect(saved).toEqual(numbers(100));
 });
 
-it('fails a caller that may not reply to the machines', async () => {
+it('fails a caller that lacks permission to reply to the machines', async () => {
   machine('mute');
   const worker = remote({ connection: { servers: server().url, user: 'mute', pass: 'p' }, name: 'mute' });
   await expect(lastValueFrom(workerPool({ worker, scheduler: [1] }))).rejects.toThrow('check the permissions');

@@ -50,7 +50,7 @@ test('keeps the folder that it was given', async () => {
   expect(readdirSync(folder)).toEqual(['jetstream']);
 });
 
-test('skips an old server on the PATH, and takes that in the cache', () => {
+test('skips an old server on the PATH, and uses the cached one', () => {
   const home = temporaryFolder();
   oldServerIn(home);
   mkdirSync(join(home, 'rearguard'));
@@ -58,7 +58,7 @@ test('skips an old server on the PATH, and takes that in the cache', () => {
   expect(findServer({ PATH: home, XDG_CACHE_HOME: home }).file).toBe(join(home, 'rearguard/nats-server'));
 });
 
-test('says in one line that the server which was named is too old', async () => {
+test('reports in one line that the specified server is too old', async () => {
   const { code, stderr } = await server([], { NATS_SERVER_BIN: oldServerIn(temporaryFolder()) }).ended;
   expect(stderr).toMatch(
     /^rearguard server: found no nats-server 2\.10\.27 or later \(.* is 2\.9\.10\): name another one, .*\n$/,
@@ -66,7 +66,7 @@ test('says in one line that the server which was named is too old', async () => 
   expect(code).toBe(1);
 });
 
-test('rejects a port that does not exist', async () => {
+test('rejects an invalid port', async () => {
   const { code, stderr } = await server(['--listen', ':65536']).ended;
   expect(stderr).toContain('--listen must be :PORT or ADDRESS:PORT, with a port from 0 to 65535: got ":65536"');
   expect(code).toBe(2);

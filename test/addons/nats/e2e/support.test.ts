@@ -32,13 +32,13 @@ const stateOf = (pid: number): string | undefined =>
 describe('the server of a test file', () => {
   const server = natsServer();
 
-  it('takes clients, with JetStream, and is new enough', async () => {
+  it('accepts clients, has JetStream and is a supported version', async () => {
     const { jetstream, version } = await info(server().port);
     expect(jetstream).toBe(true);
     expect(isOlder(version, LEAST_VERSION)).toBe(false);
   });
 
-  it('comes back on the same port and the same store after kill -9 and after a stop', async () => {
+  it('restarts on the same port and the same store after kill -9 and after a stop', async () => {
     const { port, folder } = server();
     for (const end of [server().kill, server().stop]) {
       const before = await info(port);
@@ -61,7 +61,7 @@ describe('the server of a test file', () => {
     expect(() => process.kill(pid ?? 0, 0)).toThrow('ESRCH');
   });
 
-  it('says what the server said when it does not start', async () => {
+  it("reports the server's output if it fails to start", async () => {
     await expect(startNatsServer({ config: 'nonsense: [' })).rejects.toThrow(/ended with 1 at its start:[\s\S]+line 8/);
   });
 });
@@ -69,7 +69,7 @@ describe('the server of a test file', () => {
 describe('a cluster', () => {
   const cluster = natsCluster();
 
-  it('has three nodes that take part, and one can be killed and come back', async () => {
+  it('has three active nodes, one of which can be killed and restarted', async () => {
     expect(new Set(cluster().urls).size).toBe(3);
     const [first] = cluster().nodes;
     await first?.kill();

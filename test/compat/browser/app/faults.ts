@@ -8,7 +8,7 @@ function told(error: unknown): { name: string; message: string; cause?: unknown;
   return { name, message, code, reason, ...(cause instanceof Error && { cause: told(cause) }) };
 }
 
-/** Works through some good tasks with bad ones among them. */
+/** Runs a mix of succeeding and failing tasks. */
 async function mixed(bad: Task[], more: SolveOptions<Task, number> & PoolOptions = {}, worker = anyWorker) {
   const failures: unknown[] = [];
   const tasks = echoes(200);
@@ -96,7 +96,9 @@ export async function terminates() {
   return Promise.all(calls);
 }
 
-/** Runs tasks that report when they begin, on one worker at a time. Returns how often each began, and what came of them. */
+/**
+ * Runs tasks that report when they begin, on one worker at a time. Returns how often each began, and their outcomes.
+ */
 async function reported(tasks: (Task & { do: 'report' })[], options: SolveOptions<Task, Uint8Array> & PoolOptions) {
   const counts = tasks.map(() => 0);
   const begun = new BroadcastChannel('begun');
@@ -113,7 +115,7 @@ async function reported(tasks: (Task & { do: 'report' })[], options: SolveOption
     ...options,
   });
   const results = await lastValueFrom(pool$.pipe(toArray()));
-  // A terminated worker may continue. Its lock says when it is really gone.
+  // A terminated worker may keep running. Its lock is released when it has really stopped.
   while (counts.includes(0) || (await navigator.locks?.query())?.held?.length)
     await new Promise((resolve) => setTimeout(resolve));
   begun.close();
@@ -123,7 +125,7 @@ async function reported(tasks: (Task & { do: 'report' })[], options: SolveOption
 const reports = (count: number, bytes = 1) =>
   Array.from({ length: count }, (_, n): Task & { do: 'report' } => ({ do: 'report', n, bytes }));
 
-/** The messages with the results take longer than the one that says that the worker is gone. */
+/** The results arrive after the notification that the worker has exited. */
 export function closesAmongLargeResults() {
   const tasks = reports(60, 3_000_000);
   tasks[40] = { ...(tasks[40] as Task & { do: 'report' }), closes: true };

@@ -21,7 +21,7 @@ export async function travels(): Promise<Record<string, string>> {
   return whatTravels((value) => pool.run({ do: 'echo', value })).finally(() => pool.close());
 }
 
-/** Counts the results that are those of another task. */
+/** Counts the results that belong to the wrong task. */
 export async function reusesResult(): Promise<number> {
   const pool = openAny(1);
   const results = await lastValueFrom(
@@ -34,7 +34,7 @@ export async function reusesResult(): Promise<number> {
   return results.filter((result, n) => (result as Int32Array)[0] !== n).length;
 }
 
-/** Ends only if the calls before and behind a blocked one are answered while it blocks. It needs shared memory. */
+/** Completes only if the calls before and after a blocked call resolve while it blocks. This requires shared memory. */
 export async function passesLongTask(): Promise<number> {
   if (!crossOriginIsolated) return 0;
   const pool = openAny(2);

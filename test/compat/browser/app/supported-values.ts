@@ -1,7 +1,9 @@
 /** Sends a value to a worker and back. */
 export type Echo = (value: unknown) => Promise<unknown>;
 
-/** Makes a value, and says what has arrived in its place. Throws if this platform has no such value. */
+/**
+ * Creates a value and a function that describes the received copy. Throws if this platform does not support the value.
+ */
 type Traveller = () => Promise<[sent: unknown, describe: (arrived: never) => string | false]>;
 
 const IS_PAGE = 'document' in globalThis;

@@ -19,7 +19,7 @@ const CONSUMERS = [
   'aborted calls',
 ];
 
-test('the event loop turns while a slow consumer receives many results', async () => {
+test('the event loop keeps running while a slow consumer receives many results', async () => {
   // Calls are batched only with shared memory.
   const page = await openPage({ isolated: true });
   for (const consumer of CONSUMERS) {

@@ -11,7 +11,7 @@ export const ISOLATION = {
   'Cross-Origin-Embedder-Policy': 'require-corp',
 };
 
-/** A copy of the test's page with the built package among its `node_modules`, as a user has it. */
+/** Copies the test app and installs the built package in its `node_modules`, as in a user's project. */
 export function installApp(name: string, folder = 'app'): string {
   const home = join(ROOT, 'build/browser', name);
   rmSync(home, { recursive: true, force: true });
@@ -64,7 +64,7 @@ function configOf(home: string, { isolated, host = 'localhost' }: Serving, warni
 const urlOf = (address: unknown, { host = 'localhost' }: Serving): string =>
   `http://${host}:${(address as { port: number }).port}/`;
 
-/** The page from a dev server of Vite. */
+/** Serves the page from a Vite dev server. */
 export async function serveDev(home: string, serving: Serving): Promise<Served> {
   const warnings: string[] = [];
   const server = await createServer(configOf(home, serving, warnings));
@@ -72,7 +72,7 @@ export async function serveDev(home: string, serving: Serving): Promise<Served> 
   return { url: urlOf(server.httpServer?.address(), serving), warnings, close: () => server.close() };
 }
 
-/** Builds the page; returns what Vite warned of. */
+/** Builds the page and returns Vite's warnings. */
 export async function buildApp(home: string): Promise<string[]> {
   const warnings: string[] = [];
   await build(configOf(home, { isolated: false }, warnings));
@@ -99,7 +99,7 @@ export async function serveExample(name: string, outDir: string, { isolated } = 
   return { url: urlOf(server.httpServer.address(), { isolated }), warnings, close: () => server.close() };
 }
 
-/** The same from a dev server. */
+/** Serves an example page from a dev server. */
 export async function serveExampleDev(name: string): Promise<Served> {
   const warnings: string[] = [];
   const cacheDir = join(ROOT, 'build/browser/cache', name);
@@ -116,7 +116,7 @@ const STRICT = { 'Content-Security-Policy': "default-src 'self'" };
 /** Vite's 304 responses lack the isolation headers: see findings/webkit-blocks-revalidated-worker.sh. */
 const NO_CACHE = { 'Cache-Control': 'no-store' };
 
-/** The page as it was built. */
+/** Serves the built page. */
 export async function servePreview(home: string, serving: Serving): Promise<Served> {
   const warnings: string[] = [];
   const config = configOf(home, serving, warnings);
@@ -125,7 +125,7 @@ export async function servePreview(home: string, serving: Serving): Promise<Serv
   return { url: urlOf(server.httpServer.address(), serving), warnings, close: () => server.close() };
 }
 
-/** The code of a build. */
+/** Returns the bundled code of a build. */
 export function bundlesOf(home: string): { page: string[]; workers: string[] } {
   const folder = join(home, 'dist/assets');
   const scripts = readdirSync(folder).filter((file) => file.endsWith('.js'));

@@ -4,7 +4,9 @@ import { type BrowserName, CHROMIUM_FLAGS, findBrowser, withoutBrowser } from '.
 /** The browser of the tests that run in more than one. Each has its own Vitest project. */
 export const BROWSER = (process.env.TEST_BROWSER ?? 'chromium') as BrowserName;
 
-/** A host that resolves to this machine but is no secure context. WebKit has no setting that maps names to addresses. */
+/**
+ * A host that resolves to this machine but is not a secure context. WebKit has no setting that maps names to addresses.
+ */
 export const INSECURE_HOST = BROWSER === 'webkit' ? '[::ffff:127.0.0.1]' : 'insecure.test';
 
 /** Starts a browser with an empty, temporary profile. Each context has a separate cache. */

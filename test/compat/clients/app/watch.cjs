@@ -18,7 +18,7 @@ globalThis.killOnce = () => {
   process.exit(1);
 };
 
-// swc runs no code of its input. Its worker makes a folder when it has compiled a file.
+// swc does not execute its input, but its worker creates a folder after compiling a file.
 const { mkdir } = fs.promises;
 fs.promises.mkdir = (...args) => {
   if (!isMainThread) globalThis.killOnce();

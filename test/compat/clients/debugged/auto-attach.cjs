@@ -1,4 +1,4 @@
-// Does what the preload of VS Code does in its mode "smart": it skips programs in packages, unless they have a flag.
+// Imitates VS Code's auto-attach preload in "smart" mode, which skips programs in packages unless they have a flag.
 const inspector = require('node:inspector');
 
 if (require('node:worker_threads').isMainThread) {

@@ -11,7 +11,7 @@ export type Task =
   | { do: 'report'; n: number; bytes?: number; spinMs?: number; closes?: boolean }
   | { do: 'fill'; buffer: ArrayBuffer };
 
-/** Tells the page that a task was started. */
+/** Notifies the page that a task was started. */
 const begun = new BroadcastChannel('begun');
 
 // Lets the page see when this thread has really ended.
@@ -72,7 +72,7 @@ export default exposeSolver<Task, unknown>(
         begun.postMessage(task.n);
         for (const end = performance.now() + (task.spinMs ?? 0); performance.now() < end; );
         if (task.closes) self.close();
-        // A promise that does not wait: the next task begins before the worker reads another message.
+        // The promise is already resolved, so the next task begins before the worker reads another message.
         return Promise.resolve(new Uint8Array(task.bytes ?? 1).fill(task.n));
       case 'fill':
         new Uint8Array(task.buffer).fill(7);

@@ -11,7 +11,7 @@ function render(): void {
   for (const until = performance.now() + 1; performance.now() < until; );
 }
 
-/** Resolves when so many more tasks are done. */
+/** Resolves when the given number of further tasks is done. */
 async function done(count: number): Promise<void> {
   const before = await firstValueFrom(pool.status$);
   await firstValueFrom(pool.status$.pipe(filter((status) => status.done >= before.done + count)));

@@ -13,7 +13,7 @@ class Worker {
       .run(args)
       .catch((error) => Promise.reject(error.cause ?? error));
   }
-  // The workers print by themselves.
+  // The workers write their output directly.
   getStdout() {}
   getStderr() {}
   end() {
