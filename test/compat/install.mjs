@@ -29,7 +29,7 @@ const NEEDS = {
   webkit: { system: ['webkit'] },
 };
 
-/** Each returns what is wrong, or nothing. */
+/** Each check returns a description of the problem, if there is one. */
 const SYSTEM = {
   chromium: () => !findBrowser('chromium') && withoutBrowser('chromium'),
   firefox: () => !findBrowser('firefox') && withoutBrowser('firefox'),
@@ -66,11 +66,11 @@ async function install(projects) {
   const folders = [...['.', ...needed(projects, 'packages')].map(at), ...needed(projects, 'apps').map(copyApp)];
   const stale = folders.filter((folder) => read(stampOf(folder)) !== read(lockOf(folder)));
   if (stale.length > 0) console.log(`installing the packages of ${stale.map((path) => basename(path)).join(', ')}`);
-  // All end before a failure is reported, so that no npm stays behind.
+  // Wait for all installations before reporting a failure, so that no npm process is left running.
   const failures = (await Promise.allSettled(stale.map(npmCi))).flatMap(({ reason }) => reason?.message ?? []);
   if (failures.length > 0) throw plainError(failures.join('\n'));
 
-  // The programs of the pages run in `build`, and find Express and the other pools through this.
+  // The programs in the docs run in `build`, and find Express and the other pools through this.
   mkdirSync(at('../../build'), { recursive: true });
   rmSync(at('../../build/node_modules'), { recursive: true, force: true });
   symlinkSync(at('node_modules'), at('../../build/node_modules'), 'junction');
@@ -90,7 +90,7 @@ const lockOf = (folder) => join(folder, 'package-lock.json');
 /** A copy of the lock file from which the packages were installed. */
 const stampOf = (folder) => join(folder, 'node_modules/.installed-from');
 const read = (file) => (existsSync(file) ? readFileSync(file, 'utf8') : '');
-/** The frames would only hide the advice. */
+/** A stack trace would only hide the advice. */
 const plainError = (message) => Object.assign(new Error(message), { stack: message });
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

@@ -7,7 +7,7 @@ import { all, anyWorker, latest } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
-it('pulls an endless generator at most queueCapacity + size times while the workers are held, and returns it once', async () => {
+it('pulls an endless generator at most queueCapacity + size times while the workers are blocked, and closes it once', async () => {
   const held = gate();
   let pulled = 0;
   let returned = 0;
@@ -38,7 +38,7 @@ it('pulls an endless generator at most queueCapacity + size times while the work
   expect(returned).toBe(1);
 });
 
-it('returns the source exactly once when the consumer has enough', async () => {
+it('closes the source exactly once when the consumer stops early', async () => {
   let returned = 0;
   let pulled = 0;
   const pool$ = workerPool({

@@ -51,7 +51,7 @@ function numbers(count = Number.POSITIVE_INFINITY) {
 }
 
 describe('async iteration', () => {
-  test('gives the results one by one, to the last', async () => {
+  test('yields all results one by one', async () => {
     const results = await all(
       iterateOn(
         pool((n: number) => n * 2),
@@ -61,7 +61,7 @@ describe('async iteration', () => {
     expect(results.sort()).toEqual([2, 4, 6]);
   });
 
-  test('asks the scheduler for nothing before the first next()', async () => {
+  test('does not pull from the scheduler before the first next()', async () => {
     const { seen, scheduler } = numbers();
     const results = iterateOn(
       pool((n: number) => n),
@@ -74,7 +74,7 @@ describe('async iteration', () => {
     expect(seen.released).toBe(1);
   });
 
-  test('stops pulling while nothing is taken', async () => {
+  test('stops pulling while no result is consumed', async () => {
     const { seen, scheduler } = numbers();
     const results = iterateOn(
       pool((n: number) => n, { queueCapacity: 3 }),
@@ -190,7 +190,7 @@ describe('solveWith', () => {
     for (const key of ['a', 'b']) expect(order[key]).toEqual(order[key]?.toSorted((x, y) => x - y));
   });
 
-  test('gives ordered results with keys, children after what was pulled before', async () => {
+  test('emits ordered results with keys, placing child tasks after previously pulled tasks', async () => {
     const solver = pool((n: number, { enqueue }) => {
       if (n === 2) enqueue(100);
       return n;
@@ -200,7 +200,7 @@ describe('solveWith', () => {
     expect(results).toEqual([1, 3, 5, 7, 2, 4, 9, 100]);
   });
 
-  test('stops pulling behind a slow task whose results are to come in order', async () => {
+  test('stops pulling while a slow task holds up ordered results', async () => {
     const { seen, scheduler } = numbers(40);
     let finish: () => void = () => undefined;
     const first = new Promise<void>((resolve) => {
@@ -250,7 +250,7 @@ describe('solveWith', () => {
     expect(letters.toSorted()).toEqual([0, 2, 4]);
   });
 
-  test('gives the outcomes of what is done in order too', async () => {
+  test('also reports successful outcomes in order', async () => {
     const solver = pool((n: number) => turns(5 - n).then(() => n));
     const outcomes = await lastValueFrom(outcomesOn(solver, [0, 1, 2, 3], { ordered: true }).pipe(toArray()));
     expect(outcomes.map(({ index }) => index)).toEqual([0, 1, 2, 3]);
@@ -269,14 +269,14 @@ describe('solveWith', () => {
     expect(results).toEqual([1, 2]);
   });
 
-  test('begins higher priorities first', async () => {
+  test('starts higher priorities first', async () => {
     const begun: number[] = [];
     const solver = pool((n: number) => void begun.push(n), { size: 1 });
     await lastValueFrom(solveOn(solver, [1, 2, 3, 4, 5], { priority: (n) => n }).pipe(toArray()));
     expect(begun).toEqual([5, 4, 3, 2, 1]);
   });
 
-  test('errors with what a key throws, and begins nothing that came with it', async () => {
+  test('errors if the key function throws, and starts none of the tasks pulled with that one', async () => {
     const broken = new Error('no key');
     const begun: number[] = [];
     const solver = pool((n: number) => void begun.push(n));

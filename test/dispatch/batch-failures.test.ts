@@ -53,12 +53,12 @@ async function seen(consume: Consume, pool: Pool<number, number>, options: Optio
 
 describe.each(Object.entries(ways))('%s', (_, consume) => {
   it.each<[string, Options]>([
-    ['as they are', {}],
+    ['with default options', {}],
     ['in order', { ordered: true }],
-    ['processed at once', { processResult: (value) => value }],
-    ['processed later', { processResult: nextTurn }],
-    ['processed later, several at a time, in order', { processResult: nextTurn, processConcurrency: 4, ordered: true }],
-  ])('gives the results before a failed task, %s, and none after it', async (_, options) => {
+    ['processed synchronously', { processResult: (value) => value }],
+    ['processed asynchronously', { processResult: nextTurn }],
+    ['processed concurrently and in order', { processResult: nextTurn, processConcurrency: 4, ordered: true }],
+  ])('emits the results before a failed task, %s, and none after it', async (_, options) => {
     for (const batchSize of [1, 8, 40])
       expect(await seen(consume, open(worker, {}, batchSize), options)).toEqual([...before, ERROR]);
   });
@@ -89,12 +89,12 @@ it('dead letters, outcomes and calls keep their place among the results', async 
 
 it.each<[string, Options]>([
   ['deadLetters', { deadLetters: { next: throwNo } }],
-  ['a retry rule', { retry: { count: 1, shouldRetry: throwNo } }],
+  ['a retry policy', { retry: { count: 1, shouldRetry: throwNo } }],
 ])('the error of %s comes after the results before its task', async (_, options) => {
   expect(await seen(subscribe, open(), { ...options, processResult: nextTurn })).toEqual([...before, 'no']);
 });
 
-it('an error of processResult for an earlier result comes in place of the failure', async () => {
+it('an error of processResult for an earlier result replaces the failure', async () => {
   const processResult = (value: number) => nextTurn(value).then(value === 2 ? throwNo : undefined);
   expect(await seen(subscribe, open(), { processResult })).toEqual([0, 1, 'no']);
 });
@@ -110,7 +110,7 @@ it.each<[number | 'always', Options]>([
   ['always', {}],
   ['always', { processResult: nextTurn, ordered: true }],
 ])(
-  'a journal (syncInterval %s, %o) gives the results before a failure, and the others next time',
+  'a journal (syncInterval %s, %o) delivers the results before a failure, and the rest on resume',
   async (syncInterval, rest) => {
     const options = { ...rest, journal: fileJournal(join(folder(), 'job.journal'), { id: String, syncInterval }) };
     expect(await seen(subscribe, open(), options)).toEqual([...before, ERROR]);

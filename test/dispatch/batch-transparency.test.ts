@@ -175,37 +175,40 @@ const POOLS = [
   },
 ];
 
-describe.each(POOLS)('$name gives what a plain loop with structuredClone gives', ({ open, ways, canCrash }) => {
-  // All programs share one pool, because batches grow only after many quick tasks.
-  let pool: CarelessPool;
-  beforeAll(async () => {
-    pool = open();
-    const quick = { count: 500, way: 'return', shape: 'number', steps: 1, hasOptions: false };
-    await all(solveOn(pool, tasksOf({ stretches: [quick], consumer: 'results' })));
-  });
-  afterAll(() => pool.close());
+describe.each(POOLS)(
+  '$name produces the same results as a plain loop with structuredClone',
+  ({ open, ways, canCrash }) => {
+    // All programs share one pool, because batches grow only after many quick tasks.
+    let pool: CarelessPool;
+    beforeAll(async () => {
+      pool = open();
+      const quick = { count: 500, way: 'return', shape: 'number', steps: 1, hasOptions: false };
+      await all(solveOn(pool, tasksOf({ stretches: [quick], consumer: 'results' })));
+    });
+    afterAll(() => pool.close());
 
-  it.each(ways)('for every shape of value: %s', async (way) => {
-    const stretches = SHAPES.map((shape) => ({ count: 4, way, shape, steps: 2, hasOptions: false }));
-    const long = { count: 1, way, shape: 'record', steps: MANY_STEPS, hasOptions: false };
-    await expectSameAsPlainLoop(pool, { stretches: [...stretches, long], consumer: 'processResult' });
-  });
+    it.each(ways)('for every shape of value: %s', async (way) => {
+      const stretches = SHAPES.map((shape) => ({ count: 4, way, shape, steps: 2, hasOptions: false }));
+      const long = { count: 1, way, shape: 'record', steps: MANY_STEPS, hasOptions: false };
+      await expectSameAsPlainLoop(pool, { stretches: [...stretches, long], consumer: 'processResult' });
+    });
 
-  it.each(['processResult', 'calls'] as const)('for tasks that hold one options object: %s', async (consumer) => {
-    const stretches = [{ count: 100, way: 'return', shape: 'number', steps: 1, hasOptions: true }];
-    await expectSameAsPlainLoop(pool, { stretches, consumer });
-  });
+    it.each(['processResult', 'calls'] as const)('for tasks that hold one options object: %s', async (consumer) => {
+      const stretches = [{ count: 100, way: 'return', shape: 'number', steps: 1, hasOptions: true }];
+      await expectSameAsPlainLoop(pool, { stretches, consumer });
+    });
 
-  it('for any program', { timeout: runsMs(60_000) }, async () => {
-    // The same program makes other batches the next time, so shrinking would mislead.
-    await fc.assert(
-      fc.asyncProperty(programs(ways, canCrash), (program) => expectSameAsPlainLoop(pool, program)),
-      { ...runs(12), endOnFailure: true },
-    );
-  });
-});
+    it('for any program', { timeout: runsMs(60_000) }, async () => {
+      // The same program produces different batches the next time, so shrinking would mislead.
+      await fc.assert(
+        fc.asyncProperty(programs(ways, canCrash), (program) => expectSameAsPlainLoop(pool, program)),
+        { ...runs(12), endOnFailure: true },
+      );
+    });
+  },
+);
 
-it('a stream gives the same in long batches, and when a second one ends them', {
+it('a stream has the same results with long batches and when a second stream interrupts them', {
   timeout: runsMs(60_000),
 }, async () => {
   await using pool: CarelessPool = createPool(fixture('mutating.worker.mjs'), { size: 2 });

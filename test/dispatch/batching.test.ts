@@ -41,7 +41,7 @@ it('calls that share messages get their own results, are counted immediately, an
   expect([pulled, await Promise.all(last)]).toEqual([2_002, tasks.slice(2)]);
 });
 
-it('a large buffer goes there and back, and stays usable', async () => {
+it('a large buffer round-trips, and stays usable', async () => {
   const pool = open();
   const bytes = Buffer.alloc(5_000_000, 'abc').subarray(1);
   const { way } = await pool.run({ id: 0, way: bytes });
@@ -49,7 +49,7 @@ it('a large buffer goes there and back, and stays usable', async () => {
   expect([bytes.length, bytes.equals(way as Uint8Array)]).toEqual([4_999_999, true]);
 });
 
-it('a call to an idle pool gets its task as it was, also if calls share messages', async () => {
+it('a call to an idle pool captures its task immediately, even if calls are batched', async () => {
   const pool = open();
   await pool.run({ id: 0, way: null });
   for (let round = 0; round < 500; round++) {

@@ -9,7 +9,7 @@ import { inVirtualTime, wait } from '../support/virtual-time.js';
 
 const BYTES = 32 * 1024;
 const LIMIT = 16 * BYTES;
-/** The limits are not exact: what is in flight comes on top. */
+/** The limits are approximate, because they exclude data in flight. */
 const MAX_HELD = 32;
 const COUNT = 100;
 

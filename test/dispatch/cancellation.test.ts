@@ -7,8 +7,8 @@ import { outcomesOn, solveOn } from '../support/solve-on.js';
 expectNothingLeftBehind();
 
 it.each([
-  ['gives way', 'untilAborted'],
-  ['looks at context.aborted in a loop that never lets go', 'spinUntilAborted'],
+  ['cancels cooperatively', 'untilAborted'],
+  ['polls context.aborted in a synchronous loop', 'spinUntilAborted'],
 ])('rejects run() with the reason of its signal, and keeps the worker where the solver %s', async (_, action) => {
   const pool = open({ size: 1 });
   const held = gate();
@@ -22,8 +22,8 @@ it.each([
 });
 
 it.each([
-  ['never gives way', 'never'],
-  ['never lets go of its thread', 'spin'],
+  ['ignores its signal', 'never'],
+  ['blocks its thread', 'spin'],
 ])('terminates the worker after stopTimeout if a cancelled task %s, while other tasks continue', async (_, action) => {
   const pool = open({ stopTimeout: 50 });
   const held = gate();
@@ -105,7 +105,7 @@ it('terminate() is idempotent, and a later close() resolves', async () => {
   expect(await expectEnd(pool)).toMatchObject({ pulled: 1_002, cancelled: 1_002 });
 });
 
-it('terminate() cuts a close() short that waits for a running task', async () => {
+it('terminate() interrupts a close() that is waiting for a running task', async () => {
   const pool = open({ size: 1 });
   const held = gate();
   const reason = new Error('enough');

@@ -63,7 +63,7 @@ describe('resize', () => {
     ['recycled after three tasks', { recycle: { maxTasks: 3 } }, {}],
     ['with keys', {}, { key: (n: number) => n % 16 }],
     ['with a short queue', { queueCapacity: 1 }, {}],
-  ])('goes up and down under load, and runs each task once: %s', async (_, options, ofStream) => {
+  ])('scales up and down under load, and runs each task once: %s', async (_, options, ofStream) => {
     const { pool, log } = open({ size: 2, ...options });
     const results = solveAll(pool, numbers(200), ofStream);
     for (const size of [6, 1, 4, 3]) {
@@ -111,7 +111,7 @@ describe('resize', () => {
     expect(outcomes).toMatchObject([{ value: 0 }, { value: 1 }, { reason: expect.any(QueueFullError) }]);
   });
 
-  it('speeds up a pool that closes, and starts nothing after its end', async () => {
+  it('speeds up a closing pool, and starts no worker once it has stopped', async () => {
     const { pool, log } = open({ size: 1 });
     const calls = numbers(8).map((n) => pool.run(n));
     void pool.close();
@@ -123,7 +123,7 @@ describe('resize', () => {
     expect(log.setups).toHaveLength(8);
   });
 
-  it('holds for the active run of a workerPool, and for later ones', async () => {
+  it('applies to the active run of a workerPool, and to later ones', async () => {
     const { worker, log } = loggingWorker();
     const run$ = workerPool({ scheduler: numbers(9), worker, size: 1 });
     const first = all(run$);
@@ -161,7 +161,7 @@ describe('setRate', () => {
     expect(log.begun).toHaveLength(200);
   });
 
-  it('rejects a wrong rate', () => {
+  it('rejects an invalid rate', () => {
     expect(() => open({ size: 1 }).pool.setRate({ limit: 0, interval: 1 })).toThrow(/rate.limit must be .* got 0/);
   });
 });

@@ -12,8 +12,8 @@ const all6 = [0, 1, 2, 3, 4, 'parent'];
 
 it.each([
   ['exits', { do: 'exit', code: 1 }],
-  ['leaves an error uncaught', { do: 'uncaught', message: 'oh' }],
-])('are neither doubled nor lost when their parent %s after adding them', async (_, next) => {
+  ['throws an uncaught error', { do: 'uncaught', message: 'oh' }],
+])('are neither duplicated nor lost when their parent %s after adding them', async (_, next) => {
   const pool = open({ size: 1 });
   const turns = [{ do: 'parentThen', children, next }, parent];
   const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }]));
@@ -38,7 +38,7 @@ it('are discarded if their parent times out', async () => {
   expect(await closed(pool)).toMatchObject({ pulled: 1, enqueued: 5, done: 6, retried: 1 });
 });
 
-it('stay when the worker dies as soon as their parent is done', async () => {
+it('survive if the worker crashes right after their parent has finished', async () => {
   useBatchesOf(1);
   const next = { do: 'exit', code: 1 };
   const { results, status } = await runPool(

@@ -7,7 +7,7 @@ import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
-/** Yields tasks without end. Each keeps its thread busy for `ms`. */
+/** Yields tasks forever. Each keeps its thread busy for `ms`. */
 function* busy(ms: number): Generator<TestTask> {
   for (;;) yield { do: 'busy', ms };
 }
@@ -52,7 +52,7 @@ it('a call among a stream of long tasks is next when a worker is free', async ()
   await closed(pool);
 });
 
-it('a stream without an end is not starved by calls without an end', async () => {
+it('an infinite stream is not starved by continuous calls', async () => {
   const pool = open({ queueCapacity: 64 });
   let isOver = false;
   const caller = async (): Promise<void> => {

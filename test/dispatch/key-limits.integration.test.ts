@@ -21,18 +21,21 @@ it('keeps keys when a worker is lost, and leaves no timer of a rate', async () =
 it.each([
   ['keys', {}],
   ['limits', { perKey: { rate: { limit: 3, interval: HOUR_MS } } }],
-])('resumes an ordered stream with %s from a journal that has more results than there is room for', async (_, more) => {
-  const pool = open({ size: 1, queueCapacity: 1 });
-  const options = {
-    journal: fileJournal(join(folder(), 'job.journal'), {
-      id: ({ value }: TestTask) => String(value),
-      replay: 'results',
-    }),
-    key: () => 1,
-    ...more,
-    ordered: true,
-  };
-  for await (const value of iterateOn(pool, echoes(6), options)) if (value === 2) break;
-  expect(await all(solveOn(pool, echoes(6), options))).toEqual([0, 1, 2, 3, 4, 5]);
-  await closed(pool);
-});
+])(
+  'resumes an ordered stream with %s from a journal that has more results than the result buffer holds',
+  async (_, more) => {
+    const pool = open({ size: 1, queueCapacity: 1 });
+    const options = {
+      journal: fileJournal(join(folder(), 'job.journal'), {
+        id: ({ value }: TestTask) => String(value),
+        replay: 'results',
+      }),
+      key: () => 1,
+      ...more,
+      ordered: true,
+    };
+    for await (const value of iterateOn(pool, echoes(6), options)) if (value === 2) break;
+    expect(await all(solveOn(pool, echoes(6), options))).toEqual([0, 1, 2, 3, 4, 5]);
+    await closed(pool);
+  },
+);

@@ -25,15 +25,15 @@ describe.each(['a stream', 'calls'])('in %s', (way) => {
       'a1@0 a2@0 b1@0 a3@1',
     ],
     [
-      'the rate is a sliding period for each key',
+      'the rate is a sliding window for each key',
 
       { perKey: { rate } },
       'a1 a2 a3 a4 b1',
       'a1@0 a2@1 b1@2 a3@5 a4@6',
     ],
     ['retries count against the rate', { perKey: { rate } }, 'a1 a2! a3', 'a1@0 a2!@1 a2!@5 a3@6'],
-    ['keys go in order of arrival', { perKey: { concurrency: 9 } }, 'a1 a2 a3 b1', 'a1@0 a2@1 a3@2 b1@3'],
-    ['fair keys take turns', { perKey: fair }, 'a1 a2 a3 b1 b2 c1', 'a1@0 b1@1 c1@2 a2@3 b2@4 a3@5'],
+    ['keys are served in order of arrival', { perKey: { concurrency: 9 } }, 'a1 a2 a3 b1', 'a1@0 a2@1 a3@2 b1@3'],
+    ['fair keys are served round-robin', { perKey: fair }, 'a1 a2 a3 b1 b2 c1', 'a1@0 b1@1 c1@2 a2@3 b2@4 a3@5'],
   ])('%s', async (_promise, options, list, expected) => {
     const { perKey, ...poolOptions } = options;
     const { pool, begun } = await open({ size: 1, ...(way === 'calls' ? options : poolOptions) });
@@ -114,7 +114,7 @@ test.each<[SolveOptions<string, string>, RegExp]>([
   expect((error as Error).message).toMatch(message);
 });
 
-test('rejects a function as the key of a call, which only streams take', async () => {
+test('rejects a function as the key of a call, which only streams accept', async () => {
   const { pool } = await open({ size: 1 });
   await expect(pool.run('a', { key: initial })).rejects.toMatchObject({ name: 'OptionError', option: 'key' });
 });

@@ -25,8 +25,8 @@ type Wrap = (jobs: Generator<Job>) => Scheduler<Job>;
 const large = (count: number): number[] => new Array(count).fill(MIB);
 
 /**
- * Solves tasks of these sizes on two workers. Returns the most bytes that were pulled and not done, in MiB.
- * The workers get nothing before `heldUntil` MiB are ahead.
+ * Solves tasks of these sizes on two workers. Returns the peak size of pulled but unfinished tasks, in MiB. Dispatching
+ * starts only once `heldUntil` MiB have been pulled.
  */
 async function mostAhead(
   sizes: number[],
@@ -63,11 +63,11 @@ it.each<[string, Wrap]>([
   ['a generator', (jobs) => jobs],
   ['an async generator', slowly],
   ['a stream', (jobs) => Readable.from(jobs, { highWaterMark: 1 })],
-])('large tasks of %s are made when the workers need them', async (_what, wrap) => {
+])('large tasks of %s are pulled only when the workers need them', async (_what, wrap) => {
   expect(await mostAhead(large(40), {}, wrap)).toBeLessThanOrEqual(10);
 });
 
-it('a journal does not change that', async () => {
+it('large tasks are also pulled lazily with a journal', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const journal = fileJournal(join(folder, 'journal'));
@@ -81,7 +81,7 @@ it.each([
   expect(await mostAhead(sizes)).toBeLessThanOrEqual(66);
 });
 
-it('tasks with a priority may take 64 MiB, alongside those that run', async () => {
+it('queued tasks with a priority can use 64 MiB in addition to the running tasks', async () => {
   expect(await mostAhead(large(100), { priority: ({ id }) => id }, undefined, 65)).toBe(65);
 });
 

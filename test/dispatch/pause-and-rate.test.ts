@@ -23,7 +23,7 @@ it('pause() lets running tasks finish, dispatches no more, and stops unneeded wo
   await closed(pool);
 });
 
-it('close() of a pool that is paused finishes what was accepted', async () => {
+it('close() of a paused pool finishes the accepted tasks', async () => {
   const pool = open();
   pool.pause();
   const results = all(solveOn(pool, echoes(50)));

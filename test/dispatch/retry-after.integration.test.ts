@@ -10,7 +10,7 @@ expectNothingLeftBehind();
 
 const HOUR = 3_600_000;
 
-it('begins none of the tasks that wait in the worker, and continues with other work', async () => {
+it('starts none of the tasks that wait in the worker, and continues with other work', async () => {
   useBatchesOf(20);
   const pool = createPool(fixture('rate-limited.worker.mjs'), { size: 1, isolation: isolation() });
   const resting = expect(solveAll(pool, ['first', HOUR, ...Array(98).fill('behind')])).rejects.toBe('enough');

@@ -41,12 +41,12 @@ describe('RetryAfterError', () => {
   test.each<[string, CreatePoolOptions, SolveOptions<string, string>, number?]>([
     ['that wait in the queue', {}, {}],
     ['that wait in its worker', {}, {}, 10],
-    ['for which its worker has room', { concurrencyPerWorker: 4 }, {}, 10],
+    ['for which its worker has capacity', { concurrencyPerWorker: 4 }, {}, 10],
     ['with priorities', {}, { priority: () => 1 }, 10],
-    ['under a rate', { rate: { limit: 100, interval: 10 } }, {}],
+    ['under a rate limit', { rate: { limit: 100, interval: 10 } }, {}],
     ['of an elastic pool', { size: { min: 0, max: 1 }, idleTimeout: 10 }, {}],
   ])(
-    'costs no attempt, and suspends the tasks of its stream %s, but no other stream',
+    'does not count as an attempt, and suspends the tasks of its stream %s, but no other stream',
     async (_which, ofPool, options, batchSize) => {
       if (batchSize) useBatchesOf(batchSize);
       const { begun, solve } = service();
@@ -95,7 +95,7 @@ describe('RetryAfterError', () => {
     expect(begun.sort()).toEqual(['a1!@0', 'a1!@1', 'a2@1', 'b@0', 'c@0', 'd@0']);
   });
 
-  test.each([0, 1])('of a key leaves a queue of calls without a key alone, with priority %d', async (priority) => {
+  test.each([0, 1])('for a key does not affect queued calls without a key, with priority %d', async (priority) => {
     const { begun, solve } = service();
     const pool = open(solve);
     await settled(pool.run('w', { priority }));
@@ -133,7 +133,7 @@ describe('RetryAfterError', () => {
     expect(reported.mock.calls).toMatchObject([[{ delay: 5, attempt: 1 }, 'rearguard:task:retry']]);
   });
 
-  test('does not repeat the results that a generator has given', async () => {
+  test('does not repeat the results that a generator has yielded', async () => {
     const pool = open(function* () {
       yield 'first';
       if (Date.now() < 100) throw new RetryAfterError(100);
@@ -148,11 +148,11 @@ describe('RetryAfterError', () => {
     );
   });
 
-  describe.each([0, 2 ** 31 - 1])('with %d ms, forever, ends by', (ms) => {
+  describe.each([0, 2 ** 31 - 1])('thrown repeatedly with a delay of %d ms is ended by', (ms) => {
     test.each<[string, (pool: Pool<string, string>, controller: AbortController) => unknown]>([
       ['a signal', (_, controller) => controller.abort()],
       ['terminate', (pool) => pool.terminate()],
-      ['a close that cancels what waits', (pool) => pool.close({ waiting: 'cancel' })],
+      ['a close that cancels queued tasks', (pool) => pool.close({ waiting: 'cancel' })],
     ])('%s', async (_how, end) => {
       const pool = open(() => Promise.reject(new RetryAfterError(ms)));
       const controller = new AbortController();

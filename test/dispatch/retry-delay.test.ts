@@ -13,7 +13,7 @@ const HOUR = 3_600_000;
 const throws = { do: 'throw', message: 'not yet' };
 const second = { do: 'inTurn', turns: [throws, { do: 'echo', value: 'second' }] };
 
-it('does not block the others, and counts as unsettled', async () => {
+it('a task that waits for a retry does not block others, and counts as unsettled', async () => {
   const controller = new AbortController();
   const pool = openInline({ size: 1 });
   const values: unknown[] = [];
@@ -31,7 +31,7 @@ it('does not block the others, and counts as unsettled', async () => {
   expect(await closed(pool)).toMatchObject({ done: 10, cancelled: 1 });
 });
 
-it('is finished by close(), which loses nothing that waits', async () => {
+it('close() finishes a task that waits for a retry', async () => {
   const pool = openInline();
   // The status is sampled, and may miss so short a wait.
   const waiting = gate();
@@ -45,7 +45,7 @@ it('is finished by close(), which loses nothing that waits', async () => {
   expect(await results).toContain('second');
 });
 
-it('is cut short by terminate(), and by a second one too', async () => {
+it('terminate() interrupts a retry delay, even when called twice', async () => {
   const pool = openInline();
   const reason = new Error('enough');
   const results = expect(all(solveOn(pool, [second], { retry: { count: 1, delay: HOUR } }))).rejects.toBe(reason);
@@ -56,7 +56,7 @@ it('is cut short by terminate(), and by a second one too', async () => {
   expect(await expectEnd(pool)).toMatchObject({ pulled: 1, cancelled: 1 });
 });
 
-it('is waited for by drain(), which takes no more from the scheduler', async () => {
+it('drain() waits for a delayed retry, and pulls no more tasks', async () => {
   let pulled = 0;
   let returned = 0;
   const pool$ = workerPool({
@@ -83,7 +83,7 @@ it('is waited for by drain(), which takes no more from the scheduler', async () 
   expect(returned).toBe(1);
 });
 
-it('counts in the bound on what is pulled', async () => {
+it('a task that waits for a retry counts towards the limit on pulled tasks', async () => {
   let pulled = 0;
   const controller = new AbortController();
   const pool = openInline({ size: 1, queueCapacity: 4 });

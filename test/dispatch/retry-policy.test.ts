@@ -31,7 +31,7 @@ test('does not retry without a retry policy', () => {
   expect(retryAfter(undefined, task(0), 'no')).toBeUndefined();
 });
 
-test('the next attempt comes immediately, until there have been as many as allowed', () => {
+test('retries immediately until the retry count is exhausted', () => {
   expect([0, 1, 2].map((over) => retryAfter({ count: 2 }, task(over), 'no'))).toEqual([0, 0, undefined]);
 });
 
@@ -47,7 +47,7 @@ test('a delay is a number, or is computed from the error and the retry count', (
   expect(delay.mock.calls).toEqual([['no', 2]]);
 });
 
-test('`shouldRetry` decides on what was thrown and the task, while there are attempts left', () => {
+test('`shouldRetry` receives the error and the task while retries remain', () => {
   const shouldRetry = vi.fn(() => false);
   expect(retryAfter({ count: 1, shouldRetry }, task(0), undefined)).toBeUndefined();
   expect(shouldRetry.mock.calls).toEqual([[undefined, 'the task']]);

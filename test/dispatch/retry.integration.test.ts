@@ -78,7 +78,7 @@ it('counts crashes and errors separately', async () => {
   expect(await closed(pool)).toMatchObject({ done: 1, retried: 4, lostWorkers: 2 });
 });
 
-it('writes lost workers and errors into one history', async () => {
+it('records crashes and errors in one history', async () => {
   const letters: DeadLetter<TestTask>[] = [];
   const { status } = await runPool([inTurn(throws, exits, throws)], {
     size: 1,

@@ -53,7 +53,7 @@ it('continues after failed tasks with deadLetters', async () => {
   expect(status).toMatchObject({ pulled: 40, done: 30, failed: 10 });
 });
 
-it('keeps what it can of an error that is frozen', async () => {
+it('preserves as much as possible of a frozen error', async () => {
   const { failure } = await runPool([{ do: 'throwFrozen', message: 'cold' }]);
   expect(failure?.error).toMatchObject({ name: 'TaskError', message: 'task 0 failed: SyntaxError: cold' });
   expect((failure?.error as TaskError | undefined)?.cause).toBeInstanceOf(SyntaxError);
@@ -63,7 +63,7 @@ it.each([
   ['whose every getter throws', 'throwHostile'],
   ['that is a proxy of nothing', 'throwRevoked'],
   ['that is a function', 'throwFunction'],
-])('fails the task, and neither worker nor pool, for a thrown thing %s', async (_, action) => {
+])('fails only the task, not the worker or the pool, for a thrown value %s', async (_, action) => {
   const pool = open({ size: 1 });
   const error = await pool.run({ do: action }).catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(TaskError);

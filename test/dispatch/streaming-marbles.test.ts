@@ -19,8 +19,8 @@ const thrice = inlineWorker((letter: string) =>
 );
 const VALUES = { a: 'a0', b: 'a1', c: 'a2', x: 'b0', y: 'b1', z: 'b2' };
 
-describe('tasks that give an Observable, in virtual time', () => {
-  it('emit as they come, and the workerPool completes after the last', () =>
+describe('tasks that return an Observable, in virtual time', () => {
+  it('emit results as they are produced, and the workerPool completes after the last', () =>
     marbles(({ cold, expectObservable }) => {
       const scheduler = cold<string>('a|');
       expectObservable(workerPool({ scheduler, worker: thrice, size: 1 })).toBe('a----b----(c|)', VALUES);
@@ -40,7 +40,7 @@ describe('tasks that give an Observable, in virtual time', () => {
       expectSubscriptions(ticks.subscriptions).toBe('^---!');
     }));
 
-  it('are unsubscribed from when their time is up, which errors the workerPool', () =>
+  it('are unsubscribed from at their timeout, which errors the workerPool', () =>
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const ticks = cold<string>('a--b--c--|', VALUES);
       const worker = inlineWorker((_: string) => ticks);
@@ -49,7 +49,7 @@ describe('tasks that give an Observable, in virtual time', () => {
       expectSubscriptions(ticks.subscriptions).toBe('^----!');
     }));
 
-  it('are tried again after an error, from where they were', () =>
+  it('are retried after an error, skipping the results that were delivered', () =>
     marbles(({ expectObservable }) => {
       const worker = inlineWorker((_: string, { attempt }) => {
         const first$ = of('a0', 'a1').pipe(delay(1));
@@ -86,7 +86,7 @@ describe('with faults of the link', () => {
     expect(await all(workerPool({ scheduler: ['a'], worker: solve(400), size: 1 }))).toEqual([...Array(400).keys()]);
   });
 
-  it.each([2, 3, 4, 5])('a worker that is lost at its message %i loses no result and doubles none', async (frame) => {
+  it.each([2, 3, 4, 5])('a worker that crashes at message %i neither loses nor duplicates a result', async (frame) => {
     faults = [{ frame, direction: 'from-worker', do: 'crash', worker: 1 }];
     expect(await all(workerPool({ scheduler: ['a'], worker: solve(300), size: 1 }))).toEqual([...Array(300).keys()]);
   });

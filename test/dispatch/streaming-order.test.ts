@@ -24,12 +24,12 @@ const inOrder = mixed.flatMap(({ count }) => numbers(count as number));
 let pool: ReturnType<typeof open>;
 afterEach(() => pool?.close());
 
-describe('all results of a task, then those of the next', () => {
+describe('ordered streaming results are grouped by task', () => {
   it.each<[string, SolveOptions<Way, unknown>, object, number?]>([
     ['the buffer is as small as possible', {}, { queueCapacity: 1 }],
     ['workers run two tasks', {}, { queueCapacity: 2, concurrencyPerWorker: 2 }],
-    ['the first tasks could fill all the room there is', {}, { queueCapacity: 20, concurrencyPerWorker: 3 }],
-    ['there is room for many', {}, {}],
+    ['the first tasks could fill the whole buffer', {}, { queueCapacity: 20, concurrencyPerWorker: 3 }],
+    ['the buffer is large', {}, {}],
     ['tasks have keys', { key: ({ way }: Way) => way }, { queueCapacity: 5, concurrencyPerWorker: 2 }],
     ['batches are long', {}, { queueCapacity: 36 }, 10],
   ])('where %s', async (_, options, poolOptions, batchSize) => {
@@ -69,7 +69,7 @@ describe('all results of a task, then those of the next', () => {
   });
 });
 
-it('a task whose worker was lost is run again in its turn', async () => {
+it('a task whose worker crashed runs again and keeps its position', async () => {
   pool = open({ size: 2 });
   const log = new Int32Array(new SharedArrayBuffer(12));
   const tasks = [
@@ -81,7 +81,7 @@ it('a task whose worker was lost is run again in its turn', async () => {
   expect(Atomics.load(log, 2)).toBe(2);
 });
 
-it('with maxCrashes: 1 such a task is a dead letter, and what it gave before has its turn', async () => {
+it('with maxCrashes: 1, a crashed task is dead-lettered and its earlier results keep their position', async () => {
   pool = open({ size: 2 });
   const letters: DeadLetter<Way>[] = [];
   const log = new Int32Array(new SharedArrayBuffer(12));

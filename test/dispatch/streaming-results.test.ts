@@ -32,7 +32,7 @@ describe.each(['numbers', 'later', 'observable', 'nested'])('a task whose result
   });
 });
 
-it('gives each of many tasks theirs', async () => {
+it('delivers the results of each of many tasks', async () => {
   pool = open({ size: 2, concurrencyPerWorker: 2 });
   const tasks = numbers(300).map(
     (n): Way => ({ way: ['numbers', 'later', 'observable'][n % 3] as string, count: n % 7 }),
@@ -93,7 +93,7 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
     expect(log[1]).toBe(1);
   });
 
-  it('is closed when the consumer has had enough', async () => {
+  it('is closed when the consumer stops early', async () => {
     pool = open();
     const log = newLog();
     expect(await all(solveOn(pool, [{ way, log }]).pipe(take(1_000)))).toEqual(numbers(1_000));
@@ -106,7 +106,7 @@ describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
     const controller = new AbortController();
     const options: SolveOptions<Way, unknown> = by === 'timeout' ? { timeout: 100 } : { signal: controller.signal };
     const failed = all(solveOn(pool, [{ way, log }], options)).catch((error: Error) => error.name);
-    // On a busy machine, the time may be up after the first result.
+    // On a busy machine, the timeout may expire after the first result.
     await waitUntil(() => (log[0] as number) > (by === 'timeout' ? 0 : 100));
     if (by === 'signal') controller.abort();
     if (by === 'terminate') await pool.terminate();

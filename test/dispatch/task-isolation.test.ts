@@ -36,7 +36,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     return held;
   }
 
-  /** Subscribes at once. `first(count)` resolves when so many results are there, `end` when all are. */
+  /** Subscribes immediately. `first(count)` resolves after that many results, and `end` resolves after all of them. */
   function watch(pool: Pool<TestTask, unknown>, tasks: TestTask[], ordered = false) {
     const seen$ = new ReplaySubject<unknown>();
     solveOn(pool, tasks, { ordered }).subscribe(seen$);

@@ -8,10 +8,10 @@ import { useBatchesOf } from '../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
-/** A limit that is short only for tasks that never end: on a busy machine even an echo may take long. */
+/** A timeout that is short only for tasks that never end: on a busy machine even an echo may take long. */
 const unlessEcho = (ms: number) => (task: TestTask) => (task.do === 'echo' ? 60_000 : ms);
 
-it('ends with an error that names task, attempts and limit', async () => {
+it('fails with an error that includes the task, the attempts and the timeout', async () => {
   const task = { do: 'untilAborted' };
   const { failure, status } = await runPool([task], { timeout: 40 });
   expect(failure?.error).toBeInstanceOf(TaskTimeoutError);
@@ -24,7 +24,7 @@ it('ends with an error that names task, attempts and limit', async () => {
 
 it.each([
   ['waits for context.signal', 'untilAborted'],
-  ['looks at context.aborted in a loop that never lets go', 'spinUntilAborted'],
+  ['polls context.aborted in a synchronous loop', 'spinUntilAborted'],
 ])('keeps the worker if the solver %s', async (_, action) => {
   const pool = open({ size: 1 });
   await expect(pool.run({ do: action }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
@@ -34,7 +34,7 @@ it.each([
 
 it.each([
   ['never resolves', 'never'],
-  ['never lets go of its thread', 'spin'],
+  ['blocks its thread', 'spin'],
 ])('terminates and replaces the worker after the grace period if the solver %s', async (_, action) => {
   const pool = open({ size: 1, gracePeriod: 800 });
   await expect(pool.run({ do: action }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
@@ -42,7 +42,7 @@ it.each([
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 1 });
 });
 
-it('gives a solver its grace period before its worker is ended', async () => {
+it('gives a solver its grace period before its worker is terminated', async () => {
   const pool = open({ size: 1, gracePeriod: 60_000 });
   const held = gate();
   await expect(pool.run({ do: 'gate', gate: held.cells }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
@@ -53,7 +53,7 @@ it('gives a solver its grace period before its worker is ended', async () => {
 });
 
 it.each(['spin', 'never'])(
-  'runs the neighbours of a task that was forcibly terminated (%s) again, with no attempt lost',
+  'reruns the other tasks of a forcibly terminated worker (%s) without counting an attempt',
   async (action) => {
     useBatchesOf(31);
     const pool = open({ size: 1, gracePeriod: 800 });
@@ -83,7 +83,7 @@ it('does not blame concurrent tasks in the same worker', async () => {
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, retried: 0, lostWorkers: 1 });
 });
 
-it('is measured from the start of a task, excluding queue time', async () => {
+it('the timeout is measured from the start of a task, excluding queue time', async () => {
   const pool = open({ size: 1 });
   const before = pool.run({ do: 'busy', ms: 450, value: 'before' });
   const after = pool.run({ do: 'echo', value: 'after' }, { timeout: 400 });
@@ -111,7 +111,7 @@ it('detects a slow task in the middle of a batch', async () => {
   expect(letters).toMatchObject([{ index: 20, error: { name: 'TaskTimeoutError' } }]);
 });
 
-it.each(['untilAborted', 'never'])('is tried again where retry says so (%s)', async (action) => {
+it.each(['untilAborted', 'never'])('retries a timed-out task if the retry option is set (%s)', async (action) => {
   const lostWorkers = action === 'never' ? 1 : 0;
   // On a busy machine, cooperative cancellation may take longer than a short gracePeriod.
   const pool = open({ size: 1, gracePeriod: lostWorkers ? 800 : 30_000 });
@@ -147,7 +147,7 @@ it('does not delay the end of a run for a timed-out task that keeps running', as
   expect(status).toMatchObject({ done: 10, failed: 1, lostWorkers: 0 });
 });
 
-it('writes every attempt that took too long into the history', async () => {
+it('records every timed-out attempt in the history', async () => {
   const letters: DeadLetter<TestTask>[] = [];
   const turns = [{ do: 'untilAborted' }, { do: 'spinUntilAborted' }, { do: 'never' }];
   // On a busy machine a worker may notice its abort late. The long `gracePeriod` gives it all the time it needs.
@@ -177,7 +177,7 @@ it('reports only the timeout if the abort crashes the worker', async () => {
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, retried: 1, lostWorkers: 1 });
 });
 
-it('finds every one of several workers that are stuck at once', async () => {
+it('detects several workers that are stuck at the same time', async () => {
   const pool = open({ size: 3, gracePeriod: 800 });
   const letters: unknown[] = [];
   const stuck = [{ do: 'spin' }, { do: 'never' }, { do: 'spin' }];

@@ -17,7 +17,7 @@ async function failsFirst(first: object, size: number) {
 }
 
 it.each([
-  ['its worker was lost', { do: 'uncaught', message: 'broken' }, WorkerLostError],
+  ['its worker crashed', { do: 'uncaught', message: 'broken' }, WorkerLostError],
   ['it failed', { do: 'throw', message: 'broken' }, TaskError],
 ])('a transferred task fails with its own error when %s, and a small one runs again', async (_, first, Class) => {
   const { failure, status } = await failsFirst(first, LARGE);

@@ -66,17 +66,17 @@ it.each<[string, PoolOptions, SolveOptions<TestTask, unknown>]>([
   [' with ordered results', {}, { ordered: true }],
   [' with keys and ordered results', {}, { ordered: true, key: ({ value }) => value }],
   [' with a limit', {}, { timeout: 60_000 }],
-  [' whose results have little room', { queueCapacity: 7 }, {}],
+  [' with a small result buffer', { queueCapacity: 7 }, {}],
   [' of a pool that grows', { size: { min: 1, max: 2 } }, {}],
-  [' of a pool that nobody is in at first', { size: { min: 0, max: 2 } }, {}],
-])('tasks behind one that holds its worker are solved by others%s', async (_name, options, how) => {
+  [' of a pool that starts without workers', { size: { min: 0, max: 2 } }, {}],
+])('tasks behind one that blocks its worker are solved by others%s', async (_name, options, how) => {
   useBatchesOf(8);
   const { held, passed } = gates();
   const pool = open(options);
   const results = all(
     solveOn(pool, [{ do: 'gate', gate: held.cells, value: 'held' }, ...passing(passed, 60)] as TestTask[], how),
   );
-  // The gate of the first task opens only after the other tasks are through.
+  // The gate of the first task opens only after the other tasks have finished.
   await passed.arrived(60);
   held.open();
   const expected = ['held', ...Array(60).keys()];
@@ -97,7 +97,7 @@ it('tasks queued behind two blocked slots are solved by another worker', async (
   await closed(pool);
 });
 
-it('a worker is lost from which tasks were reclaimed: only the one that it ran is run again', async () => {
+it('if a worker crashes after tasks were reclaimed from it, only its running task runs again', async () => {
   useBatchesOf(8);
   const { held, passed } = gates();
   const pool = open();

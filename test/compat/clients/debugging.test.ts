@@ -44,7 +44,7 @@ async function attach(target: string): Promise<{ readonly hit: Promise<Resume> }
   const send: Send = (method, params) => client.send(method, params).catch(() => undefined);
   client.on('NodeRuntime.waitingForDisconnect', () => void client.close());
   send('NodeRuntime.notifyWhenWaitingForDisconnect', { enabled: true });
-  // Its port may be open before it waits.
+  // The inspector port may open before the process starts waiting for a debugger.
   client.on('NodeRuntime.waitingForDebugger', () => void send('Runtime.runIfWaitingForDebugger'));
   send('NodeWorker.enable', { waitForDebuggerOnStart: true });
   const hit = new Promise<Resume>((resolve) => {
@@ -65,7 +65,7 @@ async function attach(target: string): Promise<{ readonly hit: Promise<Resume> }
   return { hit };
 }
 
-/** Returns the address of the process that has printed one as number `index`, from 0. */
+/** Returns the inspector address that was printed at position `index`, counted from 0. */
 async function addressOf(program: Running, index: number): Promise<string> {
   const [, address] = await program.until('stderr', new RegExp(`(?:ws://[^]*?){${index}}(ws://\\S+)\n`));
   return address as string;
@@ -116,7 +116,7 @@ it('ends a process that waits for a debugger when its program is killed', async 
   expect(await program.ended).toMatchObject({ code: null, stdout: '' });
 });
 
-/** Returns the first of three ports in a row that are free. They lie below those that the system hands out. */
+/** Returns the first of three consecutive free ports below the ephemeral port range. */
 async function freePorts(first = 19_229): Promise<number> {
   const isFree = (port: number): Promise<boolean> =>
     new Promise((resolve) => {
@@ -126,7 +126,7 @@ async function freePorts(first = 19_229): Promise<number> {
   return (await Promise.all([0, 1, 2].map((n) => isFree(first + n)))).every(Boolean) ? first : freePorts(first + 3);
 }
 
-it('opens the ports after that of the program for its worker processes', async () => {
+it("assigns worker processes the inspector ports that follow the main program's port", async () => {
   const port = await freePorts();
   const env = { NODE_OPTIONS: `--inspect=127.0.0.1:${port}` };
   const { stderr } = await launch([], './plain.js', { isolation: 'process', size: 2 }, env).ended;
@@ -134,7 +134,7 @@ it('opens the ports after that of the program for its worker processes', async (
 });
 
 describe.each(['thread', 'process'])('a %s', (isolation) => {
-  it('writes its coverage and its profile, even with an env of its own', async () => {
+  it('writes its coverage and its profile, even with a custom env', async () => {
     const home = project();
     const flags = ['--cpu-prof', '--cpu-prof-dir=profiles'];
     const coverage = { NODE_V8_COVERAGE: 'coverage' };

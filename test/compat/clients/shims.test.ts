@@ -16,10 +16,10 @@ const TYPESCRIPT = {
 
 interface Client {
   readonly name: string;
-  /** The pool that it has, and the name of the shim. */
+  /** The pool that the program normally uses, which is also the name of the shim. */
   readonly pool: string;
   readonly args: readonly string[];
-  /** What shows that it has done its work. */
+  /** The output that shows that the program has done its work. */
   readonly expected: object;
   readonly tasks: number;
 }
@@ -61,13 +61,13 @@ const CLIENTS: Client[] = [
   },
 ];
 
-/** Leaves out what differs from run to run: times, and the order in which the files of mocha end. */
+/** Removes output that varies between runs: durations, and the order in which mocha's files finish. */
 function stable(key: string, value: unknown): unknown {
   if (['start', 'end', 'duration', 'speed'].includes(key)) return undefined;
   return Array.isArray(value) ? value.sort((a, b) => a.fullTitle.localeCompare(b.fullTitle)) : value;
 }
 
-/** Runs a client in a new folder. Returns all that it has printed and written, and what the pool has done. */
+/** Runs a client in a new folder. Returns its output, the files that it wrote, and the pool's activity. */
 async function run(args: readonly string[], env = {}): Promise<{ output: object; events: string[] }> {
   const home = newProject(APP);
   mkdirSync(join(home, 'src'));
@@ -88,7 +88,7 @@ async function run(args: readonly string[], env = {}): Promise<{ output: object;
 describe.each(CLIENTS)('$name', ({ pool, args, expected, tasks }) => {
   const shim = `./shims/${pool}.cjs`;
 
-  it('gives the same output as on its own, also when a worker is killed', async () => {
+  it('produces the same output as with its original pool, even when a worker is killed', async () => {
     const alone = await run(args);
     expect(alone.output).toMatchObject(expected);
     for (const lost of [0, 1]) {

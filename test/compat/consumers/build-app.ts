@@ -9,7 +9,7 @@ import { npmEnvironment, userEnvironment } from '../package/user-environment.js'
 export const EXAMPLES: string = join(ROOT, 'examples/integrations/bundlers');
 const TOOLS = fileURLToPath(new URL('./node_modules/', import.meta.url));
 
-/** Where the commands of the examples are: Vite and esbuild are among the packages of the repository. */
+/** The search path for the examples' commands. Vite and esbuild come from the repository's own packages. */
 const commands = [`${TOOLS}.bin`, `${TOOLS}@oven/bun-linux-x64/bin`, join(ROOT, 'node_modules/.bin')];
 const settings = { PATH: [...commands, process.env.PATH].join(delimiter), NO_COLOR: '1' };
 
@@ -23,7 +23,7 @@ export async function run(command: string, args: readonly string[], cwd: string)
   }
 }
 
-/** Makes an example ready to build, in a project that has the package. Returns its folder. */
+/** Prepares an example for building in a project where the package is installed. Returns its folder. */
 export function copyExample(home: string, example: string): string {
   const app = join(home, example);
   for (const part of ['page', 'node']) cpSync(join(EXAMPLES, part), join(app, part), { recursive: true });

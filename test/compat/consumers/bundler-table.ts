@@ -10,7 +10,7 @@ export interface Tested {
   readonly version: string;
 }
 
-/** Puts the table of what each bundler needs into a page. The answers are read from the examples, which the tests run. */
+/** Inserts the table of bundler requirements into a page. The requirements are read from the tested examples. */
 export function withBundlers(page: string, bundlers: readonly Tested[]): string {
   const rows = bundlers.map(({ name, folder, version }) => {
     const example = join(EXAMPLES, folder);

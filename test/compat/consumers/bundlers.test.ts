@@ -1,4 +1,4 @@
-// The examples of docs/guides/bundling.md, built with the packed package. What comes out runs in a folder without packages.
+// The examples of docs/guides/bundling.md, built with the packed package. The output runs in a folder without packages.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -45,7 +45,8 @@ async function openPage(url: string): Promise<string> {
   const scripts: Promise<string | undefined>[] = [];
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(String(error)));
-  // Not `response`: Playwright 1.64 never settles `text()` if the worker that asked is gone before the body has come.
+  // Avoid the `response` event: Playwright 1.64 never settles `text()` if the requesting worker exits before the body
+  // arrives.
   page.on('requestfinished', (request) => {
     if (request.resourceType() !== 'script') return;
     const text = request.response().then((response) => response?.text());
@@ -61,7 +62,7 @@ async function openPage(url: string): Promise<string> {
   }
 }
 
-/** Nothing in the page may make code from strings. Parcel writes a script into the HTML, which is allowed. */
+/** Nothing in the page may generate code from strings. Parcel writes a script into the HTML, which is allowed. */
 const POLICY = {
   'Content-Security-Policy': "default-src 'self'; script-src 'self' 'unsafe-inline'; worker-src 'self' data:",
 };
@@ -107,7 +108,7 @@ describe.each(['vite', 'webpack', 'rspack', 'rollup', 'esbuild'])('bundleWorkers
   });
 });
 
-it('bundleWorkers puts workers into the file of a page and of a program', async () => {
+it('bundleWorkers inlines workers into the bundles of a page and of a program', async () => {
   const built = await buildAlone(home, 'with-plugin/esbuild', alone, (app) => {
     const script = join(app, 'build.js');
     const withOption = readFileSync(script, 'utf8').replace('esbuild()]', 'esbuild({ inline: true })]');
@@ -130,14 +131,14 @@ it('bundleWorkers rejects a build into one file, where every worker would run th
   await expect(built).rejects.toThrow('Workers must be emitted as separate files');
 });
 
-describe('the dev server of Vite', () => {
+describe('the Vite dev server', () => {
   let app: string;
   beforeAll(() => {
     app = copyExample(home, 'vite');
   });
 
   it('serves a working page with the browser build', async () => {
-    // In a process of its own: Vite's `close()` can wait forever while it bundles dependencies.
+    // The server runs in a separate process, because Vite's `close()` can hang while it bundles dependencies.
     const program = fileURLToPath(new URL('./vite-dev-page.mjs', import.meta.url));
     const server = spawn(process.execPath, [program], { cwd: app, stdio: ['ignore', 'pipe', 'inherit'] });
     onTestFinished(() => void server.kill('SIGKILL'));

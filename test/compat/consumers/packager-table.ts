@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { withTable } from '../../support/generated-table.js';
 import { EXAMPLES } from './packed-app.js';
 
-/** A way of packing, and the folder of its example if it needs one. */
+/** A packaging method, and the folder of its example if it needs one. */
 export interface Way {
   readonly name: string;
   readonly example?: string;
 }
 
-/** Puts the table of what each way of packing needs into a page. The settings are read from the examples, which the tests run. */
+/** Inserts the table of packaging requirements into a page. The settings are read from the tested examples. */
 export const withPackagers = (page: string, ways: readonly Way[]): string =>
   withTable(page, 'packagers', () => [
     ['', 'Required configuration'],

@@ -1,4 +1,5 @@
-// The ways of packing of docs/guides/bundling.md, with the packed package. What is built runs in a folder without packages.
+// Tests the packaging methods in docs/guides/bundling.md with the packed package. The output runs in a folder without
+// packages.
 import {
   cpSync,
   mkdirSync,
@@ -88,7 +89,7 @@ describe.concurrent('a pool runs', () => {
     }
   });
 
-  it('in a function that is called twice, without packages and without the right to write', async () => {
+  it('in a serverless function that is invoked twice, without packages or write permission', async () => {
     const app = copyExample(home, 'lambda');
     await run(process.execPath, ['build.js'], app);
     const folder = join(alone, 'lambda');
@@ -117,7 +118,7 @@ describe.concurrent('a pool runs', () => {
     expect(await runWith('Node 20', 'tsx main.ts', app)).toBe('4 9');
   });
 
-  it('where only the files are copied that the program needs, and the worker file', async () => {
+  it('when only the traced dependencies and the worker file are copied', async () => {
     cpSync(join(ROOT, 'examples/integrations/bundlers/node'), join(home, 'needed-files'), { recursive: true });
     await run('nft', ['build', 'needed-files/main.js'], home);
     cpSync(join(home, 'needed-files/square.worker.js'), join(home, 'dist/needed-files/square.worker.js'));
@@ -126,7 +127,7 @@ describe.concurrent('a pool runs', () => {
     expect(await run(process.execPath, ['needed-files/main.js'], folder)).toBe('4 9');
   });
 
-  it('where only the files are copied that a CommonJS program needs', async () => {
+  it('when only the traced dependencies of a CommonJS program are copied', async () => {
     for (const file of ['worker-pool.cjs', 'solve.worker.mjs']) {
       cpSync(join(ROOT, 'test/compat/package/consumer', file), join(home, file));
     }
@@ -138,7 +139,7 @@ describe.concurrent('a pool runs', () => {
     expect(await runWith('Node 20', 'node worker-pool.cjs', folder)).toBe('1 4 9');
   });
 
-  it('with the packages of pnpm', async () => {
+  it('when installed with pnpm', async () => {
     const project = makeProject(home, join(alone, 'pnpm'));
     await run('pnpm', ['install', '--prefer-offline', '--no-frozen-lockfile'], project);
     const command = 'echo 3 | node_modules/.bin/rearguard run square.worker.js';
@@ -146,7 +147,7 @@ describe.concurrent('a pool runs', () => {
     expect(await run(process.execPath, ['main.js'], project)).toBe('4 9');
   });
 
-  it("with Plug'n'Play of Yarn", async () => {
+  it("with Yarn Plug'n'Play", async () => {
     const project = makeProject(home, join(alone, 'yarn'));
     await run('yarn', ['install', '--no-immutable'], project);
     expect(await run('yarn', ['node', 'main.js'], project)).toBe('4 9');

@@ -6,7 +6,7 @@ import { run } from './build-app.js';
 
 export const EXAMPLES: string = join(ROOT, 'examples/integrations/packagers');
 
-/** The program of a version of Node, such as `Node 20`. */
+/** Returns the executable of a Node version, such as `Node 20`. */
 export function nodeOf(name: string): string {
   const [program] = RUNTIMES.find((runtime) => runtime.name === name)?.command ?? [];
   if (!program) throw new Error(`${name} is not among the runtimes`);
@@ -17,7 +17,7 @@ export function nodeOf(name: string): string {
 export const runWith = (node: string, command: string, cwd: string): Promise<string> =>
   run('sh', ['-ec', `PATH="${dirname(nodeOf(node))}${delimiter}$PATH"\n${command}`], cwd);
 
-/** Makes an example ready to build, in a new folder of a project that has the package. Returns the folder. */
+/** Prepares an example for building in a new folder of a project where the package is installed. Returns the folder. */
 export function copyExample(home: string, example: string): string {
   const app = mkdtempSync(join(home, `${example}-`));
   cpSync(join(ROOT, 'examples/integrations/bundlers/node'), join(app, 'node'), { recursive: true });
@@ -25,7 +25,7 @@ export function copyExample(home: string, example: string): string {
   return app;
 }
 
-/** Makes a project that depends on the package, which a package manager is to install. Returns its folder. */
+/** Creates a project that depends on the package, without installing it. Returns its folder. */
 export function makeProject(home: string, folder: string): string {
   const tarball = readdirSync(home).find((file) => file.endsWith('.tgz')) as string;
   const dependencies = { rearguard: `file:${join(home, tarball)}`, rxjs: '^7.8.0' };

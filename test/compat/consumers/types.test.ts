@@ -1,5 +1,5 @@
-// The declarations of the packed package, read by the oldest and the newest compilers without `skipLibCheck`.
-// The files of test/types say which uses must be rejected: there, TypeScript also reports an error that does not happen.
+// Checks the packed declarations with the oldest and newest compilers, without `skipLibCheck`. The files in test/types
+// mark the uses that must be rejected, so a missing error also fails the compilation.
 import { execFile } from 'node:child_process';
 import { cpSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -54,7 +54,7 @@ describe.each(Object.entries(COMPILERS))('TypeScript %s', (version, tsc) => {
       ({ stdout, stderr }: { stdout: string; stderr: string }) => stdout + stderr,
     );
 
-  it('is the one that is tested', async () => {
+  it('is the installed version', async () => {
     expect(await node(tsc, '--version')).toContain(`Version ${version}.`);
   });
 

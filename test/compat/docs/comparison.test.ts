@@ -10,7 +10,7 @@ it.each(PAGES_WITH_TABLES)('%s shows the saved measurements: `npm run bench -- t
   expect(read(page)).toBe(withTables(page));
 });
 
-it('has every job with every contestant: `npm run bench -- jobs --save docs/charts/jobs.json`', () => {
+it('has every job for every compared pool: `npm run bench -- jobs --save docs/charts/jobs.json`', () => {
   const saved = JSON.parse(read(SAVED_JOBS)) as { loads: { name: string; rows: { name: string; error?: string }[] }[] };
   const measured = saved.loads.flatMap((job) => job.rows.map(({ name, error }) => error ?? `${job.name} ${name}`));
   expect(measured).toEqual(JOBS.flatMap((job) => job.contestants.map(({ name }) => `${job.name} ${name}`)));

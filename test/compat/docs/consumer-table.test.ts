@@ -1,4 +1,4 @@
-// The table of readers in the guide "Backpressure". The row of the browser is among the scenarios of test/compat/browser.
+// Verifies the table of consumers in the guide "Backpressure". The browser row is tested in test/compat/browser.
 import 'rxjs9';
 import { once } from 'node:events';
 import { Readable } from 'node:stream';

@@ -20,7 +20,7 @@ const FRAMEWORKS = [
   { name: 'Angular', folder: 'angular', from: '@angular/core', setting: 'none, with `() => new Worker(…)`' },
 ];
 
-/** Puts the table of the frameworks into a page that has a place for it. */
+/** Inserts the table of frameworks into a page, if the page has a marker for it. */
 export const withFrameworks = (page: string): string =>
   withTable(page, 'frameworks', () => [
     ['', 'Configuration', 'Development', 'Production'],

@@ -20,7 +20,7 @@ function anchorsOf(text: string): Set<string> {
   return anchors;
 }
 
-/** What is wrong with a link; undefined if nothing is. */
+/** Returns the problem with a link, or undefined if the link is valid. */
 function complaint(page: string, link: string): string | undefined {
   if (/^[a-z][a-z0-9+.-]*:/i.test(link)) return undefined;
   const [path = '', anchor] = link.split('#');

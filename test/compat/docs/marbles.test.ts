@@ -220,7 +220,7 @@ const comments = filesIn('src', '.ts').flatMap((file) =>
   })),
 );
 
-it('draws everything that it has a text for, and shows it somewhere', () => {
+it('every diagram source has an image, and is used somewhere', () => {
   const names = Object.keys(diagrams).sort();
   expect(filesIn(DIAGRAMS, '.txt')).toEqual(names.map((name) => `${DIAGRAMS}/${name}.txt`).sort());
   expect(filesIn(DIAGRAMS, '.svg')).toEqual(names.map((name) => `${DIAGRAMS}/${name}.svg`).sort());
@@ -235,6 +235,6 @@ it('has diagrams in doc comments', () => {
   expect(comments).not.toEqual([]);
 });
 
-it.each(comments)('$file shows a diagram as it is', ({ text }) => {
+it.each(comments)('$file contains an up-to-date diagram', ({ text }) => {
   expect(filesIn(DIAGRAMS, '.txt').map(read)).toContain(text);
 });

@@ -1,4 +1,4 @@
-// Makes the table in the guide "Backpressure". `npm run test:e2e -- --project docs --update` writes it again.
+// Generates the table in the guide "Backpressure". Run `npm run test:e2e -- --project docs --update` to refresh it.
 import { fileURLToPath } from 'node:url';
 import * as rxjs from 'rxjs';
 import { beforeAll, expect, it } from 'vitest';
@@ -24,7 +24,7 @@ function verdictOn(code: string): string {
   return isBounded(sudden) ? 'yes' : 'by time';
 }
 
-it('knows every operator and creation function of RxJS', () => {
+it('covers every operator and creation function of RxJS', () => {
   const known = new Set([...HOLD_NOTHING, ...PIPES.flatMap((code) => code.match(/\w+(?=\()/g) ?? [])]);
   const isClass = (name: string): boolean => /^[A-Z][a-z]/.test(name);
   const names = Object.keys(rxjs).filter(
@@ -40,7 +40,7 @@ it('runs each pipe to its end, so none is bounded only because it stalls', () =>
   expect([...measures].filter(([, { sudden, paced }]) => !isThrough(sudden) || !isThrough(paced))).toEqual([]);
 });
 
-it('advises only code that is bounded, and advises something for all that is not', () => {
+it('recommends a bounded alternative for every unbounded pipeline', () => {
   expect(ADVICE.filter((code) => verdictOn(code) !== 'yes')).toEqual([]);
   const withoutAdvice = ROWS.filter(({ instead }) => !instead).flatMap(({ pipes }) => pipes);
   expect(withoutAdvice.filter((code) => verdictOn(code) !== 'yes')).toEqual([]);

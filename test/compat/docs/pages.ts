@@ -42,13 +42,13 @@ export function linksOf(text: string): string[] {
 
 /** A comment says what the block below it shows: `<!-- file: … -->` its text, `<!-- prints: … -->` what it prints. */
 const SHOWN = /^<!-- (file|prints): (\S+) -->\n\n?```\w*\n[\s\S]*?^```$/gm;
-/** Code, with the file that it is an excerpt of where the first line names one. */
+/** Matches a code block, and captures the source file if the first line names one. */
 const CODE = /^```(?:ts|js|mjs|cjs|tsx|jsx|typescript|javascript)\n(?:\/\/ (\S+\.\w+)\n)?([\s\S]*?)\n?^```$/gm;
 
 /** The example files that a page shows. */
 export const shownIn = (text: string): string[] => [...text.matchAll(SHOWN)].map(([, , file]) => file as string);
 
-/** Code that is not in any file: neither shown as a whole nor an excerpt of what its first line names. */
+/** Returns the code blocks that are neither a whole file nor an excerpt of the file named in their first line. */
 export function unboundCode(text: string): string[] {
   return [...text.replaceAll(SHOWN, '').matchAll(CODE)]
     .filter(([, file, code]) => file === undefined || !read(file).includes(code as string))
@@ -71,7 +71,7 @@ const env = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_|npm_|CI$|NO_COLOR$|FORCE_COLOR$)/.test(name)),
 );
 
-/** Runs an example as it was built and returns what it prints; throws if it fails or complains. */
+/** Runs a built example and returns its output. Throws if it fails or writes to stderr. */
 export async function printedBy(file: string): Promise<string> {
   if (file.endsWith('.sh')) return printedByScript(file);
   const built = new URL(`build/${file.replace(/\.ts$/, '.js')}`, root);
@@ -80,7 +80,7 @@ export async function printedBy(file: string): Promise<string> {
   return stdout;
 }
 
-/** Runs a shell script in its folder. What it says on stderr is not shown, because tasks of examples may fail. */
+/** Runs a shell script in its folder. Its stderr is not shown, because tasks of examples may fail. */
 async function printedByScript(file: string): Promise<string> {
   const path = fileURLToPath(new URL(file, root));
   return (await run('sh', [path], { cwd: dirname(path), env: withCommand(env), timeout: 60_000 })).stdout;

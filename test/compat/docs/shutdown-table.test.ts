@@ -1,4 +1,5 @@
-// Makes the table in the guide "Graceful shutdown": each place where a pool waits for user code, with each way to end.
+// Generates the table in the guide "Graceful shutdown", which combines each place where a pool waits for user code with
+// each shutdown method.
 import { fileURLToPath } from 'node:url';
 import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
@@ -25,7 +26,7 @@ interface Place {
   readonly stage?: OperatorFunction<number, unknown>;
   /** Consumes the results of a pool instead of a subscriber. Returns a function that stops consuming. */
   readonly pull?: (pool: Pool<number, number>, options: SolveOptions<number, number>) => () => unknown;
-  /** It runs in a worker, or only once the end was asked for. */
+  /** The code runs in a worker, or only after shutdown has been requested. */
   readonly hasNoInside?: true;
 }
 
@@ -127,7 +128,7 @@ async function cell(placeOf: (hang: Hang) => Place, ending: Ending, isInside: bo
   return `${ms < 1000 ? 'immediate' : '`stopTimeout`'}${warned ? ', warns' : ''}`;
 }
 
-it('every wait for user code has an end or a warning, as the guide says', async () => {
+it('every wait for user code either ends or warns, as the guide says', async () => {
   const rows = [['What never returns', ...ENDINGS]];
   for (const [name, placeOf] of Object.entries(PLACES)) {
     const row = [name];

@@ -6,7 +6,7 @@ import { filesIn, linksOf, PAGES, printedBy, read, root, shownIn, unboundCode, u
 
 const beside = (file: string, path: string): string => posix.join(posix.dirname(file), path);
 
-/** What a reader can find: pages show it or link to it, or a doc comment includes it. */
+/** The snippets that a reader can find, because a page shows or links to them, or a doc comment includes them. */
 const shown = new Set([
   ...PAGES.flatMap((page) => shownIn(read(page))),
   ...PAGES.flatMap((page) => linksOf(read(page)).map((link) => beside(page, link))),
@@ -17,11 +17,11 @@ const shown = new Set([
 
 describe.each(PAGES)('%s', (page) => {
   // `npm run test:e2e -- --project docs --update` brings the page up to date.
-  it('shows its examples as they are, and what they print', async () => {
+  it('shows the current source and output of its examples', async () => {
     await expect(withFrameworks(await upToDate(read(page)))).toMatchFileSnapshot(fileURLToPath(new URL(page, root)));
   });
 
-  it('shows no code but that of files', () => {
+  it('shows only code that comes from files', () => {
     expect(unboundCode(read(page))).toEqual([]);
   });
 });
@@ -31,7 +31,7 @@ it.each(filesIn('docs/snippets', '.out'))('%s is what its example prints', async
   await expect(await printedBy(file.replace(/\.out$/, '.ts'))).toMatchFileSnapshot(fileURLToPath(new URL(file, root)));
 });
 
-/** Stand-ins for what an example needs around it; pages lead to them. */
+/** These are stubs for the dependencies of examples. */
 const AROUND = /\/(?:flaky-server|small-site)\.ts$/;
 
 it.each([

@@ -30,11 +30,11 @@ const CLOSED: PoolStatus = {
 const WITNESS = { scheduled: 1_234, results: 1_230, deadLetters: 4 };
 
 describe('checkCounts', () => {
-  test('holds when the pool counts what arrived', () => {
+  test("passes when the pool's counts match the received results", () => {
     expect(checkCounts(CLOSED, WITNESS)).toEqual({ equation: 'pulled 1,234 = done 1,230 + failed 4', broken: [] });
   });
 
-  test('counts what was cancelled', () => {
+  test('counts cancelled tasks', () => {
     const { equation, broken } = checkCounts(
       { ...CLOSED, done: 1_000, cancelled: 230 },
       { ...WITNESS, scheduled: undefined, results: 1_000 },
@@ -43,7 +43,7 @@ describe('checkCounts', () => {
     expect(broken).toEqual([]);
   });
 
-  test('names the results that a stopped run has not emitted', () => {
+  test('reports the results that a stopped run has not emitted', () => {
     expect(checkCounts(CLOSED, { ...WITNESS, scheduled: undefined, results: 1_200 })).toEqual({
       equation: 'pulled 1,234 = done 1,230 + failed 4; 30 not passed on',
       broken: [],
@@ -57,7 +57,7 @@ describe('checkCounts', () => {
     [{}, { results: 1_229 }, ['1230 tasks done, but 1229 results received']],
     [{}, { deadLetters: 5 }, ['4 tasks failed, but 5 dead letters received']],
     [{}, { scheduled: 1_240 }, ['1234 tasks pulled, but 1240 files found']],
-  ])('is broken by %j and %j', (status, witness, broken) => {
+  ])('fails for %j and %j', (status, witness, broken) => {
     expect(checkCounts({ ...CLOSED, ...status }, { ...WITNESS, ...witness }).broken).toEqual(broken);
   });
 });

@@ -16,7 +16,7 @@ function site(pages: Record<string, string>): string {
 
 const link = (...hrefs: string[]): string => hrefs.map((href) => `<a href="${href}">x</a>`).join('');
 
-test('visits every page once, however many lead to it, and finds nothing wrong', async () => {
+test('visits every page once, however many pages link to it, and reports no errors', async () => {
   const folder = site({
     'index.html': link('a.html', 'deep/b.html', 'a.html#top', 'https://elsewhere.example/', 'deep/'),
     'a.html': `<h1 id="top">A</h1>${link('index.html', 'deep/b.html#here', '#top')}`,
@@ -45,20 +45,20 @@ test('prints links to missing files and anchors', async () => {
   expect(code).toBe(1);
 });
 
-test('says what to do where there is no site', async () => {
+test('prints instructions if the site is missing', async () => {
   const { code, stderr } = await runExample('examples/crawl/main.js', site({}));
   expect(stderr).toContain('npm run docs');
   expect(code).toBe(2);
 });
 
-test('a chain of pages, each known only to the one before, is followed to its end', async () => {
+test('follows a chain of pages in which each is linked only from the previous one', async () => {
   const pages = Array.from({ length: 200 }, (_, n) => [`${n}.html`, link(`${n + 1}.html`)]);
   const folder = site({ 'index.html': link('0.html'), ...Object.fromEntries(pages), '200.html': 'the end' });
   const { stdout } = await runExample('examples/crawl/main.js', folder);
   expect(stdout).toMatch(/^202 pages, 201 links, 0 broken/);
 });
 
-test('what was claimed before there was a task is claimed, and a task may claim its own again', () => {
+test('initial claims are kept, and a task can repeat its own claim', () => {
   const table = claims(16);
   expect(claim(table, 'index.html', -1)).toBe(true);
   expect(claim(table, 'index.html', 0)).toBe(false);

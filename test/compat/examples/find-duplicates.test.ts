@@ -33,7 +33,7 @@ function unreadable(folder: string): void {
     deep = join(deep, 'd'.repeat(Math.min(200, LONGEST_PATH - 12 - 1 - deep.length)));
   if (deep.length < LONGEST_PATH - 12) deep = join(deep, 'd'.repeat(LONGEST_PATH - 12 - 1 - deep.length));
   mkdirSync(deep, { recursive: true });
-  // By their short names these can be made.
+  // They can be created through shorter paths.
   for (const [command, name] of [
     ['touch', 'too-far.txt.1'],
     ['mkdir', 'too-deep-folder'],
@@ -90,7 +90,7 @@ describe('find-duplicates', () => {
     expect(workers.sort()).toEqual(
       WORKERS.map((name) => expect.stringMatching(new RegExp(`^  ${name} {6}\\d {1,5}\\d+ %  stopped$`))),
     );
-    // Empty files, and the one with a size of its own, are not hashed.
+    // Empty files, and the one with a unique size, are not hashed.
     expect(section(stdout, 'Task counts')).toEqual([
       'Task counts  add up',
       '  gzip  pulled 8 = done 8 + failed 0',
@@ -101,7 +101,7 @@ describe('find-duplicates', () => {
     expect(exitCode).toBe(0);
   });
 
-  test('lists what cannot be opened and continues', async () => {
+  test('lists unreadable paths and continues', async () => {
     const root = temporaryFolder();
     write(root, 'fine.txt', 'fine');
     unreadable(root);
@@ -135,7 +135,7 @@ describe('find-duplicates', () => {
     expect(section(stdout, 'File types')[2]).toMatch(/^ {2}7\.3 MB {3}100 % {6}3 {3}7\.\d kB {2}100 % {2}\.bin$/);
   });
 
-  test('does not take files of the same size for copies', async () => {
+  test('does not mistake files of the same size for duplicates', async () => {
     const root = temporaryFolder();
     for (const end of ['a', 'b']) write(root, end, 'x'.repeat(2 ** 19) + end);
     const { stdout } = await runExample(MAIN, root);
@@ -143,7 +143,7 @@ describe('find-duplicates', () => {
     expect(section(stdout, 'Task counts')[2]).toBe('  hash  pulled 2 = done 2 + failed 0');
   });
 
-  test('takes several names of one file for one copy', async () => {
+  test('counts hard links to one file as one copy', async () => {
     const root = temporaryFolder();
     write(root, 'one', 'the same');
     linkSync(join(root, 'one'), join(root, 'two'));
@@ -160,7 +160,7 @@ describe('find-duplicates', () => {
     expect(stdout).not.toMatch(/[^\P{C}\n]/u);
   });
 
-  test('says so when there is nothing', async () => {
+  test('prints a message when it finds nothing', async () => {
     const { code, stdout } = await runExample(MAIN, temporaryFolder());
     expect(stdout).toMatch(/^0 files · 0 B · 1 folder · /m);
     expect(section(stdout, 'Duplicates')).toEqual(['Duplicates  none']);
@@ -181,12 +181,12 @@ describe('find-duplicates', () => {
   });
 
   test.each([
-    ['a folder that is not there', ['/no/such/folder'], '"/no/such/folder" does not exist'],
+    ['a missing folder', ['/no/such/folder'], '"/no/such/folder" does not exist'],
     ['a file', [join(ROOT, 'package.json')], `"${join(ROOT, 'package.json')}" is not a folder`],
     ['two folders', ['a', 'b'], 'only one PATH is allowed: got "a" and "b"'],
-    ['no workers', ['--workers', '0'], '--workers must be an integer from 1 to 256: got "0"'],
-    ['half a worker', ['-w', '1.5'], '--workers must be an integer from 1 to 256: got "1.5"'],
-    ['no rows', ['--top', 'none'], '--top must be an integer from 1 to 1000: got "none"'],
+    ['zero workers', ['--workers', '0'], '--workers must be an integer from 1 to 256: got "0"'],
+    ['a fractional number of workers', ['-w', '1.5'], '--workers must be an integer from 1 to 256: got "1.5"'],
+    ['zero rows', ['--top', 'none'], '--top must be an integer from 1 to 1000: got "none"'],
     ['an unknown option', ['--loud'], "Unknown option '--loud'"],
     ['an option without its value', ['--workers'], "Option '-w, --workers <value>' argument missing"],
   ])('rejects %s in one line', async (_what, args, message) => {
@@ -194,7 +194,7 @@ describe('find-duplicates', () => {
     expect({ code, stdout, stderr }).toEqual({ code: 2, stdout: '', stderr: `find-duplicates: ${message}\n` });
   });
 
-  test('explains itself', async () => {
+  test('prints its help', async () => {
     const { code, stdout, stderr } = await runExample(MAIN, '--help');
     expect(stdout).toMatch(/^Usage: npm start -- \[PATH\]/);
     expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([]);
@@ -210,7 +210,7 @@ describe('find-duplicates', () => {
   });
 });
 
-test('a killed scan continues where it was', async () => {
+test('a killed scan resumes', async () => {
   const root = temporaryFolder();
   for (let i = 0; i < 30; i++) write(root, `${i}.txt`, 'as it was');
   const endless = join(root, 'endless.bin');
@@ -218,7 +218,7 @@ test('a killed scan continues where it was', async () => {
   truncateSync(endless, 2 ** 40);
   const killed = startExample(MAIN, root, '--workers', '2');
   await killed.until('stderr', /^\d+ of 31 files.*, ([2-9]|\d\d) compared/m);
-  // A second one may not take its journal away.
+  // A second scan must not take over its journal.
   const second = await runExample(MAIN, root);
   expect([second.code, second.stderr]).toEqual([
     1,
@@ -227,7 +227,7 @@ test('a killed scan continues where it was', async () => {
   killed.signal('SIGKILL');
   await killed.ended;
 
-  // What was read is not read again, so it is counted as it was.
+  // Files that were already read are not read again, so their earlier results are used.
   truncateSync(endless, 0);
   for (let i = 0; i < 30; i++) write(root, `${i}.txt`, 'changed');
   const { code, stdout, stderr } = await runExample(MAIN, root, '--resume');

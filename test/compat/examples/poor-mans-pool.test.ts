@@ -18,7 +18,7 @@ const run = async (...args: string[]) => {
 };
 
 describe("poor man's pool", () => {
-  test('prints a right result for every task, then all of them', async () => {
+  test('prints the correct result for every task, then all of them', async () => {
     const { code, stderr, results, heading, list } = await run('--seed', '7');
 
     const printed = results.map((line) => {
@@ -35,7 +35,7 @@ describe("poor man's pool", () => {
     expect(code).toBe(0);
   });
 
-  test('gives the same tasks and results for the same seed, whoever solves them', async () => {
+  test('produces the same tasks and results for the same seed, regardless of the workers', async () => {
     const one = await run('--seed', '12', '--workers', '1');
     const four = await run('--seed', '12', '--workers', '4');
     expect([...four.results].sort()).toEqual([...one.results].sort());
@@ -43,12 +43,12 @@ describe("poor man's pool", () => {
     expect(one.list.every((value, i) => one.results[i]?.includes(`= ${value},`))).toBe(true);
   });
 
-  test('gives other tasks for another seed', async () => {
+  test('produces different tasks for a different seed', async () => {
     const [one, other] = await Promise.all([run('--seed', '1'), run('--seed', '2')]);
     expect(one.results).not.toEqual(other.results);
   });
 
-  test('divides by zero without harm', async () => {
+  test('handles division by zero', async () => {
     const { results } = await run('--seed', '4');
     expect(results.filter((line) => /div\(\d+, 0\)/.test(line))).not.toEqual([]);
     expect(results.filter((line) => /div\(\d+, 0\) = (?!0,)/.test(line))).toEqual([]);

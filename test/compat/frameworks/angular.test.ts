@@ -23,7 +23,7 @@ async function openApp(...buildArgs: string[]) {
   return { page, errors };
 }
 
-test('an Angular app shows results as they come, and cancels its tasks when the component goes', async () => {
+test('an Angular app shows results as they arrive, and cancels its tasks when the component is destroyed', async () => {
   const { page, errors } = await openApp();
   const results = page.getByRole('listitem');
   await expect.poll(() => results.allTextContents()).toContain('9592 primes below 100000');

@@ -10,7 +10,7 @@ const COPIES = join(ROOT, 'build/compat/frameworks');
 
 export const APPS = readdirSync(SOURCES).filter((name) => !name.includes('.'));
 
-/** Copies an app. The packages that are installed in the copy stay. Returns its folder. */
+/** Copies an app, keeping any packages that are installed in the copy. Returns its folder. */
 export function copyApp(app) {
   const copy = join(COPIES, app);
   mkdirSync(copy, { recursive: true });
@@ -24,7 +24,7 @@ export function copyApp(app) {
   return copy;
 }
 
-/** Copies an app whose packages are installed, and gives it rearguard as it is built now. */
+/** Copies an app whose packages are installed, and adds the current build of Rearguard. */
 export function prepareApp(app) {
   const copy = copyApp(app);
   const installed = join(copy, 'node_modules/rearguard');

@@ -13,4 +13,4 @@ const app: ServerApp = {
 
 test('a pool runs in the server that Astro builds', () => runInProduction(app));
 
-test('a pool runs in the dev server of Astro, which notices edits of the worker file', () => runInDevelopment(app));
+test('a pool runs in the Astro dev server, which reloads an edited worker file', () => runInDevelopment(app));

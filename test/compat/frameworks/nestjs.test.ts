@@ -3,7 +3,7 @@ import { start } from '../../support/programs.js';
 import { buildApp } from './build-app.js';
 import { ask } from './requests.js';
 
-test('a Nest app answers, streams, and at SIGTERM answers every open request before it ends', async () => {
+test('a Nest app responds, streams, and finishes pending requests on SIGTERM', async () => {
   const folder = await buildApp('nestjs', 'tsc');
   const app = start('node', ['dist/main.js'], folder, { PORT: '0' });
   const [, url = ''] = await app.until('stdout', /^listening on (http:\S+)$/m);

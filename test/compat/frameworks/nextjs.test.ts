@@ -3,7 +3,7 @@ import { start } from '../../support/programs.js';
 import { buildApp } from './build-app.js';
 import { ask } from './requests.js';
 
-test('route handlers of Next.js answer and stream in production, cancel the tasks of a client that leaves, and end at SIGTERM', async () => {
+test('Next.js route handlers respond and stream in production, cancel tasks on disconnect, and exit on SIGTERM', async () => {
   const folder = await buildApp('nextjs', 'next', 'build');
   const app = start('node', ['node_modules/next/dist/bin/next', 'start', '--port', '0'], folder, {
     NEXT_TELEMETRY_DISABLED: '1',
@@ -15,7 +15,7 @@ test('route handlers of Next.js answer and stream in production, cancel the task
     [4, 25, 168].map((primes) => ({ status: 200, body: `{"primes":${primes}}` })),
   );
 
-  // This answer never ends by itself.
+  // This response is infinite.
   const { body } = await fetch(`${url}/primes/stream`);
   const lines = body?.pipeThrough(new TextDecoderStream()).getReader();
   expect(await lines?.read()).toMatchObject({

@@ -1,6 +1,6 @@
 import { RUNTIMES } from '../../support/runtimes.mjs';
 
-/** Astro needs the latest version of all: 22.23.4. */
+/** Astro has the highest minimum version: 22.23.4. */
 const isNew = process.versions.node.localeCompare('22.23.4', 'en', { numeric: true }) >= 0;
 
 /** A Node that is new enough for the frameworks. `node test/compat/install.mjs runtimes` installs it. */

@@ -14,4 +14,4 @@ const app: ServerApp = {
 
 test('a pool runs in the server that Nuxt builds', () => runInProduction(app));
 
-test('a pool runs in the dev server of Nuxt, which notices edits of the worker file', () => runInDevelopment(app));
+test('a pool runs in the Nuxt dev server, which reloads an edited worker file', () => runInDevelopment(app));

@@ -13,5 +13,4 @@ const app: ServerApp = {
 
 test('a pool runs in the server that React Router builds', () => runInProduction(app));
 
-test('a pool runs in the dev server of React Router, which notices edits of the worker file', () =>
-  runInDevelopment(app));
+test('a pool runs in the React Router dev server, which reloads an edited worker file', () => runInDevelopment(app));

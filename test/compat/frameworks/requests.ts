@@ -12,7 +12,7 @@ export interface Request {
   readonly answer: Promise<Answer>;
 }
 
-/** Sends a request on a connection of its own, which closes after the answer. */
+/** Sends a request on a dedicated connection, which closes after the response. */
 export function ask(url: string): Request {
   const request = get(url, { agent: false });
   return {

@@ -12,9 +12,9 @@ export interface ServerApp {
   /** The folder of the app. */
   readonly name: string;
   readonly build: readonly string[];
-  /** The folder that the build makes. */
+  /** The output folder of the build. */
   readonly output: string;
-  /** Whether the build has all packages in it. */
+  /** Whether the build includes all of its dependencies. */
   readonly isComplete?: boolean;
   /** Starts the built server, from the folder of the app. */
   readonly start: readonly string[];
@@ -24,7 +24,7 @@ export interface ServerApp {
   readonly worker: string;
 }
 
-/** Builds the app, moves the output to a folder without the sources, and asks the server there. */
+/** Builds the app, moves the output to a folder without the sources, and queries the server there. */
 export async function runInProduction(app: ServerApp): Promise<void> {
   const folder = prepareApp(app.name);
   const { code, stdout, stderr } = await run(folder, app.build).ended;
@@ -74,7 +74,7 @@ const primes = async (port: number | undefined): Promise<Record<string, number>>
 /** Also waits for the processes that it has started. */
 async function stop(server: Running): Promise<void> {
   server.signal('SIGTERM');
-  // The dev server of Nuxt sometimes closes its port and then stays.
+  // The Nuxt dev server sometimes closes its port without exiting.
   const force = setTimeout(() => server.signal('SIGKILL'), 10_000);
   await server.ended.finally(() => clearTimeout(force));
 }

@@ -13,4 +13,4 @@ const app: ServerApp = {
 
 test('a pool runs in the server that SvelteKit builds', () => runInProduction(app));
 
-test('a pool runs in the dev server of SvelteKit, which notices edits of the worker file', () => runInDevelopment(app));
+test('a pool runs in the SvelteKit dev server, which reloads an edited worker file', () => runInDevelopment(app));

@@ -97,7 +97,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(home, { recursive: true, force: true }));
 
 describe('the package', () => {
-  test('holds what a user needs and nothing else', () => {
+  test('contains only the files that a user needs', () => {
     const needed = [
       'LICENSE',
       'README.md',
@@ -143,7 +143,7 @@ describe('the package', () => {
     expect(Object.keys(dependencies).filter((name) => !imported.includes(name))).toEqual([]);
   });
 
-  test('runs nothing when it is installed, and npm has nothing to say about it', async () => {
+  test('has no install scripts, and installs without npm warnings', async () => {
     const fresh = mkdtempSync(join(home, 'fresh-'));
     writeFileSync(join(fresh, 'package.json'), '{ "name": "fresh", "private": true }');
     const install = ['install', '--prefer-offline', '--no-audit', '--no-fund', tarball, 'rxjs@^7.8.0'];
@@ -155,9 +155,9 @@ describe('the package', () => {
     expect(stderr).toBe('');
     expect(stdout).not.toMatch(/warn/i);
     const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { scripts: object };
-    // Older versions of npm say nothing of these.
+    // Older versions of npm do not warn about these.
     for (const name of ['preinstall', 'install', 'postinstall', 'prepare']) expect(scripts).not.toHaveProperty(name);
-    // But what is packed or published was built.
+    // Packing and publishing must still run the build.
     expect(scripts).toHaveProperty('prepack', 'npm run -s build');
   });
 
@@ -170,7 +170,7 @@ describe('the package', () => {
     expect(declarations).toContain("* const [first, second] = await Promise.all([pool.run('one task'), ");
   });
 
-  test('brings no second RxJS', () => {
+  test('does not install a second copy of RxJS', () => {
     expect(existsSync(join(home, 'node_modules/rxjs'))).toBe(true);
     expect(existsSync(join(home, 'node_modules/rearguard/node_modules/rxjs'))).toBe(false);
   });
@@ -204,7 +204,7 @@ describe.each(WAYS)('in a process that %ss it %j', (how, options) => {
     expect(await node(...options, ...threadsFirst, program, how, ...withPeers)).toBe('[]');
   });
 
-  test('a stack has the names of functions, and leads to short lines', async () => {
+  test('a stack trace has function names, and points to short lines', async () => {
     const stack = await node(...options, 'stack.mjs', how);
     const frames = [...stack.matchAll(/at (?:Object\.)?(\S+) \(.*\/node_modules\/rearguard\/(.+):(\d+):\d+\)/g)];
     expect(frames.map(([, name]) => name)).toEqual(expect.arrayContaining(['invalidOption', 'createPool']));
@@ -214,7 +214,7 @@ describe.each(WAYS)('in a process that %ss it %j', (how, options) => {
   });
 });
 
-test('import and require give the same classes, and the Observable is that of the program', async () => {
+test("import and require return the same classes, and use the application's Observable", async () => {
   expect(await node('one-copy.mjs')).toBe('true true true');
 });
 
@@ -226,7 +226,7 @@ test.each([
   expect(await node('--no-experimental-require-module', 'mixed-formats.mjs', how, worker)).toBe('9\n9');
 });
 
-describe('without the packages that an optional part needs', () => {
+describe('without the peer dependencies of an add-on', () => {
   describe.each(WAYS)('%s %j', (how, options) => {
     test.each(OPTIONAL)('of %s says in one line what to install', async (specifier, message) => {
       const failure = await fail(process.execPath, ...options, 'names.mjs', how, specifier);
@@ -387,7 +387,7 @@ describe('a browser bundle', () => {
     expect(outputFiles[0]?.text).not.toContain(unused);
   });
 
-  test.each(['browser.js', 'browser.worker.js'])('of %s needs nothing of Node', async (input) => {
+  test.each(['browser.js', 'browser.worker.js'])('of %s needs no Node modules', async (input) => {
     const wanted: string[] = [];
     const modules: string[] = [];
     await build({

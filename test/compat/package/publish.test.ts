@@ -6,7 +6,7 @@ import { ROOT, start, temporaryFolder } from '../../support/programs.js';
 test.each([
   ['publint', 'run', '--strict'],
   ['attw', '--profile', 'node16', '--no-definitely-typed', '--no-color'],
-])('%s finds no fault', async (tool, ...args) => {
+])('%s reports no problems', async (tool, ...args) => {
   const folder = temporaryFolder();
   const packed = await start('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', folder]).ended;
   const tarball = join(folder, packed.stdout.trim());

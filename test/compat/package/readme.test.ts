@@ -21,7 +21,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(home, { recursive: true, force: true }));
 
-/** Runs a command of the README in the folder where the newcomer is, and returns all that it prints. */
+/** Runs a command from the README in the current folder, and returns its output. */
 async function type(command: string): Promise<string> {
   expect(readme, 'the README shows this command').toContain(command);
   const env = { ...npmEnvironment(), npm_config_yes: 'true', npm_config_prefer_offline: 'true' };

@@ -7,7 +7,7 @@ export const userEnvironment = (): NodeJS.ProcessEnv =>
     ),
   );
 
-/** The same, for commands that ask the registry. */
+/** Returns a user environment for commands that access the registry. */
 export const npmEnvironment = (): NodeJS.ProcessEnv => ({
   ...userEnvironment(),
   NODE_EXTRA_CA_CERTS: process.env.CA_CERTS_FOR_NPM,

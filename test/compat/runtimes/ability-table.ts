@@ -2,7 +2,7 @@ import { RUNTIMES } from '../../support/runtimes.mjs';
 
 const BLOCK = /(<!-- abilities: begin[^\n]*-->\n)[\s\S]*?(<!-- abilities: end -->)/;
 
-/** What one runtime can do. */
+/** The capabilities of one runtime. */
 export type Abilities = Readonly<Record<string, string>>;
 
 interface Column {
@@ -10,7 +10,7 @@ interface Column {
   readonly abilities: Abilities;
 }
 
-/** Puts the table of what differs between the runtimes into a page. Versions of Node that can do the same share a column. */
+/** Inserts the table of runtime differences into a page. Node versions with the same capabilities share a column. */
 export function withAbilities(page: string, found: readonly Abilities[]): string {
   const columns: Column[] = [];
   RUNTIMES.forEach(({ name }, i) => {

@@ -26,11 +26,11 @@ interface Report {
 
 export interface Run {
   readonly reports: readonly Report[];
-  /** How the process ended, with what it wrote to stderr if that was not by itself. */
+  /** How the process ended, including its stderr if it did not exit normally. */
   readonly end: string;
 }
 
-/** Makes a project that has the suite, and the packed package as its user gets it. Returns its folder. */
+/** Creates a project with the suite, and installs the packed package in it. Returns its folder. */
 export async function installSuite(): Promise<string> {
   const home = await installPackage('runtimes');
   cpSync(SUITE, join(home, 'compat/runtimes/suite'), { recursive: true });

@@ -44,7 +44,7 @@ function runOf(runtime: string, part: Part): Promise<Run> {
   return run;
 }
 
-/** Processes are tried in the oldest and the newest Node only, because their start takes long. */
+/** Worker processes are slow to start, so they are tested only in the oldest and newest versions of Node. */
 const partsOf = (runtime: string): Part[] =>
   ['Node 22', 'Node 24'].includes(runtime) ? withThreads : [...withThreads, ...withProcesses];
 

@@ -5,7 +5,7 @@ test('computes nothing if neither key nor priority is set', () => {
   expect(markTasks({})).toBeUndefined();
 });
 
-test('tasks have the key and the priority that the options say', () => {
+test('computes the key and priority of a task from the options', () => {
   const marks = markTasks<number>({ key: (task) => `k${task}`, priority: (task) => -task });
   expect(marks?.([1, 2])).toEqual([
     { key: 'k1', priority: -1 },

@@ -53,7 +53,7 @@ describe('a queue with keys', () => {
     expect(ids(queue.take(9, 9))).toEqual([0, 2, 4, 6, 8]);
   });
 
-  test('keeps the key of a task that is put back, so that none overtakes it', () => {
+  test('keeps the key of a task that is requeued, so that none overtakes it', () => {
     const tasks = keyed('a', 'a');
     const queue = queueOf(tasks);
     queue.putBack(queue.take(9, 9));
@@ -61,7 +61,7 @@ describe('a queue with keys', () => {
     expect(ids(queue.take(9, 0))).toEqual([0]);
   });
 
-  test('lets order within a key go before priority', () => {
+  test('gives the order within a key precedence over priority', () => {
     const tasks = [
       taskOf({ id: 0, key: 'a' }),
       taskOf({ id: 1, key: 'a', priority: 9 }),
@@ -84,7 +84,7 @@ describe('a queue with keys', () => {
     expect(ids(queue.take(9, 9))).toEqual([2]);
   });
 
-  test('frees the key of one that was removed before it was taken', () => {
+  test('releases the key of a task that is removed before it is dequeued', () => {
     const tasks = keyed('a', 'a');
     const queue = queueOf(tasks);
     expect(queue.remove(tasks[0] as Task)).toBe(true);
@@ -101,7 +101,7 @@ describe('a queue with keys', () => {
     expect(keysIn(queue)).toBe(0);
   });
 
-  test('keeps nothing of 100,000 keys that are done', () => {
+  test('retains nothing for 100,000 finished keys', () => {
     const queue = queueOf([]);
     for (let id = 0; id < 100_000; id++) queue.push(taskOf({ id, key: `key ${id >> 1}` }));
     expect(keysIn(queue)).toBe(50_000);

@@ -23,7 +23,7 @@ describe('a queue with priorities', () => {
     ]);
   });
 
-  test('lets a task overtake a newer one of a higher level once it has waited a second longer for each level between', () => {
+  test('ages a waiting task by one priority level per second', () => {
     expect(taken(queueOf(ranked(0, 0, 0), ranked(1, 2, 1999)))).toEqual([1, 0]);
     expect(taken(queueOf(ranked(0, 0, 0), ranked(1, 2, 2000)))).toEqual([0, 1]);
     expect(taken(queueOf(ranked(0, 0, 0), ranked(1, 0.5, 501)))).toEqual([0, 1]);
@@ -40,7 +40,7 @@ describe('a queue with priorities', () => {
     expect(now).toBeLessThanOrEqual(3000 + 10);
   });
 
-  test('keeps the rank of what was put back', () => {
+  test('preserves the position of a requeued task', () => {
     const queue = queueOf(ranked(1, 1), ranked(2, 3));
     queue.putBack([ranked(0, 2)]);
     expect(queue).toMatchObject({ size: 3, ready: 3, returned: 1 });

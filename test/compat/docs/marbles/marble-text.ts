@@ -1,14 +1,19 @@
-/** What was seen in a row: a symbol of one character, at a frame. */
+/** An event in a row: a one-character symbol and its frame. */
 type Seen = readonly [frame: number, symbol: string];
 
-/** A row of a diagram: marbles, or bars where something lasts, which begin with a letter and end with `.` or, in failure, with `!`. */
+/**
+ * A row of a diagram, which contains marbles or bars. A bar shows a duration: it starts with a letter and ends with
+ * `.`, or with `!` on failure.
+ */
 export interface Row {
   readonly label: string;
   readonly kind: 'marbles' | 'bars';
   readonly seen: readonly Seen[];
 }
 
-/** Rows as text, aligned. What is seen in one frame is in brackets, and that frame takes as many columns in every row. */
+/**
+ * Renders rows as aligned text. Events in the same frame are bracketed, and a frame has the same width in every row.
+ */
 export function marbleText(title: string, rows: readonly Row[]): string {
   const frames = 1 + Math.max(...rows.flatMap(({ seen }) => seen.map(([frame]) => frame)));
   const cells = rows.map((row) => (row.kind === 'bars' ? barCells(row, frames) : marbleCells(row, frames)));

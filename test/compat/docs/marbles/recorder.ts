@@ -77,7 +77,7 @@ export class Film {
     );
   }
 
-  /** Shows a stream in a row, as it is. */
+  /** Records a stream in a row without changing it. */
   show<V>(label: string, stream$: Observable<V>): Observable<V> {
     const seen = this.marbles(label);
     return stream$.pipe(

@@ -46,7 +46,7 @@ function withHooks(film: Film, title: string, afterTeardown: () => void): Promis
   return film.develop(title, 24);
 }
 
-/** The second frame of a worker is its first answer. */
+/** The second frame of a worker is its first response. */
 function withCrash(film: Film, title: string, only: number | undefined): Promise<string> {
   const scheduler = film.show('scheduler', letters('a', 1));
   const faults = [{ worker: only, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
@@ -56,7 +56,7 @@ function withCrash(film: Film, title: string, only: number | undefined): Promise
   return film.develop(title, 40);
 }
 
-/** Stands for a thread, which would not run in virtual time. It only says that it has started. */
+/** A stub for a thread, which could not run in virtual time. It only reports that it has started. */
 function workerOfThreadsJs(): Worker {
   const worker = Object.assign(new EventTarget(), { postMessage: () => undefined, terminate: () => undefined });
   const data = { type: 'init', exposed: { type: 'function' } };

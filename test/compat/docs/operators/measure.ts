@@ -1,5 +1,5 @@
-// Runs pipes in virtual time before a consumer that is first stuck and then slow, and counts the values that the garbage
-// collector cannot free. So it also sees what an operator keeps after it has passed it on.
+// Runs pipelines in virtual time with a consumer that is first stalled and then slow, and counts the values that the
+// garbage collector cannot free. This also detects values that an operator retains after emitting them.
 import { EventEmitter } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
@@ -12,7 +12,7 @@ const { concat, ignoreElements, interval, map, Subject, take, takeUntil, throwEr
 
 /** Number of values of a source. */
 export const VALUES = 300;
-/** A paced source gives so many values in a turn. The consumer takes one. */
+/** The number of values that a paced source emits per turn. The consumer takes one per turn. */
 const PACE = 2;
 const TURNS_PER_COUNT = 100;
 const MAX_TURNS = 20 * VALUES;
@@ -21,7 +21,7 @@ const CONTENT = new Uint8Array(2 ** 21);
 const FAILURE = new Error('the end of failing$');
 
 export interface Measure {
-  /** The most values that were in memory at a count. */
+  /** The highest number of live values in any sample. */
   held: number;
   made: number;
   ending: unknown;
@@ -61,7 +61,7 @@ class Clock {
   }
 }
 
-/** Returns the names that the code of a row may use. Sources are paced, or give all their values in no time. */
+/** Returns the names that the code of a row may use. Sources are paced, or emit all their values without delay. */
 function namesFor(isPaced: boolean, clock: Clock, made: WeakRef<object>[]) {
   const make = () => {
     const value = { id: made.length, content: CONTENT };
@@ -77,7 +77,7 @@ function namesFor(isPaced: boolean, clock: Clock, made: WeakRef<object>[]) {
       yield make();
     }
   }
-  // A source stays open until the next count, because operators let go of their values when it ends.
+  // A source stays open until the next sample, because operators release their values when it completes.
   const open$ = clock.counted$.pipe(take(1), ignoreElements());
   const a$ = (isPaced ? pullFrom(() => paced(PACE)) : pullFrom(values)).pipe(rxjs.concatWith(open$));
   const slower$ = concat(
@@ -122,7 +122,7 @@ function start(code: string, isPaced: boolean, clock: Clock) {
   const pipe$: rxjs.Observable<unknown> = rxjs.isObservable(parts[0]) ? parts[0] : names.a$.pipe(...(parts as []));
   const measure: Measure = { held: 0, made: 0, ending: undefined };
   const awake = rxjs.firstValueFrom(timer(VALUES + 1));
-  // The events of an emitter have no end.
+  // An Observable of emitter events never completes.
   const over$ = code.includes('emitter') ? awake : rxjs.NEVER;
   pipe$
     .pipe(

@@ -20,7 +20,7 @@ test('the program with BullMQ and the one with rearguard print the same', async 
   expect(await start('sh', ['command.sh'], home, { PATH: withCommand().PATH as string }).ended).toEqual(before);
 });
 
-test('a Map arrives as it is', async () => {
+test('a Map arrives unchanged', async () => {
   const data = { ages: new Map([['Ada', 36]]) };
   const file: WorkerSource<typeof data, typeof data> = new URL(
     '../../../fixtures/migration/echo.worker.mjs',

@@ -25,7 +25,7 @@ function rearguard(options?: CreatePoolOptions): Pool<object, unknown> {
   return pool;
 }
 
-describe('a task ends its worker', () => {
+describe('when a task crashes its worker', () => {
   const task = () => ({ do: 'exitOnce', runs: new Int32Array(new SharedArrayBuffer(4)) });
 
   test('rearguard runs it again', async () => {
@@ -50,7 +50,7 @@ test('an error keeps its class and its code', async () => {
   expect((error as TaskError).cause).toMatchObject({ code: 'E_BROKEN' });
 });
 
-test('an aborted task does not cost the thread', async () => {
+test('aborting a task does not terminate its thread', async () => {
   const reason = new Error('nobody waits for it');
   const pool = rearguard();
   const thread = await pool.run({ do: 'thread' });

@@ -1,4 +1,4 @@
-// What the pages for piscina and tinypool say of their worker files, with the real packages.
+// Verifies the migration guide's claims about piscina and tinypool worker files, using the real packages.
 import { createPool } from 'rearguard';
 import { expect, onTestFinished, test } from 'vitest';
 import { gate } from '../../../support/gate.js';

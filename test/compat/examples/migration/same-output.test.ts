@@ -7,7 +7,7 @@ test.each(['piscina', 'tinypool', 'workerpool', 'poolifier', 'threads', 'p-limit
     const [before, after] = await Promise.all(
       ['before', 'after'].map((side) => runExample(`docs/snippets/migration/${name}/${side}/main.js`)),
     );
-    // The promise of poolifier's destroy() sometimes stays open, and Node then exits with 13.
+    // The promise of poolifier's destroy() sometimes never settles, and Node then exits with 13.
     const code = expect.toBeOneOf(name === 'poolifier' ? [0, 13] : [0]);
     expect(before).toEqual({ code, stdout: expect.stringMatching(/\d/), stderr: '' });
     expect(after).toEqual({ ...before, code: 0 });

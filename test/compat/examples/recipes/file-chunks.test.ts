@@ -7,9 +7,9 @@ import { temporaryFolder } from '../../../support/programs.js';
 test.each([
   ['lines of all lengths', Array.from({ length: 300 }, (_, n) => 'ä'.repeat(n % 17)).join('\n')],
   ['a last line with a line break', 'one\ntwo\n'],
-  ['one line longer than a piece and than the window', 'x'.repeat(10_000)],
+  ['one line longer than a chunk and than the window', 'x'.repeat(10_000)],
   ['Windows line breaks', 'one\r\ntwo\r\nthree'],
-])('cuts %s into pieces of whole lines that are the file together', async (_, text) => {
+])('splits %s into chunks of whole lines that add up to the file', async (_, text) => {
   const path = join(temporaryFolder(), 'file');
   writeFileSync(path, text);
   const bytes = Buffer.from(text);
@@ -21,7 +21,7 @@ test.each([
   }
 });
 
-test('an empty file has no pieces', async () => {
+test('an empty file has no chunks', async () => {
   const path = join(temporaryFolder(), 'file');
   writeFileSync(path, '');
   expect(await pieces(path, 10).next()).toEqual({ done: true, value: undefined });

@@ -82,7 +82,7 @@ describe.each(['express', 'fastify'])('the %s server', (framework) => {
 });
 
 describe('the service in a pod', () => {
-  test('is ready, drains at SIGTERM, and ends by itself', async () => {
+  test('becomes ready, drains on SIGTERM, and exits', async () => {
     const { until, signal, ended } = startExample('docs/snippets/recipes/kubernetes/service.js', '0');
     const [, port] = await until('stdout', /^health on port (\d+)\n/);
     for (const path of ['ready', 'alive']) {
@@ -96,7 +96,7 @@ describe('the service in a pod', () => {
     expect(code).toBe(143);
   });
 
-  test('has time enough before SIGKILL', () => {
+  test('has enough time to drain before SIGKILL', () => {
     const read = (file: string): string => readFileSync(`${ROOT}/docs/snippets/recipes/kubernetes/${file}`, 'utf8');
     const number = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1]?.replace('_', ''));
     const within = number(read('service.ts'), /timeout: ([\d_]+)/);

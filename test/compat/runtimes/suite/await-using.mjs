@@ -1,6 +1,6 @@
 import { createPool } from 'rearguard';
 
-/** Uses a pool for the time of a block, and returns it afterwards. */
+/** Uses a pool for the duration of a block, and returns it afterwards. */
 export async function useInBlock(worker) {
   let used;
   {

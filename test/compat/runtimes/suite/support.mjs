@@ -5,7 +5,7 @@ import { countUp, openCells, read, waitWhile } from '../../../fixtures/shared-ce
 /** How the workers are isolated: `node run.mjs FILE process`. An environment variable would need a permission in Deno. */
 export const isolation = process.argv[3] === 'process' ? 'process' : 'thread';
 
-/** The worker that does what its task says. */
+/** A worker that runs the action that each task names. */
 export const actions = new URL('./workers/actions.mjs', import.meta.url);
 
 let shared;

@@ -72,14 +72,14 @@ export const checks = {
       );
     }),
 
-  'a failed task is tried again as often as retry says': () =>
+  'a failed task is retried the configured number of times': () =>
     withSharedPool(async (pool) => {
       assert.equal(await pool.run({ do: 'throwUntil', attempt: 3 }, { retry: 2 }), 3);
       const error = await errorOf(pool.run({ do: 'throwUntil', attempt: 3 }, { retry: { count: 1, delay: 1 } }));
       assert.deepEqual([error.attempts, error.cause.message], [2, 'attempt 2']);
     }),
 
-  'retry can ask about each error': () =>
+  'shouldRetry decides for each error': () =>
     withSharedPool(async (pool) => {
       const asked = [];
       const shouldRetry = (error, task) => {
@@ -114,7 +114,7 @@ export const checks = {
     assert.equal((await status(results$)).lostWorkers, 1);
   },
 
-  'a task that ends every worker fails with a WorkerLostError, and the others continue': async () => {
+  'a task that crashes every worker fails with a WorkerLostError, and the others continue': async () => {
     const letters = collector();
     const results = await withPool({}, (pool) =>
       all(
@@ -129,7 +129,7 @@ export const checks = {
     assert.equal(history.length, 2);
   },
 
-  'a worker that exits with code 0 in a task is lost as well': async () => {
+  'a worker that exits with code 0 during a task counts as crashed': async () => {
     assert.equal((await lostWith({ do: 'exit', code: 0 })).exitCode, 0);
   },
 
@@ -150,7 +150,7 @@ export const checks = {
       assert.equal(await pool.run(echo(1)), 1);
     }),
 
-  'an error of your own next handler is reported, and the stream continues': () =>
+  "an error in the subscriber's next handler is reported, and the stream continues": () =>
     withSharedPool(async (pool) => {
       const reported = new Promise((resolve) => {
         config.onUnhandledError = resolve;

@@ -44,7 +44,7 @@ export const checks = {
       await heard.arrived(1);
     }),
 
-  'the timeout holds for each attempt': () =>
+  'the timeout applies to each attempt': () =>
     withSharedPool(async (pool) => {
       const task = { do: 'sleepUnlessAborted', ms: 60_000 };
       const error = await errorOf(pool.run(task, { timeout: 20, retry: 1 }));
@@ -94,7 +94,7 @@ export const checks = {
       assert.equal((await errorOf(pool.run(task, { signal: AbortSignal.timeout(20) }))).name, 'TimeoutError');
     }),
 
-  'unsubscribing aborts the tasks of this stream, and the workers stay': () =>
+  'unsubscribing aborts the tasks of this stream, and the workers keep running': () =>
     withPool({}, async (pool) => {
       const [running, heard] = [gate(), gate()];
       const task = { do: 'waitForAbort', gate: running.cells, heard: heard.cells };
@@ -107,7 +107,7 @@ export const checks = {
       assert.deepEqual([cancelled, lostWorkers], [2, 0]);
     }),
 
-  'take leaves an endless scheduler after enough results': () =>
+  'take unsubscribes from an infinite scheduler': () =>
     withSharedPool(async (pool) => {
       function* endless() {
         for (;;) yield echo(1);
@@ -125,8 +125,8 @@ export const checks = {
       assert.equal(await pool.run(echo(1)), 1);
     }),
 
-  // The clocks of threads may begin at different times, so this needs a process that is older than the timeout,
-  // and tasks that run when the first of them would be over it.
+  // Threads may have different time origins. To detect that, the process must be older than the timeout, and tasks must
+  // still be running when the first would have timed out.
   'in a process that is older than the timeout, only the time of the task counts': () =>
     withPool({}, async (pool) => {
       const timeout = 1_000;

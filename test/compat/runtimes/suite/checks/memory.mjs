@@ -25,7 +25,7 @@ export const checks = {
       assert.equal((await status(pool)).lostWorkers, 0);
     }),
 
-  'a worker over its memory limit is lost, and the process lives on': async (ability) => {
+  'a worker that exceeds its memory limit crashes, and the process survives': async (ability) => {
     ability('`resourceLimits`', isNode ? 'yes' : '`OptionError`');
     if (!isNode) {
       const error = await errorOf(withPool({ resourceLimits }, (pool) => pool.run(echo(1))));

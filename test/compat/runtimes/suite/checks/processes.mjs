@@ -26,7 +26,7 @@ export const checks = {
     ability("worker processes: `isolation: 'process'`", needs);
   },
 
-  'a signal that ends a worker process costs its own task an attempt, and no other': () =>
+  'a signal that kills a worker process counts only against its running task': () =>
     withPool({ isolation }, async (pool) => {
       const tasks = Array.from({ length: 20 }, (_, n) => echo(n));
       const crash = { do: 'kill', signal: 'SIGKILL' };

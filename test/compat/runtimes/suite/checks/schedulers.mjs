@@ -152,7 +152,7 @@ export const checks = {
       assert.equal((await status(pool)).dropped, 46);
     }),
 
-  'fromDemand is asked for as many tasks as there is room for': () =>
+  'fromDemand is asked for as many tasks as the pool has capacity for': () =>
     withPool({ queueCapacity: 2 }, async (pool) => {
       let asked = 0;
       let settled = 0;

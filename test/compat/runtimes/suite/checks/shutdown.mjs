@@ -40,7 +40,7 @@ export const checks = {
       assert.deepEqual([error.done, error.pulled, error.failed, error.cancelled], [results, results, 0, 0]);
     }),
 
-  'drain takes no more tasks, finishes those it has, and completes': async () => {
+  'drain stops pulling, finishes accepted tasks, and completes': async () => {
     const results$ = workerPool({ scheduler: endless, worker: actions, size: 1, queueCapacity: 4 });
     let results = 0;
     await results$.forEach(() => {
@@ -69,7 +69,7 @@ export const checks = {
       assert.equal((await call).name, 'AbortError');
     }),
 
-  'await using closes a pool at the end of its block, where the language has it': async (ability) => {
+  'await using closes a pool at the end of its block, where the language supports it': async (ability) => {
     const module = await import('../await-using.mjs').catch((error) => error);
     if (module instanceof SyntaxError) {
       const pool = createPool(actions, { size: 1 });

@@ -134,7 +134,7 @@ export const checks = {
       assert.ok(pulled <= 10 + 4 + 2 + 1, `${pulled} tasks were pulled`);
     }),
 
-  'a pool is a step between two web streams': () =>
+  'a pool is a transform between two web streams': () =>
     withSharedPool(async (pool) => {
       const tasks = new ReadableStream({
         start(controller) {
@@ -147,7 +147,7 @@ export const checks = {
       assert.deepEqual(results, numbers);
     }),
 
-  'a pool is a step between two Node streams': () =>
+  'a pool is a transform between two Node streams': () =>
     withSharedPool(async (pool) => {
       const results$ = pullFrom(Readable.from(numbers.map((n) => echo(n + 1)))).pipe(
         solveWith(pool, { ordered: true }),

@@ -32,7 +32,7 @@ export const checks = {
       assert.equal(cells[0], 50);
     }),
 
-  'a buffer is transferred to the worker and back, and is empty on the side that gave it': () =>
+  'a buffer is transferred to the worker and back, and is detached in the sender': () =>
     withSharedPool(async (pool) => {
       const bytes = new Uint8Array(LARGE).fill(1);
       const inverted = await pool.run({ do: 'invert', bytes }, { transferList: [bytes.buffer] });
@@ -56,7 +56,7 @@ export const checks = {
       );
     }),
 
-  'a small Buffer is copied although it is to be transferred, and stays a Buffer': () =>
+  'a small Buffer is copied instead of transferred, and stays a Buffer': () =>
     withSharedPool(async (pool) => {
       const text = `small, but longer than what is written letter by letter: \ud800 €`;
       const small = Buffer.from('small');

@@ -20,7 +20,7 @@ export const checks = {
     assert.equal(await doubled(file('compiled.js')), 42);
   },
 
-  'a worker is started by a function that makes it': async () => {
+  'a worker is started by a factory': async () => {
     assert.equal(await doubled(() => new Worker(file('compiled.js'))), 42);
   },
 
@@ -28,7 +28,7 @@ export const checks = {
     assert.equal(await doubled(file('common.cjs')), 42);
   },
 
-  'a solver that is exposed through a helper counts before a default function': async () => {
+  'a solver that is exposed through a helper takes precedence over a default function': async () => {
     assert.equal(await doubled(file('uses-helper.mjs')), 42);
   },
 
@@ -38,7 +38,7 @@ export const checks = {
     assert.equal(await doubled(inData(code)), 42);
   },
 
-  'a worker file in TypeScript runs where the runtime removes the types': async (ability) => {
+  'a TypeScript worker file runs if the runtime strips types': async (ability) => {
     const result = await doubled(file('typed.ts')).catch((error) => error);
     if (result !== 42) {
       assert.ok(result instanceof SpawnError, String(result));
@@ -47,7 +47,7 @@ export const checks = {
     ability('worker files in TypeScript', result === 42 ? 'yes' : 'need a loader, such as tsx');
   },
 
-  'if only the compiled file is there, the URL of the TypeScript file finds it': async () => {
+  'the URL of a TypeScript file resolves to the compiled file if only that exists': async () => {
     assert.equal(await doubled(file('compiled.ts')), 42);
   },
 
@@ -64,7 +64,7 @@ export const checks = {
     assert.throws(() => createPool('./compiled.js'), OptionError);
   },
 
-  'a function that makes something other than a worker of node:worker_threads is rejected': async (ability) => {
+  'a factory that does not return a Worker from node:worker_threads is rejected': async (ability) => {
     const webWorker = globalThis.Worker;
     const error = await startError(() => (webWorker ? new webWorker(file('compiled.js'), { type: 'module' }) : {}));
     assert.ok(error instanceof SpawnError);
@@ -116,7 +116,7 @@ export const checks = {
     assert.ok(read(calls, 0) >= 3);
   },
 
-  'if teardown fails, close says so': async () => {
+  'if teardown fails, close reports it': async () => {
     const pool = createPool(file('hooks.mjs'), {
       size: 1,
       isolation,
@@ -141,7 +141,7 @@ export const checks = {
       file('hooks.mjs'),
     ),
 
-  'a solver knows its attempt, its task and its worker': () =>
+  'the context identifies the attempt, the task and the worker': () =>
     withSharedPool(async (pool) => {
       const facts = [await pool.run({ do: 'facts' }), await pool.run({ do: 'facts' })];
       for (const { attempt, workerId } of facts) {
@@ -198,7 +198,7 @@ export const checks = {
     assert.equal(await withPool({ env: { REARGUARD_TEST: 'set' } }, (pool) => pool.run(variable)), 'set');
   },
 
-  'execArgv gives the workers options of the command line': async (ability) => {
+  'execArgv passes command-line options to the workers': async (ability) => {
     const execArgv = ['--import', 'data:text/javascript,globalThis.preloaded = "yes"'];
     const result = await withPool({ execArgv }, (pool) => pool.run({ do: 'global', name: 'preloaded' })).catch(
       (error) => error,
@@ -207,7 +207,7 @@ export const checks = {
     ability('`execArgv`', result === 'yes' ? 'yes' : '`OptionError`');
   },
 
-  'what a worker prints can be caught, or else is printed': async (ability) => {
+  'worker output can be captured, and is printed otherwise': async (ability) => {
     let printed = '';
     const make = () => {
       const worker = new Worker(actions, { stdout: true });

@@ -1,4 +1,4 @@
-// Does what its task says: `{ do: 'double', value: 21 }`.
+// Runs the action that its task names: `{ do: 'double', value: 21 }`.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { threadId } from 'node:worker_threads';
 import { exposeSolver, transfer } from 'rearguard/worker';
@@ -6,7 +6,7 @@ import { blockWhile, countUp, read, waitWhile } from '../../../../fixtures/share
 
 const once = new Set();
 
-/** Tells the gate that a task has arrived. */
+/** Registers the arrival of a task at the gate. */
 function arrive(gate) {
   if (gate) countUp(gate, 1);
 }
@@ -117,7 +117,7 @@ const actions = {
     Promise.reject(new TypeError('nobody caught it'));
     return never();
   },
-  /** Needs more and more memory, without ever returning to the event loop. */
+  /** Allocates more and more memory, without ever returning to the event loop. */
   outgrow({ by }) {
     const map = new Map();
     const list = [];

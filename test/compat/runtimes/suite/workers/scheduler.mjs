@@ -1,7 +1,7 @@
 import { threadId } from 'node:worker_threads';
 import { exposeScheduler } from 'rearguard/worker';
 
-/** Counts in `cells`: 0 tasks made, 1 times that it was closed. */
+/** Cell 0 counts the tasks produced, and cell 1 counts how often the scheduler was closed. */
 export default exposeScheduler(function* ({ cells, to, failing }) {
   try {
     for (let n = 0; n < to; n++) {
