@@ -61,7 +61,7 @@ it('preserves as much as possible of a frozen error', async () => {
 
 it.each([
   ['whose every getter throws', 'throwHostile'],
-  ['that is a proxy of nothing', 'throwRevoked'],
+  ['that is a revoked proxy', 'throwRevoked'],
   ['that is a function', 'throwFunction'],
 ])('fails only the task, not the worker or the pool, for a thrown value %s', async (_, action) => {
   const pool = open({ size: 1 });

@@ -53,7 +53,7 @@ test('a generator and its downstream stage share one pool', async () => {
   expect(await lastValueFrom(solveOn(pool, files).pipe(map(one), solveWith(pool), count()))).toBe(800);
 });
 
-test('downloads that are not read leave the pool to a call', async () => {
+test('unread downloads do not block a call on the same pool', async () => {
   const pool = opened();
   const downloads = [1, 2].map(() => Readable.from(solveOn(pool, [{ way: 'numbers' }])));
   await Promise.all(downloads.map((each) => new Promise((resolve) => each.once('readable', resolve))));

@@ -84,7 +84,10 @@ function mayBeDone(needs: readonly number[], taken: number, outputs: number): nu
   return (ahead.at(-1) ?? inOrder) - ahead.length;
 }
 
-/** Runs the pipe without pools. Returns its values, and how many the source may give before the end has taken more. */
+/**
+ * Runs the pipeline without pools. Returns its values, and how far the source may be ahead of the consumer at each of
+ * them.
+ */
 function reference(pipe: Pipe): { values: number[]; mayPull: (taken: number) => number } {
   let values = Array.from({ length: pipe.count }, (_, n) => n);
   let mayPull: (taken: number) => number = identity;
@@ -152,7 +155,7 @@ const EMPTY_TASK_OVERTAKES: Pipe = {
   end: 'mapAsync',
 };
 
-test('a pipe of ordered stages gives the values of the same pipe without pools, ends, and is never too far ahead', async () => {
+test('a pipeline of ordered stages emits the same values as without pools, completes, and has bounded read-ahead', async () => {
   let limited = 0;
   await fc.assert(
     fc.asyncProperty(arbitraryPipe, async (pipe) => {
@@ -173,7 +176,7 @@ test('a pipe of ordered stages gives the values of the same pipe without pools, 
 const arbitraryStream = fc.record({
   tasks: fc.array(
     fc.record({
-      /** The length of each result. Only a generator gives more than the first. */
+      /** The length of each result. Only a generator yields more than the first. */
       sizes: fc.array(fc.constantFrom(0, 10, 300, 5000), { maxLength: 6 }),
       key: fc.nat(2),
       ms: fc.constantFrom(0, 0, 1, 30),
@@ -193,7 +196,7 @@ const arbitraryStream = fc.record({
   end: fc.constantFrom('mapAsync', 'for await', 'iterate', 'processResult'),
 });
 
-test('a stream ends with all its results, however few bytes of them may wait', async () => {
+test('a stream delivers all its results, however low the byte limit is', async () => {
   await fc.assert(
     fc.asyncProperty(arbitraryStream, async ({ tasks, size, concurrencyPerWorker, keyed, delay, end, ...limits }) => {
       useByteLimits({ results: limits.maxBytes });

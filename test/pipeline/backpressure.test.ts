@@ -94,7 +94,7 @@ describe.each(Object.entries(EMITTERS))('%s is paused', (_, emit) => {
 describe('a pause reaches a pool', () => {
   const other: typeof rx = createRequire(import.meta.url)('../../node_modules/rxjs/dist/bundles/rxjs.umd.js');
   const later = (values$: Numbers) => values$.pipe(rx.observeOn(rx.asyncScheduler));
-  /** Operators with timers hold what comes before their timer is due. */
+  /** Time-based operators buffer the values that arrive before their timer fires. */
   const takeTime = (n: number) => wait(1).then(() => n);
   const BETWEEN: Record<string, (values$: Numbers) => Numbers> = {
     observeOn: later,
@@ -146,7 +146,7 @@ describe('a pause reaches a pool', () => {
     );
   });
 
-  it('by the internals of RxJS that this relies on', () => {
+  it('through the RxJS internals that backpressure relies on', () => {
     const last = new rx.Subscriber<number>();
     let first: object | undefined;
     new rx.Observable<number>((subscriber) => {
@@ -183,7 +183,7 @@ describe.each<[string, (tasks: Iterable<number>) => Numbers]>([
     expect([sorted(plain.values), sorted(fast.values)]).toEqual([ALL, ALL]);
   });
 
-  it('one that has taken all it wants counts no longer', async () => {
+  it('one that has completed early no longer affects the pace', async () => {
     const values$ = shared(counted(COUNT));
     const plain = collect(values$);
     const slow = values$.pipe(rx.take(17), mapAsync(stuck().pass)).subscribe();
@@ -222,7 +222,7 @@ describe('a pipe that is subscribed in the callback of another', () => {
 
 describe('a pause does not deadlock', () => {
   it.each<[string, rx.MonoTypeOperatorFunction<number>]>([
-    ['at once', rx.identity],
+    ['synchronously', rx.identity],
     ['after a stage', mapAsync(async (n) => n)],
     ['after a promise', rx.mergeMap(async (n) => n)],
   ])('if results are fed back into the pipe %s', async (_, between) => {
@@ -280,7 +280,7 @@ describe('while a pool is paused', () => {
     };
   }
 
-  it('a failed task stops it immediately, and errors the pipe after the results that waited', async () => {
+  it('a failed task stops it immediately, and errors the pipe after the buffered results', async () => {
     const { source, plain, run, end } = paused((n) =>
       n === 4 ? wait(1000).then(() => Promise.reject(new Error('no'))) : n,
     );
@@ -303,7 +303,7 @@ describe('while a pool is paused', () => {
     expect([aborted.run.ending, terminated.run.ending]).toEqual(['enough', 'over']);
   });
 
-  it('a drain completes only when the results that waited are emitted', async () => {
+  it('a drain completes only when the buffered results are emitted', async () => {
     const { source, pool$, end, plain, run } = paused();
     await settle();
     pool$.drain();
@@ -365,7 +365,7 @@ describe('pullFrom', () => {
     expect(run.values).toEqual([0, 1, 2, 3, 4]);
   });
 
-  it('gives what its source throws, after the values before', async () => {
+  it('forwards an error from its source after the preceding values', async () => {
     const run = collect(
       pullFrom(async function* () {
         yield 1;
@@ -424,7 +424,7 @@ describe.each<[string, (rows: ReturnType<typeof fromDemand<number>>) => Numbers]
       }),
   ],
   ['pullFrom', (rows) => pullFrom(rows).pipe(mapAsync((n) => wait(1).then(() => n)))],
-])('%s asks fromDemand', (_, consume) => {
+])('%s requests values from fromDemand', (_, consume) => {
   it.each([
     ['in pages', 1000, Infinity, 12],
     ['again after a short page', 100, 7, Infinity],
@@ -445,7 +445,7 @@ describe.each<[string, (rows: ReturnType<typeof fromDemand<number>>) => Numbers]
   });
 });
 
-it('a source that is slower than the workers is asked in pages too', async () => {
+it('a source that is slower than the workers is read in pages too', async () => {
   const query = vi.fn((count: number) => rx.interval(2).pipe(rx.take(count)));
   const scheduler = fromDemand((demand$) => demand$.pipe(rx.concatMap(query), rx.take(600)));
   const run = collect(workerPool({ scheduler, worker: same(), size: 1, queueCapacity: 128 }));
@@ -473,7 +473,7 @@ describe('mapAsync', () => {
     expect([run.values, run.ending, running.most]).toEqual([expected, 'complete', most]);
   });
 
-  it('takes a plain value, an array as one result, and all values of an Observable', async () => {
+  it('accepts a plain value, treats an array as one result, and flattens an Observable', async () => {
     const returned = ['a', ['b', 'c'], rx.of('d', 'e').pipe(rx.delay(9)), rx.EMPTY, rx.of('f')];
     const run = collect(rx.from(returned).pipe(mapAsync((each) => each, { concurrency: 5, ordered: true })));
     await settle();
@@ -488,7 +488,7 @@ describe('mapAsync', () => {
       ),
     ));
 
-  it('needs no stack for many synchronous calls', () => {
+  it('does not overflow the stack with many synchronous calls', () => {
     const run = collect(
       rx.range(0, 20_000).pipe(
         mapAsync((_, { index }) => index, { concurrency: 10_000, ordered: true }),
@@ -524,7 +524,7 @@ describe('mapAsync', () => {
     expect([run.values, run.ending]).toEqual([[1, 2], expect.any(SyntaxError)]);
   });
 
-  it('works on a synchronous source while that emits, as concatMap does', () => {
+  it('processes a synchronous source while it emits, as concatMap does', () => {
     const failing$ = rx.concat(
       rx.of(1, 2),
       rx.throwError(() => 'broken'),
@@ -540,7 +540,7 @@ describe('mapAsync', () => {
     ).toEqual([0, 1]);
   });
 
-  it('passes on immediately the error of a call whose turn has not come', async () => {
+  it('forwards the error of a later call without waiting for earlier calls', async () => {
     const calls = [
       rx.NEVER,
       rx.concat(
@@ -553,7 +553,7 @@ describe('mapAsync', () => {
     );
   });
 
-  it('lets a call that waits for its turn not pause what the first one reads', async () => {
+  it('does not let a waiting later call pause the source of the first call', async () => {
     const shared$ = pullFrom(ALL).pipe(rx.share());
     const half = (rest: number) => shared$.pipe(rx.filter((n) => n % 2 === rest));
     const run = collect(rx.of(0, 1).pipe(mapAsync(half, { concurrency: 2, ordered: true })));
@@ -561,7 +561,7 @@ describe('mapAsync', () => {
     expect([run.values.length, run.ending]).toEqual([COUNT, 'complete']);
   });
 
-  it('gives each call its turn in front of a slow stage', async () => {
+  it('starves no call upstream of a slow stage', async () => {
     async function* letters(letter: string) {
       for (const _ of ALL) yield letter;
     }
@@ -578,20 +578,20 @@ describe('mapAsync', () => {
     expect(generated.values).toEqual(ALL.map(() => 'c'));
   });
 
-  it('leaves the signal of a finished call alone', async () => {
+  it('does not abort the signal of a finished call', async () => {
     const signal = await rx.firstValueFrom(rx.of(1).pipe(mapAsync(async (_, { signal }) => signal)));
     expect(signal.aborted).toBe(false);
   });
 
-  it('names a wrong argument', () => {
+  it('names an invalid argument in its error', () => {
     expect(() => mapAsync(String, { concurrency: 0 })).toThrow('concurrency must be a positive integer: got 0');
     expect(() => mapAsync(String, 4 as never)).toThrow('options must be an object: got 4');
     expect(() => mapAsync(undefined as never)).toThrow('the first argument of mapAsync must be a function');
   });
 });
 
-describe('a loop', () => {
-  it('over a piped Observable pauses it, and unsubscribes when it is left', async () => {
+describe('a for await loop', () => {
+  it('over a piped Observable pauses it, and unsubscribes when it exits', async () => {
     const source = counted(COUNT);
     const piped = pullFrom(source).pipe(rx.map((n) => -n)) as unknown as AsyncIterable<number>;
     const iterator = piped[Symbol.asyncIterator]();
@@ -617,7 +617,7 @@ describe('a loop', () => {
     expect(values).toEqual([1, 2, 3]);
   });
 
-  it('can be left while it waits', async () => {
+  it('can exit while it waits for a value', async () => {
     const iterator = pullFrom(rx.NEVER)[Symbol.asyncIterator]();
     const step = iterator.next();
     await iterator.return?.();

@@ -23,7 +23,7 @@ describe('an error', () => {
   it.each<[string, Step]>([
     ['of an upstream pool', solveWith(failing, SMALL)],
     ['of a pool inside a call', (rows$) => rx.of(0).pipe(mapAsync(() => rows$.pipe(solveWith(failing, SMALL))))],
-  ])('%s follows the results that were done', async (_, solve) => {
+  ])('%s follows the finished results', async (_, solve) => {
     const run = collect(pullFrom(numbers(11)).pipe(solve, mapAsync(taking(100))));
     await settle();
     expect(run).toMatchObject({ values: numbers(10), ending: { name: 'TaskError' } });
@@ -138,7 +138,7 @@ describe('a graceful shutdown', () => {
     ],
     ['connect', (solve) => rx.connect(inTwo(solve))],
     ['share', (solve) => rx.pipe(rx.share(), inTwo(solve))],
-  ])('stops the head if the pool is used in the branches of %s', async (_, branch) => {
+  ])('stops the source if the pool is used in the branches of %s', async (_, branch) => {
     const pool = createPool(quick, SMALL);
     const pulled = vi.fn();
     const solve = solveWith(pool, { onInterrupted: vi.fn() });
@@ -191,7 +191,7 @@ describe('a graceful shutdown', () => {
     ['that emit later', pullFrom(counted(20)).pipe(rx.concatMap(() => pullFrom(lines).pipe(rx.count(), rx.delay(1))))],
     ['of an array', rx.range(9).pipe(rx.mergeMap(() => pullFrom(lines).pipe(rx.count()), 2))],
     ['that are plain Observables', rx.range(9).pipe(rx.mergeMap(() => rx.defer(lines).pipe(rx.count())))],
-  ])('makes no task of a truncated aggregate, for inner streams %s', async (_, scheduler) => {
+  ])('creates no task from a truncated aggregate, for inner streams %s', async (_, scheduler) => {
     const pool$ = workerPool({ scheduler, worker: quick, ...SMALL });
     const run = collect(pool$);
     await vi.advanceTimersByTimeAsync(20);

@@ -4,7 +4,7 @@ import { collect, counted, fakeTimeForEach, settle, stuck } from '../support/pip
 import { solveOn } from '../support/solve-on.js';
 
 const { warnings } = vi.hoisted(() => ({ warnings: [] as string[] }));
-// Each warning is given once in a process. Here it is given once in a test.
+// Each warning is normally emitted once per process. These tests reset that for each test.
 vi.mock('../../src/platform/node/process-warnings.js', () => ({
   warn: (message: string) => warnings.push(message),
   warnOnce(code: string, message: () => string) {
@@ -115,7 +115,7 @@ it.each<[string, () => rx.Observable<number>]>([
   expect(warnings).toEqual([]);
 });
 
-it('close() ends a pipeline that swallows completion, and says that it was cut short', async () => {
+it('close() ends a pipeline that swallows completion, and reports the interruption', async () => {
   const pool = createPool(worker, { size: 1 });
   const run = collect(pullFrom([1, 2]).pipe(rx.repeat({ delay: 100 }), solveWith(pool)));
   await settle(pool.close());

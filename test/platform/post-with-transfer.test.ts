@@ -4,7 +4,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { toTransfer } from '../../src/base/interop/transfer-descriptor.js';
 import { postWithTransfer, type TransferPort } from '../../src/platform/post-with-transfer.js';
 
-/** The types of Node do not have it. */
+/** Node's type declarations do not include this. */
 const { WebAssembly: wasm } = globalThis as unknown as {
   WebAssembly: { Memory: new (size: { initial: number }) => { buffer: ArrayBuffer } };
 };
@@ -33,7 +33,7 @@ it('transfers buffers', () => {
 
 it.each([
   ['a small Buffer', Buffer.from('abc')],
-  ['what zlib gives', gzipSync('x'.repeat(100_000))],
+  ['a Buffer from zlib', gzipSync('x'.repeat(100_000))],
   ['WebAssembly memory', new Uint8Array(new wasm.Memory({ initial: 1 }).buffer, 0, 3)],
 ])('sends %s, and transfers the other buffers in its list', (_, bytes) => {
   const copy = [...bytes];
@@ -89,12 +89,12 @@ it('rejects a buffer that was already transferred', () => {
   expect(() => send([bytes], [bytes.buffer])).toThrow('item 0 of the transfer list was already transferred');
 });
 
-it('says what to give instead of a view', () => {
+it('explains what to transfer instead of a view', () => {
   const bytes = new Uint8Array([1]);
   expect(() => send([bytes], [bytes])).toThrow('item 0 of the transfer list is a view: pass its .buffer');
 });
 
-it('shares memory that is shared', () => {
+it('does not copy shared memory', () => {
   const shared = new Uint8Array(new SharedArrayBuffer(1));
   const [received] = send([shared], toTransfer([shared.buffer])) as [Uint8Array];
   shared[0] = 7;

@@ -79,7 +79,7 @@ describe.each(ENTRIES)('%s with a signal that is aborted already', (_, solve) =>
     expect(subscribed).not.toHaveBeenCalled();
   });
 
-  it('leaves streams alone', async () => {
+  it('does not touch source streams', async () => {
     const stream = Readable.from([1]);
     expect(await why(solve(stream, signal))).toBe(reason);
     expect(stream.destroyed).toBe(false);
@@ -116,7 +116,7 @@ describe('with a signal that is aborted already', () => {
     expect(tasks).not.toHaveBeenCalled();
   });
 
-  it('run() rejects, and its task is not looked at', async () => {
+  it('run() rejects without inspecting its task', async () => {
     const looked = vi.fn();
     const task = {
       get value() {
@@ -133,7 +133,7 @@ describe('with a signal that is aborted already', () => {
     await pool.close();
   });
 
-  it('a pool that is closed says that it is closed, to streams', async () => {
+  it('a stream on a closed pool still reports that the pool is closed', async () => {
     const pool = createPool(worker, { size: 1 });
     await pool.close();
     expect(await why(lastValueFrom(solveOn(pool, [1], { signal })))).toMatchObject({ name: 'PoolClosedError' });
@@ -248,7 +248,7 @@ describe.each([
     expect(pulled).toEqual([0]);
   });
 
-  it('leaves a chain of Observables at the link that aborts', async () => {
+  it('stops subscribing to a chain of Observables at the one that aborts', async () => {
     const hot$ = new Subject<number>();
     const beyond = vi.fn(() => of(3));
     await aborting((abort) =>
@@ -265,7 +265,7 @@ describe.each([
     expect(beyond).not.toHaveBeenCalled();
   });
 
-  it('stops an Observable that emits without end', async () => {
+  it('stops an infinite Observable', async () => {
     const seen: number[] = [];
     await aborting((abort) =>
       range(0, Number.MAX_SAFE_INTEGER).pipe(

@@ -149,7 +149,7 @@ describe('the async context of the caller is preserved', () => {
             });
           }),
       ),
-      'fromThread, without one': fromThread(
+      'fromThread, inline': fromThread(
         exposeScheduler(function* () {
           for (const own = steps(), all = { [Symbol.iterator]: () => own }; ; ) {
             yield* all;
@@ -266,7 +266,7 @@ describe('the async context of the caller is preserved', () => {
     expect([...seen].sort()).toEqual(wanted.sort());
   });
 
-  it('of createPool, in the factory of each worker, a replacement too, and on the channels of Node', async () => {
+  it('of createPool, in the factory of each worker or replacement, and on diagnostics channels', async () => {
     const seen = new Set<unknown>();
     const heard = (): void => void seen.add(`channel ${context.getStore()}`);
     const names = ['rearguard:task:start', 'rearguard:task:end', 'rearguard:worker:lost', 'rearguard:pool:phase'];

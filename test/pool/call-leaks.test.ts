@@ -23,9 +23,9 @@ const CALLS: [string, (scene: Scene) => Promise<unknown>][] = [
   ['it was solved', ({ pool, signal }) => pool.run(1, { signal })],
   ['its solver throws', ({ pool, signal }) => pool.run('throw', { signal })],
   ['it cannot be cloned', ({ pool, signal }) => pool.run(() => 1, { signal })],
-  ['it is tried again', ({ pool, signal }) => pool.run('throw', { signal, retry: { count: 1, delay: 1 } })],
+  ['it is retried', ({ pool, signal }) => pool.run('throw', { signal, retry: { count: 1, delay: 1 } })],
   [
-    'its retry rule throws',
+    'its retry policy throws',
     ({ pool, signal }) => {
       const shouldRetry = (): never => {
         throw new Error('no rule');
@@ -33,7 +33,7 @@ const CALLS: [string, (scene: Scene) => Promise<unknown>][] = [
       return pool.run('throw', { signal, retry: { count: 1, shouldRetry } });
     },
   ],
-  ['its time is over', ({ pool, signal }) => pool.run('wait', { signal, timeout: 1 })],
+  ['it times out', ({ pool, signal }) => pool.run('wait', { signal, timeout: 1 })],
   [
     'the signal was aborted before',
     ({ pool, signal, abort }) => {
@@ -99,7 +99,7 @@ const CALLS: [string, (scene: Scene) => Promise<unknown>][] = [
     },
   ],
   [
-    'another of the same signal goes on',
+    'another call with the same signal continues',
     async ({ pool, signal, abort }) => {
       const first = pool.run(1, { signal });
       const other = pool.run('wait', { signal });

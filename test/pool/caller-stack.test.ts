@@ -81,7 +81,7 @@ describe.each([
     expect(error.stack).toMatch(/at (async )?checkout /);
   });
 
-  it('keeps the stack of what the application gave as the reason', async () => {
+  it('preserves the stack of a reason that the application supplied', async () => {
     afterCalls(count);
     const pool = open();
     const reasons = [new RearguardError('of a signal'), new Error('of terminate')];
@@ -91,7 +91,7 @@ describe.each([
     expect((await Promise.all(calls)).map(({ stack }) => stack)).toEqual(stacks);
   });
 
-  it('is known to the caller when the pool is idle', async () => {
+  it('has reached the caller by the time the pool is idle', async () => {
     afterCalls(count);
     const pool = open();
     let heard: unknown;

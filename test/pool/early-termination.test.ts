@@ -92,7 +92,7 @@ function forgetful(ms: number) {
 describe('a drain', () => {
   const KINDS = Object.keys(forgetful(0).schedulers) as (keyof ReturnType<typeof forgetful>['schedulers'])[];
 
-  it.each(KINDS)('finishes all that was taken from %s', async (kind) => {
+  it.each(KINDS)('finishes all tasks that were pulled from %s', async (kind) => {
     const { handedOut, schedulers } = forgetful(150);
     const { pool$, run, dropped } = startPool(schedulers[kind]);
     await vi.advanceTimersByTimeAsync(400);
@@ -103,7 +103,7 @@ describe('a drain', () => {
   });
 
   it.each(['a generator', 'an Observable'] as const)(
-    'hands over what %s gives too late, and counts it',
+    'reports and counts the tasks that %s produces too late',
     async (kind) => {
       const { handedOut, schedulers } = forgetful(150);
       const { pool$, run, dropped } = startPool(schedulers[kind], { stopTimeout: 20 });
@@ -116,7 +116,7 @@ describe('a drain', () => {
     },
   );
 
-  it('finishes what a thread takes while it starts', async () => {
+  it('finishes the tasks that a scheduler thread pulls while it starts', async () => {
     const { handedOut, schedulers } = forgetful(150);
     const { pool$, run, dropped } = startPool(schedulers.fromThread);
     pool$.drain();
@@ -170,7 +170,7 @@ describe('a drain', () => {
     expect(warnings.mock.calls).toEqual([[expect.stringMatching(/left \d+ tasks.*onDropped/), expect.anything()]]);
   });
 
-  it('of an open pool lists them in the error of the stream, or completes it', async () => {
+  it('of an open pool lists the dropped tasks in the error of the stream, or completes it', async () => {
     const pool = createPool(worker, { size: 1, queueCapacity: 8 });
     const [short, long] = [
       collect(solveOn(pool, range(0, 50), FAIL_IF_INTERRUPTED)),
@@ -183,7 +183,7 @@ describe('a drain', () => {
   });
 });
 
-it('onDropped gets what overflow drops, and what waits when a run is aborted', async () => {
+it('onDropped receives tasks dropped by overflow, and queued tasks when a run is aborted', async () => {
   const aborter = new AbortController();
   const { pool$, dropped } = startPool(range(0, 30), {
     overflow: { strategy: 'drop-oldest', limit: 20 },
@@ -320,7 +320,7 @@ describe('a scheduler is closed', () => {
         return fail;
       }),
     ],
-  ])('and what %s throws then', (_, throwing) => {
+  ])('and an error that %s throws on closing', (_, throwing) => {
     it('errors a drain, but hides no other error', async () => {
       const [drained, terminated] = [startPool(throwing), startPool(throwing)];
       await vi.advanceTimersByTimeAsync(50);
@@ -335,7 +335,7 @@ describe('a scheduler is closed', () => {
       expect(warnings.mock.calls).toEqual([[expect.stringContaining('SyntaxError'), expect.anything()]]);
     });
 
-    it('is thrown at a loop that breaks', async () => {
+    it('is thrown in a loop that breaks', async () => {
       const pool = createPool(worker, { size: 1 });
       const loop = async () => {
         for await (const _ of iterateOn(pool, throwing)) break;
@@ -366,7 +366,7 @@ it.each([
   [undefined, 'readable'],
   ['utf8', 'readable'],
 ] as const)(
-  'the chunks of a Node stream stay apart, with the encoding %s and a listener for %s',
+  'the chunks of a Node stream are not merged, with the encoding %s and a listener for %s',
   async (encoding, event) => {
     vi.useRealTimers();
     const stream = new Readable({ ...(encoding && { encoding }), read() {} }).on(event, () => undefined);
@@ -413,7 +413,7 @@ describe('a stream that reads ahead', () => {
         }),
     ],
     [
-      'a PassThrough with writes that wait',
+      'a PassThrough with pending writes',
       (_, popNow) => {
         const stream = new PassThrough({ objectMode: true });
         for (const task of popNow(80)) stream.write(task);
@@ -491,7 +491,7 @@ describe('a stream that reads ahead', () => {
 });
 
 describe('close', () => {
-  it("with waiting: 'cancel' finishes only what runs", async () => {
+  it("with waiting: 'cancel' finishes only running tasks", async () => {
     const slow = inlineWorker((n: number) => wait(1000).then(() => n));
     const pool = createPool(slow, { size: 2 });
     const calls = Promise.allSettled([...counted(9)].map((n) => pool.run(n)));
@@ -510,7 +510,7 @@ describe('close', () => {
     await settle(Promise.all([pool.run(1), pool.close()]));
   });
 
-  it('says nothing while it makes progress, and names what it waits for once it does not', async () => {
+  it('does not warn while it makes progress, and reports what it is waiting for once it stalls', async () => {
     const pool = createPool(worker, { size: 1 });
     collect(solveOn(pool, counted(11), { processResult: (n) => (n < 10 ? wait(4000) : new Promise(() => undefined)) }));
     void pool.close();

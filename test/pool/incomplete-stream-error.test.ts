@@ -127,7 +127,7 @@ describe('a pool that is closed while a stream is active', () => {
     expect(error).toMatchObject({ message: 'enough' });
   });
 
-  test('ends in the error of its scheduler where that had failed before', async () => {
+  test('fails with the error of its scheduler if that failed first', async () => {
     const own = pool();
     own.pause();
     function* broken(): Generator<number> {
@@ -167,19 +167,19 @@ describe('a scheduler that is exhausted when the pool is closed', () => {
   });
 
   test.each<[string, () => Scheduler<number>]>([
-    ['an array with one more', () => [first, second, third]],
-    ['a set with one more', () => new Set([first, second, third])],
-    ['a typed array with one more', () => view(first, second, third)],
-    ['a generator that has not said so', () => numbers(2)],
+    ['an array with one more value', () => [first, second, third]],
+    ['a set with one more value', () => new Set([first, second, third])],
+    ['a typed array with one more value', () => view(first, second, third)],
+    ['a generator that has not returned yet', () => numbers(2)],
     ['an Observable that is silent', () => new Subject<number>()],
-    ['demand that nobody answers', () => fromDemand<number>(() => NEVER)],
+    ['unmet demand', () => fromDemand<number>(() => NEVER)],
   ])('counts as incomplete: %s', async (_what, scheduler) => {
     const { error, results } = await close(scheduler());
     expect(error).toMatchObject({ name: 'PoolClosedError', pulled: results.length, done: results.length });
   });
 
   test.each([1, 10_000])(
-    'an array that fits is taken whole although the machine stalls: %i characters',
+    'an array that fits is pulled completely although the machine stalls: %i characters',
     async (size) => {
       let ms = Date.now();
       const clock = vi.spyOn(asyncScheduler, 'now').mockImplementation(() => (ms += 5));

@@ -63,7 +63,7 @@ describe('pause()', () => {
     expect(await told).toMatchObject({ phase: 'running', paused: true });
   });
 
-  test('pulls until the window is full, and takes calls', async () => {
+  test('pulls until the queue is full, and accepts calls', async () => {
     const { pool, begun, letGo } = held({ queueCapacity: 3 });
     pool.pause();
     let pulled = 0;

@@ -61,7 +61,7 @@ const ends: Record<string, (all: Ends) => void> = {
 };
 
 it.each(Object.keys(places).flatMap((place) => Object.keys(ends).map((end) => [end, place] as const)))(
-  'takes %s from within %s, and accounts for every task',
+  'handles %s from within %s, and accounts for every task',
   async (how, place) => {
     const pool = createPool(worker, { size: 2, queueCapacity: 16 });
     const controller = new AbortController();
@@ -95,7 +95,7 @@ it.each(Object.keys(places).flatMap((place) => Object.keys(ends).map((end) => [e
   },
 );
 
-it('takes drain() from within its scheduler, and asks that for no more', async () => {
+it('handles drain() from within its scheduler, and stops pulling', async () => {
   let pulled = 0;
   let returned = 0;
   const pool$ = workerPool({
@@ -119,7 +119,7 @@ it('takes drain() from within its scheduler, and asks that for no more', async (
   expect(returned).toBe(1);
 });
 
-it('takes close() from within an endless scheduler, and asks that for no more', async () => {
+it('handles close() from within an infinite scheduler, and stops pulling', async () => {
   const pool = open({ size: 1, queueCapacity: 4 });
   let pulled = 0;
   let returned = 0;

@@ -48,7 +48,7 @@ describe('resource cleanup', () => {
     expect(handlers()).toBe(before);
   });
 
-  it('a worker that the factory made has no listener of the pool when it is gone', async () => {
+  it("the pool removes its listeners from a factory's worker after it has exited", async () => {
     const made: Worker[] = [];
     const create = () => {
       const one = new Worker(worker);

@@ -69,7 +69,7 @@ describe('an iteration', () => {
     expect(await stream.iteration.next()).toEqual(done);
   });
 
-  test('rejects once, after what came before, and is then over', async () => {
+  test('rejects once after the earlier results, and is then done', async () => {
     const stream = new Stream();
     stream.begin();
     stream.give('a');

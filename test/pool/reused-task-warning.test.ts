@@ -27,7 +27,7 @@ function open(options?: PoolOptions): Pool<unknown, unknown> {
   return pool;
 }
 
-/** Hands over `count` tasks, which are these objects in rotation. */
+/** Submits `count` tasks, which are these objects in rotation. */
 function* reused<T>(objects: T[], change: (object: T, n: number) => unknown, count = 40): Generator<T> {
   for (let n = 0; n < count; n++) {
     const object = objects[n % objects.length] as T;

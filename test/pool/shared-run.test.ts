@@ -29,7 +29,7 @@ describe('terminate() of a workerPool', () => {
     expect(status).toMatchObject({ phase: 'failed', cancelled: 3 });
   });
 
-  it('has an AbortError for a reason if none is given', async () => {
+  it('uses an AbortError as the default reason', async () => {
     const pool$ = workerPool({ scheduler: NEVER, worker: double, size: 1 });
     const failed = new Promise((resolve) => pool$.subscribe({ error: resolve }));
     await pool$.terminate();
@@ -48,7 +48,7 @@ describe('terminate() of a workerPool', () => {
     expect(latest(pool$.status$).phase).toBe('stopped');
   });
 
-  it('waits for a run whose subscribers have left', async () => {
+  it('waits for a run whose subscribers have unsubscribed', async () => {
     const pool$ = workerPool({ scheduler: [1], worker: abortable, size: 1 });
     pool$.subscribe().unsubscribe();
     await pool$.terminate();

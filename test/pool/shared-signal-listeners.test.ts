@@ -108,7 +108,7 @@ it('notifies all remaining listeners of a signal, even if one throws', () => {
   expect(heard).toEqual(['first', 'third']);
 });
 
-it('twenty pools that are drained on signals have one listener for each signal, which goes with the last of them', async () => {
+it('twenty pools that are drained on signals have one listener for each signal, which is removed with the last of them', async () => {
   const before = listening();
   const pools = many(() => createPool(abortable, { size: 1 }));
   const stops = pools.map((pool) => drainOnSignals(pool));
@@ -147,7 +147,7 @@ it('a workerPool that was never subscribed to listens to nothing', () => {
   expect(listenersOf(signal)).toBe(0);
 });
 
-it('a channel of node:diagnostics_channel has its subscribers, and no other', async () => {
+it('a pool adds no subscribers to a diagnostics channel', async () => {
   const phases: unknown[] = [];
   const heard = (message: unknown): void => void phases.push((message as { phase: string }).phase);
   subscribe('rearguard:pool:phase', heard);

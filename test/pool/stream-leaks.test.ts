@@ -14,7 +14,7 @@ import { type Behind, browserObservable, draftObservable, oldRxObservable } from
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 
-/** An object of the user that outlives the stream. */
+/** A user-supplied object that outlives the stream. */
 interface Thing {
   readonly scheduler: Scheduler<unknown>;
   /** Returns what the stream has left on the object. */
@@ -91,7 +91,7 @@ const THINGS: [string, Make][] = [
     },
   ],
   ["the browser's Observable", (values, behind) => counted(() => browserObservable(values, behind))],
-  ['an Observable of the draft', (values, behind) => counted(() => draftObservable(values, behind))],
+  ['a TC39 draft Observable', (values, behind) => counted(() => draftObservable(values, behind))],
   ['an Observable of RxJS 6', (values, behind) => counted(() => oldRxObservable(values, behind))],
   [
     'a Node stream',
@@ -178,19 +178,22 @@ const uncloneable = (): void => undefined;
 const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
   ['it was empty', ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([]), { signal }))],
   ['it was solved', ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1, 2, 3]), { signal }))],
-  ['its outcomes came', ({ pool, signal, scheduler }) => over(outcomesOn(pool, scheduler([1, 'throw']), { signal }))],
   [
-    'its results came in order',
+    'its outcomes were delivered',
+    ({ pool, signal, scheduler }) => over(outcomesOn(pool, scheduler([1, 'throw']), { signal })),
+  ],
+  [
+    'its results were delivered in order',
     ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1, 2]), { signal, ordered: true })),
   ],
   ['it was empty, with outcomes', ({ pool, signal, scheduler }) => over(outcomesOn(pool, scheduler([]), { signal }))],
-  ['its scheduler broke', ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1], 'fails'), { signal }))],
+  ['its scheduler failed', ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1], 'fails'), { signal }))],
   [
-    'its scheduler broke at once',
+    'its scheduler failed immediately',
     ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([], 'fails'), { signal })),
   ],
   [
-    'the function that makes its scheduler throws',
+    'its scheduler factory throws',
     ({ pool, signal }) =>
       over(
         solveOn(
@@ -259,7 +262,7 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
       ),
   ],
   [
-    'its subscriber left in the step in which it came',
+    'its subscriber unsubscribed synchronously',
     ({ pool, signal, scheduler }) =>
       solveOn(pool, scheduler([1], 'stays'), { signal })
         .subscribe()
@@ -271,7 +274,7 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
     ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1, 2], 'stays'), { signal }).pipe(take(1))),
   ],
   [
-    'its subscriber left when a task ran',
+    'its subscriber unsubscribed during a task',
     async ({ pool, signal, scheduler }) => {
       const subscription = solveOn(pool, scheduler(['wait'], 'stays'), { signal }).subscribe();
       await turn();
@@ -286,7 +289,7 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
     },
   ],
   [
-    'the signal was aborted by the function that makes the scheduler',
+    'the signal was aborted by the scheduler factory',
     ({ pool, signal, controller, scheduler }) =>
       over(
         solveOn(
@@ -309,7 +312,7 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
     },
   ],
   [
-    'the signal was aborted when results came',
+    'the signal was aborted when results arrived',
     ({ pool, signal, controller, scheduler }) =>
       new Promise<void>((resolve) => {
         const end = { complete: resolve, error: () => resolve() };
@@ -350,11 +353,11 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
     },
   ],
   [
-    'a workerPool came to its end',
+    'a workerPool completed',
     ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler([1, 2]), ...RUN, signal })),
   ],
   [
-    'a workerPool had nothing to do',
+    'a workerPool had no tasks',
     ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler([]), ...RUN, signal })),
   ],
   [
@@ -362,7 +365,7 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
     ({ signal, scheduler }) => over(workerPool({ scheduler: scheduler(['throw'], 'stays'), ...RUN, signal })),
   ],
   [
-    'a workerPool was left',
+    'a workerPool was unsubscribed from',
     async ({ signal, scheduler }) => {
       const pool$ = workerPool({ scheduler: scheduler([1], 'stays'), ...RUN, signal });
       pool$.subscribe().unsubscribe();
@@ -388,7 +391,7 @@ const PATHS: [string, (scene: Scene) => Promise<unknown> | unknown][] = [
       await end;
     },
   ],
-  ['the operator was given nothing', ({ pool, signal }) => over(EMPTY.pipe(solveWith(pool, { signal })))],
+  ['the operator had an empty source', ({ pool, signal }) => over(EMPTY.pipe(solveWith(pool, { signal })))],
   [
     'iterate to the end',
     async ({ pool, signal, scheduler }) => {

@@ -41,14 +41,14 @@ function start(options: Partial<WorkerPoolOptions<TestTask, unknown>> = {}) {
   return { pool$, leave };
 }
 
-it('before any worker is ready', async () => {
+it('unsubscribes before any worker is ready', async () => {
   const { pool$, leave } = start();
   expect(workersIn(latest(pool$.quorum$), 'starting')).toHaveLength(2);
   expect(await leave()).toMatchObject({ done: 0, lostWorkers: 0 });
   expect(returned).toBe(1);
 });
 
-it('while one worker is still in its setup', async () => {
+it('unsubscribes while one worker is still in its setup', async () => {
   const held = gate();
   const counter = sharedCells(1);
   const setups = { 1: { do: 'never', gate: held.cells } };
@@ -59,11 +59,11 @@ it('while one worker is still in its setup', async () => {
 });
 
 it.each([
-  ['that give way', 'untilAborted', 5_000],
-  ['that look at context.aborted alone', 'spinUntilAborted', 5_000],
-  ['that never give way', 'never', 50],
-  ['that never let go of their thread', 'spin', 50],
-])('while tasks run %s', async (_, action, stopTimeout) => {
+  ['that cancel cooperatively', 'untilAborted', 5_000],
+  ['that only poll context.aborted', 'spinUntilAborted', 5_000],
+  ['that ignore their signal', 'never', 50],
+  ['that block their thread', 'spin', 50],
+])('unsubscribes during tasks %s', async (_, action, stopTimeout) => {
   const held = gate();
   const log = sharedCells(2);
   const { leave } = start({
@@ -78,14 +78,14 @@ it.each([
   expect(valuesOf(log, 2)).toEqual([2, stopTimeout === 50 ? 0 : 2]);
 });
 
-it('while results come in', async () => {
+it('unsubscribes while results arrive', async () => {
   const { pool$, leave } = start();
   await until(pool$.status$, ({ done }) => done > 0);
   await leave();
   expect(returned).toBe(1);
 });
 
-it('while a task waits for its retry', async () => {
+it('unsubscribes while a task waits for its retry', async () => {
   const { pool$, leave } = start({
     scheduler: () => endless(() => ({ do: 'throw', message: 'no' })),
     retry: { count: 1, delay: 3_600_000 },
@@ -95,7 +95,7 @@ it('while a task waits for its retry', async () => {
   expect(returned).toBe(1);
 });
 
-it('while a worker is being replaced', async () => {
+it('unsubscribes while a worker is being replaced', async () => {
   const { pool$, leave } = start({
     scheduler: () => endless(() => ({ do: 'exit', code: 1 })),
     maxCrashes: 1_000,
@@ -106,7 +106,7 @@ it('while a worker is being replaced', async () => {
   expect(returned).toBe(1);
 });
 
-it('while it is draining', async () => {
+it('unsubscribes while the pool is draining', async () => {
   const held = gate();
   const { pool$, leave } = start({ scheduler: () => endless(() => ({ do: 'untilAborted', gate: held.cells })) });
   await held.arrived(2);
@@ -118,9 +118,9 @@ it('while it is draining', async () => {
 });
 
 it.each([
-  ['that still end', 'gate', 5_000],
-  ['that never end', 'never', 1_000],
-])('while the workers are in teardowns %s', async (_, action, stopTimeout) => {
+  ['that finish', 'gate', 5_000],
+  ['that hang', 'never', 1_000],
+])('unsubscribes during teardown hooks %s', async (_, action, stopTimeout) => {
   const held = gate();
   const workerData = { teardown: { do: action, gate: held.cells } };
   const { pool$, leave } = start({ scheduler: echoes(6), stopTimeout, workerData });
@@ -131,7 +131,7 @@ it.each([
   expect(await left).toMatchObject({ done: 6, cancelled: 0, lostWorkers: 0 });
 });
 
-it('from one of several streams of a pool, which the others do not notice', async () => {
+it('unsubscribes from one stream of a pool without affecting the others', async () => {
   const pool = open();
   const held = gate();
   const calls = Array.from({ length: 30 }, (_, value) => pool.run({ do: 'later', value }));

@@ -13,7 +13,7 @@ const crashScenarios = scenarios({
   faults: crashes,
 }).filter(({ faults }) => faults.some(({ worker }) => worker === 1));
 
-test('a crash costs an attempt only for the tasks that were running, and these run again alone', () =>
+test('a crash counts only against the running tasks, which run again in isolation', () =>
   forAll(crashScenarios, 300, (trace) => {
     const { scenario, executions, clients, status } = trace;
     const retries = executions.filter(({ attempt }) => attempt > 1);
@@ -90,7 +90,7 @@ test('a retry waits for its delay, and attempts are numbered from 1', () =>
     }
   }));
 
-test('a RetryAfterError costs no attempt, and suspends its key or else its stream', () =>
+test('a RetryAfterError does not count as an attempt, and suspends its key or else its stream', () =>
   forAll(
     scenarios({
       job: { retryAfter: mostly(undefined, oneOf(5, 60)) },

@@ -43,7 +43,7 @@ const everything = {
   faults: fc.oneof(crashes, delays, duplicates),
 } satisfies Variation;
 
-describe('every task has one outcome, order and limits hold, and nothing is left behind', () => {
+describe('every task has one outcome, order and limits hold, and nothing leaks', () => {
   test('with all features and faults at once', () => forAll(scenarios(everything), 500));
 
   test('when the pool is closed or terminated at any moment', () =>

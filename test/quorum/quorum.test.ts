@@ -25,7 +25,7 @@ const ENDS = [
   ['is recycled', { recycle: { maxTasks: 1 } }, { do: 'echo' }],
 ] as const;
 
-it('completes only after every thread has exited and observers were told', async () => {
+it('completes only after every thread has exited and observers were notified', async () => {
   const threads = published<{ worker: Worker }>('worker_threads');
   const stopped = published('rearguard:worker:stopped');
   // These threads continue for a while after the frame `stopped`.
@@ -39,7 +39,7 @@ it('completes only after every thread has exited and observers were told', async
   expect(atTheEnd).toEqual({ threadIds: [-1, -1], stopped: 2 });
 });
 
-it.each(ENDS)('never says allStopped between a worker that %s and its replacement', async (_, options, task) => {
+it.each(ENDS)('never reports allStopped between a worker that %s and its replacement', async (_, options, task) => {
   const pool = open({ size: 1, ...options });
   const said = new Set<boolean>();
   pool.quorum$.subscribe(({ allStopped }) => said.add(allStopped));

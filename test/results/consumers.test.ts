@@ -39,7 +39,7 @@ describe('async iteration', () => {
     expect(source).toMatchObject({ pulled: 25, returned: 1 });
   });
 
-  it.each([1, 7, 200])('releases an endless scheduler once when its consumer leaves after %i', async (count) => {
+  it.each([1, 7, 200])('releases an endless scheduler once when its consumer stops after %i', async (count) => {
     pool = openInline({ queueCapacity: 32 });
     const source = endless();
     const taken: unknown[] = [];
@@ -68,7 +68,7 @@ describe('async iteration', () => {
     expect((await until(pool.status$, () => true)).workers.map(({ id }) => id)).toEqual([1, 2]);
   });
 
-  it('lets the loop be left only when an asynchronous scheduler is released', async () => {
+  it('delays the exit of the loop until an asynchronous scheduler is released', async () => {
     pool = openInline();
     let released = 0;
     async function* scheduler(): AsyncGenerator<TestTask> {
@@ -171,7 +171,7 @@ describe('async iteration', () => {
 });
 
 describe('processResult', () => {
-  it('has as many calls in flight as processConcurrency says, and holds the scheduler back while they last', async () => {
+  it('runs processConcurrency calls at a time, and applies backpressure to the scheduler', async () => {
     pool = openInline({ queueCapacity: 8 });
     const source = endless();
     const finish: (() => void)[] = [];
@@ -263,7 +263,7 @@ describe('processResult', () => {
   });
 
   it.each(['throws', 'rejects'])(
-    'ends the stream with its very error when it %s while others are in flight',
+    'ends the stream with the original error when it %s while others are in flight',
     async (how) => {
       pool = openInline();
       const source = endless();

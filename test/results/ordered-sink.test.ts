@@ -29,7 +29,7 @@ describe('results in order', () => {
     expect(inner.times).toEqual([0, 10, 20, 30]);
   });
 
-  test('keep the worker and the time of each', () => {
+  test('keep their worker and timing metadata', () => {
     const { inner, sink } = setUp();
     give(sink, [1], 7);
     give(sink, [2], 8);
@@ -58,7 +58,7 @@ describe('results in order', () => {
     expect(give(sink, [3])).toBe(1);
   });
 
-  test('are dropped once nothing more is to reach the consumer', () => {
+  test('are dropped once delivery to the consumer has stopped', () => {
     const { inner, sink } = setUp();
     give(sink, [1]);
     sink.mute('why');
@@ -100,7 +100,7 @@ describe('results in order', () => {
     expect(setUp().sink.timed).toBe(true);
   });
 
-  test('come out in order, each once and as soon as it can, whatever order they come in', () => {
+  test('are each emitted once, in order and as early as possible, regardless of arrival order', () => {
     const outcome = fc.record({ count: fc.integer({ min: 1, max: 4 }), kind: fc.nat(4), worker: fc.nat(1) });
     fc.assert(
       fc.property(fc.nat(30), fc.infiniteStream(outcome), fc.infiniteStream(fc.nat(1000)), (count, steps, picks) => {

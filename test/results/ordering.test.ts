@@ -24,7 +24,7 @@ const fatalOnce = (value: unknown): TestTask => ({
 
 describe('ordered', () => {
   it.each(['solve', 'iterate'])(
-    'pulls nothing beyond the bound while the first task takes its time (%s)',
+    'pulls nothing beyond the bound while the first task is still running (%s)',
     async (way) => {
       useBatchesOf(1);
       pool = open({ queueCapacity: 4 });
@@ -65,13 +65,13 @@ describe('ordered', () => {
     },
   );
 
-  it('keeps the order across lost workers', async () => {
+  it('keeps the order across worker crashes', async () => {
     pool = open({ queueCapacity: 6 });
     const tasks = numbers(60).map((n): TestTask => (n % 20 === 3 ? fatalOnce(n) : { do: 'echo', value: n }));
     expect(await all(solveOn(pool, tasks, { ordered: true }))).toEqual(numbers(60));
   });
 
-  it('is blocked by no task that failed', async () => {
+  it('is not blocked by a failed task', async () => {
     pool = open({ queueCapacity: 2 });
     const letters: unknown[] = [];
     const tasks = numbers(200).map(
@@ -120,7 +120,7 @@ describe('keys', () => {
     expect(results.slice(-3)).toEqual(['first', 'second', 'third']);
   });
 
-  it('keep the order of many tasks of few keys while workers are lost and tasks wait for their next attempt', async () => {
+  it('keep their task order across worker crashes and retry delays', async () => {
     pool = open({ queueCapacity: 64 });
     const throwsOnce = (value: unknown): TestTask => ({
       ...fatalOnce(value),
@@ -164,7 +164,7 @@ describe('priorities', () => {
     return { first, scheduler, options: { priority: ({ level }: TestTask) => level as number } };
   };
 
-  it('let higher tasks go first, and of the same level the older one', async () => {
+  it('run higher-priority tasks first, and older tasks first within a level', async () => {
     // The levels are so far apart that the milliseconds between two tasks do not matter.
     const { first, scheduler, options } = held([10, 30, 20, 50, 40], 8);
     const results: unknown[] = [];

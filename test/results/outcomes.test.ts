@@ -80,7 +80,7 @@ describe('withPayload', () => {
     expect(String(run.ending)).toContain('payload must be a synchronous function');
   });
 
-  it('that throws lets the caller continue, although the message comes again immediately', async () => {
+  it('that throws lets the caller continue, although the message is redelivered immediately', async () => {
     const messages$ = new Subject<string>();
     let left = 100;
     const onOutcome = () => (--left > 0 ? messages$.next('?') : messages$.complete());
@@ -94,7 +94,7 @@ describe('withPayload', () => {
     expect(run.ending).toBe('complete');
   });
 
-  it('rejects child tasks, and gives their parent back', async () => {
+  it('rejects child tasks, and returns their parent', async () => {
     const onOutcome = vi.fn();
     const worker = inlineWorker((n: number, { enqueue }: TaskContext<number>) => void enqueue(n + 1));
     const run = collect(
@@ -269,25 +269,30 @@ describe('onOutcome', () => {
     expect(warnings).toHaveBeenCalledOnce();
   });
 
-  it('cannot commit offsets in order beside an overflow that drops', () => {
+  it('cannot commit offsets in order with a dropping overflow strategy', () => {
     const options = { ordered: true, onOutcome: String };
     const scheduler = pullFrom(range(1), { overflow: { strategy: 'drop-oldest' } });
     expect(() => workerPool({ scheduler, worker: echo, ...options })).toThrow('overflow.strategy must be');
   });
 
-  it.each(['at once', 'behind an operator'])('loses no read of pullFrom at a close: %s', async (where) => {
-    const [taken, heard] = [[] as number[], [] as number[]];
-    async function* popped() {
-      for (;;) yield await wait(10).then(() => taken.push(taken.length) - 1);
-    }
-    const pool = createPool(echo, { size: 1 });
-    const source$ =
-      where === 'at once' ? pullFrom(popped) : pullFrom(popped, { onDropped: (n) => heard.push(n) }).pipe(map(Number));
-    collect(source$.pipe(solveWith(pool, { onOutcome: ({ task }) => heard.push(task) })));
-    await vi.advanceTimersByTimeAsync(55);
-    await settle(pool.close());
-    expect(heard).toEqual(taken);
-  });
+  it.each(['directly', 'after an operator'])(
+    'loses no value that pullFrom has read when the pool closes: %s',
+    async (where) => {
+      const [taken, heard] = [[] as number[], [] as number[]];
+      async function* popped() {
+        for (;;) yield await wait(10).then(() => taken.push(taken.length) - 1);
+      }
+      const pool = createPool(echo, { size: 1 });
+      const source$ =
+        where === 'directly'
+          ? pullFrom(popped)
+          : pullFrom(popped, { onDropped: (n) => heard.push(n) }).pipe(map(Number));
+      collect(source$.pipe(solveWith(pool, { onOutcome: ({ task }) => heard.push(task) })));
+      await vi.advanceTimersByTimeAsync(55);
+      await settle(pool.close());
+      expect(heard).toEqual(taken);
+    },
+  );
 
   it('is called for tasks that overflow drops, and the status counts tasks that an option rejects', async () => {
     const onOutcome = vi.fn();
@@ -321,7 +326,7 @@ describe.each(['onOutcome', 'deadLetters'] as const)('failures that wait for %s'
     expect([take.mock.calls.length, run.ending]).toEqual([500, 'complete']);
   });
 
-  it('block the scheduler behind a slow task, and come in their turn', async () => {
+  it('block the scheduler behind a slow task, and are reported in task order', async () => {
     const [scheduler, held, log] = [counted(500), stuck<number>(), [] as string[]];
     const worker = inlineWorker((n: number) => (n === 0 ? held.pass(n) : Promise.reject(NO)));
     const options = { size: 2, queueCapacity: 8, ordered: true, ...calling(() => log.push('call')) };
@@ -341,7 +346,7 @@ describe.each(['onOutcome', 'deadLetters'] as const)('failures that wait for %s'
   });
 });
 
-it('a dead letter without an order does not wait for processResult', async () => {
+it('a dead letter of an unordered stream does not wait for processResult', async () => {
   const worker = inlineWorker((n: number) => (n === 0 ? n : Promise.reject(NO)));
   const deadLetters = { next: vi.fn() };
   const pool$ = workerPool({ scheduler: [0, 1], worker, size: 1, processResult: stuck().pass, deadLetters });
@@ -351,7 +356,7 @@ it('a dead letter without an order does not wait for processResult', async () =>
   await settle(pool$.terminate());
 });
 
-it('ordered outcomes have failed tasks in their turn', async () => {
+it('ordered outcomes include failed tasks at their position', async () => {
   const pool = createPool(
     inlineWorker((n: number) => (n === 0 ? wait(50) : Promise.reject(NO))),
     { size: 2 },
@@ -366,7 +371,7 @@ describe('a journal', () => {
   const id = String;
   const journalIn = (path: string, duplicateIds?: 'skip') => fileJournal(join(path, 'journal'), { id, duplicateIds });
 
-  it.each(['withPayload', 'onOutcome'])('needs an id beside %s', (option) => {
+  it.each(['withPayload', 'onOutcome'])('needs an id when it is combined with %s', (option) => {
     const options =
       option === 'onOutcome' ? { worker: echo, onOutcome: String } : { worker: withPayload(echo, Number) };
     const scheduler = (from: number) => [from];
@@ -388,7 +393,7 @@ describe('a journal', () => {
     expect(await run([1, 2, 1, 2, 3], 'skip')).toEqual([2, 3]);
   });
 
-  it('warns if a scheduler that pushes falls silent after tasks were skipped', async () => {
+  it('warns if a push scheduler stops emitting after tasks were skipped', async () => {
     vi.useRealTimers();
     const path = folder();
     const options = { worker: echo, journal: journalIn(path) };
@@ -405,7 +410,7 @@ describe('a journal', () => {
     await pool$.terminate();
   });
 
-  it('gives a dead letter again whose call had not ended', async () => {
+  it('redelivers a dead letter whose handler had not finished', async () => {
     vi.useRealTimers();
     const options = { scheduler: [1], worker: failing, journal: journalIn(folder()) };
     const next = vi.fn<() => unknown>(() => stuck().pass(0));

@@ -72,7 +72,7 @@ describe('processResult', () => {
     expect(desk.begun).toHaveLength(3);
   });
 
-  test('has its values emitted as they come', async () => {
+  test('emits its values in completion order', async () => {
     const desk = new Desk({ processConcurrency: 2 });
     give(desk.sink, [0, 1]);
     await desk.end('r1');
@@ -93,7 +93,7 @@ describe('processResult', () => {
     expect(desk.heard.taken).toBe(2);
   });
 
-  test('keeps a synchronous value in its turn behind one that is awaited', async () => {
+  test('keeps a synchronous value in order behind a pending one', async () => {
     let end: (value: string) => void = () => undefined;
     const process = (result: unknown) => (result === 'r0' ? new Promise((resolve) => (end = resolve)) : `${result}!`);
     const desk = new Desk({ processResult: process, processConcurrency: 2, ordered: true });
@@ -145,7 +145,7 @@ describe('processResult', () => {
     },
   );
 
-  test('is waited for before the stream is over', async () => {
+  test('is awaited before the stream completes', async () => {
     const desk = new Desk({ processConcurrency: 2 });
     give(desk.sink, [0, 1, 2]);
     desk.sink.finish(desk.heard.drained);

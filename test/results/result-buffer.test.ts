@@ -9,7 +9,7 @@ function setUp(arrived: (buffer: PullBuffer) => void = () => undefined, capacity
   return { heard, buffer };
 }
 
-describe('results that are taken one by one', () => {
+describe('results that are consumed one by one', () => {
   test('count as buffered until they are consumed', () => {
     const { buffer, heard } = setUp();
     expect(give(buffer, [0, 1])).toBe(0);
@@ -53,7 +53,7 @@ describe('results that are taken one by one', () => {
     expect(buffer.take()).toBeUndefined();
   });
 
-  test('that came before a failure stay, and nothing is added', () => {
+  test('from before a failure are kept, and later ones are ignored', () => {
     const { buffer, heard } = setUp();
     give(buffer, [0]);
     buffer.fail(tasks(1)[0] as never, failed());

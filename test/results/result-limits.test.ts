@@ -15,7 +15,7 @@ import { waitUntil } from '../support/wait-for.js';
 
 fakeTimeForEach();
 
-describe('results that wait are bounded by their bytes', () => {
+describe('buffered results are bounded by their size in bytes', () => {
   const COUNT = 300;
   const RESULT = 'x'.repeat(10_000);
   beforeEach(() => useByteLimits({ results: 20 * RESULT.length }));
@@ -45,7 +45,7 @@ describe('results that wait are bounded by their bytes', () => {
     await settle(pool.close());
   });
 
-  it.each([1, 100])('behind a slow task whose turn it is, %i for each task', async (parts) => {
+  it.each([1, 100])('behind a slow task that is next in order, %i for each task', async (parts) => {
     let made = 0;
     const first = stuck<string>();
     const make = () => `${++made}${RESULT}`;
@@ -150,7 +150,7 @@ describe('a task that waits for its consumer', () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  it('is named immediately if it holds the pool with all 16 spare workers', async () => {
+  it('is reported immediately if it blocks the pool and all 16 spare workers', async () => {
     const { pool, warnings, download } = rowsPool({ size: 1 });
     const downloads = [];
     while (downloads.length < 1 + 16) downloads.push(await download());
@@ -203,7 +203,7 @@ it('a journal keeps the results that wait in a pause or in the next stage for th
   expect(rest.sort((a, b) => a - b)).toEqual([...counted(100)]);
 });
 
-it('a journal replays large results only as fast as they are taken', async () => {
+it('a journal replays large results only as fast as they are consumed', async () => {
   useByteLimits({ results: 1_000_000 });
   vi.useRealTimers();
   const path = join(folder(), 'job.journal');

@@ -71,7 +71,7 @@ describe('a pool between web streams', () => {
     await expectService();
   });
 
-  it('is at the pace of a slow reader, and loses nothing', async () => {
+  it('matches the pace of a slow reader, and loses nothing', async () => {
     pool = openInline({ queueCapacity: 4 });
     const source = endless();
     const taken = new Set<unknown>();
@@ -109,7 +109,7 @@ describe('a pool between web streams', () => {
     await expectService();
   });
 
-  it('ends at both sides with the reason of a signal', async () => {
+  it('aborts both sides with the reason of a signal', async () => {
     pool = openInline();
     const controller = new AbortController();
     const cancelled: unknown[] = [];
@@ -129,7 +129,7 @@ describe('a pool between web streams', () => {
   });
 });
 
-describe('a pool in a pipeline of Node', () => {
+describe('a pool in a Node stream pipeline', () => {
   /** Pipes a scheduler through the pool into a stream that writes with `write`. Returns how the pipeline ended. */
   const piped = (
     source: Readable,
@@ -150,7 +150,7 @@ describe('a pool in a pipeline of Node', () => {
   const readable = (source: Endless): Readable => Readable.from(source.scheduler(), { highWaterMark: 1 });
   const released = (source: Endless): Promise<void> => settled(() => source.returned > 0);
 
-  it('solves a stream that ends, every task once, and ends', async () => {
+  it('solves every task of a finite stream once, and ends', async () => {
     pool = openInline();
     const results: unknown[] = [];
     await piped(Readable.from(echoes(300)), (value, _sink, done) => {
@@ -223,7 +223,7 @@ describe('a pool in a pipeline of Node', () => {
     await expectService();
   });
 
-  it('has the error of a failed task, and destroys its source', async () => {
+  it('fails with the error of a failed task, and destroys its source', async () => {
     pool = openInline();
     const source = endless((n) => (n === 5 ? { do: 'throw', message: 'the sixth' } : { do: 'echo', value: n }));
     const failure = await failureOf(piped(readable(source), (_value, _sink, done) => done()));

@@ -1,4 +1,4 @@
-/** Creates an async iterator that answers when the test tells it to. */
+/** Creates an async iterator that the test controls. */
 export function controlled<T>() {
   const pending: { resolve(step: IteratorResult<T>): void; reject(error: unknown): void }[] = [];
   const facts = { asked: 0, returned: 0, mostPending: 0 };

@@ -10,7 +10,7 @@ import { settled } from './settled.js';
 watchRecordings();
 
 describe('fromAsyncIterable', () => {
-  it('asks for nothing without a credit', () => {
+  it('pulls nothing without a credit', () => {
     const { iterable, facts } = controlled();
     record(fromAsyncIterable(iterable));
     expect(facts.asked).toBe(0);
@@ -81,7 +81,7 @@ describe('fromAsyncIterable', () => {
     expect(returned).not.toHaveBeenCalled();
   });
 
-  it('fails immediately when the iterator cannot be made', () => {
+  it('fails immediately when the iterator cannot be created', () => {
     const thrown = new Error('no iterator');
     const run = record(
       fromAsyncIterable({
@@ -93,7 +93,7 @@ describe('fromAsyncIterable', () => {
     expect(run.error).toBe(thrown);
   });
 
-  it('takes requests from inside next', async () => {
+  it('accepts requests from inside next', async () => {
     const { iterable, facts, give } = controlled<number>();
     const run = record(fromAsyncIterable(iterable), { next: (_, self) => self.request(1) });
     run.request(1);
@@ -112,7 +112,7 @@ describe('fromAsyncIterable', () => {
     expect(second.error).toBeInstanceOf(SourceError);
   });
 
-  it('opens an iterable that makes new iterators again from its beginning', async () => {
+  it('restarts an iterable that creates a new iterator each time', async () => {
     const iterable: AsyncIterable<number> = {
       async *[Symbol.asyncIterator]() {
         yield 1;
@@ -139,7 +139,7 @@ describe('closing an async iterable', () => {
   });
 
   it.each(['a value', 'the end', 'an error'])(
-    'while a next() is pending waits for it, and calls return() only if it needs that after %s',
+    'while a next() is pending waits for it, and calls return() only if that is needed after %s',
     async (late) => {
       const { iterable, facts, give, finish, reject } = controlled<number>();
       const run = record(fromAsyncIterable(iterable));
@@ -158,7 +158,7 @@ describe('closing an async iterable', () => {
     },
   );
 
-  it('from inside next asks for nothing more', async () => {
+  it('from inside next pulls nothing more', async () => {
     const { iterable, facts, give } = controlled<number>();
     const run = record(fromAsyncIterable(iterable), { next: (_, self) => self.close() });
     run.request(5);
@@ -219,7 +219,7 @@ describe('closing an async iterable', () => {
     expect(run.values).toEqual([1]);
   });
 
-  it('takes the listeners of events.on off while it waits for an event', () => {
+  it('removes the listeners of events.on while it waits for an event', () => {
     const emitter = new EventEmitter();
     const run = record(fromAsyncIterable(on(emitter, 'task')));
     run.request(1);

@@ -38,7 +38,7 @@ function obedient() {
 }
 
 describe('fromDemand', () => {
-  it('subscribes immediately and asks for nothing without a credit', () => {
+  it('subscribes immediately and requests nothing without a credit', () => {
     const subscribed = vi.fn();
     const { scheduler, told } = obedient();
     record(
@@ -75,7 +75,7 @@ describe('fromDemand', () => {
     expect(told.slice(0, 3)).toEqual([2, 2, 2]);
   });
 
-  it('ends when the Observable completes, after what waits', () => {
+  it('ends when the Observable completes, after the buffered values', () => {
     const run = record(
       openDemand(
         fromDemand((demand$) =>
@@ -94,7 +94,7 @@ describe('fromDemand', () => {
     expect(run.ending).toEqual({ kind: 'end' });
   });
 
-  it('keeps demand for an Observable that listens later', () => {
+  it('keeps demand for an Observable that subscribes to it later', () => {
     const ready = new Subject<void>();
     const { scheduler, told } = obedient();
     const run = record(
@@ -131,7 +131,7 @@ describe('fromDemand', () => {
     expect(run.values).toEqual([1, 10, 11, 12]);
   });
 
-  it('works with one that listens again for each increment', () => {
+  it('works with an Observable that resubscribes for each increment', () => {
     let next = 0;
     const stepwise = fromDemand((demand$) =>
       demand$.pipe(
@@ -164,7 +164,7 @@ describe('fromDemand', () => {
     expect(run.delivered).toBe(7);
   });
 
-  it('does not ask from inside next for what came during it', () => {
+  it('does not request values from inside next that arrived during that call', () => {
     const told: number[] = [];
     const made = new Subject<number>();
     const run = record(
@@ -215,7 +215,7 @@ describe('fromDemand', () => {
     expect(dropping.dropped).toBe(1);
   });
 
-  it('calls the function again at every opening', () => {
+  it('calls the function again each time it is opened', () => {
     const project = vi.fn(() => of(1));
     const open = openDemand(fromDemand(project), undefined);
     record(open);
@@ -254,7 +254,7 @@ describe('fromDemand', () => {
   });
 });
 
-describe('a fromDemand function that is broken', () => {
+describe('a faulty fromDemand function', () => {
   it.each([
     ['undefined', undefined],
     ['an error', new Error('broken')],
@@ -299,7 +299,7 @@ describe('closing', () => {
     expect(log).toEqual(['teardown', 'demand$ complete']);
   });
 
-  it('from inside next asks for nothing more', () => {
+  it('from inside next requests nothing more', () => {
     const { scheduler, told } = obedient();
     const run = record(openDemand(scheduler, undefined), {
       next(_, self) {
@@ -342,7 +342,7 @@ describe('closing', () => {
   });
 });
 
-it('never asks an Observable that does not listen', () => {
+it('sends no demand to an Observable that does not subscribe to it', () => {
   const run = record(
     openDemand(
       fromDemand(() => NEVER),

@@ -7,7 +7,7 @@ import { type Recording, record, unhandled, watchRecordings } from './recording-
 
 watchRecordings();
 
-/** Creates an iterable that counts up without end and records the calls it gets. */
+/** Creates an iterable that counts up forever and records the calls it gets. */
 function counting(each: (n: number) => void = () => undefined) {
   const facts = { pulled: 0, returned: 0 };
   const iterable: Iterable<number> = {
@@ -43,7 +43,7 @@ describe('fromIterable', () => {
     expect(run.arrays).toEqual([[0, 1, 2], [3]]);
   });
 
-  it('hands a thousand values of a fast iterator over in one array', () => {
+  it('delivers a thousand values from a fast iterator in one batch', () => {
     const run = record(fromIterable(counting().iterable, new ManualEnv()));
     run.request(1000);
     expect(run.arrays.map((tasks) => tasks.length)).toEqual([1000]);
@@ -67,7 +67,7 @@ describe('fromIterable', () => {
     expect(run.ending).toEqual({ kind: 'end' });
   });
 
-  it('ends immediately, without an array, if there is nothing', () => {
+  it('ends immediately, without a batch, if it is empty', () => {
     const run = record(fromIterable([], new ManualEnv()));
     run.request(5);
     expect(run.arrays).toEqual([]);
@@ -88,7 +88,7 @@ describe('fromIterable', () => {
     ['undefined', undefined],
     ['false', false],
     ['an error', new Error('broken')],
-  ])('fails with what the generator throws, after what it gave before: %s', (_, thrown) => {
+  ])('fails with what the generator throws, after the earlier values: %s', (_, thrown) => {
     function* two() {
       yield 1;
       yield 2;
@@ -100,7 +100,7 @@ describe('fromIterable', () => {
     expect(run.ending).toEqual({ kind: 'fail', error: thrown });
   });
 
-  it('fails when the iterator cannot be made', () => {
+  it('fails when the iterator cannot be created', () => {
     const thrown = new Error('no iterator');
     const broken: Iterable<number> = {
       [Symbol.iterator]() {
@@ -143,7 +143,7 @@ describe('closing an iterable', () => {
     expect(facts).toEqual({ pulled: 2, returned: 1 });
   });
 
-  it('calls return() on what was never asked for a value', () => {
+  it('calls return() on an iterator that was never pulled', () => {
     const { iterable, facts } = counting();
     record(fromIterable(iterable)).close();
     expect(facts.returned).toBe(1);
@@ -166,7 +166,7 @@ describe('closing an iterable', () => {
   });
 
   it.each(['end', 'throw'])(
-    'from inside the last next, before an %s that is known already, tells the sink nothing more',
+    'from inside the last next, with a pending %s, sends the sink no further notification',
     (way) => {
       function* one() {
         yield 1;
@@ -210,7 +210,7 @@ describe('closing an iterable', () => {
   it.each(['ends', 'throws'])('from inside the running generator, which then %s, needs no return()', async (way) => {
     const held: { run?: Recording<number> } = {};
     const thrown = new Error('after close');
-    // biome-ignore lint/correctness/useYield: it never comes to that
+    // biome-ignore lint/correctness/useYield: the generator ends before it can yield
     function* closing(): Generator<number> {
       held.run?.close();
       if (way === 'throws') throw thrown;
@@ -227,7 +227,7 @@ describe('closing an iterable', () => {
       try {
         yield 1;
       } finally {
-        // biome-ignore lint/correctness/noUnsafeFinally: that is the case
+        // biome-ignore lint/correctness/noUnsafeFinally: this is the behaviour under test
         throw thrown;
       }
     }
@@ -280,7 +280,7 @@ describe('requesting from inside', () => {
 describe('a slow iterator', () => {
   const slow = (env: ManualEnv, ms: number) => counting(() => (env.time += ms));
 
-  it('hands its first value over before it is asked for the second, if that one took the whole turn', () => {
+  it('delivers its first value before the second is pulled, if the first used up the time slice', () => {
     const env = new ManualEnv();
     const { iterable, facts } = slow(env, 10);
     const run = record(fromIterable(iterable, env));
@@ -320,7 +320,7 @@ describe('a slow iterator', () => {
     expect(run.values).toEqual(Array.from({ length: 100 }, (_, n) => n));
   });
 
-  it('is not pulled for a further request while the loop has its turn', () => {
+  it('is not pulled for a further request while it yields to the event loop', () => {
     const env = new ManualEnv();
     const run = record(fromIterable(slow(env, 10).iterable, env));
     run.request(2);
@@ -358,7 +358,7 @@ describe('a slow iterator', () => {
 });
 
 describe('the real event loop', () => {
-  it('gets its turn between the arrays of a slow generator', async () => {
+  it('runs between the batches of a slow generator', async () => {
     const log: unknown[] = [];
     function* busy() {
       for (let n = 0; n < 3; n++) {

@@ -97,13 +97,13 @@ describe('fromNodeReadable', () => {
 });
 
 describe('closing a Node stream', () => {
-  it('destroys one that was never asked for a value', () => {
+  it('destroys a stream that was never read', () => {
     const stream = unending();
     record(fromNodeReadable(stream)).close();
     expect(stream.destroyed).toBe(true);
   });
 
-  it('destroys one that has nothing to give at the moment', async () => {
+  it('destroys a stream that has no data available', async () => {
     const stream = new PassThrough({ objectMode: true });
     const run = record(fromNodeReadable(stream));
     run.request(3);
@@ -114,7 +114,7 @@ describe('closing a Node stream', () => {
     await closed(stream);
   });
 
-  it('ignores the error that a stream answers with', async () => {
+  it('ignores an error that the stream emits when it is destroyed', async () => {
     const stream = new Readable({
       read: () => undefined,
       destroy: (_, callback) => callback(new Error('aborted')),
@@ -141,8 +141,8 @@ function oldStream(state: { ended: boolean; length: number }, destroyed: boolean
 
 describe('a stream of the npm package readable-stream', () => {
   it.each([
-    ['that is not at its end', { ended: false, length: 0 }],
-    ['of which not all was read', { ended: true, length: 2 }],
+    ['that has not ended', { ended: false, length: 0 }],
+    ['with unread data', { ended: true, length: 2 }],
   ])('%s fails when it is destroyed', async (_, state) => {
     const run = record(fromNodeReadable(oldStream(state, true)));
     run.request(1);
@@ -158,7 +158,7 @@ describe('a stream of the npm package readable-stream', () => {
     expect(run.ending).toEqual({ kind: 'end' });
   });
 
-  it.each([true, false])('that is at its end ends, destroyed or not: %s', async (destroyed) => {
+  it.each([true, false])('that has ended completes, whether or not it is destroyed: %s', async (destroyed) => {
     const run = record(fromNodeReadable(oldStream({ ended: true, length: 0 }, destroyed)));
     run.request(1);
     await run.over;

@@ -11,7 +11,7 @@ watchRecordings();
 const numbers = (count: number, from = 0): number[] => Array.from({ length: count }, (_, n) => from + n);
 
 describe('fromObservable', () => {
-  it('subscribes immediately, before anything is asked for', () => {
+  it('subscribes immediately, before there is any demand', () => {
     const subject = new Subject<number>();
     const run = record(fromObservable(subject, undefined));
     expect(subject.observed).toBe(true);
@@ -51,7 +51,7 @@ describe('fromObservable', () => {
     expect(run.ending).toEqual({ kind: 'end' });
   });
 
-  it('ends without a credit if nothing waits', () => {
+  it('ends without a credit if the buffer is empty', () => {
     expect(record(fromObservable(EMPTY, undefined)).ending).toEqual({ kind: 'end' });
   });
 
@@ -83,7 +83,7 @@ describe('fromObservable', () => {
     expect(record(fromObservable(broken, undefined)).error).toBe(thrown);
   });
 
-  it('subscribes again at every opening', () => {
+  it('subscribes again each time it is opened', () => {
     const open = fromObservable(of(1, 2), undefined);
     for (const run of [record(open), record(open)]) {
       run.request(9);
@@ -167,7 +167,7 @@ describe('closing an Observable', () => {
   });
 });
 
-describe('reentrance', () => {
+describe('reentrancy', () => {
   it('a value sent from inside next comes after the array that is being delivered', () => {
     const subject = new Subject<number>();
     const run = record(fromObservable(subject, { strategy: 'error', limit: 0 }), {
@@ -217,7 +217,7 @@ describe('overflow', () => {
     expect(run.error).toMatchObject({ limit: 2 ** 28, message: expect.stringMatching(/256 MiB.*pullFrom/) });
   });
 
-  it('counts only the bytes of values that still wait', () => {
+  it('counts only the bytes of buffered values', () => {
     const subject = new Subject<string>();
     const run = record(fromObservable(subject, { bytes: 10_000 }));
     for (let round = 0; round < 100; round++) {
@@ -269,14 +269,14 @@ describe('overflow', () => {
     expect(run.error).toBeInstanceOf(OverflowError);
   });
 
-  it('drop-newest rejects what comes while it is full, and counts it', () => {
+  it('drop-newest drops and counts values that arrive while the buffer is full', () => {
     const run = push(5, { strategy: 'drop-newest', limit: 2 });
     run.request(9);
     expect(run.values).toEqual([0, 1]);
     expect(run.dropped).toBe(3);
   });
 
-  it('drop-oldest forgets what has waited longest, and counts it', () => {
+  it('drop-oldest drops and counts the oldest buffered values', () => {
     const run = push(5, { strategy: 'drop-oldest', limit: 2 });
     run.request(9);
     expect(run.values).toEqual([3, 4]);
@@ -284,7 +284,7 @@ describe('overflow', () => {
   });
 
   it.each(['drop-oldest', 'drop-newest'] as const)(
-    '%s with limit 0 delivers only what comes while there is credit',
+    '%s with limit 0 delivers only values that arrive while there is credit',
     (strategy) => {
       const subject = new Subject<number>();
       const run = record(fromObservable(subject, { strategy, limit: 0 }));
@@ -311,7 +311,7 @@ describe('overflow', () => {
   });
 });
 
-it('works with values that come later', async () => {
+it('works with asynchronous values', async () => {
   const run = record(fromObservable(scheduled([1, 2], asyncScheduler), undefined));
   run.request(9);
   await run.over;

@@ -25,7 +25,7 @@ function counting(last = Number.POSITIVE_INFINITY) {
 }
 
 describe('fromReadableStream', () => {
-  it('pulls nothing without a credit, and exactly as many values as there are', async () => {
+  it('pulls nothing without a credit, and exactly as many values as there are credits', async () => {
     const { stream, facts } = counting();
     const run = record(fromReadableStream<unknown>(stream));
     expect(facts.pulled).toBe(0);

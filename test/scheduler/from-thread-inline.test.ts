@@ -25,7 +25,7 @@ function scheduler() {
   return { facts, module };
 }
 
-describe('what exposeScheduler returned, given to fromThread', () => {
+describe('fromThread with the return value of exposeScheduler', () => {
   it('runs repeatedly without a thread', async () => {
     const { facts, module } = scheduler();
     const pool$ = workerPool({ scheduler: fromThread(module, 3), worker: double, size: 1 });
@@ -35,7 +35,7 @@ describe('what exposeScheduler returned, given to fromThread', () => {
     expect(latest(pool$.quorum$)).toMatchObject({ allStopped: true });
   });
 
-  it('is asked for no more than the window, and released once when it is left', async () => {
+  it('is not pulled beyond the demand, and is released once on unsubscription', async () => {
     const { facts, module } = scheduler();
     const never = inlineWorker((_: number) => new Promise<never>(() => undefined));
     const pool$ = workerPool({
@@ -92,7 +92,7 @@ describe('what exposeScheduler returned, given to fromThread', () => {
       expectObservable(pool$).toBe('(ab|)', { a: 0, b: 2 });
     }));
 
-  it('that cannot be released does not hold a pool for longer than stopTimeout', () =>
+  it('that cannot be released does not block a pool for longer than stopTimeout', () =>
     new TestScheduler((actual, expected) => expect(actual).toEqual(expected)).run(({ expectObservable }) => {
       const stuck = exposeScheduler(() => ({
         [Symbol.asyncIterator]: () => ({
@@ -105,7 +105,7 @@ describe('what exposeScheduler returned, given to fromThread', () => {
       expectObservable(pool$).toBe('----------|');
     }));
 
-  it('holds the completion of its stream until it is released, and the close of the pool', async () => {
+  it('delays the completion of its stream and the closing of the pool until it is released', async () => {
     const log: string[] = [];
     const module = exposeScheduler(async function* () {
       try {

@@ -53,7 +53,7 @@ afterEach(() => {
 });
 
 describe('a scheduler in a dedicated thread', () => {
-  it.each(['count', 'slowly'])('gives its tasks in order, each once, and is released (%s)', async (kind) => {
+  it.each(['count', 'slowly'])('emits its tasks in order, each once, and is released (%s)', async (kind) => {
     const count = counters();
     const { results, failure, status, quorum } = await runPool(scheduler(kind, { log: count.log, upTo: 100 }), {
       size: 1,
@@ -65,7 +65,7 @@ describe('a scheduler in a dedicated thread', () => {
     expect(quorum.members.find(({ kind }) => kind === 'scheduler')?.state).toBe('stopped');
   });
 
-  it('gives very many tasks, no more than the window ahead of the results', async () => {
+  it('emits many tasks with bounded read-ahead', async () => {
     const count = counters();
     let settled = 0;
     let furthest = 0;
@@ -80,7 +80,7 @@ describe('a scheduler in a dedicated thread', () => {
     expect(furthest).toBeLessThanOrEqual(66);
   });
 
-  it('is asked for no more than the window while the workers are held, and released once when it is left', async () => {
+  it('has bounded read-ahead while the workers are blocked, and is released once on unsubscription', async () => {
     const held = gate();
     const count = counters();
     const pool$ = workerPool({
@@ -132,7 +132,7 @@ describe('a scheduler in a dedicated thread', () => {
     expect(count).toMatchObject({ pulled: 20, released: 2 });
   });
 
-  it('may be made for each run by a function, and by a factory of workers', async () => {
+  it('can be created for each run by a function, and from a worker factory', async () => {
     const { results } = await runPool(() =>
       fromThread<TestTask>(() => new Worker(url), { kind: 'count', log: counters().log, upTo: 3 }),
     );
@@ -150,7 +150,7 @@ describe('a scheduler in a dedicated thread', () => {
     expect(results).toEqual([1, 2]);
   });
 
-  it('does not keep its thread when something else in it continues', async () => {
+  it('stops its thread even if other work is pending there', async () => {
     const { results, failure } = await runPool(scheduler('lingering'));
     expect(failure).toBeUndefined();
     expect(results).toEqual([0]);
@@ -159,7 +159,7 @@ describe('a scheduler in a dedicated thread', () => {
 
 describe('a scheduler in a thread that is stopped early', () => {
   it.each(['count', 'slowly', 'busily', 'busilyAsync'])(
-    'is released once, and awaited, by a consumer that has enough (%s)',
+    'is released once, and awaited, by a consumer that stops early (%s)',
     async (kind) => {
       const count = counters();
       const pool$ = workerPool({
@@ -174,7 +174,7 @@ describe('a scheduler in a thread that is stopped early', () => {
     },
   );
 
-  it('is released by drain(), and what it had given is finished', async () => {
+  it('is released by drain(), and its emitted tasks are finished', async () => {
     const count = counters();
     const pool$ = workerPool({
       scheduler: scheduler('count', { log: count.log }),
@@ -191,7 +191,7 @@ describe('a scheduler in a thread that is stopped early', () => {
     expect(count.released).toBe(1);
   });
 
-  it('that never comes back is forcibly terminated after stopTimeout', async () => {
+  it('that never returns is forcibly terminated after stopTimeout', async () => {
     const count = counters();
     const pool$ = workerPool({
       scheduler: scheduler('stuck', { log: count.log }),
@@ -230,7 +230,7 @@ describe('a scheduler in a thread that is stopped early', () => {
 });
 
 describe('on an open pool', () => {
-  it('a stream completes when the thread of its scheduler is gone, and the pool continues', async () => {
+  it('a stream completes when the thread of its scheduler has exited, and the pool continues', async () => {
     const pool = createPool(anyWorker, { size: 1 });
     const count = counters();
     expect(await all(solveOn(pool, scheduler('slowly', { log: count.log, upTo: 3 })))).toEqual([0, 1, 2]);
@@ -240,7 +240,7 @@ describe('on an open pool', () => {
     await pool.close();
   });
 
-  it('close() waits for the thread of a stream that was left', async () => {
+  it('close() waits for the thread of a stream that was unsubscribed from', async () => {
     const pool = createPool(anyWorker, { size: 1 });
     const count = counters();
     const gate = new Int32Array(new SharedArrayBuffer(4));
@@ -280,7 +280,7 @@ describe('the failure of a scheduler in a thread', () => {
       1,
     ],
     ['its data', scheduler('fails'), 'the scheduler failed: Error: no database', 0],
-    ['what is no iterable', scheduler('nothing'), 'must return an iterable or an async iterable: it returned 7', 0],
+    ['a non-iterable value', scheduler('nothing'), 'must return an iterable or an async iterable: it returned 7', 0],
     [
       'a missing file',
       fromThread<TestTask>(fixture('missing.mjs')),
@@ -288,7 +288,7 @@ describe('the failure of a scheduler in a thread', () => {
       0,
     ],
     [
-      'a factory that makes none',
+      'a factory that returns no worker',
       fromThread<TestTask>(() => ({}) as Worker),
       'the thread of the scheduler could not be started (TypeError: the worker factory must return a Worker',
       0,
@@ -319,7 +319,7 @@ describe('the failure of a scheduler in a thread', () => {
     expect(withoutExtensions(failure?.error)).toContain('was not ready within 400 ms (startTimeout)');
   });
 
-  it('by running out of memory says so', async () => {
+  it('by running out of memory is reported as such', async () => {
     const small = () => new Worker(url, { resourceLimits: { maxOldGenerationSizeMb: 16 } });
     const { failure, quorum } = await runPool(fromThread<TestTask>(small, { kind: 'outOfMemory' }));
     expect(String(failure?.error)).toContain('the thread of the scheduler ran out of memory');

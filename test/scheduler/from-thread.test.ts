@@ -25,7 +25,7 @@ function opened(data?: unknown) {
 }
 
 describe('fromThread', () => {
-  it('starts the thread at the opening, with its data and the timeouts of the pool', () => {
+  it('starts the thread when it is opened, with its data and the timeouts of the pool', () => {
     const { thread } = opened({ file: 'a' });
     expect(thread.started?.slice(0, 3)).toEqual([
       { kind: 'url', url },
@@ -47,7 +47,7 @@ describe('fromThread', () => {
     run.close();
   });
 
-  it('says in which state the scheduler is', () => {
+  it('reports the state of the scheduler', () => {
     const { thread, run } = opened();
     thread.ready();
     run.request(2);
@@ -67,7 +67,7 @@ describe('fromThread', () => {
     run.close();
   });
 
-  it('ends when the scheduler has, not only when its thread is gone', () => {
+  it('completes when the scheduler does, without waiting for its thread to exit', () => {
     const { thread, run } = opened();
     run.request(1);
     thread.ready();
@@ -183,7 +183,7 @@ describe('the argument of fromThread', () => {
     expect(error.option).toBe('fromThread.data');
   });
 
-  it('is missed where a scheduler is wanted', () => {
+  it('is rejected as a scheduler unless it is wrapped in fromThread', () => {
     expect(refused(() => sourceOf(exposeScheduler(() => [1]) as never)).message).toContain(
       'got what exposeScheduler returned: pass it to fromThread',
     );

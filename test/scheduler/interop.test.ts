@@ -23,11 +23,11 @@ watchRecordings();
 
 const OBSERVABLES: [string, (values: Iterable<unknown>, behind?: Behind) => object & { readonly open: number }][] = [
   ['of the browser', browserObservable],
-  ['of the draft', draftObservable],
+  ['of the TC39 draft', draftObservable],
   ['of RxJS 6', oldRxObservable],
 ];
 
-/** An iterable without an end that emits everything before `subscribe` returns. */
+/** An infinite iterable that emits everything before `subscribe` returns. */
 const endless = {
   *[Symbol.iterator]() {
     for (let n = 0; ; n++) yield n;
@@ -89,7 +89,7 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
     expect(observable.open).toBe(0);
   });
 
-  it('is stopped while it emits without end', async () => {
+  it('is stopped while it emits endlessly', async () => {
     const observable = make(endless);
     await expect(
       results(pullFrom(observable as Scheduler<unknown>, { overflow: { strategy: 'error', limit: 9 } })),
@@ -105,7 +105,7 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
     expect(observable.open).toBe(0);
   });
 
-  it('gives each result once, with more of them than there is room for', async () => {
+  it('delivers each result once, even if they exceed the buffer', async () => {
     expect(await given(make([1, 2, 3, 4, 5]), { queueCapacity: 1, processResult: async (n) => n })).toEqual([
       1, 2, 3, 4, 5,
     ]);
@@ -115,7 +115,7 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
     await expect(given(make([1], 'fails'))).rejects.toMatchObject({ name: 'TaskError', cause: broken });
   });
 
-  it('is stopped in the worker while it emits without end', async () => {
+  it('is stopped in the worker while it emits endlessly', async () => {
     const observable = make(endlessLarge);
     await expect(given(observable)).rejects.toThrow('256 MiB of results ahead');
     expect(observable.open).toBe(0);
@@ -141,7 +141,7 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
 describe('rejects with advice', () => {
   it.each<[string, unknown, string]>([
     [
-      'a store that calls whoever subscribes',
+      'a store with a callback-based subscribe',
       { subscribe: () => () => undefined },
       'an object with a subscribe method but no Symbol.observable',
     ],
@@ -152,7 +152,7 @@ describe('rejects with advice', () => {
     ],
     ['a thenable', thenable(() => undefined), 'a promise: await it'],
     [
-      'an iterable that cannot be looked at',
+      'an iterable that throws on inspection',
       {
         get [Symbol.iterator]() {
           throw new Error('no');
@@ -172,7 +172,7 @@ describe('rejects with advice', () => {
     ],
     ['an event emitter', new EventEmitter(), 'signal must be an AbortSignal: got an instance of EventEmitter'],
     [
-      'a signal that cannot be left',
+      'a signal without removeEventListener',
       { aborted: false, addEventListener: () => undefined },
       'signal must be an AbortSignal: got { aborted: false, addEventListener: a function }',
     ],
@@ -222,13 +222,13 @@ describe('an iterator', () => {
     run.close();
   });
 
-  it.each(MADE)('%s may give undefined', async (_, make) => {
+  it.each(MADE)('%s may yield undefined', async (_, make) => {
     const left = [false, false, true];
     expect(await results(make(() => ({ done: left.shift(), value: undefined })))).toEqual([undefined, undefined]);
   });
 
   const NO_STEPS = [undefined, null, 5, 'step', false, Symbol('step')];
-  describe.each(MADE)('%s that gives no object', (_, make) => {
+  describe.each(MADE)('%s whose next() returns a non-object', (_, make) => {
     it.each(NO_STEPS)('ends the run: %o', async (step) => {
       await expect(results(make(() => step))).rejects.toMatchObject({
         name: 'SourceError',
@@ -269,7 +269,7 @@ describe('an iterator', () => {
     }
   });
 
-  it('may answer immediately where it could have given a promise', async () => {
+  it('may return a value instead of a promise', async () => {
     expect(await results(asyncIterator(steps()))).toEqual([1, 2]);
   });
 
@@ -284,7 +284,7 @@ describe('an iterator', () => {
 
 describe('a thenable', () => {
   const AWAITED: [string, object][] = [
-    ['that answers at once', thenable((done) => done(1))],
+    ['that resolves synchronously', thenable((done) => done(1))],
     [
       'that is a function',
       Object.assign(
@@ -293,7 +293,7 @@ describe('a thenable', () => {
       ),
     ],
     [
-      'that answers twice',
+      'that resolves twice',
       thenable((done, failed) => {
         done(1);
         done(2);
@@ -301,7 +301,7 @@ describe('a thenable', () => {
       }),
     ],
     [
-      'that answers and throws',
+      'that resolves and throws',
       thenable((done) => {
         done(1);
         throw new Error('late');
@@ -321,9 +321,9 @@ describe('a thenable', () => {
         throw new Error('broken');
       }),
     ],
-    ['that rejects at once', thenable((_, failed) => failed(new Error('broken')))],
+    ['that rejects synchronously', thenable((_, failed) => failed(new Error('broken')))],
     [
-      'that cannot be looked at',
+      'that throws on inspection',
       {
         get [THEN]() {
           throw new Error('broken');
@@ -338,7 +338,7 @@ describe('a thenable', () => {
 });
 
 describe('a signal without a reason', () => {
-  it('gives an AbortError: to streams, calls and workerPools, aborted before and during', async () => {
+  it('causes an AbortError in streams, calls and workerPools, whether aborted before or during the run', async () => {
     const pool = createPool(
       inlineWorker(() => new Promise(() => undefined)),
       { size: 1, stopTimeout: 1 },
@@ -401,7 +401,7 @@ describe('a Node stream of streamx', () => {
     expect(await results(streamx(true))).toEqual([1]);
   });
 
-  it('fails where it was destroyed before', async () => {
+  it('fails if it was destroyed early', async () => {
     await expect(results(streamx(false))).rejects.toThrow('destroyed before its end');
   });
 });

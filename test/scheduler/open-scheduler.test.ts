@@ -52,11 +52,11 @@ describe('sourceOf reads', () => {
     ['an async generator object', asyncGenerator()],
     ['an async generator function', asyncGenerator],
     ['a web stream', webStream()],
-    ['a function that makes a web stream', webStream],
+    ['a function that returns a web stream', webStream],
     ['a Node stream', Readable.from([1, 2])],
-    ['a function that makes a Node stream', () => Readable.from([1, 2])],
+    ['a function that returns a Node stream', () => Readable.from([1, 2])],
     ['an Observable', of(1, 2)],
-    ['a function that makes an Observable', () => of(1, 2)],
+    ['a function that returns an Observable', () => of(1, 2)],
     ['an Observable of another library', interop('@@observable')],
     ['fromDemand', demand],
     ['a function that returns fromDemand', () => demand],
@@ -97,12 +97,12 @@ describe('sourceOf reads', () => {
     expect(unsubscribe).toHaveBeenCalledTimes(1);
   });
 
-  it('what is both, sync and async iterable, as async', async () => {
+  it('a value that is both iterable and async iterable, asynchronously', async () => {
     const both = { ...asyncIterable, [Symbol.iterator]: () => [9].values() };
     expect(await readAll(both)).toEqual([1, 2]);
   });
 
-  it('a Node stream as one: closing destroys it', () => {
+  it('a Node stream as a stream, which is destroyed on closing', () => {
     const stream = new Readable({ read: () => undefined });
     record(sourceOf(stream).open).close();
     expect(stream.destroyed).toBe(true);
@@ -163,7 +163,7 @@ describe('sourceOf rejects', () => {
       Promise.resolve([1]),
       'it returned a promise: await it, or use an async generator',
     ],
-  ])('at the opening, what a function returns: %s', (_, returned, text) => {
+  ])('an invalid return value of a function, when it is opened: %s', (_, returned, text) => {
     const run = record(sourceOf((() => returned) as Scheduler<number>).open);
     run.request(1);
     run.close();
@@ -183,7 +183,7 @@ describe('sourceOf', () => {
     expect(touched).not.toHaveBeenCalled();
   });
 
-  it('calls a function at the opening, so that a hot Observable is subscribed to in the same tick', () => {
+  it('calls a function when it is opened, so that a hot Observable is subscribed to in the same tick', () => {
     const subject = new Subject<number>();
     record(sourceOf(() => subject).open);
     expect(subject.observed).toBe(true);
@@ -214,7 +214,7 @@ describe('sourceOf', () => {
     ['an iterable', iterable],
     ['an async iterable', asyncIterable],
     ['a generator function', generator],
-    ['a function that makes a web stream', webStream],
+    ['a function that returns a web stream', webStream],
     ['an Observable', of(1, 2)],
     ['fromDemand', demand],
   ])('can open %s again', async (_, scheduler) => {
@@ -230,7 +230,7 @@ describe('sourceOf', () => {
     ['a generator object', generator],
     ['an iterator', () => [1, 2].values()],
     [
-      'an iterable that always gives the same iterator',
+      'an iterable that always returns the same iterator',
       () => ({
         [Symbol.iterator]: (
           (one) => () =>

@@ -96,8 +96,8 @@ describe('an Observable', () => {
 });
 
 describe('fromDemand', () => {
-  it('is asked for exactly the credits there are, whenever and from wherever they come', () => {
-    // Small demand waits for a moment while much is unanswered.
+  it('receives exactly the available credits, regardless of when and where they are granted', () => {
+    // A small demand is delayed briefly while a large one is outstanding.
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     fc.assert(

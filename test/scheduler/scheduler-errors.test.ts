@@ -82,7 +82,7 @@ it('reports an error from return() on unsubscription, and stops all workers', as
   expect(await unhandled(1)).toMatchObject([{ message: 'no return' }]);
 });
 
-it('reports the task when that failed first, whatever return() throws', async () => {
+it('reports the error of a task that failed first, even if return() throws', async () => {
   let returns = 0;
   const { failure } = await runPool(() => ({
     [Symbol.iterator]: () => ({

@@ -50,7 +50,9 @@ export async function plainLoop(tasks: readonly CarelessTask[]): Promise<Ledger>
   return ledger;
 }
 
-/** Returns a text that is the same for equal values. Views are equal if they have the same type and the same bytes. */
+/**
+ * Returns a string that is the same for equal values. Views are equal if they have the same type and the same bytes.
+ */
 export const textOf = (value: unknown): string =>
   inspect(comparable(value, new Map()), { depth: null, breakLength: Number.POSITIVE_INFINITY, compact: true });
 

@@ -3,7 +3,7 @@ const { PROPERTY_RUNS = '0.05', PROPERTY_SEED } = process.env;
 /** Factor for the size of every property. `npm test` runs a twentieth, and the release tests set 1. */
 const factor = Number(PROPERTY_RUNS);
 
-/** Only the full size is sure to meet every rare case. */
+/** Only a full-size run is certain to cover every rare case. */
 const isFullSize = factor >= 1;
 
 /** A small run uses a fixed seed, so that it is reproducible on every machine. A full run tries new cases. */

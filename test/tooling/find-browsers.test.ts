@@ -9,7 +9,7 @@ describe.each([
   ['firefox', 'Firefox', 'FIREFOX_BIN', 'firefox-esr'],
   ['webkit', 'WebKitWebDriver', 'WEBKIT_DRIVER_BIN', 'webkit2gtk-driver xvfb xauth'],
 ] as const)('%s', (name, title, variable, packages) => {
-  it(`is what ${variable} names, whatever the PATH holds`, () => {
+  it(`is the path in ${variable}, regardless of the PATH`, () => {
     expect(findBrowser(name, { [variable]: runnable, PATH: '' })).toBe(runnable);
   });
 

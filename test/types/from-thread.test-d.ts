@@ -6,14 +6,14 @@ import { expectTypeOf } from 'vitest';
 const url = new URL('./tasks.js', import.meta.url);
 const tasks: WorkerOf<typeof import('./tasks.js')> = url;
 
-// From the scheduler file: its tasks, and what it wants as data.
+// The task and data types are inferred from the scheduler file.
 expectTypeOf(fromThread(tasks, { upTo: 3 })).toEqualTypeOf<ThreadScheduler<{ a: number; b: number }>>();
-// @ts-expect-error: it wants { upTo }
+// @ts-expect-error: the scheduler requires { upTo }
 fromThread(tasks);
 // @ts-expect-error: upTo is a number
 fromThread(tasks, { upTo: '3' });
 
-// The task is given; then any data will do.
+// With an explicit task type, any data is accepted.
 expectTypeOf(fromThread<number>(url)).toEqualTypeOf<ThreadScheduler<number>>();
 expectTypeOf(fromThread<{ path: string }>(() => new Worker(url), 'any')).toEqualTypeOf<
   ThreadScheduler<{ path: string }>
@@ -24,12 +24,12 @@ const inline = exposeScheduler(async function* (path: string) {
   yield path.length;
 });
 expectTypeOf(fromThread(inline, 'path')).toEqualTypeOf<ThreadScheduler<number>>();
-// @ts-expect-error: it wants a path
+// @ts-expect-error: the scheduler requires a path
 fromThread(inline, 7);
-// @ts-expect-error: it wants a path
+// @ts-expect-error: the scheduler requires a path
 fromThread(inline);
 expectTypeOf(fromThread(exposeScheduler(() => ['a', 'b']))).toEqualTypeOf<ThreadScheduler<string>>();
-// @ts-expect-error: a solver is no scheduler
+// @ts-expect-error: a solver is not a scheduler
 fromThread(exposeSolver((n: number) => n));
 
 // As the scheduler of a pool.
@@ -45,14 +45,14 @@ workerPool({ scheduler: fromThread<number>(url), worker });
 workerPool({ scheduler: fromThread<number>(url), worker: inlineWorker((n: number) => n) });
 // @ts-expect-error: the solver takes strings
 workerPool({ scheduler: fromThread<number>(url), worker: inlineWorker((text: string) => text) });
-// A file may be both.
+// A file can expose both a scheduler and a solver.
 type Both = { tasks: typeof inline; solver: ReturnType<typeof exposeSolver<number, Date>> };
 const both: WorkerOf<Both> = url;
 declare const imported: WorkerOf<Both>;
 expectTypeOf(workerPool({ scheduler: fromThread(imported, 'path'), worker: imported })).toEqualTypeOf<
   PoolObservable<Date>
 >();
-// @ts-expect-error: it has a scheduler alone
+// @ts-expect-error: the file exposes only a scheduler
 workerPool({ scheduler: [1], worker: tasks });
 expectTypeOf(workerPool({ scheduler: fromThread(both, 'path'), worker: both })).toEqualTypeOf<PoolObservable<Date>>();
 

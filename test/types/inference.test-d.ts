@@ -19,20 +19,20 @@ import { expectTypeOf } from 'vitest';
 const url = new URL('./worker.js', import.meta.url);
 const tasks = [{ a: 1, b: 2 }];
 
-// Task and result are given.
+// The task and result types are explicit.
 expectTypeOf(workerPool<number, string>({ scheduler: [1], worker: url })).toEqualTypeOf<PoolObservable<string>>();
 expectTypeOf(workerPool<number, string>({ scheduler: [1], worker: url })).toExtend<Observable<string>>();
-// @ts-expect-error: the scheduler gives other tasks
+// @ts-expect-error: the scheduler has a different task type
 workerPool<number, string>({ scheduler: ['one'], worker: url });
 
-// From the worker file.
+// The types are inferred from the worker file.
 const worker: WorkerOf<typeof import('./worker.js')> = new URL('./worker.js', import.meta.url);
 expectTypeOf(workerPool({ scheduler: tasks, worker })).toEqualTypeOf<PoolObservable<string>>();
 // @ts-expect-error: the worker file solves { a, b }
 workerPool({ scheduler: [1], worker });
 expectTypeOf(createPool(worker)).toEqualTypeOf<Pool<{ a: number; b: number }, string>>();
 
-// From an inline solver.
+// The types are inferred from an inline solver.
 expectTypeOf(workerPool({ scheduler: [1, 2], worker: inlineWorker((n: number) => n > 1) })).toEqualTypeOf<
   PoolObservable<boolean>
 >();

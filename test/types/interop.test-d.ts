@@ -38,7 +38,7 @@ expectTypeOf(spread.run(['a'])).toEqualTypeOf<Promise<number>>();
 expectTypeOf(of([1] as const).pipe(solveWith(spread.solver('negate')))).toEqualTypeOf<Observable<number>>();
 // @ts-expect-error: it takes a tuple
 void spread.solver('negate').run(1);
-// @ts-expect-error: one is missing
+// @ts-expect-error: an argument is missing
 void spread.solver('add').run([1]);
 
 const add: WorkerOf<(a: number, b: number) => string> = url;
@@ -58,7 +58,7 @@ void createPool(add).run([1, 2]);
 workerPool({ scheduler: [[1, 2]], worker: add });
 // @ts-expect-error: it needs spreadArgs
 pairs$.pipe(solveWith(add));
-// A parameter that is optional does not need it.
+// An optional parameter does not require `spreadArgs`.
 expectTypeOf(createPool(workerOf<(n: number, radix?: number) => string>())).toExtend<Pool<number, string>>();
 
 // A promise of a handler, and the forms of CommonJS.
@@ -76,7 +76,7 @@ expectTypeOf(createPool(workerOf<{ default: { twice: Length } }>()).solver('twic
 // biome-ignore lint/suspicious/noExplicitAny: that is the type of such a file
 expectTypeOf(createPool(workerOf<any>())).toEqualTypeOf<Pool<unknown, unknown>>();
 
-// What `expose` gets. These two have the shapes that threads.js and observable-fns declare.
+// The argument of `expose`. These two have the shapes that threads.js and observable-fns declare.
 declare const transferable: unique symbol;
 interface TransferDescriptor<T> {
   [transferable]: true;

@@ -4,9 +4,9 @@ import { defineConfig } from 'vite';
 
 defineConfig({ plugins: [bundleWorkers.vite({ include: /\.job\.ts$/ })] });
 const _options: BuildOptions = { plugins: [bundleWorkers.esbuild()] };
-// @ts-expect-error: for another bundler
+// @ts-expect-error: the plugin is for another bundler
 void build({ plugins: [bundleWorkers.webpack()] });
-// @ts-expect-error: a regular expression
+// @ts-expect-error: a regular expression is required
 bundleWorkers.vite({ include: 'job' });
 bundleWorkers.esbuild({ inline: true });
 // @ts-expect-error: only esbuild puts workers into the program

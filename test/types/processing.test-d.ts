@@ -60,7 +60,7 @@ pullFrom([{ a: 1, b: 2 }]).pipe(
     },
   }),
 );
-// Of a task with streaming results, each of them.
+// For a streaming task, it receives each result.
 expectTypeOf(
   workerPool({
     scheduler: ['a'],
@@ -72,7 +72,7 @@ expectTypeOf(
 pullFrom(['a']).pipe(solveWith(pool, { processResult: (result: string) => result }));
 // @ts-expect-error: tasks are strings
 of('a').pipe(solveWith(pool, { processResult: (_: number, task: number) => task }));
-// @ts-expect-error: numbers come out, not strings
+// @ts-expect-error: the results are numbers, not strings
 const _texts$: Observable<string> = pullFrom(['a']).pipe(solveWith(pool, { processResult: (n) => n }));
 
 // The other options see the task.
@@ -105,7 +105,7 @@ pullFrom(['a']).pipe(solveWith(pool, { key: (task: number) => task }));
 pullFrom(['a']).pipe(solveWith(pool, { priority: (task) => task }));
 // @ts-expect-error: tasks are strings
 pullFrom(['a']).pipe(solveWith(pool, { deadLetters: new Subject<DeadLetter<number>>() }));
-// @ts-expect-error: yes or no
+// @ts-expect-error: a boolean is required
 pullFrom(['a']).pipe(solveWith(pool, { retry: { count: 1, shouldRetry: () => 'yes' } }));
 
 // With a worker, solveWith also takes the options of a pool.

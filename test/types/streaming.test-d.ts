@@ -13,7 +13,7 @@ async function* lettersLater(word: string): AsyncGenerator<string> {
 }
 const codes = (word: string): Observable<number> => from(word).pipe(map((letter) => letter.charCodeAt(0)));
 
-// The element is the result, for every way in and out.
+// The result type is the element type, for every entry point and consumer.
 expectTypeOf(createPool(inlineWorker(letters))).toEqualTypeOf<Pool<string, string>>();
 expectTypeOf(createPool(inlineWorker(lettersLater))).toEqualTypeOf<Pool<string, string>>();
 expectTypeOf(createPool(inlineWorker(codes))).toEqualTypeOf<Pool<string, number>>();
@@ -31,7 +31,7 @@ expectTypeOf(exposeSolver(letters)).toEqualTypeOf<SolverModule<string, string>>(
 expectTypeOf(exposeSolver(lettersLater)).toEqualTypeOf<SolverModule<string, string>>();
 expectTypeOf(exposeSolver(codes)).toEqualTypeOf<SolverModule<string, number>>();
 expectTypeOf(inlineWorker(codes)).toEqualTypeOf<SolverModule<string, number>>();
-// @ts-expect-error: what a generator returns is no result
+// @ts-expect-error: what a generator returns is not a result
 const _lengths: Pool<string, number> = createPool(inlineWorker(letters));
 // @ts-expect-error: the generator takes words
 of(1).pipe(solveWith(inlineWorker(letters)));

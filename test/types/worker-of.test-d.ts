@@ -43,7 +43,7 @@ declare const steps: WorkerSource<{ do: 'wait'; ms: number } | { do: 'exit' }, v
 workerPool({ scheduler: [{ do: 'exit' }], worker: steps, key: (step) => step.do === 'wait' && step.ms });
 pullFrom([{ do: 'exit' }, { do: 'wait', ms: 1 }] as const).pipe(solveWith(createPool(steps)));
 
-// Functions of your own, for any task and result.
+// Generic user functions work for any task and result type.
 export function solveAll<T, R>(tasks: Iterable<T>, solver: WorkerSource<T, R>): PoolObservable<R> {
   const pool: Pool<T, R> = createPool(solver, { size: 2 });
   const _solved$: Observable<R> = of(...tasks).pipe(solveWith(pool, { ordered: true }));

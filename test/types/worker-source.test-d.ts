@@ -24,7 +24,7 @@ const made: WorkerOf<Sum> = factory;
 const tasks: WorkerOf<typeof import('./tasks.js')> = url;
 const terms = [{ a: 1, b: 2 }];
 
-// From the worker file: what its solver takes and gives, whether the worker is a URL or a factory.
+// The task and result types are inferred from the worker file, whether the worker is a URL or a factory.
 expectTypeOf(createPool(worker)).toEqualTypeOf<Pool<Terms, string>>();
 expectTypeOf(createPool(made, { size: 2 })).toEqualTypeOf<Pool<Terms, string>>();
 expectTypeOf(workerPool({ scheduler: terms, worker })).toEqualTypeOf<PoolObservable<string>>();
@@ -38,9 +38,9 @@ workerPool({ scheduler: of(1), worker: made });
 workerPool({ scheduler: [{ a: 1 }], worker });
 // @ts-expect-error: another solver than that of the file
 const _other: WorkerOf<Sum> = inlineWorker((n: number) => `${n}`);
-// @ts-expect-error: a path is no URL
+// @ts-expect-error: a path is not a URL
 const _path: WorkerOf<Sum> = './worker.js';
-// A double for the file.
+// A test double can replace the file.
 const double: WorkerOf<Sum> = inlineWorker(({ a, b }: Terms) => `${a + b}`);
 expectTypeOf(createPool(double)).toEqualTypeOf<Pool<Terms, string>>();
 
@@ -61,12 +61,12 @@ of(1).pipe(solveWith(sums));
 // @ts-expect-error: the scheduler file gives strings
 pullFrom(fromThread<string>(url)).pipe(solveWith(sums));
 
-// Task and result are given: for a URL and for a factory.
+// Explicit task and result types work for a URL and for a factory.
 expectTypeOf(createPool<number, Date>(url)).toEqualTypeOf<Pool<number, Date>>();
 expectTypeOf(createPool<number, Date>(factory)).toEqualTypeOf<Pool<number, Date>>();
 expectTypeOf(workerPool<number, Date>({ scheduler: [1], worker: factory })).toEqualTypeOf<PoolObservable<Date>>();
 expectTypeOf(of(1).pipe(solveWith<number, Date>(factory, { size: 2 }))).toEqualTypeOf<Observable<Date>>();
-// @ts-expect-error: the source gives other tasks
+// @ts-expect-error: the source has a different task type
 of('one').pipe(solveWith<number, Date>(url));
 // Without type arguments, the types are unknown.
 expectTypeOf(createPool(url)).toEqualTypeOf<Pool<unknown, unknown>>();
@@ -86,7 +86,7 @@ expectTypeOf(createPool(inlineWorker(async (text: string) => text.length))).toEq
 expectTypeOf(createPool(inlineWorker(length))).toEqualTypeOf<Pool<string, number>>();
 expectTypeOf(createPool(exposeSolver(length))).toEqualTypeOf<Pool<string, number>>();
 expectTypeOf(of('a').pipe(solveWith(exposeSolver(length)))).toEqualTypeOf<Observable<number>>();
-// A solver that takes more than it is given.
+// A solver can accept a wider type than the tasks have.
 expectTypeOf(
   workerPool({ scheduler: ['a'], worker: inlineWorker((task: string | number) => `${task}`) }),
 ).toEqualTypeOf<PoolObservable<string>>();
@@ -101,14 +101,14 @@ of(1).pipe(solveWith(inlineWorker(length)));
 of(1).pipe(solveWith(inlineWorker(length), { size: 1 }));
 // @ts-expect-error: the solver takes strings
 createPool(inlineWorker(length)).run(1);
-// @ts-expect-error: a scheduler is no solver
+// @ts-expect-error: a scheduler is not a solver
 createPool({ tasks: () => [1] });
 
 // The solver's own side.
 expectTypeOf(exposeSolver(length)).toEqualTypeOf<SolverModule<string, number>>();
 expectTypeOf(exposeSolver(length, { setup: () => undefined })).toEqualTypeOf<SolverModule<string, number>>();
 exposeSolver((text: string, { enqueue }) => {
-  // @ts-expect-error: a child task is as its parent
+  // @ts-expect-error: a child task has the same type as its parent
   enqueue(1);
   return text;
 });

@@ -20,7 +20,7 @@ function rest(backlog: Backlog): number[] {
 const moved = (lease: number): TasksFrame => ({ ...tasks(lease, 'moved'), isTransferred: true });
 
 describe('tasks', () => {
-  test('are started in the order they came', () => {
+  test('are started in arrival order', () => {
     const backlog = new Backlog();
     backlog.add(tasks(0, 'a', 'b'));
     backlog.add(tasks(2, 'c'));
@@ -37,7 +37,7 @@ describe('tasks', () => {
     expect([0, 1, 2, 3].map((lease) => backlog.awaits(lease, held))).toEqual([false, true, true, false]);
   });
 
-  test('are started once if their batch comes twice', () => {
+  test('are started once if their batch arrives twice', () => {
     const backlog = new Backlog();
     backlog.add(tasks(0, 'a', 'b'));
     backlog.add(tasks(0, 'a', 'b'));
@@ -46,7 +46,7 @@ describe('tasks', () => {
     expect(rest(backlog)).toEqual([]);
   });
 
-  test('are forgotten when nothing is to be started any more', () => {
+  test('are discarded once no more tasks may start', () => {
     const backlog = new Backlog();
     backlog.add(tasks(0, 'a', 'b'));
     backlog.clear();

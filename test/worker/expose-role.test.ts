@@ -10,7 +10,7 @@ describe.each([
     [null, 'null'],
     ['solve', 'string'],
     [{ solve: () => 1 }, 'object'],
-  ])('rejects %s where it is called, and says what was given', (given, words) => {
+  ])('rejects %s synchronously, and shows the received value', (given, words) => {
     expect(() => expose(given as never)).toThrow(
       new TypeError(`${name}: its first argument must be a function, not ${words}`),
     );

@@ -12,7 +12,7 @@ expectNothingLeftBehind();
 const IMPORTED = { solved: [8, 8, 2], isAsBefore: true };
 
 describe('in a thread that no pool has started', () => {
-  it('imports of worker files do nothing: one, another, and one again', async () => {
+  it('importing worker files has no effect, even repeatedly', async () => {
     const messages: unknown[] = [];
     const thread = new Worker(fixture('threads/imports.mjs'));
     thread.on('message', (message) => messages.push(message));
@@ -21,18 +21,18 @@ describe('in a thread that no pool has started', () => {
     expect(messages).toEqual([IMPORTED]);
   });
 
-  it('nor do they in a thread that a worker of a pool has started, before its own call or after', async () => {
+  it('importing worker files has no effect in a thread that a worker started, before or after its exposeSolver call', async () => {
     const pool = createPool(typedFixture<number, unknown>('threads/nested.worker.mjs'), { size: 1 });
     expect(await pool.run(1)).toEqual([IMPORTED, IMPORTED]);
     await pool.close();
   });
 });
 
-describe('a worker file that imports others with calls of their own', () => {
+describe('a worker file that imports other files that call exposeSolver', () => {
   it.each([
     ['before its own call', 'threads/plus-one.worker.mjs', 41],
     ['before it awaits something, and then calls', 'threads/plus-one-later.worker.mjs', 41],
-    ['after its own call, and while it works', 'threads/own-first.worker.mjs', 41],
+    ['after its own call, and during a task', 'threads/own-first.worker.mjs', 41],
     ['and makes no call itself', 'threads/loads-another.worker.mjs', 40],
   ])('%s: its own call takes precedence over the imported one', async (_, file, result) => {
     const pool = createPool(typedFixture<number, number>(file), { size: 1 });
@@ -40,14 +40,14 @@ describe('a worker file that imports others with calls of their own', () => {
     await pool.close();
   });
 
-  it('is the same for a worker that a function has made, and with a query', async () => {
+  it('behaves the same for a worker from a factory, and for a URL with a query', async () => {
     const url = new URL('?v=2', fixture('threads/plus-one-later.worker.mjs'));
     const pool = createPool<number, number>(() => new Worker(url), { size: 2 });
     expect(await Promise.all([1, 2].map((n) => pool.run(n)))).toEqual([3, 5]);
     await pool.close();
   });
 
-  it('is the same for a scheduler', async () => {
+  it('behaves the same for a scheduler', async () => {
     const pool = createPool(typedFixture<number, number>('threads/plus-one.worker.mjs'), { size: 1 });
     const tasks = fromThread<number>(fixture('threads/half.worker.mjs'));
     expect(await lastValueFrom(solveOn(pool, tasks).pipe(toArray()))).toEqual([5, 9]);

@@ -82,7 +82,7 @@ export class WorkerByHand {
     return this.runtime.close();
   }
 
-  /** Runs the work that was deferred to let frames in. */
+  /** Runs the work that was deferred so that frames could be received. */
   turn(): void {
     for (const work of this.turns.splice(0)) work();
   }

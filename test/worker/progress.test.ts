@@ -35,7 +35,7 @@ it('sends the last report before an error', async () => {
   expect(seen).toEqual([...BURST, 999, expect.any(TaskError)]);
 });
 
-it('sends a report that had to wait while the task awaits, and none after its timeout', async () => {
+it('sends a throttled report while the task awaits, and none after its timeout', async () => {
   const seen = await seenOf(async (_task, { reportProgress }) => {
     flood(reportProgress);
     await wait(200);
@@ -44,7 +44,7 @@ it('sends a report that had to wait while the task awaits, and none after its ti
   expect(seen).toMatchObject([...BURST, 999, { name: 'TaskTimeoutError' }]);
 });
 
-it.each([false, true])('a report that cannot be cloned fails its task (has to wait: %s)', async (waits) => {
+it.each([false, true])('a report that cannot be cloned fails its task (throttled: %s)', async (waits) => {
   const seen = await seenOf(async (_task, { reportProgress }) => {
     if (waits) flood(reportProgress);
     reportProgress(() => 1);
@@ -71,7 +71,7 @@ it('a stream gets the last report of each tiny task, with the task', async () =>
   await finish(pool.close());
 });
 
-it('what onProgress throws ends its call or stream, and aborts the task', async () => {
+it('an error from onProgress ends its call or stream, and aborts the task', async () => {
   const signals: AbortSignal[] = [];
   const pool = createPool(
     inlineWorker((_task: number, { reportProgress, signal }) => {

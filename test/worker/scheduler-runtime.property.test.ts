@@ -19,7 +19,7 @@ const world = fc.record({
   closes: fc.boolean(),
 });
 
-it('never sends more than was requested, in order, and is released exactly once, whatever happens when', () =>
+it('never sends more than was requested, in order, and is released exactly once, for any sequence of events', () =>
   fc.assert(
     fc.asyncProperty(world, async ({ steps, length, isAsync, throws, closes }) => {
       const held: { thread?: SchedulerByHand } = {};

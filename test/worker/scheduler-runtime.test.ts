@@ -25,7 +25,7 @@ function counting(upTo: number, each: (n: number) => void = () => undefined) {
 const kinds = ['tasks', 'asyncTasks'] as const;
 
 describe.each(kinds)('a scheduler of %s', (kind) => {
-  it('is ready before it is asked for anything', async () => {
+  it('is ready before it receives any demand', async () => {
     const { facts, [kind]: tasks } = counting(3);
     const { said } = new SchedulerByHand(tasks);
     await settled();
@@ -88,7 +88,7 @@ describe.each(kinds)('a scheduler of %s', (kind) => {
     expect(thread.said.at(-1)).toBe('released');
   });
 
-  it('sends what it had before it threw', async () => {
+  it('sends the tasks that it produced before it threw', async () => {
     const error = new RangeError('no more');
     const { [kind]: tasks } = counting(5, (n) => {
       if (n === 2) throw error;
@@ -124,7 +124,7 @@ describe.each(kinds)('a scheduler of %s', (kind) => {
 });
 
 describe('a scheduler that waits', () => {
-  it('sends what it has meanwhile', async () => {
+  it('sends its buffered tasks in the meantime', async () => {
     const waiting = gate();
     const thread = new SchedulerByHand(async function* () {
       yield 1;
@@ -163,7 +163,7 @@ describe('a scheduler that waits', () => {
     expect(thread.ends).toEqual(['leave']);
   });
 
-  it('says what its finally threw', async () => {
+  it('reports an error from its finally block', async () => {
     const error = new Error('while releasing');
     const thread = new SchedulerByHand(() => ({
       [Symbol.asyncIterator]: () => ({
@@ -194,7 +194,7 @@ describe('the tasks of a scheduler', () => {
     expect(buffer.byteLength).toBe(0);
   });
 
-  it('that cannot be cloned are its failure, after those before them, and it is released', async () => {
+  it('that cannot be cloned fail and release the scheduler, after the earlier tasks', async () => {
     let returned = 0;
     const thread = new SchedulerByHand(function* () {
       try {

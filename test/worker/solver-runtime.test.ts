@@ -50,7 +50,7 @@ describe('broadcasts', () => {
     expect(worker.words).toEqual(['ready', '0=A', '1=B']);
   });
 
-  test('that come before setup is through wait for it, as tasks do', async () => {
+  test('that arrive before setup has finished wait for it, as tasks do', async () => {
     const set = gate();
     const log: string[] = [];
     const worker = new WorkerByHand((task: string) => void log.push(task), {
@@ -87,7 +87,7 @@ describe('broadcasts', () => {
     expect(worker.words).toEqual(['ready', '0=a']);
   });
 
-  test('may be thousands, all held back by one', async () => {
+  test('can queue up in thousands behind a pending one', async () => {
     let heard = 0;
     const first = gate();
     const worker = new WorkerByHand((task: string) => task, {
@@ -101,7 +101,7 @@ describe('broadcasts', () => {
 });
 
 describe('while a broadcast is pending', () => {
-  test('an abort still counts: a lease that is held back is answered once, never started', async () => {
+  test('an abort still applies, so a delayed lease is answered once and never started', async () => {
     const { worker, log, open } = listening('1');
     worker.start().receive(broadcast('1'), tasks(0, 'a', 'b'), abort(0), tasks(2, 'c'));
     await open('1');
@@ -109,7 +109,7 @@ describe('while a broadcast is pending', () => {
     expect(worker.words).toEqual(['ready', '0!', '1=B', '2=C']);
   });
 
-  test('a stop waits for it and for what it holds back', async () => {
+  test('a stop waits for it and for the work queued behind it', async () => {
     const { worker, log, open } = listening('1');
     worker.start().receive(broadcast('1'), tasks(0, 'a'), stop);
     await settled();
@@ -120,7 +120,7 @@ describe('while a broadcast is pending', () => {
     expect(worker.ends).toEqual(['leave']);
   });
 
-  test('a stop waits for it alone as well', async () => {
+  test('a stop waits for it even if nothing else is queued', async () => {
     const { worker, log, open } = listening('1');
     worker.start().receive(broadcast('1'), stop);
     await settled();
@@ -157,7 +157,7 @@ test('a broadcast that fails after the exit is not reported', async () => {
 
 describe('a broadcast that fails', () => {
   test.each([
-    ['at once', false],
+    ['synchronously', false],
     ['later', true],
   ])('%s ends the worker with the reason, and nothing follows', async (_, isAsync) => {
     const failure = gate();
@@ -185,7 +185,7 @@ describe('a broadcast that fails', () => {
     expect([log, worker.ends]).toEqual([[], ['leave']]);
   });
 
-  test('sends what was solved before, begins nothing of what waits, and is silent about what ends later', async () => {
+  test('sends finished results, starts no queued task, and does not report tasks that finish later', async () => {
     const gates = [gate(), gate()];
     const begun: number[] = [];
     const worker = new WorkerByHand(
@@ -204,7 +204,7 @@ describe('a broadcast that fails', () => {
     ).start();
     worker.receive(tasks(0, 0, 1, 2, 3), broadcast('1'));
     expect(worker.words).toEqual(['ready', '0=done', 'failed']);
-    // The lease block still tells running tasks from waiting ones.
+    // The lease block still distinguishes running tasks from waiting ones.
     expect(runningLeases(worker.block)).toHaveLength(2);
     gates[0]?.open();
     gates[1]?.open();
@@ -249,7 +249,7 @@ describe('worker shutdown', () => {
     expect([stopping.words, stopping.ends]).toEqual([['ready'], ['exit']]);
   });
 
-  test('by a stop sends `stopped` last, after every answer', async () => {
+  test('by a stop sends `stopped` last, after every outcome', async () => {
     const first = gate();
     const worker = new WorkerByHand((task: string) => (task === 'a' ? first.promise : task)).start();
     worker.receive(tasks(0, 'a', 'b'), stop);
@@ -262,7 +262,7 @@ describe('worker shutdown', () => {
 });
 
 describe('a worker that its own code closes', () => {
-  test('sends what is done, begins nothing more, and names what still runs', async () => {
+  test('sends finished results, starts no more tasks, and reports the running ones', async () => {
     const first = gate();
     const begun: string[] = [];
     let finish = (): number[] => [];

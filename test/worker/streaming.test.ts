@@ -62,8 +62,8 @@ describe('a source of streaming results', () => {
     ['an async generator', () => new Log().later(3)],
     ['a promise of a generator', async () => new Log().numbers(3)],
     ['an iterator of an array', () => [0, 1, 2].values()],
-    ['an iterable whose next means something else', selection],
-    ['an async iterable whose next means something else', asyncSelection],
+    ['an iterable with an unrelated next method', selection],
+    ['an async iterable with an unrelated next method', asyncSelection],
     ['an Observable', () => of(0, 1, 2)],
     ['an Observable of another library', () => ({ '@@observable': () => ({ subscribe: subscribeByHand }) })],
     ['an async iterable', () => ({ [Symbol.asyncIterator]: () => new Log().later(3) })],
@@ -122,9 +122,19 @@ describe('a source of streaming results', () => {
 describe('a stream', () => {
   it.each<[string, () => object, number, string]>([
     ['socket', () => new Socket(), 1, 'a Socket, which is a duplex stream'],
-    ['transform, where one is wanted', () => new PassThrough(), 0, 'a PassThrough, which is a duplex stream'],
-    ['of rows, where one is wanted', () => Readable.from(['a']), 0, 'a Readable, which streams results'],
-    ['of the web, where one is wanted', () => new ReadableStream(), 0, 'a ReadableStream, which streams results'],
+    [
+      'that transforms, where a single result is expected',
+      () => new PassThrough(),
+      0,
+      'a PassThrough, which is a duplex stream',
+    ],
+    ['of rows, where a single result is expected', () => Readable.from(['a']), 0, 'a Readable, which streams results'],
+    [
+      'of the web, where a single result is expected',
+      () => new ReadableStream(),
+      0,
+      'a ReadableStream, which streams results',
+    ],
   ])('%s, is rejected by its name, and closed', async (_, make, credit, words) => {
     const stream = make();
     const closed = isWeb(stream) ? isClosed(stream) : once(stream as Readable, 'close');
@@ -140,7 +150,7 @@ describe('a stream', () => {
     ['of Node', () => Readable.from(['a', 'b'])],
     ['of the web', () => Readable.toWeb(Readable.from(['a', 'b']))],
     ['of lines, which can be written to', () => createInterface({ input: Readable.from(['a\nb\n']) })],
-  ])('%s gives its chunks', async (_, make) => {
+  ])('%s emits its chunks', async (_, make) => {
     const worker = new WorkerByHand(() => make()).start();
     worker.receive(task(0, 'a', 9));
     while (!said(worker).includes('0.')) {
@@ -164,7 +174,7 @@ describe('credit', () => {
   it.each([
     ['generator', (log: Log) => log.numbers()],
     ['async generator', (log: Log) => log.later()],
-  ])('a %s is asked for no more than there is credit for', async (_, make) => {
+  ])('a %s is not pulled beyond its credit', async (_, make) => {
     const log = new Log();
     const worker = new WorkerByHand(() => make(log)).start();
     worker.receive(task(0, 'a', 2));
@@ -186,7 +196,7 @@ describe('credit', () => {
     expect(said(worker)).toEqual(['0+0:0 1 2 3 4', '0.']);
   });
 
-  it('keeps a million numbers of an Observable', async () => {
+  it('buffers a million numbers from an Observable', async () => {
     let isComplete = false;
     const worker = new WorkerByHand(() => range(0, 1e6).pipe(tap({ complete: () => (isComplete = true) }))).start();
     worker.receive(task(0, 'a', 2));
@@ -224,24 +234,29 @@ describe('credit', () => {
     expect(failure(worker).message).toContain('256 MiB of results ahead');
   });
 
-  it.each([0, 1])('keeps results whole if a getter of one makes the Observable of task %i emit and end', async (at) => {
-    const sources = [new Subject<unknown>(), new Subject<unknown>()];
-    const worker = new WorkerByHand((index: number) => sources[index], { concurrency: 2 }).start();
-    worker.receive(task(0, 0), task(1, 1));
-    await play(worker);
-    const inner = ['inner'];
-    const get = (): string => {
-      sources[at]?.next(inner);
-      sources[at]?.complete();
-      inner[0] = 'changed';
-      return 'outer';
-    };
-    sources[0]?.next(Object.defineProperty({}, 'late', { get, enumerable: true }));
-    await play(worker);
-    const sent = worker.said.flatMap((frame) => (frame.type === 'parts' ? frame.runs.flatMap(([, , all]) => all) : []));
-    expect(sent).toEqual([{ late: 'outer' }, ['inner']]);
-    expect(said(worker).at(-1)).toBe(`${at}.`);
-  });
+  it.each([0, 1])(
+    'keeps results intact if a getter of one makes the Observable of task %i emit and end',
+    async (at) => {
+      const sources = [new Subject<unknown>(), new Subject<unknown>()];
+      const worker = new WorkerByHand((index: number) => sources[index], { concurrency: 2 }).start();
+      worker.receive(task(0, 0), task(1, 1));
+      await play(worker);
+      const inner = ['inner'];
+      const get = (): string => {
+        sources[at]?.next(inner);
+        sources[at]?.complete();
+        inner[0] = 'changed';
+        return 'outer';
+      };
+      sources[0]?.next(Object.defineProperty({}, 'late', { get, enumerable: true }));
+      await play(worker);
+      const sent = worker.said.flatMap((frame) =>
+        frame.type === 'parts' ? frame.runs.flatMap(([, , all]) => all) : [],
+      );
+      expect(sent).toEqual([{ late: 'outer' }, ['inner']]);
+      expect(said(worker).at(-1)).toBe(`${at}.`);
+    },
+  );
 
   it('lets an Observable be a little ahead forever', async () => {
     const source$ = new Subject<number>();
@@ -276,7 +291,7 @@ describe('credit', () => {
     expect(log.lines).toEqual(['0', '1', '2', '3', '4']);
   });
 
-  it('skips the one result of a task that has given several before', async () => {
+  it('skips the single result of a task whose earlier attempt streamed results', async () => {
     const worker = new WorkerByHand((what) => what).start();
     worker.receive(task(0, 'a', 1, 3));
     expect(said(worker)).toEqual(['0.']);
@@ -334,7 +349,7 @@ describe('time slicing', () => {
     expect(said(worker)).toEqual(['0+0:0', '0.', '1=one', '2+0:0', '2.']);
   });
 
-  it('children come with the outcome', async () => {
+  it('child tasks are sent with the outcome', async () => {
     const worker = new WorkerByHand(function* (_, { enqueue }) {
       enqueue('x' as never);
       yield 1;
@@ -379,7 +394,7 @@ describe('failure', () => {
   });
 
   it.each<[string, () => unknown]>([
-    ['an Observable that throws at once', () => throwError(() => new Error('no'))],
+    ['an Observable that throws synchronously', () => throwError(() => new Error('no'))],
     [
       'a subscription that throws',
       () => ({
@@ -398,7 +413,7 @@ describe('failure', () => {
         },
       }),
     ],
-  ])('of %s is that of the task', async (_, make) => {
+  ])('of %s fails the task', async (_, make) => {
     const worker = new WorkerByHand(make).start();
     worker.receive(task(0, 'a'));
     await play(worker);
@@ -406,7 +421,7 @@ describe('failure', () => {
     expect(failure(worker).message).toBe('no');
   });
 
-  it.each([true, false])('is that of a task with a result that cannot be cloned (it has ended: %s)', async (ended) => {
+  it.each([true, false])('to clone a result fails its task (it has ended: %s)', async (ended) => {
     const close = vi.fn();
     const worker = new WorkerByHand(function* (what: string) {
       try {
@@ -477,7 +492,7 @@ describe('cancellation', () => {
     expect(said(worker)).toEqual(['0+0:0', '0!']);
   });
 
-  it('unsubscribes from an Observable once, and from what it was made of', async () => {
+  it('unsubscribes from an Observable once, and from its sources', async () => {
     const closed = vi.fn();
     const source$ = new Subject<number>();
     const worker = new WorkerByHand(() => new Observable<number>((to) => source$.subscribe(to).add(closed))).start();

@@ -9,7 +9,7 @@ import { MicrotaskGate } from '../../src/worker/microtask-gate.js';
 import { abort, gate, settled, stopNow, tasks, WorkerByHand } from './manual-solver-runtime.js';
 
 describe('the lease block', () => {
-  test("says when each task began, by the pool's clock", () => {
+  test("records when each task began, by the pool's clock", () => {
     const seen: unknown[] = [];
     const worker = new WorkerByHand(
       () => {
@@ -23,7 +23,7 @@ describe('the lease block', () => {
     expect(seen).toEqual([[{ tag: tagOf(0), since: 520 }], [{ tag: tagOf(1), since: 524 }]]);
   });
 
-  test('does not count the first stretch of an async task to the one that begins after it', () => {
+  test('does not attribute the synchronous part of an async task to the next task', () => {
     const worker = new WorkerByHand(
       () => {
         worker.now += 4;
@@ -69,7 +69,7 @@ describe('context.aborted', () => {
     expect(seen).toEqual([false, true, false, false]);
   });
 
-  test('turns true, with the signal, by a frame where no memory is shared', async () => {
+  test('is set with the signal by a frame if there is no shared memory', async () => {
     const contexts: TaskContext[] = [];
     const worker = new WorkerByHand(
       (_: string, context: TaskContext) => {
@@ -100,7 +100,7 @@ describe('a cancelled lease', () => {
     return { gates, begun, worker };
   };
 
-  test('while it waits, is answered once, in its turn, and never started', async () => {
+  test('that is still queued is answered once, in order, and never started', async () => {
     const { gates, begun, worker } = async();
     worker.receive(tasks(0, 0, 1), tasks(2, 2), abort(1, 1, 2));
     gates[0]?.open('done');
@@ -126,7 +126,7 @@ describe('a cancelled lease', () => {
     expect(abortedIn(worker)).toBe(0);
   });
 
-  test('is forgotten as soon as it has its answer, also while others still run', async () => {
+  test('is discarded as soon as it is answered, even while others still run', async () => {
     const { gates, worker } = async();
     worker.receive(tasks(0, 0, 1, 2), abort(1));
     expect(abortedIn(worker)).toBe(1);
@@ -137,7 +137,7 @@ describe('a cancelled lease', () => {
     expect(abortedIn(worker)).toBe(0);
   });
 
-  test('with all others by a stop, is answered as all others are', async () => {
+  test('is answered like all the others when a stop cancels them', async () => {
     const { begun, worker, gates } = async();
     worker.receive(tasks(0, 0, 1), tasks(2, 2), stopNow);
     gates[0]?.open('done');
@@ -245,19 +245,22 @@ test.each([
   [{ abortTimeoutMs: 100, shared: createSharedBuffer() }, [24, 6]],
   [{ abortTimeoutMs: 99, shared: createSharedBuffer() }, [6, 6, 6, 6, 6]],
   [{ abortTimeoutMs: 100, shared: undefined }, [6, 6, 6, 6, 6]],
-])('frames get in every 5 ms, and answers wait up to 20 ms if the pool allows it (%#)', (welcome, sizes) => {
-  const worker: WorkerByHand = new WorkerByHand(() => worker.now++, { welcome }).start();
-  worker.receive(tasks(0, ...Array(30).keys()));
-  const turns = [worker.now];
-  while (worker.now < 30) {
-    worker.turn();
-    turns.push(worker.now);
-  }
-  expect(turns).toEqual([6, 12, 18, 24, 30]);
-  expect(worker.outcomes.map(({ values }) => values.length)).toEqual(sizes);
-});
+])(
+  'frames are read every 5 ms, and outcomes are delayed by up to 20 ms if the pool allows it (%#)',
+  (welcome, sizes) => {
+    const worker: WorkerByHand = new WorkerByHand(() => worker.now++, { welcome }).start();
+    worker.receive(tasks(0, ...Array(30).keys()));
+    const turns = [worker.now];
+    while (worker.now < 30) {
+      worker.turn();
+      turns.push(worker.now);
+    }
+    expect(turns).toEqual([6, 12, 18, 24, 30]);
+    expect(worker.outcomes.map(({ values }) => values.length)).toEqual(sizes);
+  },
+);
 
-test('a task that could not be sent fails in its turn, and is not started', async () => {
+test('a task that could not be sent fails in order, and is not started', async () => {
   const first = gate();
   const worker = new WorkerByHand(() => first.promise).start();
   worker.receive(tasks(0, 'a'), { ...tasks(1, undefined), sendError: encodeError(new Error('no clone')) });
@@ -277,7 +280,7 @@ describe('the microtask gate', () => {
     expect(worker.words.slice(1)).toEqual(['0=a', '1=b', '2=c']);
   });
 
-  test('opens once, resumes each waiter once, and keeps one that closes it again for the next time', () => {
+  test('opens once, resumes each waiter once, and defers a waiter that closes it again', () => {
     const openings: (() => void)[] = [];
     const closing = new MicrotaskGate((open) => openings.push(open));
     const wasClosed: boolean[] = [];

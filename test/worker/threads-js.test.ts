@@ -29,7 +29,7 @@ function exposed() {
   return { port, passed, received, end, call };
 }
 
-it('takes the messages of threads.js, and lets all others pass', async () => {
+it('intercepts threads.js messages, and passes on all others', async () => {
   const { port, passed, received, call } = exposed();
   const result = call();
   const others = [null, 'text', { type: 'result' }, { type: 'mine', uid: -1 }];
@@ -74,7 +74,7 @@ it('removes the listeners of threads.js, also later ones, and no others', async 
   expect([early, late, own].map((each) => process.listeners('SIGTERM').includes(each))).toEqual([false, false, true]);
 });
 
-it('asks the last serializer first, and falls back to the one for errors', () => {
+it('tries the last serializer first, and falls back to the one for errors', () => {
   const mark = Symbol('only this test has it');
   for (const name of ['first', 'last']) {
     addSerializer({

@@ -41,7 +41,7 @@ describe('a worker', () => {
     expect(checkWorker(url, node)).toStrictEqual({ kind: 'url', url: new URL(url.href) });
   });
 
-  test('may be a URL that says what kind of script a bundler has made', () => {
+  test('may be a URL that a bundler has tagged with its script type', () => {
     const url = Object.assign(new URL('https://example.com/1.js'), { type: undefined });
     expect(checkWorker(url, browser)).toHaveProperty('url.type', undefined);
   });
@@ -53,7 +53,7 @@ describe('a worker', () => {
     );
   });
 
-  test('may be a function without parameters, which makes workers and is not called yet', () => {
+  test('may be a factory without parameters, which is not called yet', () => {
     const create = () => {
       throw new Error('called');
     };
@@ -105,22 +105,22 @@ describe('rejected as a worker, with advice:', () => {
       'worker must be a URL, not a string: new URL("./solve.worker.js", import.meta.url): got "./solve.worker.js"',
     ],
     [
-      'the text of a URL',
+      'a URL string',
       'file:///solve.worker.js',
       'worker must be a URL, not a string: new URL("file:///solve.worker.js"): got "file:///solve.worker.js"',
     ],
     [
-      'a path of Windows',
+      'a Windows path',
       'C:\\solve.worker.js',
       'worker must be a URL, not a path: pathToFileURL("C:\\\\solve.worker.js") of node:url: got "C:\\\\solve.worker.js"',
     ],
     [
-      'a class of workers',
+      'a Worker class',
       Worker,
       'worker must be a function that creates a worker: () => new Worker(…), not the class itself: got a function',
     ],
     [
-      'a class of workers without parameters',
+      'a Worker class without parameters',
       class PrimesWorker extends Worker {
         constructor() {
           super(new URL('file:///primes.js'));
@@ -129,7 +129,7 @@ describe('rejected as a worker, with advice:', () => {
       'worker must be a function that creates a worker: () => new PrimesWorker(…), not the class itself: got a function',
     ],
     [
-      'a module as a whole',
+      'a module namespace',
       { solver: { solve: () => 1, hooks: {} } },
       'worker must be the solver of the module: its export "solver": got { solver: { solve: a function, hooks: … } }',
     ],
@@ -137,19 +137,19 @@ describe('rejected as a worker, with advice:', () => {
     ['a promise', Promise.resolve(), `worker must be ${WANTED}, not a promise of it: got an instance of Promise`],
     ['an empty module', {}, `worker must be ${WANTED}: got {}`],
     [
-      'a worker that runs already',
+      'a running worker',
       { postMessage() {} },
       'worker must be a function that creates workers: () => new Worker(…): got { postMessage: a function }',
     ],
-    ['hooks that are none', { solve: () => 1, hooks: 1 }, 'worker.hooks must be an object: got 1'],
-    ['a wrong hook', { solve: () => 1, hooks: { setup: 1 } }, 'worker.hooks.setup must be a function: got 1'],
+    ['hooks that are not an object', { solve: () => 1, hooks: 1 }, 'worker.hooks must be an object: got 1'],
+    ['an invalid hook', { solve: () => 1, hooks: { setup: 1 } }, 'worker.hooks.setup must be a function: got 1'],
     [
       'a misspelt hook',
       { solve: () => 1, hooks: { tearDown() {} } },
       'unknown option "worker.hooks.tearDown": did you mean "worker.hooks.teardown"?',
     ],
     [
-      'a wrong hook for broadcasts',
+      'an invalid broadcast hook',
       { solve: () => 1, hooks: { onBroadcast: 'log' } },
       'worker.hooks.onBroadcast must be a function: got "log"',
     ],

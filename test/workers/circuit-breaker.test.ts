@@ -80,11 +80,11 @@ describe('a broken worker', () => {
     expect(warnings).toEqual([]);
   });
 
-  it.each([8_000, 40_000])('fails no task while those of the others take %d ms', async (ms) => {
+  it.each([8_000, 40_000])('fails no task while the tasks of other workers take %d ms', async (ms) => {
     expect((await solveAll(open(firstIsBroken(ms), { size: 4 }), 12, { retry })).failed).toEqual([]);
   });
 
-  it('fails no head of an ordered stream while the others wait for it', async () => {
+  it('does not fail the first task of an ordered stream while the others wait for it', async () => {
     const solve: Solver = (_, { workerId }) => (workerId === 1 ? sleep(10).then(fail) : range(20).values());
     const results$ = solveOn(open(solve, { size: 3, queueCapacity: 5 }), range(4), { retry, ordered: true });
     expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(4).flatMap(() => range(20))]);
@@ -219,7 +219,7 @@ describe('a corrupt worker', () => {
     expect([failed, started, warnings]).toEqual([[10], 2, []]);
   });
 
-  it('fails only the generator that has trapped, and no result comes twice', async () => {
+  it('fails only the generator that has trapped, and no result is duplicated', async () => {
     const solve = spoiledBy(trap);
     const pool = open(
       async function* (task, context) {
@@ -256,7 +256,7 @@ describe('a corrupt worker', () => {
     },
   );
 
-  it('does not repeat a task alongside the trap that must not run twice', async () => {
+  it('does not rerun a concurrent task that must not run twice', async () => {
     const pool = open(spoiledBy(trap), { size: 1, concurrencyPerWorker: 2 });
     expect((await solveAll(pool, 14, { maxCrashes: 1 })).failed).toEqual([10, 11]);
   });

@@ -17,7 +17,7 @@ function lame(file: URL, options = {}) {
 
 it.each([
   ['is missing', 'no-such.worker.mjs'],
-  ['exits at its top', 'exits-at-start.worker.mjs'],
+  ['exits at the top level', 'exits-at-start.worker.mjs'],
 ])('continues with one worker when the file of the other %s', async (_, file) => {
   const pool = lame(fixture(file));
   await until(pool.status$, ({ lostWorkers }) => lostWorkers >= 3);
@@ -37,7 +37,7 @@ it('continues with one worker when the setup of the other never ends', async () 
   expect(await closed(pool)).toMatchObject({ done: 20 });
 });
 
-it('has all its workers when some of them came at the second or third try', async () => {
+it('reaches full size if some workers start only on the second or third attempt', async () => {
   const held = gate();
   const counter = sharedCells(1);
   const fails = { do: 'throw', message: 'no connection' };

@@ -44,7 +44,7 @@ it('attempts that fail count, too', async () => {
   expect(await closed(pool)).toMatchObject({ done: 2, retried: 2, lostWorkers: 0 });
 });
 
-it('a task that could not be sent to a worker was not run by it', async () => {
+it('a task that could not be sent does not count towards maxTasks', async () => {
   const pool = open({ size: 1, recycle: { maxTasks: 2 } });
   await expect(pool.run({ do: 'echo', value: () => undefined })).rejects.toMatchObject({ name: 'TaskError' });
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });

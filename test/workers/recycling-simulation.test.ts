@@ -10,7 +10,7 @@ import { solveOn } from '../support/solve-on.js';
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
-test('recycled workers leave no worker behind in memory', async () => {
+test('recycled workers are garbage-collected', async () => {
   const workers = scaled(10_000);
   let started = 0;
   let collected = 0;

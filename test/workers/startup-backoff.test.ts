@@ -11,7 +11,7 @@ import { warnings } from '../support/warnings.js';
 function database(isUp = true) {
   const db = {
     isUp,
-    /** Number of connections that it still takes. */
+    /** The number of further connections that it accepts. */
     room: Number.POSITIVE_INFINITY,
     hangs: false,
     tries: [] as number[],
@@ -27,7 +27,7 @@ function database(isUp = true) {
 }
 
 const refused = { status: 'rejected', reason: { name: 'SpawnError', cause: { message: 'no database' } } };
-/** Each task needs a new worker, so an outage is felt at once. */
+/** Each task needs a new worker, so an outage takes effect immediately. */
 const recycle = { maxTasks: 1 };
 
 describe('when workers fail to start', () => {
@@ -87,7 +87,7 @@ describe('when workers fail to start', () => {
     },
   );
 
-  it('a size that was set during the outage holds after it', async () => {
+  it('a size that was set during the outage applies after it', async () => {
     const db = database(false);
     const pool = open(db);
     await pass(1_000);
@@ -106,7 +106,7 @@ describe('when workers fail to start', () => {
     expect(await settle('the loop ends', [loop(100)])).toMatchObject([{ value: 2 }]);
   });
 
-  it('a call in a paused pool waits on', async () => {
+  it('a call in a paused pool keeps waiting', async () => {
     const db = database(false);
     const [pool, paused] = [open(db), open(db)];
     paused.pause();
@@ -153,7 +153,7 @@ describe('when workers fail to start', () => {
     expect(await settle('the stream without tasks', [quiet])).toMatchObject([{ value: [14] }]);
   });
 
-  it('a stream ends although workers keep getting ready, if they never begin a task', async () => {
+  it('a stream ends although workers keep starting, if they never begin a task', async () => {
     const onBroadcast = () => sleep(1_500).then(() => Promise.reject(new Error('no database')));
     const pool = createPool(
       inlineWorker((n: number) => n, { onBroadcast }),
@@ -167,7 +167,7 @@ describe('when workers fail to start', () => {
   it.each([
     [500, { value: [2, 4, 6] }],
     [60_000, refused],
-  ])('a run whose workers have worked meets an outage of %i ms', async (ms, outcome) => {
+  ])('a run with previously healthy workers encounters an outage of %i ms', async (ms, outcome) => {
     const db = database();
     const solve = (n: number): number => {
       db.isUp = n > 1;
@@ -184,7 +184,7 @@ describe('when workers fail to start', () => {
     await pass(ms);
   });
 
-  it('a run whose setup has never worked ends after three tries', async () => {
+  it('a run whose setup has never succeeded fails after three attempts', async () => {
     const db = database(false);
     const run$ = workerPool({ scheduler: [1], worker: inlineWorker((n: number) => n, { setup: db.setup }), size: 1 });
     expect(await settle('the run', [all(run$)])).toMatchObject([refused]);
@@ -207,7 +207,7 @@ describe('when workers fail to start', () => {
     },
   );
 
-  it('close ends the calls that wait', async () => {
+  it('close settles the queued calls', async () => {
     const pool = open(database(false));
     const call = pool.run(1).catch((error) => error);
     expect(await settle('close', [pool.close()])).toMatchObject([{ status: 'fulfilled' }]);

@@ -11,14 +11,14 @@ const tasks = [{ do: 'echo', value: 1 }];
 
 it.each([
   ['has a syntax error', fixture('syntax-error.worker.mjs'), { name: 'SyntaxError' }],
-  ['throws at its top', fixture('throws-at-start.worker.mjs'), { message: 'broken at the top' }],
+  ['throws at the top level', fixture('throws-at-start.worker.mjs'), { message: 'broken at the top' }],
 ])('ends with the real cause when the worker file %s', async (_, worker, cause) => {
   const { failure } = await runPool(tasks, { worker });
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect(failure?.error).toMatchObject({ name: 'SpawnError', message: expect.stringContaining(worker.href), cause });
 });
 
-it('asks for a check of the syntax, as Node does not say which file it was', async () => {
+it('suggests checking the syntax, because Node does not name the file', async () => {
   const { failure } = await runPool(tasks, { worker: fixture('syntax-error.worker.mjs') });
   expect((failure?.error as Error | undefined)?.message).toContain(
     `while loading ${fixture('syntax-error.worker.mjs').href}, or a file that it imports: \`node --check\` shows the line`,
@@ -27,7 +27,7 @@ it('asks for a check of the syntax, as Node does not say which file it was', asy
 
 const forgotten = fixture('forgets-to-expose.worker.mjs');
 
-it('asks whether the file calls exposeSolver when it ends without it', async () => {
+it('suggests calling exposeSolver if the file ends without doing so', async () => {
   const { failure } = await runPool(tasks, { worker: forgotten });
   expect((failure?.error as Error | undefined)?.message).toContain(
     `ended before it was ready (exit code 0): does ${forgotten.href} call exposeSolver?`,
@@ -41,7 +41,7 @@ it('gives the same hint for a worker from a factory and for a scheduler', async 
   expect((ofScheduler?.error as Error | undefined)?.message).toContain(`does ${forgotten.href} call exposeScheduler?`);
 });
 
-it('says so when the worker file exits before it is ready', async () => {
+it('reports a worker file that exits before it is ready', async () => {
   const { failure } = await runPool(tasks, { worker: fixture('exits-at-start.worker.mjs') });
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect((failure?.error as Error | undefined)?.message).toContain('exited with code 9');
@@ -60,7 +60,7 @@ it.each([
     { worker: fixture('exposes-nothing.worker.mjs') },
     `: is ${fixture('exposes-nothing.worker.mjs').href} slow to load, or does it not call exposeSolver?`,
   ],
-])('gives up after startTimeout when %s', async (_, options, why) => {
+])('fails after startTimeout when %s', async (_, options, why) => {
   const { failure } = await runPool(tasks, { size: 1, startTimeout: 150, ...options });
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect(withoutExtensions(failure?.error)).toContain(`was not ready within 150 ms (startTimeout)${why}`);
@@ -82,7 +82,7 @@ it('ends with a clear error when the factory returns something else', async () =
   });
 });
 
-it('rejects every call on an open pool that cannot start, then and later', async () => {
+it('rejects every call on an open pool that cannot start, including later calls', async () => {
   const pool = createPool(typedFixture<number, number>('no-such.worker.mjs'), { size: 2 });
   await expect(pool.run(1)).rejects.toBeInstanceOf(SpawnError);
   await expect(pool.run(2)).rejects.toBeInstanceOf(SpawnError);

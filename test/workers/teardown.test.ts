@@ -40,7 +40,7 @@ it('delivers every result, then errors with the cause when a teardown leaves an 
 
 it.each([
   ['never ends', { do: 'never' }],
-  ['never lets go of its thread', { do: 'spin' }],
+  ['blocks its thread', { do: 'spin' }],
 ])('terminates a worker whose teardown %s', async (_, teardown) => {
   const { results, status } = await runPool(tasks, { stopTimeout: 50, workerData: { teardown } });
   expect(results.sort()).toEqual([1, 2]);

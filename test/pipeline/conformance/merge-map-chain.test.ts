@@ -35,7 +35,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'take(1) after it takes one of streaming results of one frame',
+    'a downstream take(1) takes one of several results in the same frame',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-(ab)-c|');
       const a = cold<string>('     (ij)---k|');
@@ -49,7 +49,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'take(1) after it, over a synchronous source: no second task is started',
+    'a downstream take(1) starts no second task from a synchronous source',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const a = cold<string>('  --i--j|');
       const b = cold<string>('  x|');
@@ -62,7 +62,7 @@ describe.each(WAYS)('%s in a chain', (_, solve) => {
   );
 
   it(
-    'take(0) after it subscribes to nothing',
+    'a downstream take(0) subscribes to nothing',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('-a-|');
       expectObservable(solve(source, upper, { size: 1 }).pipe(take(0))).toBe('|');

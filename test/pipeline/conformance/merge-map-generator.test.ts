@@ -28,7 +28,7 @@ describe.each(WAYS)('a generator as the solver of %s', (_, solve) => {
     expect(log).toEqual(['a closed', 'b closed']);
   });
 
-  it('that is endless is closed once when the subscriber has enough', () => {
+  it('that is infinite is closed once when the subscriber stops early', () => {
     const log: string[] = [];
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a-----|');
@@ -53,7 +53,7 @@ describe.each(WAYS)('a generator as the solver of %s', (_, solve) => {
     expect(log).toEqual(['a closed']);
   });
 
-  it('that throws after its results, where failed tasks are dead-lettered: the next begins', () => {
+  it('that throws after its results is dead-lettered, and the next task starts', () => {
     const log: string[] = [];
     marbles(({ hot, expectObservable }) => {
       const source = hot<string>('-a----b-----|');

@@ -40,7 +40,7 @@ describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
   );
 
   it(
-    'never end: neither does the result, and the other workers continue',
+    'never end: neither does the output, and the other workers continue',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a-b-c--|');
       const a = cold<string>('     i');

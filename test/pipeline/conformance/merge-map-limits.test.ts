@@ -6,11 +6,29 @@ import { error, marbles, project, WAYS } from './variants.js';
 
 describe.each(WAYS)('the slots of %s', (_, solve) => {
   it.each<[string, PoolOptions, string, string, string]>([
-    ['one: one after the other', { size: 1 }, '                 --i---j------k-|', '-----^----!', '----------^----!'],
-    ['two workers: two side by side', { size: 2 }, '            -ji-----k-|', '^----!', '-----^----!'],
-    ['two in one worker: the same', { size: 1, concurrencyPerWorker: 2 }, ' -ji-----k-|', '^----!', '-----^----!'],
-    ['three: all at once', { size: 3 }, '                       -jik-|', '^----!', '^----!'],
-    ['more than tasks: all at once', { size: 4 }, '             -jik-|', '^----!', '^----!'],
+    [
+      'used sequentially if there is one',
+      { size: 1 },
+      '                 --i---j------k-|',
+      '-----^----!',
+      '----------^----!',
+    ],
+    ['used concurrently with two workers', { size: 2 }, '            -ji-----k-|', '^----!', '-----^----!'],
+    [
+      'used concurrently with two in one worker',
+      { size: 1, concurrencyPerWorker: 2 },
+      ' -ji-----k-|',
+      '^----!',
+      '-----^----!',
+    ],
+    ['all used at once if there are three', { size: 3 }, '                       -jik-|', '^----!', '^----!'],
+    [
+      'used by all tasks at once if there are more slots than tasks',
+      { size: 4 },
+      '             -jik-|',
+      '^----!',
+      '^----!',
+    ],
   ])('are %s', (_places, poolOptions, expected, bSubscribed, cSubscribed) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('(abc|)');
@@ -51,12 +69,12 @@ const long = inlineWorker((task: string, { attempt }) => {
 const retry = { count: 1, delay: (length: unknown) => length as number };
 const TASKS = { a: 'a6', b: 'b1', c: 'c3', x: 'x2' };
 
-describe.each(WAYS)('the order of %s', (_, solve) => {
+describe.each(WAYS)('the result order of %s', (_, solve) => {
   it.each([
-    ['of their ends', false, 'abc|', '--b--c(a|)'],
-    ['of their tasks: what is early waits', true, 'abc|', '------(abc|)'],
-    ['of their tasks, with what came last early', true, 'bca|', '-b--c---(a|)'],
-    ['of their tasks, before the error of the source', true, 'abc#', '------(abc#)'],
+    ['of completion', false, 'abc|', '--b--c(a|)'],
+    ['of the tasks, so early results wait', true, 'abc|', '------(abc|)'],
+    ['of the tasks, even if the last one finishes early', true, 'bca|', '-b--c---(a|)'],
+    ['of the tasks, before the error of the source', true, 'abc#', '------(abc#)'],
   ])('is that %s', (_order, ordered, tasks, expected) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>(tasks, TASKS);
@@ -67,7 +85,7 @@ describe.each(WAYS)('the order of %s', (_, solve) => {
   });
 
   it(
-    'reports a task that has failed in its turn',
+    'also applies to the report of a failed task',
     marbles(({ cold, expectObservable }) => {
       const deadLetters = new Subject<unknown>();
       const source = cold<string>('axc|', TASKS);

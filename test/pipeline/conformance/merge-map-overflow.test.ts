@@ -21,14 +21,19 @@ const aborting = (make: (signal: AbortSignal) => Observable<string>): Observable
 
 describe.each(WAYS)('overflow in %s', (_, solve) => {
   it.each<[string, Overflow | undefined, string, string]>([
-    ['waits: there is no limit by default', undefined, '         ---a--b--c--d--(e|)', '^------!'],
-    ['waits: without a limit', { strategy: 'buffer' }, '                 ---a--b--c--d--(e|)', '^------!'],
-    ['errors after what was accepted', { strategy: 'error', limit: 1 }, '    ---a--b--(c#)', '(^!)'],
-    ['errors with no room at all', { strategy: 'error', limit: 0 }, '        ---a--(b#)', '(^!)'],
-    ['is left out', { strategy: 'drop-newest', limit: 1 }, '                 ---a--b|', '^------!'],
-    ['is left out, all of it', { strategy: 'drop-newest', limit: 0 }, '      ---a---|', '^------!'],
-    ['takes the place of the oldest', { strategy: 'drop-oldest', limit: 1 }, '---a--e|', '^------!'],
-    ['takes the place of the oldest two', { strategy: 'drop-oldest', limit: 2 }, '---a--d--(e|)', '^------!'],
+    ['is buffered without a limit by default', undefined, '         ---a--b--c--d--(e|)', '^------!'],
+    [
+      'is buffered if the limit is disabled',
+      { strategy: 'buffer' },
+      '                 ---a--b--c--d--(e|)',
+      '^------!',
+    ],
+    ['errors after the accepted tasks', { strategy: 'error', limit: 1 }, '    ---a--b--(c#)', '(^!)'],
+    ['errors with a limit of 0', { strategy: 'error', limit: 0 }, '        ---a--(b#)', '(^!)'],
+    ['drops the newest values', { strategy: 'drop-newest', limit: 1 }, '                 ---a--b|', '^------!'],
+    ['drops all excess values', { strategy: 'drop-newest', limit: 0 }, '      ---a---|', '^------!'],
+    ['replaces the oldest value', { strategy: 'drop-oldest', limit: 1 }, '---a--e|', '^------!'],
+    ['replaces the oldest two values', { strategy: 'drop-oldest', limit: 2 }, '---a--d--(e|)', '^------!'],
   ])('%s', (_what, overflow, expected, subscribed) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('(abcde)|');
@@ -55,9 +60,9 @@ describe.each(WAYS)('overflow in %s', (_, solve) => {
   );
 
   it.each<[string, Overflow, string]>([
-    ['errors at once, and what was accepted is finished', { strategy: 'error', limit: 3 }, '---a--b--(c#)'],
-    ['is left out', { strategy: 'drop-newest', limit: 3 }, '---a--b--c--(d|)'],
-    ['takes the place of the oldest', { strategy: 'drop-oldest', limit: 3 }, '---b--c--d--(e|)'],
+    ['errors immediately, and finishes the accepted tasks', { strategy: 'error', limit: 3 }, '---a--b--(c#)'],
+    ['drops the newest values', { strategy: 'drop-newest', limit: 3 }, '---a--b--c--(d|)'],
+    ['replaces the oldest value', { strategy: 'drop-oldest', limit: 3 }, '---b--c--d--(e|)'],
   ])('from a synchronous source, which is subscribed to before there is credit: %s', (_what, overflow, expected) => {
     marbles(({ expectObservable }) => {
       const result$ = solve(pullFrom(of('a', 'b', 'c', 'd', 'e'), { overflow }), slow, poolOptions);
@@ -94,7 +99,7 @@ describe.each<[string, (tasks: Iterable<string>, options?: SolveOptions<string, 
     expect(log).toEqual([...pulled, 'return']);
   });
 
-  it('than it did until the subscriber left', () => {
+  it('after the subscriber has unsubscribed', () => {
     const log: string[] = [];
     marbles(({ expectObservable }) => {
       expectObservable(solve(letters(log)), '-----!').toBe('---a-');
@@ -105,7 +110,7 @@ describe.each<[string, (tasks: Iterable<string>, options?: SolveOptions<string, 
   it.each<[string, (log: string[]) => Observable<string>]>([
     ['processResult threw', (log) => solve(letters(log), { processResult: thrower })],
     ['next aborted its signal', (log) => aborting((signal) => solve(letters(log), { signal }))],
-  ])('than it did until %s', (_what, begin) => {
+  ])('after %s', (_what, begin) => {
     const log: string[] = [];
     marbles(({ expectObservable }) => {
       expectObservable(begin(log).pipe(ignoreElements())).toBe('---#', undefined, 'enough');
@@ -113,7 +118,7 @@ describe.each<[string, (tasks: Iterable<string>, options?: SolveOptions<string, 
     expect(log).toEqual(['a', 'b', 'return']);
   });
 
-  it('with take(0): nothing, it is not even started', () => {
+  it('with take(0), and does not even start the source', () => {
     const log: string[] = [];
     marbles(({ expectObservable }) => {
       expectObservable(solve(letters(log)).pipe(take(0))).toBe('|');

@@ -2,12 +2,12 @@ import { concatMap, type Observable, Subject, tap } from 'rxjs';
 import { describe, it } from 'vitest';
 import { error, marbles, noX, project, upper, WAYS } from './variants.js';
 
-/** Runs the answer to each result, which acts on the source of the stream. */
+/** Calls a handler for each result. The handler acts on the source of the stream. */
 const answering = (answers: Readonly<Record<string, () => void>>) => tap((result: string) => answers[result]?.());
 
 describe.each(WAYS)('%s with feedback into its own source', (_, solve) => {
   it(
-    'solves what is pushed from within next',
+    'solves a task that is pushed from within next',
     marbles(({ cold, expectObservable }) => {
       const source = new Subject<string>();
       cold<string>('     -a-----|').subscribe(source);
@@ -18,7 +18,7 @@ describe.each(WAYS)('%s with feedback into its own source', (_, solve) => {
   );
 
   it(
-    'solves it while others run, as a crawler does',
+    'solves a pushed task while others run, as a crawler does',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = new Subject<string>();
       cold<string>('         -a---------|').subscribe(source);
@@ -35,7 +35,7 @@ describe.each(WAYS)('%s with feedback into its own source', (_, solve) => {
   );
 
   it(
-    'completes when next completes the source: what runs is finished',
+    'finishes the running tasks and completes when next completes the source',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = new Subject<string>();
       cold<string>('         -ab----c-|').subscribe(source);
@@ -50,7 +50,7 @@ describe.each(WAYS)('%s with feedback into its own source', (_, solve) => {
   );
 
   it(
-    'errors when next makes the source error: after what runs is finished',
+    'finishes the running tasks and errors when next errors the source',
     marbles(({ cold, expectObservable }) => {
       const source = new Subject<string>();
       cold<string>('         -ab----c-|').subscribe(source);
@@ -75,7 +75,7 @@ describe.each(WAYS)('%s with feedback into its own source', (_, solve) => {
   );
 
   it(
-    'solves what processResult pushes, its own result first',
+    'solves a task that processResult pushes, after emitting the current result',
     marbles(({ cold, expectObservable }) => {
       const source = new Subject<string>();
       cold<string>('     -a---|').subscribe(source);
@@ -89,7 +89,7 @@ describe.each(WAYS)('%s with feedback into its own source', (_, solve) => {
   );
 
   it(
-    'solves what key pushes, after the task that it was asked about',
+    'solves a task that the key function pushes, after the current task',
     marbles(({ cold, expectObservable }) => {
       const source = new Subject<string>();
       cold<string>('     -a----|').subscribe(source);

@@ -12,7 +12,7 @@ describe.each(WAYS)('the source of %s', (_, solve) => {
   );
 
   it(
-    'completes without a value: so does the result, then',
+    'completes without a value: the output completes at the same time',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-----|');
       const expected = '          -----|';
@@ -22,7 +22,7 @@ describe.each(WAYS)('the source of %s', (_, solve) => {
   );
 
   it(
-    'never emits: the result neither emits nor ends',
+    'never emits: the output neither emits nor ends',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('-');
       expectObservable(solve(source, upper, { size: 1 })).toBe('-');
@@ -51,7 +51,7 @@ describe.each(WAYS)('the source of %s', (_, solve) => {
   );
 
   it(
-    'throws while tasks run: what was pulled is finished, then comes the error',
+    'throws while tasks run: the pulled tasks finish before the error',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('ab--#');
       const a = cold<string>('     i---j---|');
@@ -79,7 +79,7 @@ describe.each(WAYS)('the source of %s', (_, solve) => {
   );
 
   it(
-    'completes while tasks run: the result completes after the last of them',
+    'completes while tasks run: the output completes after the last of them',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('-a-b-|');
       const a = cold<string>('      i----j-----|');
@@ -93,7 +93,7 @@ describe.each(WAYS)('the source of %s', (_, solve) => {
   );
 
   it(
-    'is hot: what came before the subscription is not seen',
+    'is hot: values from before the subscription are missed',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a-(bc)^-d-e-|');
       const expected = '                 --D-E-|';
@@ -103,7 +103,7 @@ describe.each(WAYS)('the source of %s', (_, solve) => {
   );
 
   it(
-    'is hot: what comes in the frame of the subscription is seen, before any worker is ready',
+    'is hot: values in the frame of the subscription are received, before any worker is ready',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('(de)-f-|');
       const expected = '          (DE)-F-|';
@@ -113,7 +113,7 @@ describe.each(WAYS)('the source of %s', (_, solve) => {
   );
 
   it(
-    'is hot: a late subscriber sees what comes from then on',
+    'is hot: a late subscriber receives only later values',
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a-b-c-|');
       const late = '              --^';

@@ -41,7 +41,7 @@ describe.each(WAYS)('a callback of %s', (_, solve) => {
   );
 
   it.each(CALLED_AFTER_FAILURE)(
-    'throws: %s. Errors with it, not with what the task failed with',
+    "throws: %s. The output errors with that error instead of the task's",
     (_option, options) => {
       marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
         const source = hot<string>('-a---x---c--|');

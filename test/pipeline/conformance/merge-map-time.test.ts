@@ -169,7 +169,7 @@ describe.each(WAYS)('the timeout of %s', (_, solve) => {
   );
 
   it(
-    'is without effect on a source that is silent',
+    'does not apply to an idle source',
     marbles(({ hot, expectObservable }) => {
       const source = hot<string>('-a---------b-|');
       const expected = '          -A---------B-|';

@@ -46,7 +46,7 @@ beforeEach(async () => {
   return () => vi.unstubAllGlobals();
 });
 
-it('closes after what the running task still sends, and says so', async () => {
+it('closes after the remaining messages of the running task, and notifies the pool', async () => {
   connect();
   wire.beforeClose?.(() => {
     wire.post('ready answers');
@@ -68,7 +68,7 @@ it('closes after an uncaught error', () => {
   expect(scope.log).toEqual([{ rearguard: expect.objectContaining({ type: 'died' }) }, 'closed']);
 });
 
-it('says that it closes even before it has started', async () => {
+it('reports that it is closing even before it has started', async () => {
   scope.close();
   await waitUntil(() => scope.log.includes('closed'));
   expect(scope.log).toEqual([{ rearguard: { type: 'closed', running: undefined } }, 'closed']);

@@ -40,14 +40,14 @@ afterEach(async () => {
   await waitUntil(() => log.flat().includes('exit'));
 });
 
-it('reports the end of a worker that closes itself, with what the worker was running', () => {
+it('reports the exit and the running tasks of a worker that closes itself', () => {
   worker.says({ type: 'closed', running: [3] });
   expect(log).toEqual([['exit', 3]]);
   // It closes itself. Browsers may drop what a terminated worker has sent elsewhere.
   expect(worker.terminations).toBe(0);
 });
 
-it('reports the error that a worker died of before its end', () => {
+it('reports the fatal error of a worker before its exit', () => {
   worker.says({ type: 'died', error: encodeError(new RangeError('no')), running: [] });
   expect(log).toEqual(['RangeError: no', ['exit']]);
 });

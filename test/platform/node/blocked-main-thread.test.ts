@@ -50,7 +50,7 @@ it('keeps a worker whose cancelled task stops in time', async () => {
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 0 });
 });
 
-it('while workers tear down: they are not forcibly terminated', async () => {
+it('does not forcibly terminate workers during teardown', async () => {
   const torn = sharedCells(2);
   const pool = open({ size: 2, stopTimeout: 100, workerData: { log: torn, teardown: { do: 'busy', ms: 60 } } });
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === 2);
@@ -60,7 +60,7 @@ it('while workers tear down: they are not forcibly terminated', async () => {
   expect(read(torn, 1)).toBe(2);
 });
 
-it('while an old worker is recycled: it is not forcibly terminated', async () => {
+it('does not forcibly terminate a worker that is being recycled', async () => {
   const onExit = gate();
   const workerData = { onExit: onExit.cells, teardown: { do: 'busy', ms: 60 } };
   const pool = open({ size: 1, stopTimeout: 100, recycle: { maxTasks: 1 }, workerData });

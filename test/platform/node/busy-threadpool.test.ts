@@ -10,7 +10,7 @@ import { temporaryFolder } from '../../support/programs.js';
 
 expectNothingLeftBehind();
 
-it('a worker is given its time while the thread pool, in which its files are loaded, is full', async () => {
+it('startTimeout is extended while the libuv thread pool, which loads the worker files, is saturated', async () => {
   // Each reader of a named pipe holds a thread until there is a writer.
   const pipe = join(temporaryFolder(), 'pipe');
   execFileSync('mkfifo', [pipe]);

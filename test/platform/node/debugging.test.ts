@@ -18,7 +18,7 @@ function take(execArgv: string[] = [], NODE_OPTIONS?: string): ReturnType<typeof
   return taken;
 }
 
-describe('the port of a worker process', () => {
+describe('the inspector port of a worker process', () => {
   it.each([
     ['--inspect', [], 9230],
     ['--inspect-brk=0.0.0.0', [], 9230],
@@ -51,7 +51,7 @@ describe('the port of a worker process', () => {
   });
 });
 
-it('keeps the timeouts, and says nothing, without a debugger', () => {
+it('keeps timeouts enabled and does not warn without a debugger', () => {
   const warn = vi.spyOn(process, 'emitWarning');
   expect(debugging.suspends('timeout')).toBe(false);
   debugging.warnOfForce();
@@ -72,7 +72,7 @@ async function openPort(): Promise<() => Promise<unknown>> {
   };
 }
 
-it('keeps them on Linux until a debugger is attached', async () => {
+it('keeps timeouts enabled on Linux until a debugger is attached', async () => {
   vi.spyOn(process, 'emitWarning').mockReturnValue();
   const attach = await openPort();
   expect(debugging.suspends('startTimeout')).toBe(process.platform !== 'linux');
@@ -80,7 +80,7 @@ it('keeps them on Linux until a debugger is attached', async () => {
   expect([debugging.suspends('startTimeout'), hasClient(process.pid, 0)]).toEqual([true, true]);
 });
 
-it('keeps them in production, and says that a debugger may be the reason', async () => {
+it('keeps timeouts enabled in production, and mentions the debugger as a possible cause', async () => {
   vi.stubEnv('NODE_ENV', 'production');
   await (await openPort())();
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();

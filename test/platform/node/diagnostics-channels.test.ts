@@ -36,7 +36,7 @@ it('report the start and the end of every task, with its running time', async ()
   for (const { runTime } of ends) expect(runTime).toBeGreaterThanOrEqual(0);
 });
 
-it('report attempts that fail, and of tasks that do', async () => {
+it('report failed attempts and failed tasks', async () => {
   const [retries, failures, ends] = [told('task:retry'), told('task:failed'), told('task:end')];
   const pool = open({ size: 1 });
   await expect(pool.run({ do: 'no such action' }, { retry: 2 })).rejects.toThrow();
@@ -61,7 +61,7 @@ it('report tasks that are cancelled', async () => {
   expect(cancelled).toMatchObject([{ index: 0, reason: 'not wanted' }]);
 });
 
-it('report workers that come, are lost, and stop, and of the phases of the pool', async () => {
+it('report worker starts, crashes and stops, and the phases of the pool', async () => {
   const [ready, lost, stopped, phases] = [
     told('worker:ready'),
     told('worker:lost'),

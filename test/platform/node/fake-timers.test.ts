@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fixture } from '../../support/pools.js';
 import { start } from '../../support/programs.js';
 
-it('answers of threads arrive although the timers were replaced before the import', async () => {
+it('responses from threads arrive although the timers were replaced before the import', async () => {
   const { ended } = start('node', ['--no-warnings', fileURLToPath(fixture('fake-timers.mjs'))]);
   expect(await ended).toEqual({ code: 0, stdout: '20\n', stderr: '' });
 });

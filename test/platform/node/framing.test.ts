@@ -4,7 +4,7 @@ import { expect, it, test } from 'vitest';
 import { MessageReader, toBytes } from '../../../src/platform/node/process/framing.js';
 import { runs } from '../../support/property-runs.js';
 
-/** Sends messages through bytes that arrive in pieces of the given sizes. */
+/** Sends messages as a byte stream in chunks of the given sizes. */
 function arrive(messages: readonly unknown[], sizes: readonly number[] = [1e9]): unknown[] {
   const arrived: unknown[] = [];
   const reader = new MessageReader(
@@ -34,7 +34,7 @@ const anything = fc.anything({
   withBoxedValues: true,
 });
 
-test('what arrives is what a structured clone would give, in whatever pieces it comes', () => {
+test('messages arrive as structured clones, regardless of chunk boundaries', () => {
   fc.assert(
     fc.property(
       fc.array(fc.oneof(fc.uint8Array(), fc.array(anything, { maxLength: 4 })), { minLength: 1, maxLength: 4 }),

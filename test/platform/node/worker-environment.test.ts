@@ -21,7 +21,7 @@ it('takes options from a class or from defaults', async () => {
 });
 
 it.each([new Map([['KEY', 'secret']]), new URLSearchParams('KEY=secret'), Promise.resolve({})])(
-  'rejects an env that has its variables elsewhere than in properties, without showing them (%#)',
+  'rejects an env whose variables are not properties, without printing them (%#)',
   (env) => {
     const message = expect.stringMatching(/^env must be an object of strings .*: got an instance of \w+$/);
     expect(() => createPool(fixture('plain.worker.mjs'), { env: env as never })).toThrow(

@@ -39,7 +39,7 @@ it('keeps the order of messages, and runs the microtasks between them', async ()
 });
 
 it.each([0, 1, 2, 3])(
-  'reports a message with natives that another such is behind it, after %i others',
+  'reports that another message with native objects is pending, after %i other messages',
   async (count) => {
     const told: boolean[] = [];
     const { exit, remote } = open((_message, hasMore = false) => told.push(hasMore));

@@ -79,7 +79,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a threads.js worker, b
       expect(returned).toMatchObject({ name: 'Mine', message: 'only a value' });
     });
 
-    it('names the methods if one is unknown', async () => {
+    it('lists the available methods if an unknown one is called', async () => {
       await expect(run('subtract')).rejects.toThrow(/subtract.*add|add.*subtract/s);
     });
 
@@ -91,7 +91,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a threads.js worker, b
       expect(await causeOf(run('uncloneable'))).toMatchObject({ name: 'DataCloneError' });
     });
 
-    it('takes and returns Transfer', async () => {
+    it('accepts and returns Transfer', async () => {
       const buffer = new ArrayBuffer(2 ** 18);
       const inverted = new Uint8Array((await run('invert', Transfer(buffer))) as ArrayBuffer);
       expect([inverted.length, inverted[0]]).toEqual([2 ** 18, 255]);
@@ -125,7 +125,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a threads.js worker, b
       expect(await all(solve(solver, []))).toEqual([]);
     });
 
-    it('emits more values than the consumer has room for', async () => {
+    it('emits more values than the consumer can buffer', async () => {
       expect(await all(solve('many', 300))).toEqual([...Array(300).keys()]);
     });
 
@@ -161,7 +161,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a threads.js worker, b
     });
   });
 
-  describe('from start to end', () => {
+  describe('over its whole lifecycle', () => {
     expectNothingLeftBehind();
 
     it('runs a function of CommonJS that is exposed late', async () => {
@@ -188,7 +188,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a threads.js worker, b
   describe('that fails', () => {
     expectNothingLeftBehind();
 
-    it('names the uncaught error, ends a call that hangs, and continues', async () => {
+    it('reports the uncaught error, stops a hanging call, and continues', async () => {
       const pool = open('faults.worker.mjs');
       await expect(pool.solver('always').run('uncaught', { maxCrashes: 1 })).rejects.toMatchObject({
         name: 'WorkerLostError',
@@ -212,7 +212,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a threads.js worker, b
 describe('alongside threads.js', () => {
   expectNothingLeftBehind();
 
-  it('takes such a file in solveWith', async () => {
+  it('solveWith accepts a threads.js worker file', async () => {
     const next$ = of(1).pipe(solveWith(file('late.worker.cjs'), { size: 1 }));
     expect(await all(next$)).toMatchObject([{ next: 2 }]);
   });
@@ -252,7 +252,7 @@ describe('alongside threads.js', () => {
     expect(await all(next$)).toEqual([2]);
   });
 
-  it('fails the task if a serializer cannot read one of streaming results', async () => {
+  it('fails the task if a serializer cannot read a streamed result', async () => {
     const pool = createPool(file('faults.worker.mjs'), { size: 1 });
     const seen: unknown[] = [];
     const results$ = pullFrom([['not for reading', 'later']]).pipe(solveWith(pool.solver('each'), { maxCrashes: 1 }));
@@ -264,7 +264,7 @@ describe('alongside threads.js', () => {
     await pool.close();
   });
 
-  it('sees the crash of a worker of our own that imports it', async () => {
+  it('detects the crash of a Rearguard worker that imports threads.js', async () => {
     const pool = createPool(file('own.worker.mjs'), { size: 1 });
     expect(await Promise.all([pool.run('uncaught'), pool.run('rejection')])).toEqual(['recovered', 'recovered']);
     await pool.close();

@@ -20,7 +20,7 @@ it('run resolves with the result and rejects with the error', async () => {
   expect(await Promise.all(echoes(200).map((task) => pool.run(task)))).toEqual([...Array(200).keys()]);
 });
 
-it('works through several streams and calls immediately', async () => {
+it('processes several streams and calls concurrently', async () => {
   await using pool = open();
   const [one, two, call] = await Promise.all([
     all(solveOn(pool, echoes(300))),
@@ -64,7 +64,7 @@ it('onOutcome reports every task, and the stream continues after a failure', asy
   }
 });
 
-it('an error of one stream leaves the pool as it was', async () => {
+it('an error in one stream does not affect the pool', async () => {
   await using pool = open();
   await expect(all(solveOn(pool, [{ do: 'throw', message: 'no' }, ...echoes(50)]))).rejects.toBeInstanceOf(TaskError);
   expect(await all(solveOn(pool, echoes(50)))).toHaveLength(50);
@@ -77,7 +77,7 @@ it('solveWith is cold: each subscription is a separate stream', async () => {
   expect((await Promise.all([all(values$), all(values$)])).map((values) => values.length)).toEqual([10, 10]);
 });
 
-it('close() finishes what was accepted, delivers what was pulled of an endless stream, and rejects what comes after', async () => {
+it('close() finishes accepted tasks, including those pulled from an infinite stream, and rejects new ones', async () => {
   const pool = open({ queueCapacity: 16 });
   let pulled = 0;
   const results: unknown[] = [];
@@ -105,7 +105,7 @@ it('close() finishes what was accepted, delivers what was pulled of an endless s
   expect(latest(pool.quorum$).allStopped).toBe(true);
 });
 
-it('terminate() cancels what runs and what waits, with its reason', async () => {
+it('terminate() cancels running and queued tasks, with its reason', async () => {
   const pool = open();
   const held = gate();
   const calls = Array.from({ length: 4 }, () => pool.run({ do: 'untilAborted', gate: held.cells }));

@@ -54,7 +54,7 @@ function scene({ isOn = true, signals = ['SIGTERM', 'SIGINT'] } = {}) {
 }
 
 describe('drainOnSignals', () => {
-  it('drains on the first signal and sets the exit code of a shell', () => {
+  it('drains on the first signal and sets the conventional exit code', () => {
     for (const [signal, code] of [
       ['SIGTERM', 143],
       ['SIGINT', 130],
@@ -107,7 +107,7 @@ describe('drainOnSignals', () => {
     expect(listening()).toEqual([]);
   });
 
-  it('leaves no handler and no timer when the pool is gone', () => {
+  it('leaves no handler and no timer when the pool has stopped', () => {
     const { isOn$, listening, send, pass, log } = scene();
     send('SIGTERM');
     isOn$.next(false);
@@ -116,7 +116,7 @@ describe('drainOnSignals', () => {
     expect(log).toEqual(['exit code 143', 'drain']);
   });
 
-  it('begins again with a new run', () => {
+  it('is reset for a new run', () => {
     const { isOn$, send, pass, log } = scene();
     send('SIGTERM');
     isOn$.next(false);
@@ -126,7 +126,7 @@ describe('drainOnSignals', () => {
     expect(log).toEqual(['exit code 143', 'drain', 'exit code 130', 'drain']);
   });
 
-  it('takes its handlers and its timer off when asked to', () => {
+  it('removes its handlers and its timer on request', () => {
     const { isOn$, listening, send, pass, log, uninstall } = scene();
     send('SIGTERM');
     uninstall();
@@ -140,7 +140,7 @@ describe('drainOnSignals', () => {
 const solver = inlineWorker((n: number) => n * 2);
 const listeners = (): number => process.listenerCount('SIGTERM') + process.listenerCount('SIGINT');
 
-it('listens for a pool until that is gone, also if it ended by itself', async () => {
+it('listens until the pool has stopped, even if it stops without a signal', async () => {
   const before = listeners();
   const pool = createPool(solver, { size: 1 });
   drainOnSignals(pool);
@@ -205,7 +205,7 @@ it('rejects invalid options and installs nothing', () => {
   expect(listeners()).toBe(before);
 });
 
-it('rejects what is not one pool, and says to call it for each', () => {
+it('rejects anything but a single pool, and suggests one call per pool', () => {
   const pool$ = workerPool({ scheduler: [1], worker: inlineWorker((task: number) => task) });
   for (const wrong of [[pool$, pool$], undefined, null, pool$.pipe(take(1)), {}]) {
     expect(() => drainOnSignals(wrong as never)).toThrow(OptionError);

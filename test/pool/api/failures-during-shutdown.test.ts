@@ -16,7 +16,7 @@ afterEach(() => {
   process.exitCode = undefined;
 });
 
-describe('a task that fails when a signal comes', () => {
+describe('a task that fails when a signal arrives', () => {
   /** The signal comes while the task runs, and its program then ends with an ordinary error. */
   const interrupted = (): never => {
     signal();
@@ -25,7 +25,7 @@ describe('a task that fails when a signal comes', () => {
 
   it.each([
     ['plain', {}],
-    ['with an order', { ordered: true }],
+    ['with ordered results', { ordered: true }],
     ['with a key', { key: () => 'one' }],
   ])('stays pending in the journal, and is not dead-lettered: %s', async (_, options) => {
     const path = join(temporaryFolder(), 'job.journal');
@@ -64,7 +64,7 @@ describe('a task that fails when a signal comes', () => {
     await pool.close();
   });
 
-  it('gives its own error to a call, whose caller decides', async () => {
+  it('rejects a call with the original error', async () => {
     const pool = createPool(inlineWorker<string, never>(interrupted), { size: 1 });
     drainOnSignals(pool, { signals });
     await expect(pool.run('a')).rejects.toThrow('exit code 1');

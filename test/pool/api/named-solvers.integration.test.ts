@@ -14,7 +14,7 @@ const named = fixture('named.worker.mjs');
 describe.each(['thread', 'process'] as const)('in a %s', (isolation) => {
   const options = { isolation, size: 1 } as const;
 
-  it('a task reaches its solver, also after a lost worker', async () => {
+  it('a task reaches its solver, even after a worker crash', async () => {
     const pool = createPool<number, number>(named, options);
     const ends = await Promise.allSettled(
       ['double', 'negate', 'survive', 'other'].map((solver) => pool.solver(solver).run(3)),
@@ -25,7 +25,7 @@ describe.each(['thread', 'process'] as const)('in a %s', (isolation) => {
 });
 
 describe('a journal', () => {
-  it('does not continue with another solver', async () => {
+  it('does not resume with a different solver', async () => {
     const path = join(folder(), 'journal');
     const worker = inlineWorker({ a: (n: number) => n, b: (n: number) => -n });
     const run = (solver: 'a' | 'b') =>

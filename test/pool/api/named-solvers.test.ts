@@ -71,7 +71,7 @@ test.each([{}, null, solvers.double, { a: 1 }, { '': solvers.double }])('exposeS
   expect(() => exposeSolvers(given as never)).toThrow(/^exposeSolvers: /);
 });
 
-test('the status counts and measures each solver apart', async () => {
+test('the status counts and measures each solver separately', async () => {
   const pool = open();
   const measuring = pool.status$.subscribe();
   await Promise.allSettled([

@@ -74,7 +74,7 @@ it('is opened again after it was closed', async () => {
   await closed(pool);
 });
 
-it('compares a function that makes workers by its text', async () => {
+it('compares worker factories by their source text', async () => {
   const create = () => () => new Worker(pathToFileURL(file));
   const open = () => sharedPool('factory', () => createPool<TestTask, unknown>(create(), { size: 1 }));
   const pool = open();
@@ -82,7 +82,7 @@ it('compares a function that makes workers by its text', async () => {
   await closed(pool);
 });
 
-it('rejects what does not open a pool', async () => {
+it('rejects an argument that does not create a pool', async () => {
   const other = createPool<TestTask, unknown>(pathToFileURL(file), { size: 1 });
   expect(() => sharedPool('', () => other)).toThrow('name must be the name of a pool: got ""');
   expect(() => sharedPool('other', () => other)).toThrow(OptionError);

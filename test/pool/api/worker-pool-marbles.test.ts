@@ -48,7 +48,7 @@ describe('a workerPool over an Observable, in virtual time', () => {
       expectSubscriptions(scheduler.subscriptions).toBe('^---!');
     }));
 
-  it('shares one run, whose late subscriber sees what comes from then on', () =>
+  it('shares one run, in which a late subscriber receives only later results', () =>
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const scheduler = hot<string>('-a-b-c-|');
       const pool$ = workerPool({ scheduler, worker: upper, size: 1 });
@@ -62,7 +62,7 @@ describe('a workerPool over an Observable, in virtual time', () => {
       expectObservable(workerPool({ scheduler: hot<string>('a---'), worker: upper, size: 1 })).toBe('A---');
     }));
 
-  it('subscribes in the same tick, so that nothing of a hot scheduler is lost', () =>
+  it('subscribes in the same tick, so that no value from a hot scheduler is lost', () =>
     marbles(({ hot, expectObservable }) => {
       expectObservable(workerPool({ scheduler: hot<string>('(abc|)'), worker: upper, size: 1 })).toBe('(ABC|)');
     }));

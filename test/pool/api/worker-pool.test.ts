@@ -91,7 +91,7 @@ it('rejects a second run of a scheduler that can be read only once', async () =>
   expect((failure?.error as Error | undefined)?.message).toContain('read only once');
 });
 
-it('consecutive runs leave the process as it was', async () => {
+it('consecutive runs leak no resources', async () => {
   for (let run = 0; run < 2; run++) expect((await runPool(echoes(100))).results).toHaveLength(100);
 });
 

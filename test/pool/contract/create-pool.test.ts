@@ -59,7 +59,7 @@ describeContract((createHarness) => {
     expect(await pool.run({ n: 1 })).toBe(1);
   });
 
-  it('releases the scheduler of a loop that is left, and stays open', async () => {
+  it('releases the scheduler of a loop that exits early, and stays open', async () => {
     const pool = createHarness().open();
     const scheduler = endlessJobs();
     for await (const n of iterateOn(pool, scheduler)) if (n === 3) break;

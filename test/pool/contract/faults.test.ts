@@ -7,7 +7,7 @@ import { all, report } from '../../support/pools.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 
 describeContract((createHarness) => {
-  it('errors with all that the solver has thrown, and releases the scheduler', async () => {
+  it("errors with the solver's complete error, and releases the scheduler", async () => {
     const scheduler = endlessJobs({ fault: 'throw' });
     const error = (await report(createHarness().poolOf(scheduler))).failure?.error as TaskError;
     expect(error).toBeInstanceOf(TaskError);

@@ -48,7 +48,7 @@ describeContract((createHarness) => {
     expect(harness.all('start')).toEqual(range(300));
   });
 
-  it('does not end while all workers are idle and the scheduler is not at its end', async () => {
+  it('does not end while all workers are idle and the scheduler has not ended', async () => {
     const tasks$ = new Subject<Job>();
     const pool$ = createHarness().poolOf(tasks$);
     const ended = report(pool$);
@@ -71,7 +71,7 @@ describeContract((createHarness) => {
     expect(sorted((await ended).results)).toEqual(range(400));
   });
 
-  it('still takes tasks back after a worker has started all that it was asked for', async () => {
+  it('still reclaims tasks after a worker has started every task of an earlier revocation', async () => {
     useBatchesOf(50);
     const harness = createHarness({ size: 2 });
     let gate = 1;
@@ -132,7 +132,7 @@ describeContract((createHarness) => {
     expect((await ended).results).toEqual(range(3));
   });
 
-  it('shares a run among subscribers, and starts again after it has ended or was left', async () => {
+  it('shares a run among subscribers, and starts again after it has ended or was unsubscribed from', async () => {
     const harness = createHarness();
     const pool$ = harness.poolOf(() => jobs(3));
     expect(await Promise.all([all(pool$), all(pool$)])).toEqual([range(3), range(3)]);

@@ -114,7 +114,7 @@ describe('valid options', () => {
     expect(pool({ size: { min: 0, max: 1 } }).size).toStrictEqual({ min: 0, max: 1 });
   });
 
-  test('all options of a pool come back as given', () => {
+  test('all options of a pool are returned unchanged', () => {
     const given = {
       size: { min: 1, max: 2 },
       concurrencyPerWorker: 2,
@@ -142,7 +142,7 @@ describe('valid options', () => {
     expect(pool(given).workerData).toBe(given.workerData);
   });
 
-  test('all options of a stream come back as given', () => {
+  test('all options of a stream are returned unchanged', () => {
     const given = {
       deadLetters: { next() {} },
       processResult: async () => {},
@@ -165,7 +165,7 @@ describe('valid options', () => {
     expect(solve(given).signal).toBe(given.signal);
   });
 
-  test('a Subject may take the dead letters', () => {
+  test('deadLetters accepts a Subject', () => {
     const deadLetters = new Subject();
     expect(solve({ deadLetters }).deadLetters).toBe(deadLetters);
   });
@@ -175,7 +175,7 @@ describe('valid options', () => {
     expect(solve({ retry: { count: 2, delay: 0 } }).retry).toMatchObject({ delay: 0 });
   });
 
-  test('a recycle without a limit means never', () => {
+  test('recycle without a limit never recycles', () => {
     expect(pool({ recycle: {} }).recycle).toStrictEqual(POOL_DEFAULTS.recycle);
     expect(pool({ recycle: { maxTasks: 7 } }).recycle).toStrictEqual({ ...POOL_DEFAULTS.recycle, maxTasks: 7 });
   });
@@ -196,7 +196,7 @@ describe('valid options', () => {
     expect(reads).toBe(1);
   });
 
-  test('inherited options count', () => {
+  test('inherited options are used', () => {
     expect(pool(Object.create({ size: 7 })).size).toStrictEqual({ min: 7, max: 7 });
   });
 });
@@ -211,7 +211,7 @@ const POOL_NAMES =
 const SOLVE_NAMES =
   'deadLetters, processResult, transferList, signal, maxCrashes, timeout, retry, ordered, key, perKey, priority, processConcurrency, journal, onProgress, onInterrupted, onOutcome';
 
-describe('an invalid option of a pool is rejected with its name, what is allowed and what was given', () => {
+describe('an invalid pool option is rejected with its name, the expected value and the received value', () => {
   test.each<[unknown, string, string]>([
     [{ size: 0 }, 'size', `${SIZE} 0`],
     [{ size: -1 }, 'size', `${SIZE} -1`],
@@ -339,7 +339,7 @@ test('an option of a pool that cannot be read is rejected', () => {
   }
 });
 
-describe('an invalid option of a stream is rejected with its name, what is allowed and what was given', () => {
+describe('an invalid stream option is rejected with its name, the expected value and the received value', () => {
   test.each<[unknown, string, string]>([
     [
       { deadLetters: null },
@@ -387,7 +387,7 @@ describe('an invalid option of a stream is rejected with its name, what is allow
 describe('the options of one task', () => {
   const task = (options: unknown) => checkTaskOptions(options as never);
 
-  test('come back as given', () => {
+  test('are returned unchanged', () => {
     expect(task(undefined)).toEqual({});
     const retry = { count: 1, delay: 5, shouldRetry: () => true };
     const given = {
@@ -421,7 +421,7 @@ describe('the options of one task', () => {
       'unknown option "colour": valid options are signal, timeout, retry, transferList, key, priority, queueTimeout, maxCrashes, onProgress',
     ],
     [null, 'options', 'options must be an object: got null'],
-  ])('are rejected when wrong: %o', (options, option, message) => {
+  ])('are rejected when invalid: %o', (options, option, message) => {
     expect(refused(() => task(options))).toMatchObject({ option, message });
   });
 });
@@ -431,7 +431,7 @@ describe('a class instance as the options', () => {
   const TASK =
     'options must be an object with any of signal, timeout, retry, transferList, key, priority, queueTimeout, maxCrashes, onProgress: got an instance of';
 
-  test('is rejected if it has none of them', () => {
+  test('is rejected if it has no known option', () => {
     expect(refused(() => task(AbortSignal.abort())).message).toBe(`${TASK} AbortSignal`);
     expect(refused(() => task(new Map([['timeout', 5]]))).message).toBe(`${TASK} Map`);
     expect(refused(() => task(Promise.resolve({ timeout: 5 }))).message).toBe(`${TASK} Promise`);
@@ -441,7 +441,7 @@ describe('a class instance as the options', () => {
     expect(refused(() => pool(new Map([['size', 4]]))).option).toBe('options');
   });
 
-  test('is taken if it has one, as a field, a getter or inherited', () => {
+  test('is accepted if it has an option as a field, a getter or an inherited property', () => {
     class Fields {
       timeout = 5;
     }
@@ -508,7 +508,7 @@ describe('the options of a workerPool', () => {
       'worker',
       'worker must be a URL with file: or data: (not ftp:): got "ftp://host/solve.js"',
     ],
-  ])('are rejected as theirs are: %o', (options, option, message) => {
+  ])('are validated like pool and stream options: %o', (options, option, message) => {
     expect(refused(() => checkWorkerPool(options))).toMatchObject({ option, message });
   });
 
@@ -524,7 +524,7 @@ test('the error includes the rejected value', () => {
   expect(refused(() => pool({ isolation: given })).given).toBe(given);
 });
 
-test('whatever is given is accepted or rejected with an OptionError', () => {
+test('any input is either accepted or rejected with an OptionError', () => {
   const names = [...Object.keys(POOL_DEFAULTS), ...Object.keys(SOLVE_DEFAULTS), 'scheduler', 'worker'];
   const anything = fc.anything({
     withBigInt: true,

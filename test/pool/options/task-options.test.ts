@@ -14,7 +14,7 @@ it.each<[string, Record<string, TaskOptions>, string]>([
     'a@0 d@1 b@2 e@3 c@4',
   ],
   [
-    'and among calls with keys',
+    'a priority ranks a call among calls with keys',
     { a: {}, b: { key: 1 }, c: { priority: 2 }, d: { priority: 3 }, e: { key: 'e', priority: 1 }, f: { priority: -1 } },
     'a@0 d@1 c@2 e@3 b@4 f@5',
   ],
@@ -26,7 +26,7 @@ it.each<[string, Record<string, TaskOptions>, string]>([
   expectConservation(latest(pool.status$));
 });
 
-it('urgent calls leave a stream its share', async () => {
+it('high-priority calls do not starve a stream', async () => {
   const { pool, begun } = await open({ size: 1 });
   const calls = [...'abcdefgh'].map((task) => pool.run(task, { priority: 99 }));
   await finish(...calls, pool.run('k', { key: 1 }), solveAll(pool, ['x', 'y']));
@@ -44,7 +44,7 @@ it.each([
 });
 
 describe('timeout as a function', () => {
-  it('gives each task and each child its own limit, or none', async () => {
+  it('gives each task and each child its own timeout, or none', async () => {
     const { pool } = await open({ size: 1 });
     const limits: Record<string, number> = { a: 500, 'b>c>d!': 5000, c: 300 };
     const failed: unknown[] = [];

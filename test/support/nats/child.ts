@@ -21,7 +21,7 @@ export interface NatsChild {
   stop(): Promise<void>;
   /** Sends SIGSTOP. To other processes it looks dead. */
   freeze(): void;
-  /** Sends SIGCONT. The process continues and does not know what it has missed. */
+  /** Sends SIGCONT, which resumes the process. */
   thaw(): void;
 }
 

@@ -10,7 +10,7 @@ export interface NatsCluster {
   readonly urls: string[];
   /** Returns the node that currently leads a stream. Waits while there is none. */
   leaderOf(stream: string): Promise<NatsServer>;
-  /** Resolves once every running node takes part. */
+  /** Resolves once every running node has joined. */
   healthy(): Promise<void>;
   close(): Promise<unknown>;
 }

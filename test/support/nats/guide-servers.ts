@@ -11,7 +11,9 @@ export const GUIDE_FILES: string = join(ROOT, 'docs/snippets/servers');
 
 export type GuideServers = Awaited<ReturnType<typeof startAsInGuide>>;
 
-/** Starts servers with a file in the guide. Only ports, folders and the names of machines are changed. */
+/**
+ * Starts servers with a configuration file from the guide. Only ports, folders and the names of machines are changed.
+ */
 export async function startAsInGuide(file: string, count = 1, more: Readonly<Record<string, string>> = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-guide-'));
   for (const script of ['passwords.sh', 'routes.sh']) execFileSync('sh', [join(GUIDE_FILES, script)], { cwd: folder });

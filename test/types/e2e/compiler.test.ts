@@ -1,4 +1,4 @@
-// What the compiler says about the declarations of the package. All tests share one run of it.
+// Checks the compiler's diagnostics for the package's declarations. All tests share one compilation.
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -32,7 +32,7 @@ const MISTAKES: Record<string, readonly (readonly [code: string, message: string
     ["solveWith(worker, { «size»: '4' })", "'string' is not assignable to type 'number |"],
     ["createPool(worker).run('a', { «timeout»: '5s' })", "'string' is not assignable to type 'number'"],
   ],
-  'the worker takes other tasks': [
+  'the worker takes a different task type': [
     ['createPool(worker).run(«1»)', "'number' is not assignable to parameter of type 'string'"],
     ['of(1).pipe(«solveWith(worker)»)', "'number' is not assignable to type 'string'"],
     ['workerPool({ «scheduler»: numbers, worker })', "'number' is not assignable to type 'string'"],
@@ -56,7 +56,7 @@ const MISTAKES: Record<string, readonly (readonly [code: string, message: string
     ['createPool(«(n: number) => n»)', "not assignable to parameter of type 'WorkerSource<"],
     ["const «none»: WorkerOf<typeof import('./no-solver.js')> = url", 'the worker file must export a function'],
   ],
-  'processResult takes other results': [
+  'processResult takes a different result type': [
     [
       'workerPool({ scheduler, «worker», processResult: (n: string) => n })',
       "'number' is not assignable to type 'string'",

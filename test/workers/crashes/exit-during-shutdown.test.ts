@@ -26,7 +26,7 @@ it('delivers every result, then errors, when a worker exits between its last res
 });
 
 it.each(Array.from({ length: 8 }, (_, round) => round))(
-  'loses and doubles no result when workers exit as soon as they have one (round %i)',
+  'neither loses nor duplicates a result when workers exit as soon as they have one (round %i)',
   async () => {
     useBatchesOf(1);
     const next = { do: 'exit', code: 0 };

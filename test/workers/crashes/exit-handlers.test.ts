@@ -11,7 +11,7 @@ expectNothingLeftBehind();
 const exits = ({ cells }: Gate): number => read(cells, 1);
 
 it.each([true, false])(
-  'exit handlers run at close() and terminate(); something holds the thread: %s',
+  'exit handlers run at close() and terminate(); something keeps the thread alive: %s',
   async (holdsThread) => {
     for (const end of ['close', 'terminate'] as const) {
       const onExit = gate();

@@ -6,7 +6,7 @@ import { expectEnd, open, until } from '../../support/pools.js';
 
 expectNothingLeftBehind();
 
-it('asks a worker to exit before it is ended because of a task: its exit handlers run in the thread', async () => {
+it('asks a worker to exit before it is terminated because of a task: its exit handlers run in the thread', async () => {
   const onExit = gate();
   const pool = open({ size: 1, gracePeriod: 800, workerData: { onExit: onExit.cells } });
   await expect(pool.run({ do: 'never' }, { timeout: 20 })).rejects.toMatchObject({ name: 'TaskTimeoutError' });

@@ -19,7 +19,7 @@ it('an exit while a result is cloned is attributed to that task, and the pool su
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 3 });
 });
 
-it('its neighbours in the batch lose nothing', async () => {
+it('the other tasks of the batch are unaffected', async () => {
   useBatchesOf(8);
   const pool = open({ size: 1 });
   const tasks = [...echoes(5), exits, ...echoes(5)];

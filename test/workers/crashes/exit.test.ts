@@ -27,7 +27,7 @@ it.each([0, 3])('names the task and the reason when its worker exits with code %
   expect(status.lostWorkers).toBe(1);
 });
 
-it('runs the task again in another worker, maxCrashes times, and finishes every bystander', async () => {
+it('runs the task again in another worker, maxCrashes times, and finishes all other tasks', async () => {
   const letters: unknown[] = [];
   const { results, failure, status } = await runPool(
     [...bystanders.slice(0, 30), { do: 'exit', code: 3 }, ...bystanders.slice(30)],

@@ -9,7 +9,7 @@ expectNothingLeftBehind();
 const resourceLimits = { maxOldGenerationSizeMb: 24 };
 
 it.each(['outOfMemory', 'outOfMemoryByMap'])(
-  'ends with the reason when a worker runs out of memory, and the process lives on: %s',
+  'ends with the reason when a worker runs out of memory, and the process survives: %s',
   async (action) => {
     const { failure, status } = await runPool([{ do: action }], { size: 1, maxCrashes: 1, resourceLimits });
     expect(failure?.error).toBeInstanceOf(WorkerLostError);
@@ -33,7 +33,7 @@ it('counts only memory that is in use, not garbage', async () => {
   expect(await closed(pool)).toMatchObject({ lostWorkers: 0 });
 });
 
-it('gives the other limits to every thread', async () => {
+it('applies the other resource limits to every thread', async () => {
   const pool = open({ size: 1, resourceLimits: { ...resourceLimits, stackSizeMb: 2 } });
   expect(await pool.run({ do: 'limits' })).toMatchObject({ stackSizeMb: 2 });
   await closed(pool);

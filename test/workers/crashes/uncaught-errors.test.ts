@@ -10,7 +10,7 @@ expectNothingLeftBehind();
 const bystanders = echoes(60);
 
 it.each([
-  ['throws outside of it', 'uncaught'],
+  ['throws an uncaught error', 'uncaught'],
   ['leaves a rejection unhandled', 'unhandled'],
 ])('names the task and the cause when it %s', async (_, action) => {
   const task = { do: action, message: 'out of the blue' };

@@ -66,7 +66,7 @@ describe('a duplicated frame', () => {
     expect(heard[0]).not.toBe(heard[1]);
   });
 
-  test('on its way to the worker begins no task twice, and none of another frame in its stead', async () => {
+  test('on its way to the worker starts no task twice, and no task of another frame instead', async () => {
     const seen: unknown[] = [];
     const { link, heard } = watch(
       (task: unknown) => {
@@ -193,8 +193,8 @@ describe('a crash', () => {
   });
 });
 
-describe('a frame that is late, in virtual time,', () => {
-  test('arrives that much later, and so does what was sent after it: nothing overtakes', () => {
+describe('a delayed frame in virtual time', () => {
+  test('arrives after its delay, and is not overtaken by later frames', () => {
     const { heard } = virtually((clock, at) => {
       const watched = watch(echo, { clock, faults: [fault('to-worker', 2, 'delay', { duration: 30 })] });
       at(5, () => {
@@ -216,7 +216,7 @@ describe('a frame that is late, in virtual time,', () => {
     ]);
   });
 
-  test('is not overtaken by what its arrival brings about either', () => {
+  test('is not overtaken by frames that its arrival triggers', () => {
     const begun: number[] = [];
     virtually((clock) => {
       const { link } = watch(
@@ -232,7 +232,7 @@ describe('a frame that is late, in virtual time,', () => {
     expect(begun).toEqual([0, 1, 2]);
   });
 
-  test('counts from when it was sent, also behind another that is late', () => {
+  test('is delayed from the time it was sent, even behind another delayed frame', () => {
     const { heard } = virtually((clock, at) => {
       const faults = [
         fault('from-worker', 1, 'delay', { duration: 10 }),
@@ -262,7 +262,7 @@ describe('a frame that is late, in virtual time,', () => {
     expect(ended.heard).toEqual(['0 ready', '2 exited']);
   });
 
-  test('and doubled arrives twice at that time', () => {
+  test('that is also duplicated arrives twice after its delay', () => {
     const faults = [fault('from-worker', 1, 'delay', { duration: 10 }), fault('from-worker', 1, 'duplicate')];
     expect(virtually((clock) => watch(echo, { clock, faults })).heard).toEqual(['10 ready', '10 ready']);
   });

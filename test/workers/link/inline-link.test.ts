@@ -18,7 +18,7 @@ describe('an inline worker', () => {
     expect(heard).toEqual(['ready', 'outcomes 0', 'stopped', 'exited']);
   });
 
-  test('says what it is running, and since when, by the clock of the pool', async () => {
+  test("reports its running tasks and their start times on the pool's clock", async () => {
     const hold = gate();
     const { link } = watch(() => hold.promise, { clock: { now: () => 1_234, schedule: () => expect.unreachable() } });
     await settled();
@@ -40,7 +40,7 @@ describe('an inline worker', () => {
     expect(seen[0]).not.toBe(workerData);
   });
 
-  test('rejects at `send` what cannot be cloned, and has got nothing', async () => {
+  test('rejects an uncloneable value in `send`, and receives nothing', async () => {
     const { link, heard } = watch(echo);
     await settled();
     expect(() => link.send(tasks(0, () => 1))).toThrow();
@@ -184,7 +184,7 @@ describe('the end of an inline worker', () => {
     expect([heard, log]).toEqual([['ready', 'exited'], []]);
   });
 
-  test('before it has started is an end like any other', async () => {
+  test('before it has started is reported normally', async () => {
     const log: unknown[] = [];
     const { link, heard } = watch(echo, { hooks: { setup: () => log.push('setup') } });
     await link.terminate();

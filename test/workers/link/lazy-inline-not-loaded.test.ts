@@ -9,7 +9,7 @@ vi.mock('../../../src/workers/link/inline/eager-inline.js', () => {
 
 const NOT_LOADED = 'could not be started (its runtime was not loaded)';
 
-test('a worker whose runtime cannot be loaded is lost at its start, whatever it was sent', async () => {
+test('a worker whose runtime cannot be loaded fails to start, regardless of pending messages', async () => {
   const { link, losses, over } = watch((task) => task, { links });
   link.send(tasks(0, 'a'));
   await over;
@@ -19,7 +19,7 @@ test('a worker whose runtime cannot be loaded is lost at its start, whatever it 
   expect(losses).toHaveLength(1);
 });
 
-test('a scheduler whose runtime cannot be loaded is gone, whatever was asked of it', async () => {
+test('a scheduler whose runtime cannot be loaded exits, regardless of pending requests', async () => {
   const frame = vi.fn();
   const [reason, cause] = await new Promise<[string, unknown]>((resolve) => {
     const config = {

@@ -33,7 +33,7 @@ describe('an inline worker whose runtime is not loaded yet', () => {
     expect(heard).toEqual(['ready', 'outcomes 0', 'stopped', 'exited']);
   });
 
-  test('begins nothing once it was terminated', async () => {
+  test('starts no task after it was terminated', async () => {
     const setup = vi.fn();
     const { link, heard } = watch(echo, { links, hooks: { setup } });
     link.send(tasks(0, 'a'));
@@ -43,14 +43,14 @@ describe('an inline worker whose runtime is not loaded yet', () => {
     expect(setup).not.toHaveBeenCalled();
   });
 
-  test('has the faults it was given', async () => {
+  test('applies the configured faults', async () => {
     const { heard, over } = watch(echo, { links, faults: [fault('from-worker', 1, 'crash')] });
     await over;
     expect(heard).toEqual(['lost: crashed (injected fault)']);
   });
 });
 
-test('a pool of such workers solves what it was given before any was there', async () => {
+test('a pool of such workers solves tasks that were submitted before any had loaded', async () => {
   const pool = createPool<number, number>({ solve: (n: number) => n * n, hooks: {}, links } as never, { size: 2 });
   const [one, all] = await Promise.all([
     pool.run(9),

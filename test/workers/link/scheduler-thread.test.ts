@@ -86,14 +86,14 @@ async function connected() {
 }
 
 describe('the thread of a scheduler', () => {
-  it('is given its data, and asked through its port', async () => {
+  it('receives its data, and receives requests through its port', async () => {
     const { thread, handle } = await connected();
     handle.request(3);
     expect(unpack(thread.data as Packed)).toBe('data');
     expect(thread.posted).toEqual([{ type: 'request', count: 3 }]);
   });
 
-  it('is ended after startTimeout where it is not ready', async () => {
+  it('is terminated if it is not ready within startTimeout', async () => {
     const { thread } = await connected();
     thread.pass(300);
     thread.pass(250);
@@ -122,7 +122,7 @@ describe('the thread of a scheduler', () => {
     expect(thread.log).toEqual(['gone: could not be started (Error: its file calls exposeSolver)']);
   });
 
-  it('that has ended gets 500 ms to leave', async () => {
+  it('that has ended gets 500 ms to exit', async () => {
     const { thread } = await connected();
     thread.receive({ type: 'ready' });
     thread.receive({ type: 'ended', error: undefined });
@@ -136,7 +136,7 @@ describe('the thread of a scheduler', () => {
 });
 
 describe('closing the thread of a scheduler', () => {
-  it('ends it immediately where it never got its port: nothing has started', () => {
+  it('terminates it immediately if it never received its port', () => {
     const thread = new FakeThread();
     thread.start().close();
     expect(thread.posted).toEqual([]);
@@ -159,7 +159,7 @@ describe('closing the thread of a scheduler', () => {
     expect(thread.terminations).toBe(1);
   });
 
-  it('needs no force where it is released in time', async () => {
+  it('does not terminate it if it is released in time', async () => {
     const { thread, handle } = await connected();
     handle.close();
     thread.receive({ type: 'ready' });
@@ -171,7 +171,7 @@ describe('closing the thread of a scheduler', () => {
     expect(thread.log).toEqual(['ready', 'released', 'gone: exited with code 0']);
   });
 
-  it('leaves no timer when it is lost meanwhile', async () => {
+  it('leaves no timer when it crashes in the meantime', async () => {
     const { thread, handle } = await connected();
     thread.receive({ type: 'ready' });
     handle.close();

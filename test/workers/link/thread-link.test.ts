@@ -152,7 +152,7 @@ describe('the start of a thread', () => {
   it.each([
     [1, '30000 ms (startTimeout)'],
     [1_000, '60000 ms (startTimeout × 2)'],
-  ])('keeps its limit if the file loads while the thread pool takes %i ms to answer', async (ms, limit) => {
+  ])('keeps its timeout if the file loads while the thread pool takes %i ms to respond', async (ms, limit) => {
     const fake = new FakeThread();
     fake.afterThreadPoolWork = (then) => void fake.clock.schedule(then, ms);
     fake.link();
@@ -164,7 +164,7 @@ describe('the start of a thread', () => {
     expect(fake.losses[0]?.reason).toBe(`was not ready within ${limit}: its setup has not finished`);
   });
 
-  it('is ended after ten times its limit if the thread pool never answers', () => {
+  it('fails after ten times its timeout if the thread pool never responds', () => {
     const fake = new FakeThread();
     fake.answers = false;
     fake.afterThreadPoolWork = () => undefined;
@@ -244,7 +244,7 @@ describe('a thread that ends', () => {
     expect(claims.claim(1)).toBe(false);
   });
 
-  it('is known to have run what it named last, where no memory is shared', async () => {
+  it('reports its last announced tasks as running if there is no shared memory', async () => {
     vi.stubGlobal('SharedArrayBuffer', undefined);
     const { fake, link } = await ready();
     vi.unstubAllGlobals();
@@ -275,7 +275,7 @@ describe('forced termination of a thread', () => {
     expect(fake.log).toEqual(['ready', 'exited']);
   });
 
-  it('is asked for once', async () => {
+  it('is requested only once', async () => {
     const { fake, link } = await ready();
     void link.terminate();
     fake.pass(200);
@@ -285,7 +285,7 @@ describe('forced termination of a thread', () => {
     expect(fake.terminations).toBe(1);
   });
 
-  it('comes immediately where the worker is still loading', async () => {
+  it('is immediate if the worker is still loading', async () => {
     const fake = new FakeThread();
     fake.answers = false;
     const link = fake.link();
@@ -295,7 +295,7 @@ describe('forced termination of a thread', () => {
     expect(fake.terminations).toBe(1);
   });
 
-  it('comes too where the worker becomes ready meanwhile', async () => {
+  it('still happens if the worker becomes ready in the meantime', async () => {
     const { fake, link } = await connected();
     void link.terminate();
     expect(fake.posted).toEqual([{ type: 'exit' }]);
@@ -376,7 +376,7 @@ describe('a thread in the middle of a native call', () => {
     expect(fake.terminations).toBe(1);
   });
 
-  it('is waited for while too many others linger', async () => {
+  it('is waited for while too many others are detached', async () => {
     const { fake, link } = await inCall();
     const ending = fake.lingering.endingOf(1);
     ending.inNativeCall();

@@ -1,4 +1,4 @@
-// What a worker process starts itself, and what reaches it from outside.
+// Tests the threads and processes that a worker process starts, and the signals that it receives.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -11,7 +11,7 @@ import { solveOn } from '../../support/solve-on.js';
 
 expectNothingLeftBehind();
 
-it('has threads, worker processes and other processes of its own', async () => {
+it('can start its own threads, worker processes and subprocesses', async () => {
   const pool = createPool(
     typedFixture<{ do: string; [detail: string]: unknown }, unknown>('spawns-children.worker.mjs'),
     {

@@ -25,7 +25,7 @@ it.each([
   ['process.abort()', { do: 'abort' }, lost(/SIGABRT, as after process\.abort\(\)/, { signal: 'SIGABRT' })],
   ['a full heap', { do: 'outOfMemory' }, lost(/SIGABRT, .* or when its heap is full/, { signal: 'SIGABRT' })],
   ['a closed pipe', { do: 'closePipe' }, lost('closed its connection to the pool', { signal: 'SIGKILL' })],
-])('%s costs its own task an attempt, and no other', async (_, action, error) => {
+])('%s counts only against the running task', async (_, action, error) => {
   const pool = open({ size: 1, resourceLimits: { maxOldGenerationSizeMb: 60 } });
   const turns = [action, { do: 'echo', value: 'again' }];
   const outcomes = await all(outcomesOn(pool, [...bystanders, { do: 'inTurn', turns }, ...bystanders]));
