@@ -155,7 +155,10 @@ describe.concurrent('a pool runs', () => {
     cpSync(join(ROOT, 'test/compat/package/consumer'), project, { recursive: true });
     expect(await runWith('Node 20', 'yarn node worker-pool.cjs', project)).toBe('1 4 9');
     for (const node of ['yarn node', 'node --require ./.pnp.cjs']) {
-      expect(await runWith('Node 20', `${node} mixed-formats.mjs require solve.worker.cjs`, project)).toBe('9\n9');
+      const withoutFlags = `solve.worker.mjs '${JSON.stringify({ env: {}, execArgv: [] })}'`;
+      for (const args of ['solve.worker.cjs', 'plain.worker.cjs', withoutFlags]) {
+        expect(await runWith('Node 20', `${node} mixed-formats.mjs require ${args}`, project)).toBe('9\n9');
+      }
     }
   });
 });

@@ -4,6 +4,7 @@ import type { ThreadOptions } from '../../platform-types.js';
 import type { NoSolverReason } from '../../thread-notices.js';
 import { attempt } from '../attempt.js';
 import { warnOnce } from '../process-warnings.js';
+import { canImportPackages } from '../start/yarn-pnp.js';
 import { detectTool } from '../typescript/detect-tool.js';
 import type { LoadRequest } from './loader-mark.js';
 import { resolveInstalled } from './resolve-installed.js';
@@ -15,10 +16,6 @@ import { resolveInstalled } from './resolve-installed.js';
 export function findLoader(file: URL): URL | undefined {
   return canImportPackages() ? (loaderNear(import.meta.url) ?? loaderNear(file.href)) : undefined;
 }
-
-/** With `node --require ./.pnp.cjs` alone, only `require` can read the archives of Yarn Plug'n'Play. */
-const canImportPackages = (): boolean =>
-  !process.versions.pnp || `${process.execArgv} ${process.env.NODE_OPTIONS}`.includes('.pnp.loader.mjs');
 
 const loaderNear = (module: string): URL | undefined =>
   attempt(() => {

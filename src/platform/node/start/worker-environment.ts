@@ -13,6 +13,7 @@ import {
   printFlags,
   toFlags,
 } from './flag-paths.js';
+import { missingPnpFlags } from './yarn-pnp.js';
 
 type Env = Record<string, string | undefined>;
 
@@ -75,7 +76,11 @@ export function environmentOf(options: ThreadOptions, isProcess: boolean): Worke
   const env: Env = Object.assign(Object.create(null), options.env ?? first.env);
   const inEnv = parseFlags(env.NODE_OPTIONS);
   const anchoredInEnv = anchor(inEnv, env.NODE_OPTIONS !== first.env.NODE_OPTIONS);
-  if (anchoredInEnv.some((flag, at) => flag !== inEnv[at])) env.NODE_OPTIONS = printFlags(anchoredInEnv);
+  const nodeOptions = [
+    ...missingPnpFlags([...(options.execArgv ?? first.execArgv), ...inEnv.flat()]),
+    ...anchoredInEnv,
+  ];
+  if (nodeOptions.some((flag, at) => flag !== inEnv[at])) env.NODE_OPTIONS = printFlags(nodeOptions);
   if (isProcess && env.NODE_EXTRA_CA_CERTS)
     env.NODE_EXTRA_CA_CERTS = anchoredFile(env.NODE_EXTRA_CA_CERTS, foldersOf(false));
 
