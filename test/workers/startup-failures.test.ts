@@ -58,7 +58,7 @@ it.each([
   [
     'the file exposes no solver',
     { worker: fixture('exposes-nothing.worker.mjs') },
-    `: is ${fixture('exposes-nothing.worker.mjs').href} slow to load, or does it not call exposeSolver?`,
+    `: is ${fixture('exposes-nothing.worker.mjs').href} slow to load or stuck in a top-level await, or does it not call exposeSolver?`,
   ],
 ])('fails after startTimeout when %s', async (_, options, why) => {
   const { failure } = await runPool(tasks, { size: 1, startTimeout: 150, ...options });

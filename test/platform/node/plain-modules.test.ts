@@ -64,6 +64,11 @@ describe.each(['thread', 'process'] as const)('a plain module in a %s', (isolati
     expect(await open(worker, { isolation }).run(4)).toBe(5);
   });
 
+  it('fails to start if a top-level await can never settle', async () => {
+    const worker = file('a.mjs', `import '${own}'; await new Promise(() => {});`);
+    await expect(open(worker, { isolation }).run(4)).rejects.toThrow('a top-level await never settled');
+  });
+
   it('gives a warning if it offers nothing and has something pending', async () => {
     const worker = file('idle.mjs', 'setInterval(() => {}, 1000);');
     const heard: Error[] = [];

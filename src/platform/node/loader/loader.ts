@@ -40,9 +40,18 @@ const loader: Loader = {
 };
 Reflect.set(process, LOADER, loader);
 
-function load(offer: Loader['offer']): Promise<unknown> {
+async function load(offer: Loader['offer']): Promise<unknown> {
   loader.offer = offer;
-  return importFile(url, request.tool);
+  // Otherwise the worker would exit with code 0, as if the file had exposed nothing.
+  const fail = (): never => {
+    throw new Error('a top-level await never settled, and a worker starts only when its file has finished loading');
+  };
+  process.once('beforeExit', fail);
+  try {
+    return await importFile(url, request.tool);
+  } finally {
+    process.off('beforeExit', fail);
+  }
 }
 
 /**

@@ -103,7 +103,8 @@ export function startTimedOut(
 }
 
 function whyLate(progress: Progress, of: ThreadFile): string {
-  if (progress === 'loading') return `: is ${fileName(of)} slow to load, or does it not call ${of.call}?`;
+  if (progress === 'loading')
+    return `: is ${fileName(of)} slow to load or stuck in a top-level await, or does it not call ${of.call}?`;
   if (progress === 'connecting') return '';
   return of.call === 'exposeSolver'
     ? ': its setup has not finished'
