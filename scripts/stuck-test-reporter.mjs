@@ -22,7 +22,7 @@ export default class StuckTestReporter {
   }
 
   onTestModuleQueued(file) {
-    this.#timers.set(file.id, setTimeout(() => this.#giveUp(file), this.#limitMs).unref());
+    this.#timers.set(file.id, setTimeout(() => this.#abortRun(file), this.#limitMs).unref());
   }
 
   onTestCaseResult(test) {
@@ -34,7 +34,7 @@ export default class StuckTestReporter {
     this.#timers.delete(file.id);
   }
 
-  #giveUp({ relativeModuleId }) {
+  #abortRun({ relativeModuleId }) {
     console.error(
       `No test of ${relativeModuleId} has ended for ${this.#limitMs / 1000} s. All running tests are killed.`,
     );

@@ -1,14 +1,14 @@
 import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { exposeSolver } from '../../dist/node/worker.js';
-import { deedAt, KINDS } from './deeds.mjs';
+import { behaviourAt, KINDS } from './behaviours.mjs';
 
 /** Counts attempts by behaviour, in a way that survives a crash: threads use shared memory, and processes append to a file. */
 let countBegun;
 
 const never = new Promise(() => undefined);
 
-const deeds = {
+const behaviours = {
   ok: () => undefined,
   slow({ id }) {
     if (id % 2 === 0) return sleep(1 + (id % 15));
@@ -31,8 +31,8 @@ const deeds = {
     return never;
   },
   oom() {
-    const hoard = [];
-    for (;;) hoard.push(new Array(500_000).fill(hoard.length));
+    const retained = [];
+    for (;;) retained.push(new Array(500_000).fill(retained.length));
   },
   crash() {
     process.kill(process.pid, 'SIGSEGV');
@@ -58,12 +58,12 @@ const deeds = {
 
 function solve(task, context) {
   const { attempt } = context;
-  const kind = deedAt(task, attempt);
+  const kind = behaviourAt(task, attempt);
   countBegun(KINDS.indexOf(kind));
   // The pool discards these children unless this attempt succeeds.
   for (const child of task.children ?? []) context.enqueue(child);
   const value = kind === 'uncloneable' ? () => 'a function' : { id: task.id, attempt };
-  const waits = deeds[kind]?.(task, context);
+  const waits = behaviours[kind]?.(task, context);
   return waits ? waits.then(() => value) : value;
 }
 

@@ -3,16 +3,16 @@
 //   npm run chaos -- --seed 1 --tasks 5000 --seeds 20   seeds 1 to 20
 //   npm run chaos -- --minutes 10                       as many seeds as there is time for
 //   npm run chaos -- --isolation process                with worker processes, which also crash
-//   npm run chaos -- --lasting threads       --seeds 20 broken workers, outages and resizing on an open pool
+//   npm run chaos -- --long-lived threads --seeds 20    broken workers, outages and resizing on an open pool
 //   npm run chaos -- --soak 30                          the same for 30 minutes, on pools that stay open
 import { parseArgs } from 'node:util';
-import { runApart } from './apart.mjs';
-import { runSeeds } from './lasting/seeds.mjs';
-import { KINDS } from './lasting/site.mjs';
-import { soak } from './lasting/soak.mjs';
+import { KINDS } from './long-lived/harness.mjs';
+import { runSeeds } from './long-lived/seeds.mjs';
+import { soak } from './long-lived/soak.mjs';
 import { planOf } from './plan.mjs';
-import { describe, history, isExact, note, tableOf, verdict } from './report.mjs';
+import { describe, history, isExact, printProgress, tableOf, verdict } from './report.mjs';
 import { shrink } from './shrink.mjs';
+import { runInSubprocess } from './subprocess.mjs';
 
 const SHRINK_MS = 180_000;
 
@@ -23,15 +23,15 @@ const { values } = parseArgs({
     seeds: { type: 'string' },
     minutes: { type: 'string' },
     isolation: { type: 'string', default: 'thread' },
-    lasting: { type: 'string' },
+    'long-lived': { type: 'string' },
     soak: { type: 'string' },
   },
 });
 
-function wholeNumber(name, given, least) {
+function parseInteger(name, given, min) {
   const value = Number(given);
-  if (Number.isSafeInteger(value) && value >= least) return value;
-  console.error(`--${name} must be an integer from ${least}: got ${given}`);
+  if (Number.isSafeInteger(value) && value >= min) return value;
+  console.error(`--${name} must be an integer from ${min}: got ${given}`);
   process.exit(2);
 }
 
@@ -40,36 +40,38 @@ if (!['thread', 'process'].includes(isolation)) {
   console.error(`--isolation must be thread or process: got ${isolation}`);
   process.exit(2);
 }
-const first = wholeNumber('seed', values.seed, 0);
-const tasks = wholeNumber('tasks', values.tasks, 10);
+const first = parseInteger('seed', values.seed, 0);
+const tasks = parseInteger('tasks', values.tasks, 10);
 const minutes = values.minutes === undefined ? undefined : Number(values.minutes);
-if (minutes !== undefined && !(minutes > 0)) wholeNumber('minutes', values.minutes, 1);
-const most =
-  values.seeds === undefined ? (minutes ? Number.POSITIVE_INFINITY : 1) : wholeNumber('seeds', values.seeds, 1);
+if (minutes !== undefined && !(minutes > 0)) parseInteger('minutes', values.minutes, 1);
+const max =
+  values.seeds === undefined ? (minutes ? Number.POSITIVE_INFINITY : 1) : parseInteger('seeds', values.seeds, 1);
 const until = minutes ? performance.now() + minutes * 60_000 : Number.POSITIVE_INFINITY;
 
-if (values.lasting !== undefined || values.soak !== undefined) {
-  const kinds = values.lasting?.split(',') ?? KINDS;
+if (values['long-lived'] !== undefined || values.soak !== undefined) {
+  const kinds = values['long-lived']?.split(',') ?? KINDS;
   if (kinds.some((kind) => !KINDS.includes(kind))) {
-    console.error(`--lasting takes some of ${KINDS}: got ${values.lasting}`);
+    console.error(`--long-lived takes some of ${KINDS}: got ${values['long-lived']}`);
     process.exit(2);
   }
   const passed =
     values.soak === undefined
-      ? await runSeeds(kinds, first, wholeNumber('seeds', values.seeds ?? '1', 1))
-      : await soak(kinds, first, wholeNumber('soak', values.soak, 1));
+      ? await runSeeds(kinds, first, parseInteger('seeds', values.seeds ?? '1', 1))
+      : await soak(kinds, first, parseInteger('soak', values.soak, 1));
   process.exit(passed ? 0 : 1);
 }
 
 const total = { seeds: 0, exact: 0, tasks: 0, lost: 0, retried: 0 };
 let failure;
-for (let seed = first; seed < first + most && performance.now() < until && !failure; seed++) {
+for (let seed = first; seed < first + max && performance.now() < until && !failure; seed++) {
   const plan = planOf(seed, tasks, isolation);
-  const report = await runApart(plan, {
-    progress: (status, booked) =>
-      note(`seed ${seed}: ${booked} outcomes, ${status.lostWorkers} workers lost, ${status.retried} retried`),
+  const report = await runInSubprocess(plan, {
+    progress: (status, recorded) =>
+      printProgress(
+        `seed ${seed}: ${recorded} outcomes, ${status.lostWorkers} workers lost, ${status.retried} retried`,
+      ),
   });
-  note('');
+  printProgress('');
   console.log(describe(plan));
   console.log(tableOf(report));
   for (const violation of report.violations) console.log(verdict(false, `→ ${violation}`));
@@ -85,8 +87,8 @@ for (let seed = first; seed < first + most && performance.now() < until && !fail
 
 const sum = `${total.seeds} seeds (${total.exact} predicted exactly), ${total.tasks.toLocaleString('en')} tasks, ${total.lost} lost workers, ${total.retried} retried attempts`;
 if (failure) {
-  const short = await shrink(failure.plan, failure.violations, { budgetMs: SHRINK_MS, note });
-  note('');
+  const short = await shrink(failure.plan, failure.violations, { budgetMs: SHRINK_MS, printProgress });
+  printProgress('');
   console.log(`the shortest that still fails (${short.tried} tried):`);
   console.log(history(short.plan, short.violations));
   console.log(

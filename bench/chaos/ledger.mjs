@@ -1,17 +1,17 @@
-import { DEEDS, deedAt } from './deeds.mjs';
+import { BEHAVIOURS, behaviourAt } from './behaviours.mjs';
 import { endsOf, everyTask, NO_SLACK, slackOf } from './oracle.mjs';
 
 /** Maximum number of unplanned timeouts that a busy machine can explain. More are a violation. */
-const lateAllowed = (tasks) => Math.max(3, tasks / 200);
-const MOST_VIOLATIONS = 20;
+const maxUnplannedTimeouts = (tasks) => Math.max(3, tasks / 200);
+const MAX_VIOLATIONS = 20;
 
 /** Checks every outcome against the plan. */
 export class Ledger {
   /** @type {string[]} */
   violations = [];
-  tally = { done: 0, failed: 0, cancelled: 0, offScript: 0 };
+  tally = { done: 0, failed: 0, cancelled: 0, unplanned: 0 };
   /** Number of outcomes of any kind so far. It grows as long as there is progress. */
-  booked = 0;
+  recorded = 0;
   #plan;
   #slack;
   /** @type {Map<number, { task: object, stream: object, name: string, end?: string, due: boolean }>} */
@@ -28,12 +28,12 @@ export class Ledger {
   }
 
   violate(what) {
-    if (this.violations.length < MOST_VIOLATIONS) this.violations.push(what);
+    if (this.violations.length < MAX_VIOLATIONS) this.violations.push(what);
   }
 
   /** Records a result. */
   done(value) {
-    const account = this.#book(value?.id, `done@${value?.attempt}`);
+    const account = this.#record(value?.id, `done@${value?.attempt}`);
     if (!account) return;
     this.tally.done++;
     for (const child of account.task.children ?? []) this.#accounts.get(child.id).due = true;
@@ -41,7 +41,7 @@ export class Ledger {
 
   /** Records a failed task. `history` is undefined if the API does not report it. */
   failed(task, error, attempts, history) {
-    const account = this.#book(task?.id, `${error?.name}@${attempts}`);
+    const account = this.#record(task?.id, `${error?.name}@${attempts}`);
     if (!account) return;
     this.tally.failed++;
     if (error.task?.id !== task.id) this.violate(`task ${task.id}: its error names another task`);
@@ -51,8 +51,8 @@ export class Ledger {
       this.violate(`task ${task.id}: ${attempts} attempts, ${history.length} in its history`);
     if (task.uncloneable || this.#slack.expected) return;
     for (const { attempt, error: each } of history ?? [{ attempt: attempts, error }]) {
-      const { ends, says } = DEEDS[deedAt(account.task, attempt)];
-      if (each.name === ends && says && !says.test(each.message))
+      const { ends, pattern } = BEHAVIOURS[behaviourAt(account.task, attempt)];
+      if (each.name === ends && pattern && !pattern.test(each.message))
         this.violate(`task ${task.id}, attempt ${attempt}: says "${each.message}"`);
     }
   }
@@ -61,7 +61,7 @@ export class Ledger {
     const account = this.#accounts.get(task?.id);
     const allowed = account && (account.stream.cancel || account.task.aborted);
     if (!allowed) this.violate(`task ${task?.id}: cancelled, though nobody asked for it`);
-    if (this.#book(task?.id, 'cancelled')) this.tally.cancelled++;
+    if (this.#record(task?.id, 'cancelled')) this.tally.cancelled++;
   }
 
   /** Makes the final checks, after the last outcome. */
@@ -70,9 +70,9 @@ export class Ledger {
       if (end !== undefined && !due) this.violate(`task ${id} ended in ${end}, though its parent was not done`);
     const open = this.open();
     if (open.length > 0) this.violate(`${open.length} tasks without an outcome: ${open.slice(0, 8).join(', ')}`);
-    const late = lateAllowed(this.#accounts.size);
-    if (!this.#slack.expected && this.tally.offScript > late)
-      this.violate(`${this.tally.offScript} timeouts that nobody planned; ${late} are let pass`);
+    const late = maxUnplannedTimeouts(this.#accounts.size);
+    if (!this.#slack.expected && this.tally.unplanned > late)
+      this.violate(`${this.tally.unplanned} timeouts that nobody planned; ${late} are let pass`);
     if (status) this.#compare(status);
   }
 
@@ -80,37 +80,39 @@ export class Ledger {
   open() {
     const open = [];
     for (const [id, { task, stream, name, end, due }] of this.#accounts)
-      if (due && end === undefined && !stream.cancel) open.push(`${id} (${name}: ${task.deeds.join(' ') || 'ok'})`);
+      if (due && end === undefined && !stream.cancel)
+        open.push(`${id} (${name}: ${task.behaviours.join(' ') || 'ok'})`);
     return open;
   }
 
-  #book(id, end) {
-    this.booked++;
+  #record(id, end) {
+    this.recorded++;
     const account = this.#accounts.get(id);
     if (!account) return void this.violate(`an outcome of an unknown task: ${id} ${end}`);
     const { task, stream, name } = account;
-    const told = `task ${id} (${name}: ${task.deeds.join(' ') || 'ok'}) ended in ${end}`;
-    if (account.end !== undefined) return void this.violate(`${told}, after ${account.end}`);
+    const description = `task ${id} (${name}: ${task.behaviours.join(' ') || 'ok'}) ended in ${end}`;
+    if (account.end !== undefined) return void this.violate(`${description}, after ${account.end}`);
     account.end = end;
     if (end === 'cancelled' || endsOf(task, stream, NO_SLACK).has(end)) return account;
     const allowed = endsOf(task, stream, this.#slack);
-    if (allowed.has(end)) this.tally.offScript++;
-    else this.violate(`${told}; expected: ${[...allowed].join(', ')}`);
+    if (allowed.has(end)) this.tally.unplanned++;
+    else this.violate(`${description}; expected: ${[...allowed].join(', ')}`);
     return account;
   }
 
   #compare(status) {
     const { pulled, enqueued, queued, inFlight, waitingRetry, done, failed, cancelled } = status;
     const all = pulled + enqueued;
-    const told = JSON.stringify({ pulled, enqueued, queued, inFlight, waitingRetry, done, failed, cancelled });
-    if (queued + inFlight + waitingRetry + done + failed + cancelled !== all) this.violate(`not conserved: ${told}`);
-    if (queued + inFlight + waitingRetry > 0) this.violate(`closed with work left: ${told}`);
+    const description = JSON.stringify({ pulled, enqueued, queued, inFlight, waitingRetry, done, failed, cancelled });
+    if (queued + inFlight + waitingRetry + done + failed + cancelled !== all)
+      this.violate(`not conserved: ${description}`);
+    if (queued + inFlight + waitingRetry > 0) this.violate(`closed with work left: ${description}`);
     // The status also counts the outcomes that a cancelled stream no longer delivers.
-    const isWhole = !this.#plan.streams.some(({ cancel }) => cancel);
+    const isComplete = !this.#plan.streams.some(({ cancel }) => cancel);
     for (const name of ['done', 'failed', 'cancelled']) {
       const [counted, seen] = [status[name], this.tally[name]];
-      if (isWhole ? counted !== seen : counted < seen)
-        this.violate(`${seen} outcomes ${name} seen, ${counted} in ${told}`);
+      if (isComplete ? counted !== seen : counted < seen)
+        this.violate(`${seen} outcomes ${name} seen, ${counted} in ${description}`);
     }
   }
 }

@@ -1,4 +1,4 @@
-import { DEEDS, deedAt, STRAYS } from './deeds.mjs';
+import { BEHAVIOURS, behaviourAt, STRAYS } from './behaviours.mjs';
 
 /** Yields the given tasks and all their descendants. */
 export function* everyTask(tasks) {
@@ -8,11 +8,12 @@ export function* everyTask(tasks) {
   }
 }
 
-/** Returns how often other tasks or a busy machine may make an attempt fail, whatever the task's own deeds are. */
+/** Returns how often other tasks or a busy machine may make an attempt fail, whatever the task's own behaviours are. */
 export function slackOf(plan) {
   let strays = false;
   for (const { tasks } of plan.streams)
-    for (const { deeds } of everyTask(tasks)) strays ||= deeds.some((deed) => STRAYS.includes(deed));
+    for (const { behaviours } of everyTask(tasks))
+      strays ||= behaviours.some((behaviour) => STRAYS.includes(behaviour));
   const shares = plan.pool.concurrencyPerWorker > 1;
   // Tasks that share a thread are lost together once; after that they run alone. A busy machine may cause one timeout.
   return { lost: (shares ? 1 : 0) + (strays ? 2 : 0), late: shares ? 2 : 1, expected: shares || strays };
@@ -37,7 +38,7 @@ export function endsOf(task, { errors, maxCrashes, timeout }, slack) {
       if (isLoss ? losses2 >= maxCrashes : failed2 >= errors) ends.add(`${error}@${attempt}`);
       else go(attempt + 1, failed2, losses2, lost2, late2);
     };
-    const own = DEEDS[deedAt(task, attempt)].ends;
+    const own = BEHAVIOURS[behaviourAt(task, attempt)].ends;
     if (own === undefined) ends.add(`done@${attempt}`);
     else next(own, lost, late);
     if (lost < slack.lost) next('WorkerLostError', lost + 1, late);

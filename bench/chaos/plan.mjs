@@ -1,9 +1,9 @@
 import fc from 'fast-check';
-import { DEEDS, HANGS, KINDS, STRAYS } from './deeds.mjs';
+import { BEHAVIOURS, HANGS, KINDS, STRAYS } from './behaviours.mjs';
 
 /** Long enough for a busy machine, and short enough for hundreds of timeouts in one run. */
 const TIMEOUT_MS = 400;
-const MOST_TASKS_OF_RUN = 0.15;
+const MAX_RUN_CALLS = 0.15;
 
 const chance = (percent) => fc.integer({ min: 1, max: 100 }).map((drawn) => drawn <= percent);
 const weighted = (entries) =>
@@ -33,20 +33,20 @@ const streamShape = fc.record({
   slowConsumer: chance(25),
 });
 
-/** Draws the deeds of a faulty task: usually one, sometimes more than the task has attempts. */
-const deedsAmong = (kinds) =>
+/** Draws the behaviours of a faulty task: usually one, sometimes more than the task has attempts. */
+const behavioursAmong = (kinds) =>
   weighted([
     [60, 1],
     [25, 2],
     [10, 3],
     [5, 4],
   ]).chain((length) =>
-    fc.array(weighted(kinds.map((kind) => [DEEDS[kind].weight, kind])), { minLength: length, maxLength: length }),
+    fc.array(weighted(kinds.map((kind) => [BEHAVIOURS[kind].weight, kind])), { minLength: length, maxLength: length }),
   );
 
 const taskShape = (kinds, rate, isRun) =>
   fc.record({
-    deeds: chance(rate).chain((faulty) => (faulty ? deedsAmong(kinds) : fc.constant([]))),
+    behaviours: chance(rate).chain((faulty) => (faulty ? behavioursAmong(kinds) : fc.constant([]))),
     uncloneable: chance(1),
     children: chance(isRun ? 0 : 4).chain((has) => fc.integer({ min: has ? 1 : 0, max: has ? 3 : 0 })),
     aborted: chance(isRun ? 8 : 0),
@@ -89,37 +89,37 @@ export function planOf(seed, count, isolation = 'thread') {
   const tasksOf = (share, kinds, isRun, salt) =>
     draw(taskShape(kinds, rate, isRun), Math.max(1, Math.round(count * share)), salt).map((shape) => {
       const own = id++;
-      const children = Array.from({ length: shape.children }, () => ({ id: id++, deeds: [] }));
-      // Half of the children have the same deeds as their parents.
-      for (const child of children) if (child.id % 2 === 0) child.deeds = shape.deeds;
+      const children = Array.from({ length: shape.children }, () => ({ id: id++, behaviours: [] }));
+      // Half of the children have the same behaviours as their parents.
+      for (const child of children) if (child.id % 2 === 0) child.behaviours = shape.behaviours;
       return { ...shape, id: own, children };
     });
   const streams = shapes.map(({ share, timed, ...shape }, at) => ({
     ...shape,
     timeout: timed ? TIMEOUT_MS : undefined,
     cancel: (at === streamCount && cancelled) || undefined,
-    tasks: tasksOf(((1 - MOST_TASKS_OF_RUN) * share) / total, kindsFor(timed, strays, isolation), false, 2 + at),
+    tasks: tasksOf(((1 - MAX_RUN_CALLS) * share) / total, kindsFor(timed, strays, isolation), false, 2 + at),
   }));
   streams.push({
     kind: 'run',
     timeout: TIMEOUT_MS,
     errors: 1,
     maxCrashes: 3,
-    tasks: tasksOf(MOST_TASKS_OF_RUN, kindsFor(true, strays, isolation), true, 100),
+    tasks: tasksOf(MAX_RUN_CALLS, kindsFor(true, strays, isolation), true, 100),
   });
   // `oom` is slow and therefore rarely drawn. This ensures that every plan has at least one.
   const [{ tasks }] = streams;
-  tasks[tasks.length >> 1].deeds = ['oom'];
+  tasks[tasks.length >> 1].behaviours = ['oom'];
   return structuredClone({ seed, rate, pool: { ...pool, isolation }, streams });
 }
 
 /**
- * Returns the deeds that a stream may draw. Without a timeout a task must not hang. With one, `oom` is left out, because running out
+ * Returns the behaviours that a stream may draw. Without a timeout a task must not hang. With one, `oom` is left out, because running out
  * of memory may take longer than the timeout. Strays hit other tasks, so only plans without them can predict every outcome exactly.
  */
 const kindsFor = (timed, strays, isolation) =>
   KINDS.filter((kind) => {
-    if (DEEDS[kind].onlyIn && DEEDS[kind].onlyIn !== isolation) return false;
-    if (DEEDS[kind].weight === 0 || (STRAYS.includes(kind) && !strays)) return false;
+    if (BEHAVIOURS[kind].onlyIn && BEHAVIOURS[kind].onlyIn !== isolation) return false;
+    if (BEHAVIOURS[kind].weight === 0 || (STRAYS.includes(kind) && !strays)) return false;
     return timed ? kind !== 'oom' : !HANGS.includes(kind);
   });

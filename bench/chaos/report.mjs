@@ -24,7 +24,7 @@ export function describe({ seed, rate, pool, streams }) {
   return `seed ${seed}: ${parts.join(', ')}`;
 }
 
-/** Formats what happened as two lines of a table: attempts begun, by deed, and outcomes. */
+/** Formats what happened as two lines of a table: attempts begun, by behaviour, and outcomes. */
 export function tableOf({ begun, tally, status, ms }) {
   const kinds = Object.entries(begun);
   const attempts = table(
@@ -39,7 +39,7 @@ export function tableOf({ begun, tally, status, ms }) {
     cancelled: status.cancelled,
     retried: status.retried,
     'lost workers': status.lostWorkers,
-    'hit by others': tally.offScript,
+    'hit by others': tally.unplanned,
     seconds: (ms / 1000).toFixed(1),
   });
   const end = table(
@@ -80,13 +80,13 @@ export function history(plan, violations) {
   for (const [at, { tasks, ...stream }] of plan.streams.entries()) {
     const { kind, ...rest } = stream;
     lines.push(`${kind} ${at} ${JSON.stringify(rest)}: ${tasks.length} tasks`);
-    for (const { id, deeds, children, uncloneable, aborted } of everyTask(tasks)) {
+    for (const { id, behaviours, children, uncloneable, aborted } of everyTask(tasks)) {
       const notes = [
-        deeds.join(', then '),
+        behaviours.join(', then '),
         uncloneable ? 'cannot be cloned' : '',
         children?.length > 0 ? `children ${children.map((child) => child.id).join(' ')}` : '',
         aborted ? 'is aborted' : '',
-      ].filter((note) => note !== '');
+      ].filter((printProgress) => printProgress !== '');
       if (notes.length > 0) lines.push(`  task ${id}: ${notes.join('; ')}`);
     }
   }
@@ -99,6 +99,6 @@ export const isExact = (plan) => !slackOf(plan).expected;
 export const verdict = (good, text) => (good ? pc.green(text) : pc.red(text));
 
 /** Overwrites the progress line if stderr is a terminal. */
-export function note(text) {
+export function printProgress(text) {
   if (process.stderr.isTTY) process.stderr.write(`\r\u001b[2K${text}`);
 }

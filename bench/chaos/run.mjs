@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createPool } from '../../dist/node/index.js';
-import { KINDS } from './deeds.mjs';
+import { KINDS } from './behaviours.mjs';
 import { Ledger } from './ledger.mjs';
 import { startStream } from './streams.mjs';
 
@@ -17,8 +17,8 @@ const LOOK_MS = 250;
  * @typedef {object} Report
  * @property {string[]} violations empty if everything went as planned
  * @property {object | undefined} stalled the state of the pool if there was no progress for `stallMs`
- * @property {{ done: number, failed: number, cancelled: number, offScript: number }} tally
- * @property {Record<string, number>} begun attempts begun, by deed
+ * @property {{ done: number, failed: number, cancelled: number, unplanned: number }} tally
+ * @property {Record<string, number>} begun attempts begun, by behaviour
  * @property {import('../../dist/node/index.js').PoolStatus} status the last one
  * @property {number} ms
  */
@@ -27,7 +27,7 @@ const LOOK_MS = 250;
  * Runs a plan on real threads and checks every outcome.
  *
  * @param {ReturnType<typeof import('./plan.mjs').planOf>} plan
- * @param {{ stallMs?: number, progress?: (status: object, booked: number) => void }} [options]
+ * @param {{ stallMs?: number, progress?: (status: object, recorded: number) => void }} [options]
  * @returns {Promise<Report>}
  */
 export async function run(plan, { stallMs = STALL_MS, progress } = {}) {
@@ -53,9 +53,9 @@ export async function run(plan, { stallMs = STALL_MS, progress } = {}) {
   const ended = Promise.all(streams.map(({ ended }) => ended)).then(() => closed(pool, plan, ledger));
 
   const watch = watchdog(stallMs, () => {
-    progress?.(status, ledger.booked);
+    progress?.(status, ledger.recorded);
     const { done, failed, cancelled, retried, lostWorkers, phase } = status;
-    return [ledger.booked, done, failed, cancelled, retried, lostWorkers, phase].join(' ');
+    return [ledger.recorded, done, failed, cancelled, retried, lostWorkers, phase].join(' ');
   });
   const hangs = await Promise.race([ended.then(() => false), watch.stalled.then(() => true)]);
   watch.stop();
@@ -98,7 +98,7 @@ async function closed(pool, plan, ledger) {
   } catch (error) {
     // A stray error can come after the result, when the worker is already tearing down.
     const strays = plan.streams.some(({ tasks }) =>
-      tasks.some(({ deeds }) => deeds.some((deed) => deed === 'kill' || deed === 'stray')),
+      tasks.some(({ behaviours }) => behaviours.some((behaviour) => behaviour === 'kill' || behaviour === 'stray')),
     );
     if (!(strays && error?.name === 'TeardownError')) ledger.violate(`close() rejects: ${error}`);
   }

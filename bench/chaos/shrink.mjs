@@ -1,4 +1,4 @@
-import { runApart } from './apart.mjs';
+import { runInSubprocess } from './subprocess.mjs';
 
 /** A candidate without progress for this long hangs. This is shorter than in the first run, because there are many candidates. */
 const STALL_MS = 6_000;
@@ -10,16 +10,16 @@ const TRIES = 2;
  *
  * @param {object} plan
  * @param {string[]} violations the violations of the original plan
- * @param {{ budgetMs: number, note: (text: string) => void }} options
+ * @param {{ budgetMs: number, printProgress: (text: string) => void }} options
  */
-export async function shrink(plan, violations, { budgetMs, note }) {
+export async function shrink(plan, violations, { budgetMs, printProgress }) {
   const until = performance.now() + budgetMs;
   let best = { plan, violations };
   let tried = 0;
   const isBetter = async (candidate) => {
     for (let attempt = 0; attempt < TRIES && performance.now() < until; attempt++) {
-      note(`shrinking: ${size(best.plan)} tasks, ${++tried} tried`);
-      const { violations: found } = await runApart(candidate, { stallMs: STALL_MS });
+      printProgress(`shrinking: ${size(best.plan)} tasks, ${++tried} tried`);
+      const { violations: found } = await runInSubprocess(candidate, { stallMs: STALL_MS });
       if (found.length === 0) continue;
       best = { plan: candidate, violations: found };
       return true;
@@ -28,7 +28,7 @@ export async function shrink(plan, violations, { budgetMs, note }) {
   };
   for (let before; before !== JSON.stringify(best.plan) && performance.now() < until; ) {
     before = JSON.stringify(best.plan);
-    for (const smaller of [withoutStreams, withoutTasks, withoutKinds, withoutTrimmings]) {
+    for (const smaller of [withoutStreams, withoutTasks, withoutKinds, withoutOptions]) {
       await smaller(() => best.plan, isBetter);
     }
   }
@@ -65,13 +65,15 @@ const withTasks = (plan, at, tasks) => ({
 });
 
 async function withoutKinds(best, isBetter) {
-  const kinds = new Set(best().streams.flatMap(({ tasks }) => tasks.flatMap(({ deeds }) => deeds)));
+  const kinds = new Set(best().streams.flatMap(({ tasks }) => tasks.flatMap(({ behaviours }) => behaviours)));
   for (const kind of kinds) {
-    await isBetter(mapTasks(best(), (task) => ({ ...task, deeds: task.deeds.filter((deed) => deed !== kind) })));
+    await isBetter(
+      mapTasks(best(), (task) => ({ ...task, behaviours: task.behaviours.filter((behaviour) => behaviour !== kind) })),
+    );
   }
 }
 
-async function withoutTrimmings(best, isBetter) {
+async function withoutOptions(best, isBetter) {
   await isBetter(mapTasks(best(), (task) => ({ ...task, children: [] })));
   await isBetter(mapTasks(best(), (task) => ({ ...task, uncloneable: false, aborted: false })));
   const { recycle: _, ...pool } = best().pool;

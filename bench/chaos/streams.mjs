@@ -11,14 +11,14 @@ const ABORT_MS = 4;
 const REASON = 'called off by the plan';
 
 /** Returns the task to submit. An uncloneable one gets a function as a property. */
-const sent = (task) => (task.uncloneable ? { ...task, cannotTravel: () => undefined } : task);
+const sent = (task) => (task.uncloneable ? { ...task, notCloneable: () => undefined } : task);
 
 /** @returns {{ name: string, ended: Promise<void>, state: () => string }} `ended` never rejects. */
 export function startStream(pool, stream, name, ledger) {
-  return stream.kind === 'run' ? startCalls(pool, stream, name, ledger) : startFeed(pool, stream, name, ledger);
+  return stream.kind === 'run' ? startCalls(pool, stream, name, ledger) : startPipeline(pool, stream, name, ledger);
 }
 
-function startFeed(pool, stream, name, ledger) {
+function startPipeline(pool, stream, name, ledger) {
   const { kind, errors, delay, maxCrashes, timeout, slowConsumer, cancel } = stream;
   const controller = new AbortController();
   let seen = 0;
@@ -36,7 +36,7 @@ function startFeed(pool, stream, name, ledger) {
       subscription?.unsubscribe();
       end('left');
     };
-    const book = (write) => {
+    const record = (write) => {
       if (left) ledger.violate(`${name}: an outcome after it was left`);
       write();
       if (cancel && ++seen === cancel.after) leave();
@@ -57,16 +57,16 @@ function startFeed(pool, stream, name, ledger) {
     const tasks = sourceOf(stream);
     if (kind === 'solve') {
       const deadLetters = {
-        next: ({ task, error, attempts, history }) => book(() => ledger.failed(task, error, attempts, history)),
+        next: ({ task, error, attempts, history }) => record(() => ledger.failed(task, error, attempts, history)),
       };
       const processing = slowConsumer ? { processResult: slowly() } : {};
       subscription = pullFrom(tasks)
         .pipe(solveWith(pool, { ...options, ...processing, deadLetters }))
-        .subscribe({ ...observer, next: (value) => book(() => ledger.done(value)) });
+        .subscribe({ ...observer, next: (value) => record(() => ledger.done(value)) });
     } else {
       const onOutcome = (outcome) => {
         // A task with the index -1 never entered the queue.
-        if (!left && outcome.index >= 0) book(() => bookOutcome(ledger, outcome));
+        if (!left && outcome.index >= 0) record(() => recordOutcome(ledger, outcome));
       };
       subscription = pullFrom(tasks)
         .pipe(solveWith(pool, { ...options, onOutcome }))
@@ -78,7 +78,7 @@ function startFeed(pool, stream, name, ledger) {
   return { name, ended, state: () => state };
 }
 
-function bookOutcome(ledger, { status, task, value, error, attempts }) {
+function recordOutcome(ledger, { status, task, value, error, attempts }) {
   if (status === 'failed') return ledger.failed(task, error, attempts, undefined);
   if (status === 'cancelled') return ledger.cancelled(task);
   if (value?.id !== task.id || value?.attempt !== attempts)
@@ -105,14 +105,14 @@ function sourceOf({ source, tasks }) {
 function startCalls(pool, { tasks, timeout }, name, ledger) {
   let next = 0;
   let open = 0;
-  async function oneAfterTheOther() {
+  async function callSequentially() {
     for (let task = tasks[next++]; task; task = tasks[next++]) {
       open++;
       await call(pool, task, timeout, ledger);
       open--;
     }
   }
-  const ended = Promise.all(Array.from({ length: CALLS }, oneAfterTheOther)).then(() => undefined);
+  const ended = Promise.all(Array.from({ length: CALLS }, callSequentially)).then(() => undefined);
   return { name, ended, state: () => `${open} calls open, ${Math.max(0, tasks.length - next)} to come` };
 }
 

@@ -8,7 +8,7 @@ import { findNatsServer, NO_SERVER } from '../../test/support/nats/nats-server.m
 import { fail, parseOptions } from '../support/options.mjs';
 import { formatRatio, medianOf } from '../support/print.mjs';
 import { note } from '../support/progress.mjs';
-import { timesAsGood } from '../support/statistics.mjs';
+import { relativeScore } from '../support/statistics.mjs';
 import { LOADS } from './loads.mjs';
 import { SYSTEMS } from './systems.mjs';
 
@@ -78,7 +78,7 @@ function print({ name, title }, rows) {
 }
 
 function verdict(row, baseline) {
-  const ratio = timesAsGood(row, baseline, 'rate', true);
+  const ratio = relativeScore(row, baseline, 'rate', true);
   const isMet = ratio >= row.target;
   if (!isMet) process.exitCode = 1;
   return [`${formatRatio(ratio)} ${baseline.name}`, `${row.target} ×: ${isMet ? 'met' : 'MISSED'}`];

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { note } from '../support/progress.mjs';
-import { FAULTS } from './deeds.mjs';
+import { FAULTS } from './behaviours.mjs';
 import { LATENCIES, latency } from './latencies.mjs';
 import { measureCell } from './measure-cell.mjs';
 import { printLatencies, printTable } from './print.mjs';
@@ -55,7 +55,7 @@ export async function faults(args) {
   if (latencies.length > 0) printLatencies(latencies);
 }
 
-function fail(why) {
-  console.error(why);
+function fail(reason) {
+  console.error(reason);
   process.exitCode = 2;
 }

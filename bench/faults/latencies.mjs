@@ -5,16 +5,16 @@ const TIMEOUT_MS = 200;
 
 /** The latencies to measure, with their upper limits. */
 export const LATENCIES = [
-  { fault: 'exit', what: 'process.exit → lost', aimMs: 100 },
-  { fault: 'uncaught', what: 'uncaught error → lost', aimMs: 100 },
-  { fault: 'oom', what: 'last allocation → lost', aimMs: 100 },
+  { fault: 'exit', what: 'process.exit → lost', targetMs: 100 },
+  { fault: 'uncaught', what: 'uncaught error → lost', targetMs: 100 },
+  { fault: 'oom', what: 'last allocation → lost', targetMs: 100 },
   {
     fault: 'promise',
     what: `timeout of ${TIMEOUT_MS} ms, never-resolving promise → outcome`,
-    aimMs: 50,
+    targetMs: 50,
     timeout: TIMEOUT_MS,
   },
-  { fault: 'loop', what: `timeout of ${TIMEOUT_MS} ms, endless loop → outcome`, aimMs: 50, timeout: TIMEOUT_MS },
+  { fault: 'loop', what: `timeout of ${TIMEOUT_MS} ms, endless loop → outcome`, targetMs: 50, timeout: TIMEOUT_MS },
 ];
 
 const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
@@ -25,7 +25,7 @@ const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
  * @param {(typeof LATENCIES)[number]} which
  * @param {number} runs
  */
-export async function latency({ fault, what, aimMs, timeout }, runs) {
+export async function latency({ fault, what, targetMs, timeout }, runs) {
   const pool = createPool(new URL('./latency.worker.mjs', import.meta.url), {
     size: WORKERS,
     gracePeriod: 50,
@@ -34,7 +34,7 @@ export async function latency({ fault, what, aimMs, timeout }, runs) {
   const outcome = [];
   const lost = [];
   for (let run = 0; run < runs; run++) {
-    await everybodyIdle(pool);
+    await allIdle(pool);
     const at = new BigInt64Array(new SharedArrayBuffer(8));
     let lostAt;
     const lostBefore = lostIds(await first(pool.quorum$));
@@ -54,7 +54,7 @@ export async function latency({ fault, what, aimMs, timeout }, runs) {
     if (timeout === undefined && lostAt !== undefined) lost.push(lostAt - since);
   }
   await pool.close();
-  return { fault, what, aimMs, runs, outcome: spread(outcome), lost: lost.length > 0 ? spread(lost) : undefined };
+  return { fault, what, targetMs, runs, outcome: spread(outcome), lost: lost.length > 0 ? spread(lost) : undefined };
 }
 
 const lostIds = (quorum) => quorum.members.filter(({ state }) => state === 'lost').map(({ id }) => id);
@@ -73,7 +73,7 @@ function first(values$) {
 }
 
 /** Resolves when all workers are idle. A worker that is still starting would distort the measurement. */
-function everybodyIdle(pool) {
+function allIdle(pool) {
   return new Promise((resolve) => {
     const roll = pool.quorum$.subscribe(({ members }) => {
       const workers = members.filter(({ kind }) => kind === 'worker');

@@ -3,7 +3,7 @@ import { exposeSolver } from '../../dist/node/worker.js';
 /** Records the current time of the machine's monotonic clock, which all threads share. */
 const stamp = (at) => Atomics.store(at, 0, process.hrtime.bigint());
 
-const deeds = {
+const behaviours = {
   exit(at) {
     stamp(at);
     process.exit(3);
@@ -17,10 +17,10 @@ const deeds = {
   },
   /** Records the time before each allocation, so that the last one remains when the worker dies. */
   oom(at) {
-    const hoard = [];
+    const retained = [];
     for (;;) {
       stamp(at);
-      hoard.push(new Array(100_000).fill(hoard.length));
+      retained.push(new Array(100_000).fill(retained.length));
     }
   },
   loop(at) {
@@ -33,4 +33,4 @@ const deeds = {
   },
 };
 
-export default exposeSolver(({ fault, at }) => deeds[fault](at));
+export default exposeSolver(({ fault, at }) => behaviours[fault](at));

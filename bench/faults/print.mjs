@@ -1,5 +1,5 @@
 import Table from 'cli-table3';
-import { FAULTS } from './deeds.mjs';
+import { FAULTS } from './behaviours.mjs';
 
 const WIDTH = 24;
 const PLAIN_STYLE = { head: [], border: [] };
@@ -12,11 +12,11 @@ export function printTable(rows) {
     wordWrap: true,
     style: PLAIN_STYLE,
   });
-  for (const { label, cells } of rows) table.push([label, ...cells.map(inWords)]);
+  for (const { label, cells } of rows) table.push([label, ...cells.map(describe)]);
   console.log(table.toString());
 }
 
-function inWords({ verdict, error, died, bystanders, ms }) {
+function describe({ verdict, error, died, bystanders, ms }) {
   const lines = [ms === undefined ? verdict : `${verdict} (${(ms / 1000).toFixed(1)} s)`];
   if (error && (error.name || error.message))
     lines.push(shortened(`${error.name || 'no name'}: ${error.message.replace(/\s+/g, ' ') || 'no message'}`));
@@ -35,9 +35,14 @@ export function printLatencies(latencies) {
     colAligns: ['left', 'right', 'right', 'right', 'right', 'left'],
     style: PLAIN_STYLE,
   });
-  for (const { what, outcome, lost, runs, aimMs } of latencies) {
+  for (const { what, outcome, lost, runs, targetMs } of latencies) {
     const row = (name, { median, min, max }) =>
-      table.push([name, runs, ...[median, min, max].map(rounded), `≤ ${aimMs}: ${median <= aimMs ? 'met' : 'MISSED'}`]);
+      table.push([
+        name,
+        runs,
+        ...[median, min, max].map(rounded),
+        `≤ ${targetMs}: ${median <= targetMs ? 'met' : 'MISSED'}`,
+      ]);
     if (lost) row(`${what} on quorum$`, lost);
     row(lost ? `${what.split(' → ')[0]} → outcome` : what, outcome);
   }

@@ -1,7 +1,7 @@
 // Writes the outcome of each fault into the comparison page.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { markdownTable, replaceBlock } from '../support/markdown.mjs';
-import { FAULTS } from './deeds.mjs';
+import { FAULTS } from './behaviours.mjs';
 
 const PAGE = new URL('../../docs/comparison.md', import.meta.url);
 

@@ -2,7 +2,7 @@
 import { parseOptions } from '../support/options.mjs';
 import { formatRatio, printLoad } from '../support/print.mjs';
 import { measureLoad } from '../support/rounds.mjs';
-import { has, timesAsGood } from '../support/statistics.mjs';
+import { has, relativeScore } from '../support/statistics.mjs';
 import { LOADS } from './loads.mjs';
 
 export async function journal(args) {
@@ -13,7 +13,7 @@ export async function journal(args) {
     if (rows.some(({ error }) => error)) process.exitCode = 1;
     const [without, withJournal] = ['none', 'journal'].map((name) => rows.find((row) => row.name === name));
     if (!has(without, 'ms') || !has(withJournal, 'ms')) continue;
-    const ratio = timesAsGood(withJournal, without, 'ms');
+    const ratio = relativeScore(withJournal, without, 'ms');
     const count = without.results[0].results.toLocaleString('en');
     console.log(`Throughput with / without a journal, ${count} tasks: ${formatRatio(ratio)}\n`);
   }

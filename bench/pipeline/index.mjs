@@ -10,7 +10,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import Table from 'cli-table3';
 import { note } from '../support/progress.mjs';
-import { median, summary, timesAsGood } from '../support/statistics.mjs';
+import { median, relativeScore, summary } from '../support/statistics.mjs';
 
 const FEW_TASKS = 100_000;
 const TINY_TASKS = 1_000_000;
@@ -104,7 +104,7 @@ async function speed(rounds, before) {
   const table = tableOf(`${whole(TINY_TASKS)} tiny tasks, 2 workers per pool`, 'tasks/s', 'min–max', 'CPU µs per task');
   for (const each of rows) {
     const { median: rate, min, max } = summary(each, 'rate');
-    const used = median(each.results.map(({ processorUs }) => processorUs));
+    const used = median(each.results.map(({ cpuUs }) => cpuUs));
     table.push([each.title, whole(rate), `${whole(min)}–${whole(max)}`, used.toFixed(2)]);
   }
   console.log(String(table));
@@ -115,12 +115,12 @@ async function speed(rounds, before) {
   compare(pushed, pushedBefore, pushed.title, 'the other build', 0.97);
 }
 
-function compare(row, other, name, otherName, least) {
-  const ratio = timesAsGood(row, other, 'rate', true);
-  const byProcessor = timesAsGood(row, other, 'processorUs', false);
+function compare(row, other, name, otherName, min) {
+  const ratio = relativeScore(row, other, 'rate', true);
+  const cpuRatio = relativeScore(row, other, 'cpuUs', false);
   verdict(
-    `${name}: ${ratio.toFixed(2)} × the throughput of ${otherName} (${byProcessor.toFixed(2)} × by CPU time), at least ${least}`,
-    ratio >= least,
+    `${name}: ${ratio.toFixed(2)} × the throughput of ${otherName} (${cpuRatio.toFixed(2)} × by CPU time), at least ${min}`,
+    ratio >= min,
   );
 }
 

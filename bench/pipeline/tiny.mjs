@@ -27,7 +27,7 @@ async function measure(total) {
   });
   const [ms, { user, system }] = [performance.now() - beganAt, process.cpuUsage(used)];
   if (sum !== (total * (total - 1)) / 2 + total * pools.length) throw new Error(`the sum is wrong: ${sum}`);
-  return { rate: (total / ms) * 1000, processorUs: (user + system) / total };
+  return { rate: (total / ms) * 1000, cpuUs: (user + system) / total };
 }
 
 // The workers start meanwhile.

@@ -1,5 +1,5 @@
 import Table from 'cli-table3';
-import { has, summary, timesAsGood, versusBestPeer } from './statistics.mjs';
+import { has, relativeScore, summary, versusBestPeer } from './statistics.mjs';
 
 const COLUMNS = {
   ms: 'time, ms',
@@ -51,7 +51,11 @@ export function printLoad({ name, title, rows }, peer) {
     ]);
   const idle = rows.find((row) => row.name === 'idle-streams');
   if (has(idle, 'ms') && has(ours, 'ms'))
-    table.push(['with / without', ...metrics.map((metric) => formatRatio(timesAsGood(idle, ours, metric, true))), '']);
+    table.push([
+      'with / without',
+      ...metrics.map((metric) => formatRatio(relativeScore(idle, ours, metric, true))),
+      '',
+    ]);
 
   console.log(`${name}: ${title}\n${table}`);
   for (const { label, error } of rows) if (error) console.log(`${label} failed: ${error}`);

@@ -15,7 +15,7 @@ export function summary(row, metric) {
  *
  * @param {boolean} isHigherBetter
  */
-export function timesAsGood(row, other, metric, isHigherBetter) {
+export function relativeScore(row, other, metric, isHigherBetter) {
   const rounds = Math.min(row.results.length, other.results.length);
   if (rounds === 0) return undefined;
   return median(
@@ -36,5 +36,5 @@ export function versusBestPeer(rows, row, metric, peers = PEERS) {
     .filter((other) => peers.includes(other.name) && has(other, metric))
     .sort((one, other) => summary(one, metric).median - summary(other, metric).median);
   if (!best || !has(row, metric)) return undefined;
-  return { best, ratio: timesAsGood(row, best, metric, true) };
+  return { best, ratio: relativeScore(row, best, metric, true) };
 }

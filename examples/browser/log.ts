@@ -1,6 +1,6 @@
 import { element } from '../shared/element.js';
 
-const MOST = 4;
+const MAX_ENTRIES = 4;
 export type Tone = 'calm' | 'good' | 'bad';
 
 /** Shows the most recent events, newest first. */
@@ -15,6 +15,6 @@ export class Log {
     const time = new Date().toLocaleTimeString('en-GB');
     const item = element('li', tone, element('time', '', time), element('span', '', text));
     this.list.prepend(item);
-    while (this.list.children.length > MOST) this.list.lastElementChild?.remove();
+    while (this.list.children.length > MAX_ENTRIES) this.list.lastElementChild?.remove();
   }
 }

@@ -1,6 +1,6 @@
 import '@fontsource-variable/archivo';
 import '@fontsource-variable/jetbrains-mono';
-import { byId, say } from '../shared/element.js';
+import { byId, setText } from '../shared/element.js';
 import { listenToGestures } from './gestures.js';
 import { Log } from './log.js';
 import { MemberList } from './member-list.js';
@@ -29,7 +29,7 @@ let isSettling = false;
 
 function look(view: View): void {
   picture.look(view);
-  say(byId('depth'), `×${Math.round(0.004 / view.scale).toLocaleString('en')}`);
+  setText(byId('depth'), `×${Math.round(0.004 / view.scale).toLocaleString('en')}`);
   if (isSettling) return;
   isSettling = true;
   setTimeout(() => {
@@ -62,7 +62,7 @@ new ResizeObserver(() => {
 }).observe(canvas);
 
 const buttons = { kill: byId('kill'), poison: byId('poison'), pause: byId('pause'), drain: byId('drain') };
-const label = (button: HTMLElement, text: string): void => say(button.firstElementChild as HTMLElement, text);
+const label = (button: HTMLElement, text: string): void => setText(button.firstElementChild as HTMLElement, text);
 let phase: 'running' | 'draining' | 'drained' = 'running';
 
 function allow(isOn: boolean): void {

@@ -1,5 +1,5 @@
 import type { MemberState, PoolStatus, Quorum } from 'rearguard';
-import { element, say } from '../shared/element.js';
+import { element, setText } from '../shared/element.js';
 import { type BusyHistory, sparkline } from './history.js';
 
 const WIDTH = 96;
@@ -37,12 +37,12 @@ export class MemberList {
       const row = this.rows.get(key) ?? this.add(key, kind === 'scheduler');
       this.write(row, state);
       if (kind === 'scheduler') {
-        say(row.tasks, `${status.pulled}`);
+        setText(row.tasks, `${status.pulled}`);
         continue;
       }
       const number = Number(id.split('-').at(-1));
       const worker = status.workers.find((one) => one.id === number);
-      if (worker) say(row.tasks, `${worker.tasks}`);
+      if (worker) setText(row.tasks, `${worker.tasks}`);
       const path = sparkline(history.of(number), WIDTH, HEIGHT);
       row.line?.setAttribute('d', path.line);
       row.area?.setAttribute('d', path.area);
@@ -75,7 +75,7 @@ export class MemberList {
   private write(row: Row, state: MemberState): void {
     row.last = state;
     if (row.item.dataset.state !== state) row.item.dataset.state = state;
-    say(row.state, state);
+    setText(row.state, state);
   }
 
   private removeGone(present: ReadonlySet<string>): void {
@@ -92,10 +92,10 @@ export class MemberList {
   }
 
   private sum(states: readonly MemberState[], allStopped: boolean): void {
-    if (allStopped && states.length > 0) return say(this.summary, 'all stopped');
+    if (allStopped && states.length > 0) return setText(this.summary, 'all stopped');
     const counts = new Map<MemberState, number>();
     for (const state of states) counts.set(state, (counts.get(state) ?? 0) + 1);
-    say(this.summary, [...counts].map(([state, count]) => `${count} ${state}`).join(' · '));
+    setText(this.summary, [...counts].map(([state, count]) => `${count} ${state}`).join(' · '));
   }
 }
 

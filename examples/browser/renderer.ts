@@ -25,7 +25,7 @@ import {
 /** Maximum number of waiting tiles. It is small, so that you can see the scheduler wait. */
 export const QUEUE_CAPACITY = 32;
 /** Tiles that a worker has at a time: one that runs and one that waits. With more, a tile near the pointer would wait too long. */
-export const IN_HAND = 2;
+export const MAX_IN_FLIGHT = 2;
 const MOST_WORKERS = 8;
 
 /** The priority of a tile: coarse tiles come before fine ones, and near ones before distant ones. */

@@ -1,6 +1,6 @@
 import type { PoolStatus, Quorum } from 'rearguard';
 import { combineLatest, type Subscription, timer } from 'rxjs';
-import { byId, say } from '../shared/element.js';
+import { byId, setText } from '../shared/element.js';
 import { BusyHistory } from './history.js';
 import type { Log } from './log.js';
 import type { MemberList } from './member-list.js';
@@ -62,18 +62,18 @@ export class Session {
     const total = Math.ceil(size.width / SIDE) * Math.ceil(size.height / SIDE) * 3;
     let settled = 0;
     document.body.dataset.picture = 'drawing';
-    say(progress, '0 %');
+    setText(progress, '0 %');
     this.crossed.clear();
     this.drawing = this.renderer.draw(view, size, this.pointer).subscribe({
       next: (outcome) => {
         settled++;
         if (outcome.status === 'done') this.paint(outcome.task, outcome.value);
         else if (outcome.status === 'failed') this.cross(outcome.task);
-        say(progress, `${Math.floor((settled / total) * 100)} %`);
+        setText(progress, `${Math.floor((settled / total) * 100)} %`);
       },
-      error: () => say(progress, `stopped at ${progress.textContent}`),
+      error: () => setText(progress, `stopped at ${progress.textContent}`),
       complete: () => {
-        say(progress, 'complete');
+        setText(progress, 'complete');
         document.body.dataset.picture = 'complete';
       },
     });

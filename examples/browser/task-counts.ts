@@ -1,6 +1,6 @@
 import type { PoolStatus } from 'rearguard';
-import { element, say } from '../shared/element.js';
-import { IN_HAND, QUEUE_CAPACITY } from './renderer.js';
+import { element, setText } from '../shared/element.js';
+import { MAX_IN_FLIGHT, QUEUE_CAPACITY } from './renderer.js';
 
 interface Bar {
   readonly fill: HTMLElement;
@@ -21,7 +21,7 @@ export class Backpressure {
     const limit = QUEUE_CAPACITY + size;
     this.bars = {
       queue: addBar(into, 'Queue', 'queue', limit),
-      hand: addBar(into, 'In flight', 'hand', size * IN_HAND),
+      hand: addBar(into, 'In flight', 'hand', size * MAX_IN_FLIGHT),
       credits: addBar(into, 'Credits', 'credits', limit),
     };
   }
@@ -31,7 +31,7 @@ export class Backpressure {
     const credits = Math.max(0, limit - queued - inFlight - waitingRetry);
     // Child tasks wait in the queue as well, so it may hold more than the scheduler may send.
     fill(this.bars.queue, queued, limit, `${queued}`);
-    fill(this.bars.hand, inFlight, this.size * IN_HAND);
+    fill(this.bars.hand, inFlight, this.size * MAX_IN_FLIGHT);
     fill(this.bars.credits, credits, limit);
     const words =
       phase === 'stopped'
@@ -45,27 +45,27 @@ export class Backpressure {
               : queued + inFlight === 0
                 ? 'nothing to do'
                 : `room for ${credits} more`;
-    say(this.headline, words);
+    setText(this.headline, words);
   }
 }
 
-function addBar(into: HTMLElement, name: string, kind: string, most: number): Bar {
+function addBar(into: HTMLElement, name: string, kind: string, max: number): Bar {
   const fillElement = element('i', 'fill');
   const meter = element('div', 'meter', fillElement);
   meter.setAttribute('role', 'meter');
   meter.setAttribute('aria-label', name);
   meter.setAttribute('aria-valuemin', '0');
-  meter.setAttribute('aria-valuemax', `${most}`);
-  meter.style.setProperty('--cells', `${most}`);
+  meter.setAttribute('aria-valuemax', `${max}`);
+  meter.style.setProperty('--cells', `${max}`);
   const value = element('span', 'value');
   into.append(element('div', `bar ${kind}`, element('span', 'label', name), meter, value));
   return { fill: fillElement, meter, value };
 }
 
-function fill({ fill: cells, meter, value }: Bar, count: number, most: number, text = `${count}/${most}`): void {
-  cells.style.inlineSize = `${(Math.min(count, most) / most) * 100}%`;
-  meter.setAttribute('aria-valuenow', `${Math.min(count, most)}`);
-  say(value, text);
+function fill({ fill: cells, meter, value }: Bar, count: number, max: number, text = `${count}/${max}`): void {
+  cells.style.inlineSize = `${(Math.min(count, max) / max) * 100}%`;
+  meter.setAttribute('aria-valuenow', `${Math.min(count, max)}`);
+  setText(value, text);
 }
 
 const LEFT = ['pulled', 'enqueued'] as const;
@@ -99,12 +99,12 @@ export class TaskCounts {
     for (const key of [...LEFT, ...RIGHT]) {
       const cell = this.cells.get(key);
       if (!cell) continue;
-      say(cell, status[key].toLocaleString('en'));
+      setText(cell, status[key].toLocaleString('en'));
       cell.classList.toggle('some', status[key] > 0);
     }
     const came = status.pulled + status.enqueued;
     const became = RIGHT.reduce((sum, key) => sum + status[key], 0) + status.waitingRetry;
     this.balance.dataset.balanced = `${came === became}`;
-    say(this.balance, came === became ? `no task is missing ✓` : `${came - became} tasks are missing`);
+    setText(this.balance, came === became ? `no task is missing ✓` : `${came - became} tasks are missing`);
   }
 }

@@ -8,10 +8,10 @@ export interface Claims {
 
 /** Creates a table with `places` entries. It gets slower when it is almost full. */
 export function claims(places: number): Claims {
-  const room = places * BigInt64Array.BYTES_PER_ELEMENT;
+  const available = places * BigInt64Array.BYTES_PER_ELEMENT;
   return {
-    hashes: new BigInt64Array(new SharedArrayBuffer(room)),
-    owners: new BigInt64Array(new SharedArrayBuffer(room)),
+    hashes: new BigInt64Array(new SharedArrayBuffer(available)),
+    owners: new BigInt64Array(new SharedArrayBuffer(available)),
   };
 }
 

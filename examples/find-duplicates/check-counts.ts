@@ -10,7 +10,7 @@ export interface CountCheck {
 }
 
 /** Counts that were taken outside of the pool. */
-export interface Witness {
+export interface ObservedCounts {
   /** Number of files that the scheduler sent. Undefined if it was stopped early. */
   readonly scheduled: number | undefined;
   readonly results: number;
@@ -18,7 +18,7 @@ export interface Witness {
 }
 
 /** Compares the counts of the pool with each other and with those taken outside. */
-export function checkCounts(status: PoolStatus, witness: Witness): CountCheck {
+export function checkCounts(status: PoolStatus, observed: ObservedCounts): CountCheck {
   const { pulled, done, failed, cancelled } = status;
   const open = status.queued + status.inFlight + status.waitingRetry;
   const settled = done + failed + cancelled;
@@ -29,10 +29,10 @@ export function checkCounts(status: PoolStatus, witness: Witness): CountCheck {
   same(pulled, 'tasks pulled', settled, 'with an outcome');
   if (open > 0) broken.push(`${open} tasks without an outcome`);
   // Results that wait for a full downstream stage when the run is stopped are not emitted. The journal keeps them.
-  const kept = witness.scheduled === undefined ? Math.max(done - witness.results, 0) : 0;
-  same(done - kept, 'tasks done', witness.results, 'results received');
-  same(failed, 'tasks failed', witness.deadLetters, 'dead letters received');
-  if (witness.scheduled !== undefined) same(pulled, 'tasks pulled', witness.scheduled, 'files found');
+  const kept = observed.scheduled === undefined ? Math.max(done - observed.results, 0) : 0;
+  same(done - kept, 'tasks done', observed.results, 'results received');
+  same(failed, 'tasks failed', observed.deadLetters, 'dead letters received');
+  if (observed.scheduled !== undefined) same(pulled, 'tasks pulled', observed.scheduled, 'files found');
   return { equation: equation(status) + (kept > 0 ? `; ${number(kept)} not passed on` : ''), broken };
 }
 

@@ -9,7 +9,7 @@ import type hashSolver from './hash.worker.js';
 import { onInterrupt } from './interrupt.js';
 import { openJournals } from './journal.js';
 import { HELP, readOptions, type ScanOptions, UsageError } from './options.js';
-import { addsUp, report, type Scan } from './report.js';
+import { isConsistent, report, type Scan } from './report.js';
 import { stage, Unread } from './stage.js';
 import { Tally } from './tally.js';
 import { number, printable, size, speed } from './units.js';
@@ -84,7 +84,7 @@ async function main(args: string[]): Promise<number> {
   const scan = await scanFolder(options);
   const colors = pc.createColors(stdout.isTTY && stdout.hasColors());
   stdout.write(report(scan, { width: Math.min(stdout.columns ?? 80, 120), top: options.top, colors }));
-  if (!addsUp(scan)) return 1;
+  if (!isConsistent(scan)) return 1;
   return scan.interrupted ? 130 : 0;
 }
 

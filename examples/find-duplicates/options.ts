@@ -65,10 +65,10 @@ function parsed(args: string[]) {
   }
 }
 
-function whole(option: string, given: string, most: number): number {
+function whole(option: string, given: string, max: number): number {
   const value = /^\d+$/.test(given) ? Number(given) : 0;
-  if (value >= 1 && value <= most) return value;
-  throw new UsageError(`${option} must be an integer from 1 to ${most}: got ${quoted(given)}`);
+  if (value >= 1 && value <= max) return value;
+  throw new UsageError(`${option} must be an integer from 1 to ${max}: got ${quoted(given)}`);
 }
 
 function folder(path: string): string {

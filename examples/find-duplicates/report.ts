@@ -17,7 +17,7 @@ export interface Scan {
   readonly stages: readonly Stage[];
 }
 
-export const addsUp = ({ stages }: Scan): boolean => stages.every(({ counts }) => counts.broken.length === 0);
+export const isConsistent = ({ stages }: Scan): boolean => stages.every(({ counts }) => counts.broken.length === 0);
 
 export interface Page {
   readonly width: number;
@@ -108,7 +108,7 @@ const TYPES: readonly Column[] = [
 const saved = ({ bytes, gzippedBytes }: { bytes: number; gzippedBytes: number }): number => bytes - gzippedBytes;
 
 function unreadable({ root, notes, stages }: Scan, { width, top, colors }: Page): string {
-  const all = [...notes.closedFolders, ...stages.flatMap(({ unread }) => unread)];
+  const all = [...notes.unreadableFolders, ...stages.flatMap(({ unread }) => unread)];
   if (all.length === 0) return '';
   const rows = all
     .slice(0, top)
@@ -151,7 +151,7 @@ const MEMBERS: readonly Column[] = [
 ];
 
 function taskCounts(scan: Scan, { colors }: Page): string {
-  const verdict = addsUp(scan) ? colors.green('add up') : colors.red('DO NOT ADD UP');
+  const verdict = isConsistent(scan) ? colors.green('add up') : colors.red('DO NOT ADD UP');
   const lines = scan.stages.flatMap(({ name, counts }) => [
     `${name}  ${counts.equation}`,
     ...counts.broken.map(colors.red),

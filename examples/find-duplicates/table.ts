@@ -11,7 +11,7 @@ export interface Column {
 
 const INDENT = '  ';
 const GAP = '  ';
-const LEAST_ROOM = 8;
+const MIN_WIDTH = 8;
 const LINES =
   'top top-mid top-left top-right bottom bottom-mid bottom-left bottom-right mid mid-mid left-mid right-mid right';
 const NO_LINES = Object.fromEntries(LINES.split(' ').map((name) => [name, '']));
@@ -23,7 +23,7 @@ export function table(columns: readonly Column[], rows: readonly string[][], wid
   const widths = head
     .slice(0, last)
     .map((heading, i) => Math.max(heading.length, ...rows.map((row) => cell(row, i).length)));
-  const room = width - widths.reduce((sum, each) => sum + each + GAP.length, INDENT.length);
+  const available = width - widths.reduce((sum, each) => sum + each + GAP.length, INDENT.length);
   const drawn = new Table({
     chars: { ...NO_LINES, left: INDENT, middle: GAP },
     style: { 'padding-left': 0, 'padding-right': 0, head: [], border: [] },
@@ -31,7 +31,7 @@ export function table(columns: readonly Column[], rows: readonly string[][], wid
   });
   drawn.push(head.map(colors.dim));
   for (const row of rows) {
-    const words = cliTruncate(printable(cell(row, last)), Math.max(room, LEAST_ROOM), { position: 'middle' });
+    const words = cliTruncate(printable(cell(row, last)), Math.max(available, MIN_WIDTH), { position: 'middle' });
     drawn.push([...row.slice(0, last), words]);
   }
   return drawn

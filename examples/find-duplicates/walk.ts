@@ -8,7 +8,7 @@ export interface WalkNotes {
   symbolicLinks: number;
   /** Sockets, pipes, devices. */
   specialFiles: number;
-  readonly closedFolders: { readonly path: string; readonly error: unknown }[];
+  readonly unreadableFolders: { readonly path: string; readonly error: unknown }[];
 }
 
 export const newNotes = (): WalkNotes => ({
@@ -16,7 +16,7 @@ export const newNotes = (): WalkNotes => ({
   folders: 0,
   symbolicLinks: 0,
   specialFiles: 0,
-  closedFolders: [],
+  unreadableFolders: [],
 });
 
 /** The scheduler (task source): lazily yields every file under `root`. Symbolic links are counted but not followed. */
@@ -36,7 +36,7 @@ export async function* walk(root: string, notes: WalkNotes): AsyncGenerator<stri
         } else notes.specialFiles++;
       }
     } catch (error) {
-      notes.closedFolders.push({ path: folder, error });
+      notes.unreadableFolders.push({ path: folder, error });
     }
   }
 }

@@ -1,4 +1,4 @@
-import { byId, element, say } from '../shared/element.js';
+import { byId, element, setText } from '../shared/element.js';
 import type { Thumbnail } from './pipeline.js';
 
 const list = byId('gallery');
@@ -15,7 +15,7 @@ export function createGallery(files: readonly File[]) {
   list.replaceChildren();
   for (const [file, placeholder] of pending)
     list.append(element('li', '', placeholder, element('p', 'name', file.name)));
-  say(status, 'Processing…');
+  setText(status, 'Processing…');
   progress.value = 0;
   cancel.disabled = false;
 
@@ -45,8 +45,8 @@ export function createGallery(files: readonly File[]) {
   }
 
   function finish() {
-    for (const placeholder of pending.values()) say(placeholder, 'Cancelled');
-    say(status, `${counts.done} done, ${counts.failed} failed, ${pending.size} cancelled`);
+    for (const placeholder of pending.values()) setText(placeholder, 'Cancelled');
+    setText(status, `${counts.done} done, ${counts.failed} failed, ${pending.size} cancelled`);
     cancel.disabled = true;
   }
 

@@ -13,7 +13,7 @@ export interface Answer {
 }
 
 const OPERATIONS = ['add', 'sub', 'mul', 'div'] as const;
-const LONGEST_SECS = 3;
+const MAX_SECS = 3;
 const FAST = 1 / 1000;
 
 /** The scheduler: 50 to 100 random tasks. The same seed makes the same tasks. */
@@ -27,7 +27,7 @@ export function* arithmetic({ seed, fast }: { seed: number; fast: boolean }): Ge
       operation: OPERATIONS[upTo(3)] ?? 'add',
       a: upTo(20),
       b: upTo(20),
-      secs: random() * LONGEST_SECS * (fast ? FAST : 1),
+      secs: random() * MAX_SECS * (fast ? FAST : 1),
     };
   }
 }

@@ -4,10 +4,10 @@ export function element<K extends keyof HTMLElementTagNameMap>(
   className: string,
   ...content: (string | Node)[]
 ): HTMLElementTagNameMap[K] {
-  const made = document.createElement(tag);
-  if (className) made.className = className;
-  made.append(...content);
-  return made;
+  const created = document.createElement(tag);
+  if (className) created.className = className;
+  created.append(...content);
+  return created;
 }
 
 export function byId<E extends HTMLElement>(id: string): E {
@@ -17,6 +17,6 @@ export function byId<E extends HTMLElement>(id: string): E {
 }
 
 /** Sets the text only if it has changed, to avoid unnecessary layout. */
-export function say(into: HTMLElement, text: string): void {
+export function setText(into: HTMLElement, text: string): void {
   if (into.textContent !== text) into.textContent = text;
 }

@@ -1,5 +1,5 @@
 import type { PoolStatus } from 'rearguard';
-import { byId, element, say } from '../shared/element.js';
+import { byId, element, setText } from '../shared/element.js';
 import { type Match, type Search, SHARD_COUNT } from './search.js';
 
 export const input = byId<HTMLInputElement>('query');
@@ -10,7 +10,7 @@ const countries = new Intl.DisplayNames('en', { type: 'region' });
 
 export function render(search: Search | Error | null): void {
   if (search === null || search instanceof Error) {
-    say(status, search ? `The search failed: ${search.message}` : 'Type the name of a city');
+    setText(status, search ? `The search failed: ${search.message}` : 'Type the name of a city');
     progress.value = 0;
     list.replaceChildren();
     return;
@@ -19,14 +19,14 @@ export function render(search: Search | Error | null): void {
   const { matches, shardsDone } = search;
   const isDone = shardsDone === SHARD_COUNT;
   const summary = matches[0] ? `Best match: ${matches[0].item.name}` : 'No matches';
-  say(status, isDone ? summary : 'Searching…');
+  setText(status, isDone ? summary : 'Searching…');
   progress.value = shardsDone / SHARD_COUNT;
   // The previous matches stay until there are new ones, so that the list does not flicker.
   if (isDone || matches.length > 0) list.replaceChildren(...matches.map(row));
 }
 
 export function renderPoolStatus({ workers, done, cancelled }: PoolStatus): void {
-  say(
+  setText(
     byId('pool'),
     `Workers: ${workers.map(({ state }) => state).join(', ')}. Tasks: ${done} done, ${cancelled} cancelled.`,
   );

@@ -1,6 +1,6 @@
 import { describeValue } from './errors/describe-value.js';
 import { OptionError } from './errors/error-classes.js';
-import type { Marks } from './types/task.js';
+import type { TaskAttributes } from './types/task.js';
 import type { TransferList } from './types/transfer-list.js';
 
 /** The key of a task whose stream has no `key` option. */
@@ -10,7 +10,7 @@ export const NO_KEY: unique symbol = Symbol('no key');
 export const LEVEL_MS = 1000;
 
 /** The options that are read once for each task, when it is queued. */
-export interface MarkOptions<T> {
+export interface AttributeOptions<T> {
   readonly key?: ((task: T) => unknown) | undefined;
   readonly priority?: ((task: T) => number) | undefined;
   readonly timeout?: ((task: T) => number | undefined) | undefined;
@@ -24,12 +24,12 @@ export interface MarkOptions<T> {
  * The returned function propagates errors from these options. It throws an OptionError if `priority` does not return a
  * finite number, or `transferList` does not return an array.
  */
-export function markTasks<T>({
+export function createAttributeReader<T>({
   key,
   priority,
   timeout,
   transferList,
-}: MarkOptions<T>): ((tasks: readonly T[]) => Marks[]) | undefined {
+}: AttributeOptions<T>): ((tasks: readonly T[]) => TaskAttributes[]) | undefined {
   if (!key && !priority && !timeout && !transferList) return undefined;
   return (tasks) =>
     tasks.map((task) => ({

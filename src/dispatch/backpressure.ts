@@ -87,7 +87,7 @@ export function resultCapacity({ slots }: DispatchState, { config, drainAllowanc
 }
 
 /** Each task in flight has a place in the result buffer. It keeps it for a rerun, unless results are streamed. */
-function unreservedPlaces(state: DispatchState, stream: TaskStream): number {
+function unreservedCapacity(state: DispatchState, stream: TaskStream): number {
   const { streaming } = stream;
   const reserved = streaming ? streaming.extraCredit : stream.parked.size + stream.queue.returned;
   return resultCapacity(state, stream) - stream.unconsumed - stream.inFlight - reserved;
@@ -108,19 +108,19 @@ export function freeCapacity(state: DispatchState, stream: TaskStream): number {
     const head = [...streaming.tasks].find((task) => isHead(stream, task));
     reserve = Math.max(0, headReserve(state, stream) - (head?.streamed?.credit ?? 0));
   }
-  return Math.max(0, unreservedPlaces(state, stream) - reserve);
+  return Math.max(0, unreservedCapacity(state, stream) - reserve);
 }
 
 /** Like `freeCapacity`, for the head. It waits only for the consumer, because all other results wait for the head. */
 export function headCapacity(state: DispatchState, stream: TaskStream, credit = 0): number {
   const blocked = stream.order?.blocked ?? 0;
   const deliverable = stream.unconsumed - blocked + credit;
-  const places =
+  const capacity =
     blocked >= resultCapacity(state, stream)
       ? headReserve(state, stream) - deliverable
-      : unreservedPlaces(state, stream);
+      : unreservedCapacity(state, stream);
   const byBytes = isFullByBytes(stream) ? resultsPerSlot(state, stream) - deliverable : Infinity;
-  return Math.max(deliverable > 0 ? 0 : 1, Math.min(places, byBytes));
+  return Math.max(deliverable > 0 ? 0 : 1, Math.min(capacity, byBytes));
 }
 
 /** Returns the task whose turn it is, if the result buffer has capacity for it. */

@@ -64,7 +64,7 @@ export const shouldCoalesce = (state: DispatchState, { batchSize, inFlight, task
 function allowsPrefetch(state: DispatchState, stream: TaskStream): boolean {
   if (state.isSelfPaced) return false;
   // A rate counts from when a task is sent. Without shared memory, so does a timeout.
-  if (state.rateLimiter || stream.queue.startsAtOnce || (stream.hasTimeouts && !state.sharesMemory)) return false;
+  if (state.rateLimiter || stream.queue.startsImmediately || (stream.hasTimeouts && !state.sharesMemory)) return false;
   return isShort(state, stream.taskMs);
 }
 
@@ -105,10 +105,10 @@ export function nextBatchSize(
     // Filling every small gap would break the stream into ever smaller batches.
     if (2 * count <= size) return 0;
     // Parked retries need a worker to become free, and running tasks need the result buffer.
-    if (state.retryLines.size > 0 || (stream.streaming && [...stream.streaming.tasks].some(awaitsCredit))) return 0;
+    if (state.retryQueues.size > 0 || (stream.streaming && [...stream.streaming.tasks].some(awaitsCredit))) return 0;
     // More tasks are worth waiting for only if they are sure to come. Callers may be waiting for their results.
-    const enough = isPulling ? size / 2 : Math.min(size / 2, load, minSize);
-    if (stream.phase === 'open') return available >= enough ? count : 0;
+    const threshold = isPulling ? size / 2 : Math.min(size / 2, load, minSize);
+    if (stream.phase === 'open') return available >= threshold ? count : 0;
   }
   // Near the end of a stream, the rest is split so that all workers finish at about the same time.
   const shares =

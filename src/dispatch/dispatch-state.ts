@@ -64,14 +64,14 @@ export class DispatchState implements QueueContext {
   /** When the set of starting workers last changed; undefined if it is empty. */
   startingSince: number | undefined = undefined;
   /** Lines of retries that are parked because they avoid a worker. */
-  readonly retryLines: Map<string, { readonly avoided: WorkerLeases; readonly tasks: Set<Task> }> = new Map();
+  readonly retryQueues: Map<string, { readonly avoided: WorkerLeases; readonly tasks: Set<Task> }> = new Map();
   /** `unresolved`: no spare worker could be started. `reported`: the user was warned of that. */
   deadlock: 'none' | 'unresolved' | 'reported' = 'none';
 
   /** The time of the current round, in ms of `clock`. */
   now = 0;
   sendTime: SendTime = { at: 0 };
-  passedOver: Task | undefined = undefined;
+  deferredRetry: Task | undefined = undefined;
   readonly timers: TimerQueue;
   /** When the next round is needed at the latest. Each round computes it anew. */
   wakeAt: number = Infinity;

@@ -5,7 +5,7 @@ import type { UpFrame } from '../base/protocol/worker-frames.js';
 import { estimateBytes } from '../base/serialization/estimate-bytes.js';
 import type { Rate } from '../base/types/pool-options.js';
 import type { Restored } from '../base/types/source.js';
-import type { Marks, StreamId, Task, WorkerId } from '../base/types/task.js';
+import type { StreamId, Task, TaskAttributes, WorkerId } from '../base/types/task.js';
 import type { Loss } from '../workers/link/link.js';
 import { demand, resultCapacity } from './backpressure.js';
 import { shouldCoalesce } from './batching.js';
@@ -113,9 +113,9 @@ export class Dispatcher {
     const stream = this.state.streams.get(id);
     if (!stream) return;
     const { handlers } = stream;
-    let marks: readonly Marks[] | undefined;
+    let attributes: readonly TaskAttributes[] | undefined;
     try {
-      marks = handlers.marks?.(values);
+      attributes = handlers.attributes?.(values);
     } catch (error) {
       return handlers.fatal(error, values);
     }
@@ -134,7 +134,7 @@ export class Dispatcher {
     if (demand(this.state, stream) < 0) stream.requested -= handlers.source.revokeCredits?.() ?? 0;
     this.update(id, () => {
       stream.receive(values.length, this.state.now);
-      if (stream.acceptsTasks) enqueue(this.state, stream, values, marks);
+      if (stream.acceptsTasks) enqueue(this.state, stream, values, attributes);
     });
   }
 
@@ -217,7 +217,7 @@ export class Dispatcher {
       if (!broker) return;
       const tasks = stream.queue.clear().sort((a, b) => a.seq - b.seq);
       settleReturned(this.state, stream, tasks);
-      broker.takeBack(tasks.map(({ value }) => value));
+      broker.reclaim(tasks.map(({ value }) => value));
     });
   }
 
@@ -337,7 +337,7 @@ export class Dispatcher {
     const { state } = this;
     state.startingSince = isStarting ? state.clock.now() : undefined;
     // The round waits for a timer, so that a worker that has just become ready is added first.
-    if (!isStarting && state.retryLines.size + state.emitting.size > 0) state.timers.arm(state.clock.now(), false);
+    if (!isStarting && state.retryQueues.size + state.emitting.size > 0) state.timers.arm(state.clock.now(), false);
   }
 
   /** Applies all inputs that `work` causes in one round. Without `work`, it only asks for a round. */
@@ -393,7 +393,7 @@ export class Dispatcher {
     state.timers.runDue(state.now);
     for (const input of inputs) input();
 
-    if (state.retryLines.size > 0) releaseRetries(state);
+    if (state.retryQueues.size > 0) releaseRetries(state);
     for (const gate of state.gates.values())
       gate.review(state.now, state.workers.length * state.concurrency, (task, cause) => this.failQueued(task, cause));
     do {
@@ -402,7 +402,7 @@ export class Dispatcher {
     } while (this.grantLeftoverCredit());
     if (state.emitting.size > 0) resolveDeadlock(state);
     else state.deadlock = 'none';
-    if (state.retryLines.size > 0) scheduleRetryRelease(state);
+    if (state.retryQueues.size > 0) scheduleRetryRelease(state);
     for (const stream of state.dirty) this.replenish(stream);
     state.dirty = [];
     for (const gate of state.gates.values()) state.wakeBy(gate.finish() ?? Infinity);

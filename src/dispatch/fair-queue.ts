@@ -76,10 +76,10 @@ export class FairQueue extends Heap<TaskStream> {
   private level(stream: TaskStream): void {
     const { share } = stream;
     const first = this.peek()?.share;
-    const least = first ? first.chargedMs - first.estimatedMs : share.chargedMs;
+    const min = first ? first.chargedMs - first.estimatedMs : share.chargedMs;
     share.chargedMs =
       !first || stream.taskMs === undefined
-        ? Math.max(least, this.newStreamsMs)
-        : Math.min(Math.max(share.chargedMs, least), least + chargePerTask(stream) * stream.batchSize);
+        ? Math.max(min, this.newStreamsMs)
+        : Math.min(Math.max(share.chargedMs, min), min + chargePerTask(stream) * stream.batchSize);
   }
 }

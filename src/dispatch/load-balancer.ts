@@ -34,12 +34,12 @@ function nextStream({ ready, callStreams }: DispatchState): TaskStream {
   const stream = ready.peek() as TaskStream;
   if (ready.size === 1 || stream.config.kind !== 'calls') return stream;
   // The calls of a solver with and without a key are two streams, but `priority` applies across both.
-  const twin = callStreams.find((other) => other !== stream && other.config.solver === stream.config.solver);
-  if (!twin || twin.queue.ready === 0) return stream;
-  const [own, rival] = [stream.queue.peek(1), twin.queue.peek(1)];
-  if (!own || !rival || rival.priority === own.priority || byPriority(own, rival)) return stream;
-  ready.passTurn(stream, twin);
-  return twin;
+  const sibling = callStreams.find((other) => other !== stream && other.config.solver === stream.config.solver);
+  if (!sibling || sibling.queue.ready === 0) return stream;
+  const [own, siblingHead] = [stream.queue.peek(1), sibling.queue.peek(1)];
+  if (!own || !siblingHead || siblingHead.priority === own.priority || byPriority(own, siblingHead)) return stream;
+  ready.passTurn(stream, sibling);
+  return sibling;
 }
 
 /** Returns false if the task has to wait. */
@@ -55,9 +55,9 @@ function assignBatch(state: DispatchState, stream: TaskStream, first: Task): boo
     if (worker.load >= state.concurrency) return false;
     const better = workerForRetry(state, first);
     if (!better) {
-      state.passedOver = first;
+      state.deferredRetry = first;
       parkRetry(state, queue.take(1, capacity)[0] as Task, worker);
-      state.passedOver = undefined;
+      state.deferredRetry = undefined;
       return true;
     }
     worker = better;

@@ -24,9 +24,9 @@ export class ObserverHub {
     return this.all.find((each) => each.deferFailure);
   }
 
-  opened(id: StreamId, solver: string | undefined, isOfCalls: boolean): void {
+  opened(id: StreamId, solver: string | undefined, isCallStream: boolean): void {
     if (solver !== undefined) this.solvers.set(id, solver);
-    for (const each of this.all) each.opened?.(id, isOfCalls);
+    for (const each of this.all) each.opened?.(id, isCallStream);
   }
 
   called(stream: StreamId, index: number): void {

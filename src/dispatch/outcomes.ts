@@ -90,9 +90,9 @@ function deliver(
   to: number,
 ): void {
   if (from === to) return;
-  const isWhole = to - from === all.length;
-  const tasks = (isWhole ? all : all.slice(from, to)) as Task[];
-  const results = isWhole ? frame.values : frame.values.slice(from, to);
+  const isWholeBatch = to - from === all.length;
+  const tasks = (isWholeBatch ? all : all.slice(from, to)) as Task[];
+  const results = isWholeBatch ? frame.values : frame.values.slice(from, to);
   const stream = state.streamOf(tasks[0] as Task);
   const times = frame.times?.slice(from, to);
   const meanMs = frame.runTime / all.length;
@@ -145,7 +145,7 @@ function accept(
   }
   try {
     if (children && handlers.payload) throw new OptionError('payload', handlers.payload, NO_CHILDREN);
-    if (children) enqueueChildren(state, task, children, handlers.marks?.(children));
+    if (children) enqueueChildren(state, task, children, handlers.attributes?.(children));
     return undefined;
   } catch (error) {
     return () => failStream(state, task, error);
@@ -160,7 +160,7 @@ function thrownBySolver(state: DispatchState, task: Task, encoded: EncodedError)
     const backoffMs = retryAfterDelay(encoded);
     if (backoffMs !== undefined) return backOff(state, task, cause, backoffMs, runTime);
     // Another task had corrupted the worker, so this failure does not count.
-    if (encoded[0]?.isExcused && task.maxCrashes > 1 && canRerun(task)) return stream.queue.putBack([task]);
+    if (encoded[0]?.isWorkerFault && task.maxCrashes > 1 && canRerun(task)) return stream.queue.putBack([task]);
     retryOrFail(state, task, taskError(task, cause), cause, runTime);
   };
 }

@@ -72,9 +72,9 @@ export const workerForRetry = (state: DispatchState, task: Task): WorkerLeases |
 export function parkRetry(state: DispatchState, task: Task, avoided: WorkerLeases): void {
   // Only the first task of a line is checked, so tasks with different timeouts need separate lines.
   const key = failuresOn(avoided, task) >= 2 ? `${avoided.id} ${task.streamId}` : `${avoided.id}`;
-  const line = state.retryLines.get(key) ?? { avoided, tasks: new Set() };
-  line.tasks.add(task);
-  state.retryLines.set(key, line);
+  const queue = state.retryQueues.get(key) ?? { avoided, tasks: new Set() };
+  queue.tasks.add(task);
+  state.retryQueues.set(key, queue);
   park(state, task, 'worker');
 }
 
@@ -83,7 +83,7 @@ const isParked = ({ streams }: DispatchState, task: Task): boolean =>
 
 /** Requeues the parked retries for which a worker is free, or that have waited long enough. */
 export function releaseRetries(state: DispatchState): void {
-  for (const [key, { avoided, tasks }] of state.retryLines) {
+  for (const [key, { avoided, tasks }] of state.retryQueues) {
     let freeSlots: number | undefined;
     for (const task of tasks) {
       // A task that is no longer parked was cancelled.
@@ -96,13 +96,13 @@ export function releaseRetries(state: DispatchState): void {
       }
       tasks.delete(task);
     }
-    if (tasks.size === 0) state.retryLines.delete(key);
+    if (tasks.size === 0) state.retryQueues.delete(key);
   }
 }
 
 /** Asks for a round when `releaseRetries` may have something to do. */
 export function scheduleRetryRelease(state: DispatchState): void {
-  for (const { avoided, tasks } of state.retryLines.values()) {
+  for (const { avoided, tasks } of state.retryQueues.values()) {
     const [task] = tasks;
     if (!task || !isParked(state, task)) state.wakeBy(state.now);
     else for (const worker of [avoided, ...freeWorkers(state, task)]) state.wakeBy(avoidsUntil(state, task, worker));
@@ -110,16 +110,16 @@ export function scheduleRetryRelease(state: DispatchState): void {
 }
 
 /** Returns a parked retry for which every acceptable worker is suspended. */
-export function blockedRetry({ retryLines, workers, concurrency }: DispatchState): Task | undefined {
-  return [...retryLines.values()]
+export function blockedRetry({ retryQueues, workers, concurrency }: DispatchState): Task | undefined {
+  return [...retryQueues.values()]
     .map(({ tasks: [task] }) => task as Task)
     .find((task) => workers.every((worker) => failuresOn(worker, task) > 0 || worker.isSuspended(concurrency)));
 }
 
 /** Returns how many slots an elastic pool should add for retries: a worker that they avoid is of no use to them. */
-export function slotsForRetries({ retryLines, workers, concurrency }: DispatchState): number {
+export function slotsForRetries({ retryQueues, workers, concurrency }: DispatchState): number {
   let slots = 0;
-  if (retryLines.size > 0) for (const { tasks } of retryLines.values()) slots += tasks.size + concurrency;
+  if (retryQueues.size > 0) for (const { tasks } of retryQueues.values()) slots += tasks.size + concurrency;
   const only = workers.length === 1 ? workers[0] : undefined;
   const retriesOnOnlyWorker = only && !only.isHealthy && only.tasks.some((task) => failuresOn(only, task) > 0);
   return retriesOnOnlyWorker ? slots + concurrency : slots;

@@ -5,7 +5,7 @@ import { encodeError } from '../base/protocol/encode-error.js';
 import { NO_KEY } from '../base/task-attributes.js';
 import type { FailedAttempt } from '../base/types/outcome.js';
 import type { Restored } from '../base/types/source.js';
-import type { LeaseId, Marks, Task, WorkerId } from '../base/types/task.js';
+import type { LeaseId, Task, TaskAttributes, WorkerId } from '../base/types/task.js';
 import type { TransferList } from '../base/types/transfer-list.js';
 import type { DispatchState } from './dispatch-state.js';
 import { taskError } from './task-errors.js';
@@ -18,7 +18,13 @@ const MAX_HISTORY = 100;
 
 const finite = (timeout: number | undefined): number | undefined => (timeout === Infinity ? undefined : timeout);
 
-function createTask(state: DispatchState, stream: TaskStream, value: unknown, marks?: Marks, parent?: Task): Task {
+function createTask(
+  state: DispatchState,
+  stream: TaskStream,
+  value: unknown,
+  attributes?: TaskAttributes,
+  parent?: Task,
+): Task {
   const { counters, config } = stream;
   // The children of a call inherit its limits.
   const limits = parent && config.kind === 'calls' ? parent : config;
@@ -30,9 +36,9 @@ function createTask(state: DispatchState, stream: TaskStream, value: unknown, ma
     index: parent ? parent.index : counters.pulled,
     seq: counters.pulled + counters.enqueued,
     value,
-    key: marks ? marks.key : NO_KEY,
-    priority: marks ? marks.priority : 0,
-    timeout: finite(marks?.timeout ?? limits.timeout),
+    key: attributes ? attributes.key : NO_KEY,
+    priority: attributes ? attributes.priority : 0,
+    timeout: finite(attributes?.timeout ?? limits.timeout),
     maxCrashes: limits.maxCrashes,
     transferList: undefined,
     payload: undefined,
@@ -40,7 +46,7 @@ function createTask(state: DispatchState, stream: TaskStream, value: unknown, ma
     leasedAt: 0,
     worker: -1,
     lease: -1,
-    place: -1,
+    queueIndex: -1,
     attempts: 0,
     losses: 0,
     suspect: false,
@@ -50,7 +56,7 @@ function createTask(state: DispatchState, stream: TaskStream, value: unknown, ma
   if (parent) counters.enqueued++;
   else counters.pulled++;
   if (task.timeout !== undefined) stream.hasTimeouts = true;
-  if (marks?.transferList) setTransferList(state, stream, task, marks.transferList);
+  if (attributes?.transferList) setTransferList(state, stream, task, attributes.transferList);
   return task;
 }
 
@@ -63,14 +69,14 @@ export function enqueue(
   state: DispatchState,
   stream: TaskStream,
   values: readonly unknown[],
-  marks?: readonly Marks[],
+  attributes?: readonly TaskAttributes[],
 ): void {
   const { queue, handlers } = stream;
   const { broker } = handlers.source;
   for (let at = 0; at < values.length; at++) {
     // A stream may have a journal and must be able to repeat its tasks, so it copies what `Transfer()` marks.
     const wrapper = unwrapForeignTransfer(values[at]);
-    const task = createTask(state, stream, wrapper ? wrapper.value : values[at], marks?.[at]);
+    const task = createTask(state, stream, wrapper ? wrapper.value : values[at], attributes?.[at]);
     if (broker) task.attempts = broker.earlierAttempts(task.value);
     handlers.onQueued?.(task);
     queue.push(task);
@@ -81,7 +87,7 @@ export function enqueueCall(state: DispatchState, stream: TaskStream, value: unk
   const { transferList } = settings;
   const wrapper = unwrapForeignTransfer(value);
   const marked = wrapper?.list ?? transferredArguments(value);
-  const task = createTask(state, stream, wrapper ? wrapper.value : value, settings.marks);
+  const task = createTask(state, stream, wrapper ? wrapper.value : value, settings.attributes);
   task.timeout = finite(settings.timeout);
   task.maxCrashes = settings.maxCrashes ?? task.maxCrashes;
   if (marked || transferList?.length)
@@ -98,10 +104,10 @@ export function enqueueChildren(
   state: DispatchState,
   parent: Task,
   values: readonly unknown[],
-  marks?: readonly Marks[],
+  attributes?: readonly TaskAttributes[],
 ): void {
   const stream = state.streamOf(parent);
-  const children = values.map((value, at) => createTask(state, stream, value, marks?.[at], parent));
+  const children = values.map((value, at) => createTask(state, stream, value, attributes?.[at], parent));
   for (const child of children) {
     stream.queue.push(child);
     stream.cancellable?.get(parent.index)?.add(child);

@@ -179,8 +179,8 @@ export class TaskStream {
     }
     if (!cancellable?.size) return;
     for (const task of tasks) {
-      const family = cancellable.get(task.index);
-      if (family?.delete(task) && family.size === 0) cancellable.delete(task.index);
+      const related = cancellable.get(task.index);
+      if (related?.delete(task) && related.size === 0) cancellable.delete(task.index);
     }
   }
 

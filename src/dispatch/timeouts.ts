@@ -2,7 +2,7 @@ import { debugging } from '#platform';
 import { elapsedMs, type RunningLease, tagOf } from '../base/protocol/shared-lease-state.js';
 import { NO_KEY } from '../base/task-attributes.js';
 import type { LeaseId, Task } from '../base/types/task.js';
-import { fairClock, wallClock } from '../platform/clocks.js';
+import { lagCompensatedClock, wallClock } from '../platform/clocks.js';
 import { DEFAULT_GRACE_MS } from '../platform/default-timeouts.js';
 import type { DispatchState } from './dispatch-state.js';
 import { retryOrFail } from './retries.js';
@@ -61,7 +61,9 @@ export class Watchdog {
     this.graceMs = state.options.gracePeriod ?? DEFAULT_GRACE_MS;
     this.cancelGraceMs = state.options.gracePeriod ?? CANCEL_GRACE_MS;
     this.hasRealWorkers = state.clock === wallClock;
-    this.timer = new TimerQueue(this.hasRealWorkers ? fairClock : state.clock, () => state.post(() => this.check()));
+    this.timer = new TimerQueue(this.hasRealWorkers ? lagCompensatedClock : state.clock, () =>
+      state.post(() => this.check()),
+    );
   }
 
   /** Sets the timer for the next check. */
@@ -161,9 +163,9 @@ export class Watchdog {
     // Without shared memory, a busy solver cannot see the abort, and would take a core from the pool that follows.
     if (!running && this.hasRealWorkers && state.control.isStopping && this.ignoresPing(worker, cancelGraceMs))
       return overdue(cancelGraceMs);
-    const isInTheWay =
+    const blocksOtherTasks =
       cause === 'cancel' && this.delaysWork(task, others) && this.isBlocked(worker, lease, running, others);
-    return isInTheWay && this.hasElapsed(cancelGraceMs, since) ? overdue(cancelGraceMs) : undefined;
+    return blocksOtherTasks && this.hasElapsed(cancelGraceMs, since) ? overdue(cancelGraceMs) : undefined;
   }
 
   /** Whether a task waits for any worker, in this worker, or for the key of the cancelled task. */
@@ -171,7 +173,7 @@ export class Watchdog {
     const { state } = this;
     return (
       state.hasWaitingTask ||
-      state.retryLines.size > 0 ||
+      state.retryQueues.size > 0 ||
       others.hasUnstarted ||
       (cancelled.key !== NO_KEY && state.streams.get(cancelled.streamId)?.queue.awaitsKey?.(cancelled.key) === true)
     );
@@ -205,7 +207,7 @@ export class Watchdog {
    */
   private hasElapsed(ms: number, since: number): boolean {
     const { state } = this;
-    const left = since + ms - state.now + (this.hasRealWorkers ? fairClock.stoodStill(since, state.now) : 0);
+    const left = since + ms - state.now + (this.hasRealWorkers ? lagCompensatedClock.blockedTime(since, state.now) : 0);
     if (left >= EPSILON_MS) state.checkTimeoutsBy(state.now + left);
     return left < EPSILON_MS;
   }

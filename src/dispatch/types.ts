@@ -6,7 +6,7 @@ import type { DownFrame } from '../base/protocol/worker-frames.js';
 import type { CloneWarning } from '../base/serialization/clone-warning.js';
 import type { Rate } from '../base/types/pool-options.js';
 import type { Source } from '../base/types/source.js';
-import type { Marks, StreamId, Task, WorkerId } from '../base/types/task.js';
+import type { StreamId, Task, TaskAttributes, WorkerId } from '../base/types/task.js';
 import type { QueueKind } from '../base/types/task-queue.js';
 import type { TransferList } from '../base/types/transfer-list.js';
 import type { TaskSink } from '../results/result-sink.js';
@@ -82,7 +82,7 @@ export interface StreamHandlers extends TaskSink {
   checkChildren?(parent: Task): void;
   readonly source: Source;
   /** Evaluates the per-task options, such as `key`. If it throws, the stream fails. */
-  readonly marks: ((values: readonly unknown[]) => readonly Marks[]) | undefined;
+  readonly attributes: ((values: readonly unknown[]) => readonly TaskAttributes[]) | undefined;
   /** Selects the part of a task to send to the worker. If it throws, the task fails. */
   readonly payload: ((value: unknown) => unknown) | undefined;
   /** A journal, `deadLetters` or `onOutcome` treats a failure as final, whereas a cancelled task may come again. */
@@ -101,7 +101,7 @@ export interface StreamHandlers extends TaskSink {
 
 /** The options of one `run()` call. See `TaskOptions`. */
 export interface CallSettings {
-  readonly marks: Marks | undefined;
+  readonly attributes: TaskAttributes | undefined;
   readonly timeout: number | undefined;
   readonly maxCrashes: number | undefined;
   readonly transferList: TransferList | undefined;

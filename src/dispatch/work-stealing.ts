@@ -35,12 +35,12 @@ export function onReturned(state: DispatchState, worker: WorkerLeases, leases: r
 export function rebalance(state: DispatchState): void {
   const { workers, concurrency, now } = state;
   if (!workers.some(mayHaveUnstarted)) return;
-  const hasThief = state.ready.size === 0 && !state.isPaused && !state.hasSpares && state.hasFreeSlot;
+  const canBeStolen = state.ready.size === 0 && !state.isPaused && !state.hasSpares && state.hasFreeSlot;
   const hasIdleWorker = concurrency > 1 && workers.some(({ load }) => load === 0);
   for (const worker of workers) {
     if (!mayHaveUnstarted(worker)) continue;
     const waiting = worker.load - concurrency;
-    if (hasThief && waiting > 0) {
+    if (canBeStolen && waiting > 0) {
       const dueAt =
         waiting * worker.taskMs >= MIN_STEAL_MS ? now : waitingSince(worker, concurrency) + MAX_WAIT_BESIDE_IDLE_MS;
       if (dueAt > now) state.wakeBy(dueAt);

@@ -31,7 +31,7 @@ export class Outlet implements Producer {
   private count = 0;
   private scanAt = 2;
   /** Set during a batch. */
-  private afterwards: (() => void)[] | undefined;
+  private afterBatchCallbacks: (() => void)[] | undefined;
   private hasFailed = false;
 
   get isPaused(): boolean {
@@ -56,14 +56,14 @@ export class Outlet implements Producer {
 
   /** Runs `emit`, which emits any number of values. It must check `isPaused` before each, and call `emitted` after each. */
   batch(emit: () => void): void {
-    if (this.afterwards) return emitAs(this, emit);
-    const afterwards: (() => void)[] = [];
-    this.afterwards = afterwards;
+    if (this.afterBatchCallbacks) return emitAs(this, emit);
+    const afterBatchCallbacks: (() => void)[] = [];
+    this.afterBatchCallbacks = afterBatchCallbacks;
     try {
       emitAs(this, emit);
     } finally {
-      this.afterwards = undefined;
-      for (const work of afterwards) work();
+      this.afterBatchCallbacks = undefined;
+      for (const work of afterBatchCallbacks) work();
     }
   }
 
@@ -77,7 +77,7 @@ export class Outlet implements Producer {
   }
 
   afterBatch(work: () => void): void {
-    this.afterwards?.push(work);
+    this.afterBatchCallbacks?.push(work);
   }
 
   pause(owner: object): void {

@@ -138,7 +138,7 @@ export class PipelineDrain {
   /** Completes the operators from upstream to downstream, until `shouldWait` says that one needs time. */
   private completeOperators(shouldWait: () => boolean): void {
     const chains = this.graph.initialChains.map(outermost);
-    for (let depth = chains.reduce((most, { length }) => Math.max(most, length), 0); depth > 0; depth--) {
+    for (let depth = chains.reduce((max, { length }) => Math.max(max, length), 0); depth > 0; depth--) {
       if (shouldWait()) return;
       for (const chain of chains) if (depth <= chain.length) this.complete(chain.at(-depth) as Link);
     }

@@ -3,7 +3,7 @@ import { afterPendingEvents, now } from '#platform';
 import { clearTimeout, setTimeout } from '../base/interop/real-timers.js';
 import { unrefAction } from '../base/interop/rxjs-internals.js';
 import { isInFakeAsync, outsideZone } from '../base/interop/zones.js';
-import { FairClock } from './lag-compensated-clock.js';
+import { LagCompensatedClock } from './lag-compensated-clock.js';
 import { timerScheduler } from './timer-scheduler.js';
 
 /** The clock of real workers. It has fractions of milliseconds, and ignores fake timers and virtual time. */
@@ -27,4 +27,4 @@ export function rxjsTimer(work: () => void, ms: number, keepsProcessAlive = true
 export const rxjsClock: SchedulerLike = timerScheduler(() => asyncScheduler.now(), rxjsTimer);
 
 /** The clock for timeouts on workers and other peers. It excludes the time during which this thread was blocked. */
-export const fairClock: FairClock = new FairClock(wallClock, afterPendingEvents);
+export const lagCompensatedClock: LagCompensatedClock = new LagCompensatedClock(wallClock, afterPendingEvents);

@@ -2,10 +2,10 @@ import { type SchedulerAction, type SchedulerLike, Subscription } from 'rxjs';
 import { TimerAction } from './timer-scheduler.js';
 
 /** Longest slice of a delay. After each slice, the clock checks whether this thread was blocked. */
-const LONGEST_SLICE_MS = 1_000;
+const MAX_SLICE_MS = 1_000;
 /** Number of slices of a delay, as far as the limits allow. */
 const SLICES = 8;
-const SHORTEST_SLICE_MS = 5;
+const MIN_SLICE_MS = 5;
 /** A timer that fires at most this late does not count as blocked: timers are not more precise. */
 const SLACK_MS = 50;
 /** Maximum number of stalls that are remembered. */
@@ -22,7 +22,7 @@ interface Stall {
  * messages. They pause while the thread is blocked (by a long synchronous call, a debugger or a suspended machine).
  * When a timer expires, messages that have already arrived are handled first, and they may still cancel it.
  */
-export class FairClock implements SchedulerLike {
+export class LagCompensatedClock implements SchedulerLike {
   private stalls: Stall[] = [];
   private readonly clock: SchedulerLike;
   private readonly afterPending: (then: () => void) => void;
@@ -38,7 +38,7 @@ export class FairClock implements SchedulerLike {
   }
 
   /** Milliseconds between `from` and `to` in which this thread was blocked, as far as the timers of this clock noticed. */
-  stoodStill(from: number, to: number): number {
+  blockedTime(from: number, to: number): number {
     let ms = 0;
     for (const stall of this.stalls) ms += Math.max(0, Math.min(to, stall.to) - Math.max(from, stall.from));
     return ms;
@@ -50,7 +50,7 @@ export class FairClock implements SchedulerLike {
 
   private start(work: () => void, delay: number): Subscription {
     const subscription = new Subscription();
-    const slice = Math.min(LONGEST_SLICE_MS, Math.max(SHORTEST_SLICE_MS, delay / SLICES));
+    const slice = Math.min(MAX_SLICE_MS, Math.max(MIN_SLICE_MS, delay / SLICES));
     let left = Math.max(0, delay);
     let timer: Subscription | undefined;
     const next = (): void => {

@@ -67,7 +67,7 @@ export interface RawThread {
   readonly isSafeToTerminate?: true;
   keepProcessAlive(keepsProcessAlive: boolean): void;
   /** Gets each frame first, and returns true if it was text that the worker has printed. */
-  readonly hear?: ((message: unknown) => boolean) | undefined;
+  readonly handleMessage?: ((message: unknown) => boolean) | undefined;
 }
 
 /** A start that has taken too long. */
@@ -91,10 +91,10 @@ export interface ThreadEnding {
   /** Must be called when the thread reports that only a native call keeps it alive. */
   inNativeCall(): void;
   /**
-   * Terminates the thread, unless it is in a native call, where that could abort the whole process. `letGo` is called
+   * Terminates the thread, unless it is in a native call, where that could abort the whole process. `release` is called
    * once the pool no longer needs to wait for the thread.
    */
-  begin(thread: RawThread, letGo: () => void): void;
+  begin(thread: RawThread, release: () => void): void;
   /** Must be called when the thread has ended. */
   over(): void;
 }
@@ -127,8 +127,8 @@ export interface WorkerCarrier {
   readonly leaseFile: LinkLeaseFile;
 }
 
-/** Prepares one worker, which may run `places` tasks at the same time. */
-export type OpenCarrier = (places: number) => WorkerCarrier;
+/** Prepares one worker, which may run `slots` tasks at the same time. */
+export type OpenCarrier = (slots: number) => WorkerCarrier;
 
 /** What a link reads and writes in place of memory that it shares with its worker. */
 export interface LinkLeaseFile extends SharedMemory {
@@ -145,7 +145,7 @@ export interface LinkLeaseFile extends SharedMemory {
 export type StopWork = () => () => readonly LeaseId[];
 
 /** The thread's end of the channel to the main thread. */
-export interface WorkerWire {
+export interface WorkerChannel {
   post(frame: unknown, transfer?: TransferList): void;
   /** Sets the receiver of all frames after the `StartFrame`. */
   listen(receive: (frame: unknown) => void): void;
@@ -154,7 +154,7 @@ export interface WorkerWire {
   /** Like `leave`, for a thread that was not shut down gracefully. Its exit code is that of a terminated thread. */
   exit(): void;
   /** Adds the file that replaces shared memory to the worker's settings. Only worker processes have this. */
-  withLeaseFile?(welcome: WorkerInit): WorkerInit;
+  withLeaseFile?(workerInit: WorkerInit): WorkerInit;
   /** Sets what is done before the thread closes itself or ends with an uncaught error. Only in browsers. */
   readonly beforeClose?: (stop: StopWork) => void;
 }
@@ -165,9 +165,9 @@ export interface Control {
    * Starts the thread as a worker. Returns how large its old generation may grow, in MiB, which can be less than was
    * asked for. Returns undefined if that is not wanted or not known.
    */
-  connect(wire: WorkerWire, welcome: WorkerInit): number | undefined;
+  connect(channel: WorkerChannel, workerInit: WorkerInit): number | undefined;
   /** Starts the thread as a scheduler. */
-  schedule(wire: WorkerWire, data: unknown, reportsCloneLoss: boolean): void;
+  schedule(channel: WorkerChannel, data: unknown, reportsCloneLoss: boolean): void;
 }
 
 /** Creates an observer that publishes the events of the pool with this name to the whole process. */
@@ -184,7 +184,7 @@ export interface Signals {
 }
 
 /** Reports the workers that a user function creates. */
-export interface WorkerNotices {
+export interface NewWorkerObserver {
   /** Runs that function. */
   during<R>(work: () => R): R;
   stop(): void;

@@ -26,9 +26,9 @@ export function postWithTransfer(
   try {
     port.postMessage(frame, transfer);
   } catch (error) {
-    const movable = transfer.filter(canTransfer);
-    if (movable.length === transfer.length || movable.some(isGone)) throw error;
-    port.postMessage(frame, movable);
+    const transferables = transfer.filter(canTransfer);
+    if (transferables.length === transfer.length || transferables.some(isGone)) throw error;
+    port.postMessage(frame, transferables);
   }
   // Node 20 copies such buffers by itself.
   const copied = transfer.find((item) => item instanceof ArrayBuffer && item.byteLength > 0) as ArrayBuffer | undefined;

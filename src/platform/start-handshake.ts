@@ -1,15 +1,15 @@
 import { encodeError } from '../base/protocol/encode-error.js';
 import type { StartFrame } from '../base/protocol/handshake.js';
-import type { Control, WorkerWire } from './platform-types.js';
+import type { Control, WorkerChannel } from './platform-types.js';
 import type { Notice } from './thread-notices.js';
 
 /**
  * Returns the receiver for the frames of a thread or process. The first frame starts it in one of its roles, and that
  * role gets all later frames.
  */
-export function acceptStart(control: Control, transport: Omit<WorkerWire, 'listen'>): (frame: unknown) => void {
+export function acceptStart(control: Control, transport: Omit<WorkerChannel, 'listen'>): (frame: unknown) => void {
   const notify = (rearguard: Notice): void => transport.post({ rearguard });
-  const wire: WorkerWire = {
+  const channel: WorkerChannel = {
     ...transport,
     listen(listener) {
       receive = listener;
@@ -18,9 +18,10 @@ export function acceptStart(control: Control, transport: Omit<WorkerWire, 'liste
   let receive = (message: unknown): void => {
     const frame = message as StartFrame;
     try {
-      if (frame.type === 'connect') notify({ type: 'started', heapLimitMb: control.connect(wire, frame.welcome) });
+      if (frame.type === 'connect')
+        notify({ type: 'started', heapLimitMb: control.connect(channel, frame.workerInit) });
       else if (frame.type === 'schedule') {
-        control.schedule(wire, frame.data, frame.reportsCloneLoss);
+        control.schedule(channel, frame.data, frame.reportsCloneLoss);
         notify({ type: 'started' });
       }
     } catch (error) {

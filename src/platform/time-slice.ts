@@ -12,7 +12,7 @@ const MAX_VALUES = 4096;
 /** Limits one uninterrupted series of pulls. It reads the clock after the 1st, 3rd and 7th value and so on, later after every 31st. */
 export class TimeSlice {
   private readonly env: Pick<EventLoop, 'now'>;
-  private began = 0;
+  private startedAt = 0;
   private checked = 0;
   private stride = 1;
   private untilCheck = 1;
@@ -26,8 +26,8 @@ export class TimeSlice {
   /** The clock does not end the slice before it has `atLeast` values. */
   begin(atLeast = 0): void {
     this.leftWhenTimed = MAX_VALUES - atLeast;
-    this.began = this.env.now();
-    this.checked = this.began;
+    this.startedAt = this.env.now();
+    this.checked = this.startedAt;
     this.stride = 1;
     this.untilCheck = 1;
     this.left = MAX_VALUES;
@@ -51,6 +51,6 @@ export class TimeSlice {
     this.stride = now - this.checked < SLOW_MS ? Math.min(this.stride * 2, MAX_STRIDE) : 1;
     this.untilCheck = this.stride;
     this.checked = now;
-    return now - this.began >= SLICE_MS && this.left <= this.leftWhenTimed;
+    return now - this.startedAt >= SLICE_MS && this.left <= this.leftWhenTimed;
   }
 }

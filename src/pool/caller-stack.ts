@@ -26,7 +26,7 @@ const needsCaller = (error: unknown, signal: AbortSignal | undefined): error is 
  * Replaces the stack of a pool error with that of `origin`, which was captured during the call. The error's own stack
  * shows only an internal message handler.
  */
-export function nameCaller(error: unknown, origin: Error, signal: AbortSignal | undefined): unknown {
+export function attachCallerStack(error: unknown, origin: Error, signal: AbortSignal | undefined): unknown {
   if (!DEVELOPMENT || !needsCaller(error, signal) || typeof origin.stack !== 'string') return error;
   named.add(error);
   // Only V8 begins a stack with the name and the message.
@@ -49,7 +49,7 @@ export interface Caller {
  * can find the functions that await the call: see https://v8.dev/docs/stack-trace-api#async-stack-traces.
  */
 export function rejectCaller({ origin, signal, resolve, reject }: Caller, error: unknown): void {
-  if (origin) return reject(nameCaller(error, origin, signal));
+  if (origin) return reject(attachCallerStack(error, origin, signal));
   if (!DEVELOPMENT || !needsCaller(error, signal)) return reject(error);
   named.add(error);
   Promise.resolve()

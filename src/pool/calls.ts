@@ -6,7 +6,7 @@ import { DEVELOPMENT } from '#development';
 import { captureContext } from '#platform';
 import { QueueFullError } from '../base/errors/error-classes.js';
 import { abortedBy, onAbort } from '../base/interop/abort-listeners.js';
-import { asGiven } from '../base/interop/prototype-pollution.js';
+import { safeOptions } from '../base/interop/prototype-pollution.js';
 import { NO_KEY } from '../base/task-attributes.js';
 import type { FailedAttempt } from '../base/types/outcome.js';
 import type { StreamId, Task, WorkerId } from '../base/types/task.js';
@@ -20,7 +20,7 @@ import { type Caller, rejectCaller } from './caller-stack.js';
 import type { CheckedPoolOptions, CheckedTaskOptions } from './options/check-options.js';
 import { keyRulesOf } from './options/key-option-rules.js';
 import { ReuseWatch } from './reused-task-warning.js';
-import type { OpenStreams } from './streams/active-streams.js';
+import type { ActiveStreams } from './streams/active-streams.js';
 import type { Ending } from './streams/stream.js';
 
 /** The stream of calls without a solver name or a key. */
@@ -48,7 +48,7 @@ interface CallPool {
   readonly clock: SchedulerLike;
   readonly slicer: TimeSlicer | undefined;
   readonly dispatcher: Dispatcher;
-  readonly streams: OpenStreams;
+  readonly streams: ActiveStreams;
   readonly observers: ObserverHub;
   readonly changed$: Observable<void>;
   changed(): void;
@@ -73,7 +73,7 @@ export class Calls {
 
   constructor(pool: CallPool) {
     this.pool = pool;
-    this.maxQueue = asGiven(pool.options).maxQueue ?? Infinity;
+    this.maxQueue = safeOptions(pool.options).maxQueue ?? Infinity;
   }
 
   private get streams(): CallStream[] {
@@ -182,7 +182,7 @@ class CallStream implements StreamHandlers {
   readonly source = EMPTY_SOURCE;
   readonly timed = false;
   readonly payload = undefined;
-  readonly marks = undefined;
+  readonly attributes = undefined;
   private nextIndex = 0;
   private readonly calls = new Map<number, Call>();
   /** Calls that share a signal are cancelled together. Otherwise, cancelling one could start the next. */
@@ -230,7 +230,7 @@ class CallStream implements StreamHandlers {
     if (queueTimeout) this.limitWait(index, queueTimeout);
     observers.called(this.id, index);
     dispatcher.call(this.id, value, {
-      marks:
+      attributes:
         key !== NO_KEY || priority !== 0 ? { key, priority, timeout: undefined, transferList: undefined } : undefined,
       timeout: timeout ?? this.pool.options.taskDefaults?.timeout,
       transferList,

@@ -4,18 +4,18 @@ import {
   afterPendingEvents,
   background,
   captureContext,
+  captureOrigin,
   carriers,
   lingeringThreads,
-  noteOrigin,
   warn,
 } from '#platform';
 import { argumentsOf } from '../base/interop/plain-function-solver.js';
 import { cloneOption } from '../base/protocol/clone-option.js';
 import { sampleOf } from '../base/protocol/serializer-sample.js';
 import type { CloneRules } from '../base/serialization/value-format.js';
-import { fairClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
+import { lagCompensatedClock, rxjsClock, rxjsTimer, wallClock } from '../platform/clocks.js';
 import { DEFAULT_GRACE_MS } from '../platform/default-timeouts.js';
-import { FairClock } from '../platform/lag-compensated-clock.js';
+import { LagCompensatedClock } from '../platform/lag-compensated-clock.js';
 import { invalidOption } from '../platform/option-rules.js';
 import { timerScheduler } from '../platform/timer-scheduler.js';
 import type { OpenLink } from '../workers/link/link.js';
@@ -57,10 +57,10 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
       ...options,
       workerData: serializer ? undefined : workerData,
       name: workerName(worker),
-      origin: noteOrigin?.(options.isolation),
+      origin: captureOrigin?.(options.isolation),
     },
     startTimeout,
-    clock: fairClock,
+    clock: lagCompensatedClock,
     lingering,
     openCarrier: carriers?.(worker, options),
   });
@@ -68,8 +68,8 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
 }
 
 /** @throws OptionError: the worker is what `exposeSolver` or the like has returned */
-function spreading<T, R>({ solve, links, offer }: CheckedWorker<T, R> & { kind: 'inline' }) {
-  if (offer || !links)
+function spreading<T, R>({ solve, links, solverNames }: CheckedWorker<T, R> & { kind: 'inline' }) {
+  if (solverNames || !links)
     throw invalidOption(
       'spreadArgs',
       true,
@@ -111,7 +111,11 @@ export function createSupervisor(
 function timingOf(clock: SchedulerLike): Pick<SupervisorConfig, 'backgroundClock' | 'timeoutClock' | 'seed'> {
   if (clock === wallClock) {
     const backgroundClock = timerScheduler(clock.now, (work, ms) => ({ unsubscribe: background(work, ms) }));
-    return { backgroundClock, timeoutClock: new FairClock(backgroundClock, afterPendingEvents), seed: Math.random() };
+    return {
+      backgroundClock,
+      timeoutClock: new LagCompensatedClock(backgroundClock, afterPendingEvents),
+      seed: Math.random(),
+    };
   }
   const backgroundClock =
     clock === rxjsClock ? timerScheduler(clock.now, (work, ms) => rxjsTimer(work, ms, false)) : clock;

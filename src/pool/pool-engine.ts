@@ -2,7 +2,7 @@ import { audit, first, Observable, Subject, share, startWith } from 'rxjs';
 import { registeredSerializer } from '#inline';
 import { captureContext, channels, timeSlicer } from '#platform';
 import { cloneOption } from '../base/protocol/clone-option.js';
-import { serializerMisfit } from '../base/protocol/serializer-sample.js';
+import { serializerMismatch } from '../base/protocol/serializer-sample.js';
 import type { Phase, PoolStatus } from '../base/types/pool-status.js';
 import { ObserverHub } from '../dispatch/observer-hub.js';
 import { wallClock } from '../platform/clocks.js';
@@ -141,11 +141,11 @@ export class PoolEngine {
   /** Checks the serializer of a worker. The first worker also reveals which solver names are valid. */
   private checkWorker(frame: ReadyFrame): void {
     const { options, dispatcher, streams, calls } = this.parts;
-    const mismatch = serializerMisfit(options.serializer, frame);
+    const mismatch = serializerMismatch(options.serializer, frame);
     if (mismatch) return this.shutdown.fail(mismatch);
     if (frame.isThreadsJs) dispatcher.setDefaultSerializer(registeredSerializer(options.spread));
     if (this.solverNames || frame.hasUnknownSolvers) return;
-    this.solverNames = frame.offer ?? [];
+    this.solverNames = frame.solverNames ?? [];
     streams.checkSolvers();
     calls.checkSolvers();
   }

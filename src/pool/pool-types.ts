@@ -8,7 +8,7 @@ import type { OpenLink } from '../workers/link/link.js';
 import type { Supervisor } from '../workers/supervisor.js';
 import type { Calls } from './calls.js';
 import type { CheckedPoolOptions, CheckedWorker } from './options/check-options.js';
-import type { OpenStreams } from './streams/active-streams.js';
+import type { ActiveStreams } from './streams/active-streams.js';
 import type { Ending } from './streams/stream.js';
 
 export interface PoolConfig {
@@ -41,7 +41,7 @@ export interface PoolContext extends PoolConfig {
 export interface Topology {
   readonly workers: Supervisor;
   readonly dispatcher: Dispatcher;
-  readonly streams: OpenStreams;
+  readonly streams: ActiveStreams;
   readonly calls: Calls;
   /** Stops the workers when the work is done, and then completes. Subscribe once the pool accepts no new work. */
   readonly completion$: Observable<never>;

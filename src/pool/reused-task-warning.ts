@@ -22,7 +22,7 @@ const REUSED =
 interface Handover {
   readonly fingerprint: readonly unknown[];
   /** Number of its submissions that have not reached the queue yet. */
-  underWay: number;
+  pending: number;
   task: Task | undefined;
 }
 
@@ -45,7 +45,7 @@ export class ReuseWatch implements HandoverWatch {
   queued(task: Task): void {
     const handover = this.watched?.get(task.value as object);
     if (!handover) return;
-    if (handover.underWay > 0) handover.underWay--;
+    if (handover.pending > 0) handover.pending--;
     handover.task = task;
   }
 
@@ -61,11 +61,11 @@ export class ReuseWatch implements HandoverWatch {
       this.forget();
       warnOnce('REARGUARD_REUSED_TASK', () => REUSED);
     } else if (before && this.count > FIRST) this.watched.delete(value);
-    else this.watched.set(value, { fingerprint, underWay: (before?.underWay ?? 0) + 1, task: undefined });
+    else this.watched.set(value, { fingerprint, pending: (before?.pending ?? 0) + 1, task: undefined });
   }
 }
 
-const waits = ({ underWay, task }: Handover): boolean => underWay > 0 || (!!task && task.leasedAt < task.queuedAt);
+const waits = ({ pending, task }: Handover): boolean => pending > 0 || (!!task && task.leasedAt < task.queuedAt);
 
 const differ = (a: readonly unknown[], b: readonly unknown[]): boolean =>
   a.length !== b.length || a.some((each, at) => !Object.is(each, b[at]));

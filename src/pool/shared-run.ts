@@ -151,7 +151,7 @@ export class SharedRun {
     this.pool$.next(pool);
 
     const ended = (ending: Ending): void => {
-      const failure = ending?.isOrderly ? undefined : ending;
+      const failure = ending?.isGraceful ? undefined : ending;
       if (!failure) shutdown.close();
       else if (!run.closed) {
         shutdown.fail(failure.error);
@@ -166,7 +166,7 @@ export class SharedRun {
         else run.complete();
       });
     const stream = pool.parts.streams.open(this.definition, {
-      wanted: 'values',
+      expects: 'values',
       consumer: output,
       inContext: captureContext(),
       onInputEnd: () => shutdown.finish(),

@@ -35,14 +35,14 @@ interface StatusSource {
 export function statusStream(pool: StatusSource, clock: SchedulerLike = rxjsClock): Observable<PoolStatus> {
   const samples$ = pool.changed$.pipe(auditTime(SAMPLE_MS, clock));
   // Unlike `startWith`, this subscribes before it emits, so a change that the subscriber causes is not missed.
-  const andNow = mergeWith<void, [undefined]>(of(undefined));
+  const withInitialTick = mergeWith<void, [undefined]>(of(undefined));
   return merge(pool.measuring$, pool.changed$).pipe(
-    andNow,
+    withInitialTick,
     map(() => (pool.hasStopped ? 'stopped' : pool.phase)),
     distinctUntilChanged(),
     takeWhile((phase) => phase !== 'stopped', true),
     // A failed pool still has workers to stop, but a stopped one must leave no timer behind.
-    switchMap((phase) => (phase === 'stopped' ? EMPTY : samples$).pipe(andNow)),
+    switchMap((phase) => (phase === 'stopped' ? EMPTY : samples$).pipe(withInitialTick)),
     map(() => pool.status()),
   );
 }

@@ -4,7 +4,7 @@ import { isIdle, isStopped } from '../quorum/members.js';
 import { Calls } from './calls.js';
 import { createSupervisor } from './link-factory.js';
 import type { PoolContext, Topology } from './pool-types.js';
-import { OpenStreams } from './streams/active-streams.js';
+import { ActiveStreams } from './streams/active-streams.js';
 
 /**
  * The design of a pool. Tasks are pulled with backpressure into threads.js workers, the workers' states are combined
@@ -23,7 +23,7 @@ export function createTopology(pool: PoolContext): Topology {
   // for, and sends them to the workers. Tasks come from streams (a scheduler and a result buffer each) and from `run()`.
   const workers = createSupervisor(pool.options, pool.links, pool.clock, pool.isOneOff);
   const dispatcher = new Dispatcher({ ...pool, workers });
-  const streams = new OpenStreams({ ...pool, dispatcher });
+  const streams = new ActiveStreams({ ...pool, dispatcher });
   const calls = new Calls({ ...pool, dispatcher, streams });
 
   // A worker whose start is cancelled completes without a final state, and a pool may have no workers at all.

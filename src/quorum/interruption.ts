@@ -3,14 +3,16 @@ import type { EarlyEnd } from '../base/types/pipeline.js';
 
 export type { EarlyEnd };
 
-export const CLOSED: EarlyEnd = { why: 'the pool was closed' };
+export const CLOSED: EarlyEnd = { description: 'the pool was closed' };
 
-export const DRAIN_CALLED: EarlyEnd = { why: 'drain() was called', isWanted: true };
+export const DRAIN_CALLED: EarlyEnd = { description: 'drain() was called', isWanted: true };
 
 /** Adds to a shutdown request the error with which waiting tasks are cancelled. */
-export const withCause = ({ why }: Pick<EarlyEnd, 'why'>): Required<Pick<EarlyEnd, 'why' | 'cause'>> => ({
-  why,
-  cause: new PoolClosedError(`${why} before this task started`),
+export const withCause = ({
+  description,
+}: Pick<EarlyEnd, 'description'>): Required<Pick<EarlyEnd, 'description' | 'cause'>> => ({
+  description,
+  cause: new PoolClosedError(`${description} before this task started`),
 });
 
 /** The progress of an interrupted stream, and the work that it left unfinished. */
@@ -23,7 +25,7 @@ export interface Shortfall {
 
 /** Returns the error of a stream that was ended early, or undefined if the stream is complete. */
 export function incompleteError(
-  { why, cause }: EarlyEnd,
+  { description, cause }: EarlyEnd,
   { counts, isAtEnd, cancelledTasks }: Shortfall,
 ): PoolClosedError | undefined {
   const { pulled, enqueued, done, failed, cancelled } = counts;
@@ -33,7 +35,7 @@ export function incompleteError(
     : 'before the scheduler of this stream had finished';
   const of = `${formatTasks(pulled)} pulled${enqueued > 0 ? ` and ${formatTasks(enqueued)} enqueued` : ''}`;
   return new PoolClosedError(
-    `${why} ${before}: of ${of}, ${formatCount(done)} done, ${formatCount(failed)} failed, ${formatCount(cancelled)} cancelled`,
+    `${description} ${before}: of ${of}, ${formatCount(done)} done, ${formatCount(failed)} failed, ${formatCount(cancelled)} cancelled`,
     {
       counts,
       cancelledTasks,

@@ -10,14 +10,14 @@ import type { InContext, ResultConsumer, ResultSink, SinkEvents } from './result
  * dispatcher → [OrderedSink] → [ProcessingSink] → ResultBuffer → consumer
  */
 export function createSink(
-  { wanted, consumer }: ResultConsumer,
+  { expects, consumer }: ResultConsumer,
   options: ProcessingOptions & { readonly maxWaitingResults: number },
   inContext: InContext,
   events: SinkEvents,
   slicer?: TimeSlicer,
 ): ResultSink {
   const buffer =
-    wanted === 'values'
+    expects === 'values'
       ? new PushBuffer(consumer, inContext, events, slicer)
       : new PullBuffer(consumer, inContext, events, options.maxWaitingResults);
   const handlesFailures = (options.deadLetters ?? options.onOutcome) !== undefined;

@@ -3,7 +3,7 @@ import type { Task } from '../base/types/task.js';
 import type { RunTimes } from './result-sink.js';
 
 export type AnyOutcome = Outcome<unknown, unknown>;
-type Facts = Pick<Task, 'value' | 'index' | 'attempts' | 'leasedAt' | 'queuedAt'>;
+type TaskFields = Pick<Task, 'value' | 'index' | 'attempts' | 'leasedAt' | 'queuedAt'>;
 
 export const doneOutcome = (task: Task, value: unknown, worker: number | undefined, runTime: number): AnyOutcome => ({
   status: 'done',
@@ -17,13 +17,13 @@ export const failedOutcome = (task: Task, last: FailedAttempt): AnyOutcome => ({
   ...facts(task, task.attempts, last.workerId, last.runTime),
 });
 
-export const cancelledOutcome = (task: Facts, reason: unknown): AnyOutcome => ({
+export const cancelledOutcome = (task: TaskFields, reason: unknown): AnyOutcome => ({
   status: 'cancelled',
   reason,
   ...facts(task, task.attempts, undefined, 0),
 });
 
-function facts(task: Facts, attempts: number, workerId: number | undefined, runTime: number) {
+function facts(task: TaskFields, attempts: number, workerId: number | undefined, runTime: number) {
   const waitTime = task.leasedAt === 0 ? 0 : task.leasedAt - task.queuedAt;
   return { task: task.value, index: task.index, attempts, workerId, waitTime, runTime };
 }

@@ -91,8 +91,8 @@ export interface ReadableBuffer {
 
 /** The consumer of a stream, and the form in which it wants the results. */
 export type ResultConsumer =
-  | { readonly wanted: 'values'; readonly consumer: Consumer<unknown> }
-  | { readonly wanted: 'pulled values'; readonly consumer: PullingConsumer };
+  | { readonly expects: 'values'; readonly consumer: Consumer<unknown> }
+  | { readonly expects: 'pulled values'; readonly consumer: PullingConsumer };
 
 /** Runs a callback in the async context of the consumer. */
 export type InContext = <R>(work: () => R) => R;

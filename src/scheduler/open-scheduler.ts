@@ -37,7 +37,7 @@ export function sourceOf<T>(scheduler: Scheduler<T>, overflow?: Overflow): Sched
   throw new OptionError(
     'scheduler',
     scheduler,
-    `scheduler must be ${WANTED}, or a function that returns one of these: got ${describeGiven(scheduler)}`,
+    `scheduler must be ${EXPECTED}, or a function that returns one of these: got ${describeGiven(scheduler)}`,
   );
 }
 
@@ -72,7 +72,7 @@ function fromFunction<T>(
     if (open !== undefined) return open(sink, from === undefined ? sourceOptions : withoutDrops(sourceOptions));
     return failedSource(
       sink,
-      new SourceError(`the scheduler function must return ${WANTED}: it returned ${describeGiven(given)}`),
+      new SourceError(`the scheduler function must return ${EXPECTED}: it returned ${describeGiven(given)}`),
     );
   };
 }
@@ -112,7 +112,7 @@ function opener<T>(given: unknown, overflow: Overflow | undefined): OpenSource<T
 type SchedulerKind = 'observable' | 'adapted' | 'readable stream' | 'node readable' | 'async iterable' | 'iterable';
 
 /** The accepted kinds, for error messages. */
-const WANTED = 'an iterable, an async iterable, a web or Node stream, an Observable, fromDemand(…) or fromThread(…)';
+const EXPECTED = 'an iterable, an async iterable, a web or Node stream, an Observable, fromDemand(…) or fromThread(…)';
 
 /** Determines the kind of a scheduler without reading from it; `undefined` if the value is not a scheduler. */
 function kindOf(given: unknown): SchedulerKind | undefined {

@@ -72,7 +72,7 @@ export class OverflowBuffer<T> implements InputBuffer {
   private isCollecting = false;
   private ending: Ending | undefined;
   /** Whether the buffer was ended by a drain, rather than by the source. */
-  private isCut = false;
+  private wasDrained = false;
   private closed = false;
 
   constructor(sink: SourceSink<T>, pusher: Pusher) {
@@ -159,14 +159,14 @@ export class OverflowBuffer<T> implements InputBuffer {
 
   drain(): boolean {
     if (this.closed) return false;
-    if (!this.ending) this.isCut = true;
+    if (!this.ending) this.wasDrained = true;
     this.pusher.stop();
     this.end();
     return true;
   }
 
-  isSpent(): boolean {
-    return this.ending !== undefined && !this.isCut && !this.upstream.hasUnreadInput && this.waiting.size === 0;
+  isExhausted(): boolean {
+    return this.ending !== undefined && !this.wasDrained && !this.upstream.hasUnreadInput && this.waiting.size === 0;
   }
 
   close(): void {

@@ -94,7 +94,7 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
       if (hasMore && !this.ending) {
         stopping.timer = rxjsClock.schedule(() => this.end(), request.timeout);
         this.request(ALL);
-      } else if (!hasMore && source?.isSpent?.()) stopping.hasUnreadInput = false;
+      } else if (!hasMore && source?.isExhausted?.()) stopping.hasUnreadInput = false;
       this.stopper?.abort();
     });
     this.run();
@@ -110,7 +110,7 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
     outlet.batch(() => {
       for (const value of held) emitHeld(value, outlet, observer);
     });
-    return this.ending === 'complete' || (source instanceof OverflowBuffer && source.isSpent());
+    return this.ending === 'complete' || (source instanceof OverflowBuffer && source.isExhausted());
   }
 
   drop(values: readonly unknown[]): void {

@@ -106,8 +106,8 @@ class BoundSource implements Source {
     this.inContext(() => this.source.close());
   }
 
-  isSpent(): boolean {
-    return this.inContext(() => this.source.isSpent?.() ?? false);
+  isExhausted(): boolean {
+    return this.inContext(() => this.source.isExhausted?.() ?? false);
   }
 }
 

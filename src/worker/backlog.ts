@@ -47,7 +47,7 @@ export class Backlog {
   }
 
   /** Removes up to `count` tasks to return to the pool, the last ones first. */
-  giveBack(count: number): LeaseId[] {
+  returnTasks(count: number): LeaseId[] {
     const leases: LeaseId[] = [];
     for (const batch of [...this.batches].reverse()) {
       while (leases.length < count && batch.end > batch.at && !batch.frame.isTransferred)

@@ -15,41 +15,41 @@ import type { LeaseId } from '../base/types/task.js';
  *
  * @param at - start time by the pool's clock
  */
-export function markStarted(block: LeaseBlock | undefined, place: number, lease: LeaseId, at: number): void {
+export function markStarted(block: LeaseBlock | undefined, slot: number, lease: LeaseId, at: number): void {
   if (!block) return;
   // The time is written before the tag, so a reader that sees the tag also sees its time.
   // It is rounded up and the current time is rounded down, so no timeout fires early.
   const since = Math.ceil(at) | 0;
-  const isSameTime = block[place * CELLS + SINCE] === since;
-  block[place * CELLS + SINCE] = since;
-  block[place * CELLS + WAITS] = 0;
-  if (isSameTime) block[place * CELLS] = tagOf(lease);
-  else Atomics.store(block, place * CELLS, tagOf(lease));
+  const isSameTime = block[slot * CELLS + SINCE] === since;
+  block[slot * CELLS + SINCE] = since;
+  block[slot * CELLS + WAITS] = 0;
+  if (isSameTime) block[slot * CELLS] = tagOf(lease);
+  else Atomics.store(block, slot * CELLS, tagOf(lease));
 }
 
-export function markEnded(block: LeaseBlock | undefined, place: number): void {
-  if (block) block[place * CELLS] = 0;
+export function markEnded(block: LeaseBlock | undefined, slot: number): void {
+  if (block) block[slot * CELLS] = 0;
 }
 
 /** Pauses the running time of the lease in a place, which has run for `runTime`. */
-export function pauseTimer(block: LeaseBlock | undefined, place: number, runTime: number): void {
-  if (block) Atomics.store(block, place * CELLS + WAITS, Math.max(0, runTime) + 1);
+export function pauseTimer(block: LeaseBlock | undefined, slot: number, runTime: number): void {
+  if (block) Atomics.store(block, slot * CELLS + WAITS, Math.max(0, runTime) + 1);
 }
 
 /** Resumes the running time of the lease in a place, after a pause of `ms`. */
-export function resumeTimer(block: LeaseBlock | undefined, place: number, ms: number): void {
+export function resumeTimer(block: LeaseBlock | undefined, slot: number, ms: number): void {
   if (!block) return;
-  block[place * CELLS + SINCE] = (block[place * CELLS + SINCE] as number) + ms;
-  Atomics.store(block, place * CELLS + WAITS, 0);
+  block[slot * CELLS + SINCE] = (block[slot * CELLS + SINCE] as number) + ms;
+  Atomics.store(block, slot * CELLS + WAITS, 0);
 }
 
 /** Whether the pool has marked the lease in a place as aborted. */
-export function isAborted(block: LeaseBlock | undefined, place: number, lease: LeaseId): boolean {
-  return block !== undefined && Atomics.load(block, place * CELLS + ABORTED) === tagOf(lease);
+export function isAborted(block: LeaseBlock | undefined, slot: number, lease: LeaseId): boolean {
+  return block !== undefined && Atomics.load(block, slot * CELLS + ABORTED) === tagOf(lease);
 }
 
 /** Returns how many streamed results the pool has allowed for the lease in a place, or 0. */
-export function creditOf(block: LeaseBlock | undefined, place: number, lease: LeaseId): number {
-  const at = place * CELLS;
+export function creditOf(block: LeaseBlock | undefined, slot: number, lease: LeaseId): number {
+  const at = slot * CELLS;
   return block && Atomics.load(block, at + CREDITED) === tagOf(lease) ? Atomics.load(block, at + CREDIT) : 0;
 }

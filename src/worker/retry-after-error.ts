@@ -43,8 +43,8 @@ export class RetryAfterError extends Error {
    */
   constructor(delay: number, options?: ErrorOptions) {
     if (!(typeof delay === 'number' && delay >= 0 && delay <= MAX_DELAY_MS)) {
-      const wanted = `a non-negative number of milliseconds, up to ${MAX_DELAY_MS}`;
-      throw new RangeError(`RetryAfterError(delay): delay must be ${wanted}: got ${describeValue(delay)}`, options);
+      const expected = `a non-negative number of milliseconds, up to ${MAX_DELAY_MS}`;
+      throw new RangeError(`RetryAfterError(delay): delay must be ${expected}: got ${describeValue(delay)}`, options);
     }
     super(`run again in ${delay} ms`, options);
     this.delay = delay;

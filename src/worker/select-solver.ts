@@ -22,7 +22,7 @@ export function selectSolver<S extends Solvers>(
   return {
     solvers,
     hooks,
-    offer: [...byName.keys()],
+    solverNames: [...byName.keys()],
     solve(task, context) {
       const { solver = '' } = (context as RunningTask).frame;
       const solve = byName.get(solver);

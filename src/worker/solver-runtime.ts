@@ -62,11 +62,11 @@ export class SolverRuntime {
       () => {
         if (this.isOver) return;
         this.phase = 'working';
-        const { offer, isForeign: ignoresAbort, isThreadsJs } = this.module;
+        const { solverNames, isForeign: ignoresAbort, isThreadsJs } = this.module;
         const memory = this.init.reportsMemory && this.env.memory();
         this.env.post({
           type: 'ready',
-          ...(offer && { offer }),
+          ...(solverNames && { solverNames }),
           ...(memory && { memory }),
           ...(ignoresAbort && { ignoresAbort }),
           ...(isThreadsJs && { isThreadsJs }),
@@ -105,7 +105,7 @@ export class SolverRuntime {
       case 'abort':
         return this.runner.abort(frame.leases, decodeError(frame.reason), this.held.filter(isTasks));
       case 'return':
-        return this.runner.giveBack(frame.count);
+        return this.runner.returnTasks(frame.count);
       case 'resume':
         return this.runner.endPause();
       case 'credit':

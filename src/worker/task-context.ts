@@ -28,7 +28,7 @@ export interface TaskWorker extends WorkerInit {
 export class RunningTask implements TaskContext {
   // With `declare`, only the constructor writes each field.
   declare readonly lease: LeaseId;
-  declare readonly place: number;
+  declare readonly slot: number;
   declare readonly startedAt: number;
   declare children: unknown[] | undefined;
   declare private progress: ProgressThrottle | undefined;
@@ -39,9 +39,9 @@ export class RunningTask implements TaskContext {
   declare readonly worker: TaskWorker;
 
   /** @param at - position of the task in the batch */
-  constructor(frame: TasksFrame, at: number, worker: TaskWorker, place: number, startedAt: number) {
+  constructor(frame: TasksFrame, at: number, worker: TaskWorker, slot: number, startedAt: number) {
     this.lease = frame.first + at;
-    this.place = place;
+    this.slot = slot;
     // V8 would allocate a heap number per task and per read for a field that has only ever held numbers.
     this.startedAt = undefined as never;
     this.startedAt = startedAt;
@@ -92,7 +92,7 @@ export class RunningTask implements TaskContext {
   /** Also reads the shared lease block, because no frame arrives during a loop that never yields. */
   get aborted(): boolean {
     const { block, leaseFile } = this.worker;
-    return this.cancellation !== undefined || isAborted(leaseFile?.marks() ?? block, this.place, this.lease);
+    return this.cancellation !== undefined || isAborted(leaseFile?.controlBlock() ?? block, this.slot, this.lease);
   }
 
   /** A new bound function on each access, so that it can be destructured from the context. */

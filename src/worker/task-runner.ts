@@ -20,7 +20,7 @@ import { ErrorSnapshot, WorkerHealth } from './worker-health.js';
 /** Maximum time that tasks run before the worker yields to handle control frames, unless one task takes longer. */
 const TURN_MS = 5;
 /**
- * Maximum time that an outcome is buffered for the rest of its batch if `holdsAnswers` is set. Otherwise `TURN_MS`
+ * Maximum time that an outcome is buffered for the rest of its batch if `buffersOutcomes` is set. Otherwise `TURN_MS`
  * applies.
  */
 const FLUSH_MS = 20;
@@ -32,7 +32,7 @@ const FLUSH_MS = 20;
 export class TaskRunner {
   private readonly backlog = new Backlog();
   /** The running tasks, by their place in the lease block. */
-  private readonly places: (RunningTask | undefined)[];
+  private readonly slots: (RunningTask | undefined)[];
   private runningCount = 0;
   private readonly emitters = new Map<RunningTask, ResultEmitter>();
   /** Undefined if no memory is shared. */
@@ -56,7 +56,7 @@ export class TaskRunner {
    * Whether outcomes may be buffered for longer, because the pool can collect them itself and will not mistake the
    * silence for a blocked thread.
    */
-  private readonly holdsAnswers: boolean;
+  private readonly buffersOutcomes: boolean;
   private readonly worker: TaskWorker;
   private readonly env: ThreadEnv;
   readonly outbox: Outbox;
@@ -68,7 +68,7 @@ export class TaskRunner {
     const serializer = serializerOf(module.hooks);
     this.solve = serializer ? (task, context) => module.solve(decodeWith(serializer, task), context) : module.solve;
     this.isForeign = module.isForeign === true;
-    this.holdsAnswers = shared !== undefined && (init.abortTimeoutMs ?? 0) >= 5 * FLUSH_MS;
+    this.buffersOutcomes = shared !== undefined && (init.abortTimeoutMs ?? 0) >= 5 * FLUSH_MS;
     this.env = env;
     this.claims = shared && new TaskClaims(shared);
     this.outbox = createOutbox(init, env, shared, serializer);
@@ -79,7 +79,7 @@ export class TaskRunner {
       outbox: this.outbox,
       health: new WorkerHealth(init, (isBroken) => {
         env.post({ type: 'unhealthy', isBroken });
-        this.giveBackAll();
+        this.returnAllTasks();
       }),
       emit: (task, results) => void this.stream(task, results, 'observable'),
       sendPart: (task, index, result) => {
@@ -95,7 +95,7 @@ export class TaskRunner {
     };
     this.onIdle = onIdle;
     this.toPoolClock = env.clockOrigin - init.clockOrigin;
-    this.places = new Array(init.concurrency).fill(undefined);
+    this.slots = new Array(init.concurrency).fill(undefined);
   }
 
   get isIdle(): boolean {
@@ -105,7 +105,7 @@ export class TaskRunner {
   accept(frame: TasksFrame): void {
     this.backlog.add(frame);
     if (frame.sendError) this.aborted.set(frame.first, decodeError(frame.sendError));
-    if (this.worker.health.needsRecycling) this.giveBackAll();
+    if (this.worker.health.needsRecycling) this.returnAllTasks();
     const time = this.env.now();
     if (this.state === 'idle') {
       this.state = 'working';
@@ -133,8 +133,8 @@ export class TaskRunner {
   }
 
   /** Returns up to `count` unstarted tasks to the pool. */
-  giveBack(count: number): void {
-    this.returned(this.backlog.giveBack(count));
+  returnTasks(count: number): void {
+    this.returned(this.backlog.returnTasks(count));
   }
 
   /** Resumes after the pool has handled a `RetryAfterError` and recalled the tasks that must back off. */
@@ -164,15 +164,15 @@ export class TaskRunner {
   }
 
   private get runningTasks(): RunningTask[] {
-    return this.places.filter((task) => task !== undefined);
+    return this.slots.filter((task) => task !== undefined);
   }
 
-  private get hasFreePlace(): boolean {
-    return this.runningCount < this.places.length;
+  private get hasFreeSlot(): boolean {
+    return this.runningCount < this.slots.length;
   }
 
   private find(lease: LeaseId): RunningTask | undefined {
-    return this.places.find((task) => task?.lease === lease);
+    return this.slots.find((task) => task?.lease === lease);
   }
 
   private abortTask(task: RunningTask, reason: unknown): void {
@@ -180,8 +180,8 @@ export class TaskRunner {
     this.emitters.get(task)?.abort(reason);
   }
 
-  private giveBackAll(): void {
-    const leases = this.backlog.giveBack(Number.POSITIVE_INFINITY);
+  private returnAllTasks(): void {
+    const leases = this.backlog.returnTasks(Number.POSITIVE_INFINITY);
     if (leases.length > 0) this.returned(leases.reverse());
   }
 
@@ -196,7 +196,7 @@ export class TaskRunner {
     const { gate } = this.env;
     if (this.state !== 'working') return;
     let time = now;
-    for (let batch = backlog.first; batch && this.hasFreePlace; batch = backlog.first) {
+    for (let batch = backlog.first; batch && this.hasFreeSlot; batch = backlog.first) {
       if (this.pauses > 0) return;
       if (gate?.isClosed) return gate.whenOpen(this.resume);
       if (time - this.turnAt > TURN_MS) {
@@ -228,7 +228,7 @@ export class TaskRunner {
       if (this.state === 'idle') return;
       this.state = 'working';
       this.turnAt = this.flushIfDue(this.env.now());
-      if (this.runningCount === 0 || (this.backlog.first && this.hasFreePlace)) this.pump();
+      if (this.runningCount === 0 || (this.backlog.first && this.hasFreeSlot)) this.pump();
     });
   }
 
@@ -236,7 +236,7 @@ export class TaskRunner {
    * Sends the buffered outcomes, unless the next task can start immediately and they are not due yet. Returns the time.
    */
   private flushIfDue(time: number): number {
-    if (this.holdsAnswers && this.runningCount === 0 && time - this.flushedAt <= FLUSH_MS) {
+    if (this.buffersOutcomes && this.runningCount === 0 && time - this.flushedAt <= FLUSH_MS) {
       this.outbox.buffer?.publish();
       this.worker.leaseFile?.save();
       return time;
@@ -247,12 +247,12 @@ export class TaskRunner {
 
   /** Runs the next task. Returns the time when it ends or first waits. */
   private runNext({ frame, at }: Batch, startedAt: number): number {
-    const { backlog, places, worker } = this;
-    const task = new RunningTask(frame, at, worker, this.runningCount === 0 ? 0 : places.indexOf(undefined), startedAt);
+    const { backlog, slots, worker } = this;
+    const task = new RunningTask(frame, at, worker, this.runningCount === 0 ? 0 : slots.indexOf(undefined), startedAt);
     const { lease } = task;
     // In a worker process, claiming the task also writes these two updates to the lease file.
     this.outbox.buffer?.publish();
-    markStarted(worker.block, task.place, lease, startedAt + this.toPoolClock);
+    markStarted(worker.block, task.slot, lease, startedAt + this.toPoolClock);
     // A transferred task cannot be returned to the pool. Claiming it would make the pool lose track of the tasks that
     // an unhealthy worker returns.
     if (
@@ -260,12 +260,12 @@ export class TaskRunner {
       this.claims?.claim(lease) === false &&
       !frame.isTransferred
     ) {
-      markEnded(worker.block, task.place);
+      markEnded(worker.block, task.slot);
       this.returned(backlog.dropFirst());
       return startedAt;
     }
     const value = backlog.take();
-    places[task.place] = task;
+    slots[task.slot] = task;
     this.runningCount++;
     try {
       if (this.aborted.size > 0) this.throwIfAborted(lease, value);
@@ -309,16 +309,16 @@ export class TaskRunner {
     this.resumeLater();
   }
 
-  private succeed(task: RunningTask, result: unknown, isInRow: boolean): number {
+  private succeed(task: RunningTask, result: unknown, isConsecutive: boolean): number {
     const kind = sourceKindOf(result);
     if (kind) return this.stream(task, result as object, kind);
     // An earlier attempt streamed its results, and has already delivered this one.
     if (task.skip > 0) return this.end(task);
     task.settle();
     try {
-      return this.leave(task, this.outbox.result(task, result, isInRow));
+      return this.releaseSlot(task, this.outbox.result(task, result, isConsecutive));
     } catch (error) {
-      return this.leave(task, this.outbox.failure(task, new ErrorSnapshot(error, this.worker).encoded));
+      return this.releaseSlot(task, this.outbox.failure(task, new ErrorSnapshot(error, this.worker).encoded));
     }
   }
 
@@ -336,13 +336,13 @@ export class TaskRunner {
 
   private end(task: RunningTask): number {
     task.settle();
-    return this.leave(task, this.outbox.end(task));
+    return this.releaseSlot(task, this.outbox.end(task));
   }
 
   private fail(task: RunningTask, error: unknown): number {
     task.settle();
     const thrown = this.worker.health.failure(task.lease, error);
-    const time = this.leave(task, this.outbox.failure(task, thrown.encoded));
+    const time = this.releaseSlot(task, this.outbox.failure(task, thrown.encoded));
     if (retryAfterDelay(thrown.encoded) !== undefined) {
       this.pauses++;
       this.outbox.buffer?.flush();
@@ -355,11 +355,11 @@ export class TaskRunner {
    * Frees the place of a task, but only after its outcome is written, because serializing it may crash the worker.
    * Returns `time`.
    */
-  private leave(task: RunningTask, time: number): number {
-    this.places[task.place] = undefined;
+  private releaseSlot(task: RunningTask, time: number): number {
+    this.slots[task.slot] = undefined;
     this.runningCount--;
     if (task.children) discard(task.children);
-    markEnded(this.worker.block, task.place);
+    markEnded(this.worker.block, task.slot);
     return time;
   }
 }

@@ -44,7 +44,7 @@ export class WorkerHealth {
   failure(lease: LeaseId, thrown: unknown): ErrorSnapshot {
     if (ErrorSnapshot.is(thrown)) return thrown;
     const error = new ErrorSnapshot(thrown, this.init);
-    if (this.needsRecycling && !this.culprits.delete(lease)) (error.encoded[0] as EncodedPart).isExcused = true;
+    if (this.needsRecycling && !this.culprits.delete(lease)) (error.encoded[0] as EncodedPart).isWorkerFault = true;
     if (this.isCorrupting(error)) this.markUnhealthy(true);
     return error;
   }

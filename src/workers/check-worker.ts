@@ -2,10 +2,10 @@ import { DEVELOPMENT } from '#development';
 import { suggestForString, WORKER_EXAMPLE, WORKER_FORMS } from '#platform';
 import { OptionError } from '../base/errors/error-classes.js';
 import { isThenable } from '../base/interop/is-thenable.js';
-import { asGiven } from '../base/interop/prototype-pollution.js';
+import { safeOptions } from '../base/interop/prototype-pollution.js';
 import { isSerializer, type Serializer } from '../base/serialization/serializer.js';
 import type { LinkFault } from '../base/types/link-fault.js';
-import type { Solve, SolverHooks, SolverOffer } from '../base/types/solver.js';
+import type { Solve, SolverHooks, SolverNames } from '../base/types/solver.js';
 import { callable, invalidOption, need, nested, or, type Rule, reading } from '../platform/option-rules.js';
 import type { ExternalWorker } from './external-worker.js';
 import type { InlineLinks } from './link/inline/inline-link.js';
@@ -21,8 +21,8 @@ export type CheckedWorker<T = unknown, R = unknown> =
       readonly kind: 'inline';
       readonly solve: Solve<T, R>;
       readonly hooks: SolverHooks;
-      readonly offer?: SolverOffer;
-      /** With an `offer`: the functions of the user that `solve` calls. */
+      readonly solverNames?: SolverNames;
+      /** With an `solverNames`: the functions of the user that `solve` calls. */
       readonly functions?: readonly unknown[];
       /** Faults to inject into its messages. */
       readonly faults: readonly LinkFault[];
@@ -58,8 +58,8 @@ export function checkWorkerUrl(option: string, given: unknown, allowedProtocols:
   // A URL in a build of webpack may have the property `type`: see `UrlOfBundle`.
   if (allowedProtocols.includes(protocol)) return Object.assign(new URL(href), given);
   // A bundler that does not recognize a worker file replaces its URL with a path.
-  const why = protocol ? `not ${protocol}` : 'not a path: use rearguard/plugin';
-  throw invalidOption(option, href, `a URL with ${allowedProtocols.join(' or ')} (${why})`);
+  const reason = protocol ? `not ${protocol}` : 'not a path: use rearguard/plugin';
+  throw invalidOption(option, href, `a URL with ${allowedProtocols.join(' or ')} (${reason})`);
 }
 
 const FUNCTION_WITH_PARAMETERS =
@@ -95,16 +95,16 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
       links,
       tasks,
       postMessage,
-    } = asGiven(worker as Record<string, unknown>);
+    } = safeOptions(worker as Record<string, unknown>);
     if (kind === 'external' && typeof links === 'function') return worker as ExternalWorker;
     if (typeof solve === 'function') {
       checkHooks(hooks, 'worker.hooks');
-      const { offer, solvers } = worker as { offer?: SolverOffer; solvers?: object };
+      const { solverNames, solvers } = worker as { solverNames?: SolverNames; solvers?: object };
       return {
         kind: 'inline',
         solve: solve as Solve<T, R>,
         hooks: hooks as SolverHooks,
-        ...(offer && { offer, functions: Object.values(solvers ?? {}) }),
+        ...(solverNames && { solverNames, functions: Object.values(solvers ?? {}) }),
         // Already checked by `inlineWorker`.
         faults: faults as readonly LinkFault[],
         ...(typeof links === 'function' && { links: links as InlineLinks }),

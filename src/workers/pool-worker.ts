@@ -106,7 +106,7 @@ export class PoolWorker {
   }
 
   /** Whether the worker accepts tasks, or will once it has started. */
-  get isStaying(): boolean {
+  get isInService(): boolean {
     return this.phase === 'ready' || this.isStarting;
   }
 

@@ -160,12 +160,12 @@ export class Supervisor {
     this.wanted = count;
     if (this.target === before) return;
     // In an elastic pool the target can change with every call, and there is rarely anything to do.
-    let staying = 0;
+    let inService = 0;
     for (const worker of this.workers.values()) {
       if (worker.isIdleTooLong) return this.reconcile();
-      if (worker.isStaying) staying++;
+      if (worker.isInService) inService++;
     }
-    if (staying < this.target) this.reconcile();
+    if (inService < this.target) this.reconcile();
   }
 
   /** Starts a worker beyond `size.max`, unless one is starting already. Returns whether a worker is on its way. */
@@ -226,8 +226,8 @@ export class Supervisor {
     return this.all.filter(({ phase, slot }) => phase !== 'exited' && !this.breaker.down.has(slot));
   }
 
-  private get staying(): number {
-    return this.active.filter((worker) => worker.isStaying).length;
+  private get inService(): number {
+    return this.active.filter((worker) => worker.isInService).length;
   }
 
   private get currentProbe(): PoolWorker | undefined {
@@ -248,7 +248,7 @@ export class Supervisor {
     const { active } = this;
     const overdue = active.filter((worker) => worker.isOverdue).length;
     const capacity = this.limits.max + Math.min(overdue, MAX_SPARE_WORKERS) - active.length;
-    return Math.max(0, Math.min(this.target - this.staying, capacity) - this.breaker.down.size);
+    return Math.max(0, Math.min(this.target - this.inService, capacity) - this.breaker.down.size);
   }
 
   /** Compares the workers with the target, and corrects the difference. */
@@ -273,7 +273,7 @@ export class Supervisor {
   private currentIdleTimeout(): number {
     const { idleTimeout } = this.config;
     const { min, max } = this.limits;
-    if (this.staying > max) return Number.isFinite(idleTimeout) ? idleTimeout : SPARE_IDLE_MS;
+    if (this.inService > max) return Number.isFinite(idleTimeout) ? idleTimeout : SPARE_IDLE_MS;
     return min < max ? idleTimeout : Number.POSITIVE_INFINITY;
   }
 
@@ -304,7 +304,7 @@ export class Supervisor {
         return this.events$.next({ ...event, worker });
       case 'delayed':
         // A worker that retires because the pool has shrunk is not missed.
-        if (DEVELOPMENT && this.staying < this.target) this.warnOnce('delay', delayWarning(worker.id));
+        if (DEVELOPMENT && this.inService < this.target) this.warnOnce('delay', delayWarning(worker.id));
         return;
       case 'idle-timeout':
       case 'overdue':
@@ -319,7 +319,7 @@ export class Supervisor {
     for (const message of this.broadcasts) worker.send({ type: 'broadcast', message });
     worker.state$.next('idle');
     const restored = this.isOpen ? this.breaker.recordReady(worker.slot) : [];
-    for (const slot of restored) if (this.staying < this.target) this.add(slot);
+    for (const slot of restored) if (this.inService < this.target) this.add(slot);
     this.reconcile();
     if (worker.phase === 'ready') this.events$.next({ ...frame, worker });
     if (this.isOpen) this.breaker.report(this.isAllDown);
@@ -355,7 +355,7 @@ export class Supervisor {
     else slot.failures = 0;
     if (this.breaker.down.has(slot)) return;
     // A failing spare keeps its slot, or `addSpare` would start new ones forever.
-    const isNeeded = () => (slot.isSpare && isOwnFault) || this.staying <= this.target;
+    const isNeeded = () => (slot.isSpare && isOwnFault) || this.inService <= this.target;
     this.add(slot, timer(restartDelay(slot.failures), this.config.clock).pipe(filter(isNeeded)));
   }
 
@@ -371,7 +371,7 @@ export class Supervisor {
   private dropDownSlots(limit: number): void {
     for (const slot of [...this.breaker.down].reverse()) {
       const isInUse = slot.isSpare || slot === this.currentProbe?.slot;
-      if (!isInUse && this.staying + this.breaker.down.size > limit) this.breaker.down.delete(slot);
+      if (!isInUse && this.inService + this.breaker.down.size > limit) this.breaker.down.delete(slot);
     }
   }
 

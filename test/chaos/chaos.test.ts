@@ -1,19 +1,19 @@
 import { expect, it } from 'vitest';
-import { runApart } from '../../bench/chaos/apart.mjs';
 import { planOf } from '../../bench/chaos/plan.mjs';
+import { runInSubprocess } from '../../bench/chaos/subprocess.mjs';
 
 it.each([1, 2, 3, 6])(
   'accounts for every outcome of seed %i, whatever its tasks do to their workers, and leaves nothing behind',
   async (seed) => {
-    const { violations, stalled } = await runApart(planOf(seed, 500), { stallMs: 10_000 });
+    const { violations, stalled } = await runInSubprocess(planOf(seed, 500), { stallMs: 10_000 });
     expect({ violations, stalled }).toEqual({ violations: [], stalled: undefined });
   },
 );
 
 it.each(['threads', 'processes'])(
   'a pool of %s survives broken workers, outages and resizing, and ends at full size',
-  async (lasting) => {
-    expect((await runApart({ lasting, seed: 1 })).violations).toEqual([]);
+  async (longLived) => {
+    expect((await runInSubprocess({ longLived, seed: 1 })).violations).toEqual([]);
   },
 );
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { judgeOutcomes } from '../../bench/chaos/nats/judge.mjs';
 import { judgeProgress } from '../../bench/chaos/nats/judge-progress.mjs';
-import { ballastOf, outcomeOf } from '../../bench/chaos/nats/workload.mjs';
+import { outcomeOf, paddingOf } from '../../bench/chaos/nats/workload.mjs';
 
 const GOOD = '0 0/0,0 1/0,0 2/0';
 
@@ -24,7 +24,7 @@ test.each([
 
 test('a large value with two swapped chunks is reported as corrupt', () => {
   const settings = { features: ['large'] };
-  const ballast = ballastOf('40', settings);
+  const ballast = paddingOf('40', settings);
   const swapped =
     ballast.slice(0, 600) + ballast.slice(1_200, 1_800) + ballast.slice(600, 1_200) + ballast.slice(1_800);
   expect(outcomeOf({ outcome: '40/0', ballast }, settings)).toBe('40/0');

@@ -19,7 +19,7 @@ const task = (attempts: number, losses = 0): Task => ({
   leasedAt: 0,
   worker: -1,
   lease: -1,
-  place: -1,
+  queueIndex: -1,
   attempts,
   losses,
   suspect: false,

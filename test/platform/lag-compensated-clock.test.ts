@@ -1,16 +1,21 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import { FairClock } from '../../src/platform/lag-compensated-clock.js';
+import { LagCompensatedClock } from '../../src/platform/lag-compensated-clock.js';
 
 /** Creates a clock in virtual time that the test can stop. */
-function fairly(): { clock: VirtualTimeScheduler; fair: FairClock; pass(ms: number): void; stand(ms: number): void } {
+function fairly(): {
+  clock: VirtualTimeScheduler;
+  fair: LagCompensatedClock;
+  pass(ms: number): void;
+  stand(ms: number): void;
+} {
   const clock = new VirtualTimeScheduler();
   let late = 0;
   const wall = {
     now: () => clock.frame + late,
     schedule: clock.schedule.bind(clock),
   } as unknown as VirtualTimeScheduler;
-  const fair = new FairClock(wall, (then) => then());
+  const fair = new LagCompensatedClock(wall, (then) => then());
   const pass = (ms: number): void => {
     clock.maxFrames = clock.frame + ms;
     clock.schedule(() => undefined, ms);
@@ -48,15 +53,15 @@ it('excludes and reports the time during which the event loop was blocked', () =
   expect(over).toBe(false);
   pass(2);
   expect(over).toBe(true);
-  expect(fair.stoodStill(0, 20_000)).toBe(10_000);
-  expect(fair.stoodStill(0, 1_000)).toBeLessThan(1_000);
-  expect(fair.stoodStill(15_000, 20_000)).toBe(0);
+  expect(fair.blockedTime(0, 20_000)).toBe(10_000);
+  expect(fair.blockedTime(0, 1_000)).toBeLessThan(1_000);
+  expect(fair.blockedTime(15_000, 20_000)).toBe(0);
 });
 
 it('does not fire if a message at its deadline cancels it', () => {
   const clock = new VirtualTimeScheduler();
   const timer = { off: (): void => undefined };
-  const fair = new FairClock(clock, (then) => {
+  const fair = new LagCompensatedClock(clock, (then) => {
     timer.off();
     then();
   });

@@ -60,7 +60,7 @@ describe('without shared memory', () => {
     backlog.add(tasks(0, 'a', 'b', 'c'));
     backlog.add(tasks(3, 'd'));
     begin(backlog);
-    expect(backlog.giveBack(2)).toEqual([3, 2]);
+    expect(backlog.returnTasks(2)).toEqual([3, 2]);
     expect(rest(backlog)).toEqual([1]);
   });
 
@@ -68,8 +68,8 @@ describe('without shared memory', () => {
     const backlog = new Backlog();
     backlog.add(tasks(0, 'a', 'b'));
     begin(backlog);
-    expect(backlog.giveBack(9)).toEqual([1]);
-    expect(backlog.giveBack(9)).toEqual([]);
+    expect(backlog.returnTasks(9)).toEqual([1]);
+    expect(backlog.returnTasks(9)).toEqual([]);
     expect(rest(backlog)).toEqual([]);
     expect(backlog.first).toBeUndefined();
   });
@@ -80,7 +80,7 @@ describe('without shared memory', () => {
     backlog.add(moved(1));
     backlog.add(tasks(2, 'c'));
     backlog.add(moved(3));
-    expect(backlog.giveBack(9)).toEqual([2]);
+    expect(backlog.returnTasks(9)).toEqual([2]);
     expect(rest(backlog)).toEqual([0, 1, 3]);
   });
 });

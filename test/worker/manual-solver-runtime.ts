@@ -1,5 +1,5 @@
 import type { WorkerInit } from '../../src/base/protocol/handshake.js';
-import { AnswerReader } from '../../src/base/protocol/outbox-reader.js';
+import { BinaryOutboxReader } from '../../src/base/protocol/outbox-reader.js';
 import { createLeaseBlock } from '../../src/base/protocol/shared-lease-state.js';
 import { createSharedBuffer } from '../../src/base/protocol/shared-memory.js';
 import type {
@@ -17,7 +17,7 @@ import { SolverRuntime } from '../../src/worker/solver-runtime.js';
 interface Given {
   readonly hooks?: SolverHooks;
   readonly concurrency?: number;
-  readonly welcome?: Partial<WorkerInit>;
+  readonly workerInit?: Partial<WorkerInit>;
   readonly clockOrigin?: number;
   readonly gate?: MicrotaskGate;
   memory?(): MemoryUse | undefined;
@@ -32,12 +32,12 @@ export class WorkerByHand {
   /** Objects that were transferred with the frames. */
   readonly moved: object[] = [];
   readonly block: ReturnType<typeof createLeaseBlock>;
-  readonly reader: AnswerReader = new AnswerReader();
+  readonly reader: BinaryOutboxReader = new BinaryOutboxReader();
   private readonly turns: (() => void)[] = [];
   private readonly runtime: SolverRuntime;
 
   constructor(solve: Solve<never, unknown>, given: Given = {}) {
-    const { hooks = {}, concurrency = 1, welcome, clockOrigin = 0, memory = () => undefined } = given;
+    const { hooks = {}, concurrency = 1, workerInit, clockOrigin = 0, memory = () => undefined } = given;
     this.block = createLeaseBlock(concurrency);
     this.runtime = new SolverRuntime(
       { solve: solve as Solve<unknown, unknown>, hooks },
@@ -49,7 +49,7 @@ export class WorkerByHand {
         shared: createSharedBuffer(),
         clockOrigin: 0,
         reportsMemory: false,
-        ...welcome,
+        ...workerInit,
       },
       {
         post: (message, transfer = []) => {

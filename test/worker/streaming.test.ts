@@ -550,7 +550,7 @@ function subscribeByHand(to: { next(n: number): void; complete(): void }): { uns
 
 it('sends each result immediately if no memory is shared', () => {
   const source$ = new Subject<number>();
-  const worker = new WorkerByHand(() => source$, { welcome: { shared: undefined } }).start();
+  const worker = new WorkerByHand(() => source$, { workerInit: { shared: undefined } }).start();
   worker.receive(task(0, 'a', 1));
   source$.next(1);
   source$.next(2);

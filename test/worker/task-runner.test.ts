@@ -16,7 +16,7 @@ describe('the lease block', () => {
         seen.push(runningLeases(worker.block));
         worker.now += 4;
       },
-      { clockOrigin: 1_500, welcome: { clockOrigin: 1_000 } },
+      { clockOrigin: 1_500, workerInit: { clockOrigin: 1_000 } },
     ).start();
     worker.now = 20;
     worker.receive(tasks(0, 'a', 'b'));
@@ -78,7 +78,7 @@ describe('context.aborted', () => {
           context.signal.addEventListener('abort', () => reject(context.signal.reason));
         });
       },
-      { welcome: { block: undefined } },
+      { workerInit: { block: undefined } },
     ).start();
     worker.receive(tasks(0, 'a'));
     expect(contexts[0]?.aborted).toBe(false);
@@ -152,7 +152,7 @@ describe('the heap', () => {
   const measured = (reportsMemory: boolean) => {
     let asked = 0;
     const worker = new WorkerByHand(() => undefined, {
-      welcome: { reportsMemory },
+      workerInit: { reportsMemory },
       memory: () => ({ heapMb: 40 + asked++ }),
     }).start();
     [0, 50, 99, 100, 150, 200].forEach((now, at) => {
@@ -172,7 +172,7 @@ describe('the heap', () => {
 
   test('is reported even if a result cannot be cloned', () => {
     const worker = new WorkerByHand((task: string) => (task === 'bad' ? () => undefined : task), {
-      welcome: { reportsMemory: true },
+      workerInit: { reportsMemory: true },
       memory: () => ({ heapMb: 40 }),
     }).start();
     worker.receive(tasks(0, 'good', 'bad'));
@@ -192,7 +192,7 @@ function sharing(solve: Solve<never, unknown>) {
   const shared = createSharedBuffer() as SharedArrayBuffer;
   const memory = new ThreadMemory(shared);
   const revocable = new RevocableTasks(memory);
-  const worker = new WorkerByHand(solve, { welcome: { shared } }).start();
+  const worker = new WorkerByHand(solve, { workerInit: { shared } }).start();
   const send = (...frames: TasksFrame[]): void => {
     for (const { first, values, isTransferred } of frames) if (!isTransferred) revocable.add(first, values.length);
     worker.receive(...frames);
@@ -247,8 +247,8 @@ test.each([
   [{ abortTimeoutMs: 100, shared: undefined }, [6, 6, 6, 6, 6]],
 ])(
   'frames are read every 5 ms, and outcomes are delayed by up to 20 ms if the pool allows it (%#)',
-  (welcome, sizes) => {
-    const worker: WorkerByHand = new WorkerByHand(() => worker.now++, { welcome }).start();
+  (workerInit, sizes) => {
+    const worker: WorkerByHand = new WorkerByHand(() => worker.now++, { workerInit }).start();
     worker.receive(tasks(0, ...Array(30).keys()));
     const turns = [worker.now];
     while (worker.now < 30) {

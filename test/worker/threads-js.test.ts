@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import type { Foreign } from '../../src/base/interop/plain-function-solver.js';
+import type { ForeignModule } from '../../src/base/interop/plain-function-solver.js';
 import { addSerializer, registeredSerializers } from '../../src/base/interop/threads-js-serializers.js';
 import { transferredArguments } from '../../src/base/interop/transfer-descriptor.js';
 import { removeThreadsJsListeners } from '../../src/platform/node/loader/threads-js-listeners.js';
@@ -14,7 +14,7 @@ function exposed() {
   const port = Object.assign(new EventEmitter(), { postMessage: (message: unknown) => void passed.push(message) });
   const received: unknown[] = [];
   const end = vi.fn();
-  let found: Foreign | undefined;
+  let found: ForeignModule | undefined;
   watchExpose(
     port,
     end,

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 const POLL_MS = 4;
 /** A process counts as hung after this many polls, about a minute. Counting polls excludes time spent suspended. */
-const MOST_POLLS = 60_000 / POLL_MS;
+const MAX_POLLS = 60_000 / POLL_MS;
 
 /** Whether the job is run by `rearguard run`, which writes the results themselves to the file `taken`. */
 export const isCommand = ({ consumer }) => consumer === 'output';
@@ -51,7 +51,7 @@ export function runOnce(args, job, { startMs, workMs, stuck = '', isGroup = fals
   const timers = startMs === undefined ? [] : [setTimeout(killNow, startMs)];
   let polls = 0;
   const poll = () => {
-    if (++polls === MOST_POLLS) {
+    if (++polls === MAX_POLLS) {
       kill(true);
       for (const stream of [child.stdout, child.stderr]) stream.destroy();
     }
@@ -64,7 +64,7 @@ export function runOnce(args, job, { startMs, workMs, stuck = '', isGroup = fals
     // The `exit` event is too early, because a surviving worker process may still write to the files.
     child.on('error', reject).on('close', (code, signal) => {
       for (const timer of timers) clearTimeout(timer);
-      if (polls >= MOST_POLLS) resolve({ ...end, code: 'a hang' });
+      if (polls >= MAX_POLLS) resolve({ ...end, code: 'a hang' });
       else resolve({ ...end, code: code ?? signal, wasKilled: signal === 'SIGKILL' && isMoment });
     });
   });

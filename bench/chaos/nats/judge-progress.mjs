@@ -33,12 +33,12 @@ export function judgeProgress({ faults, outcomes, until, processes, idle }, limi
   const complaints = [
     ...(gap.ms > limitMs ? [`no outcome for ${(gap.ms / 1_000).toFixed(1)} s after ${gap.what}`] : []),
     ...idle.map((name) => `${name} has not worked since ${faults.at(-1)?.what ?? 'the start'}`),
-    ...processes.flatMap(complaintsAbout),
+    ...processes.flatMap(problemsOf),
   ];
   return { gap, complaints };
 }
 
-function complaintsAbout({ name, isKilled, mustEnd, said, ended }) {
+function problemsOf({ name, isKilled, mustEnd, said, ended }) {
   const word = said?.complete ? 'complete' : said?.failed;
   if (word !== undefined && !(mustEnd && word.startsWith(mustEnd))) return [`${name} has ended with ${word}`];
   if (isKilled) return [];

@@ -93,7 +93,7 @@ class Fleet {
 
   async inject({ kind, forMs, share }) {
     const [action, target] = kind.split('-');
-    const keepsMajority = target === 'server' && this.servers.nodes.length > 1 && (await this.servers.becomesWhole());
+    const keepsMajority = target === 'server' && this.servers.nodes.length > 1 && (await this.servers.waitForCluster());
     const victims = await this.victims(action, target, share);
     const what = `${action} ${target === 'all' ? 'all' : victims[0].machine.name} for ${(forMs / 1_000).toFixed(1)} s`;
     const from = now();

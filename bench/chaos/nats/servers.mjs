@@ -16,16 +16,16 @@ export async function startServers(machines, starts = 4) {
     );
 
   /** Whether any one server may fail: all are healthy, and the leader counts the others as up to date. */
-  async function isWhole() {
+  async function isComplete() {
     if (machines.length === 1) return true;
     if ((await askAll('/healthz')).some(({ status }) => status !== 'ok')) return false;
     const counted = ({ meta_cluster: meta }) => meta?.replicas?.filter(({ current }) => current).length;
     return (await askAll('/jsz')).some((view) => counted(view) === machines.length - 1);
   }
 
-  async function becomesWhole() {
+  async function waitForCluster() {
     for (const until = performance.now() + JOIN_MS; performance.now() < until; await pause(500))
-      if (await isWhole()) return true;
+      if (await isComplete()) return true;
     return false;
   }
 
@@ -37,7 +37,7 @@ export async function startServers(machines, starts = 4) {
       const config = `server_name: ${name}\n${machines.length > 1 ? cluster : ''}`;
       nodes.push(Object.assign(await startNatsServer({ host, prefix, config }), { machine }));
     }
-    if (!(await becomesWhole())) {
+    if (!(await waitForCluster())) {
       if (starts === 1) throw new Error(`the cluster has not formed within ${JOIN_MS / 1_000} s`);
       await close();
       nodes.length = 0;
@@ -50,7 +50,7 @@ export async function startServers(machines, starts = 4) {
   return {
     nodes,
     url: nodes.map(({ url }) => url).join(','),
-    becomesWhole,
+    waitForCluster,
     /** The server that leads one of the streams. `share`, from 0 to 1, chooses the stream. */
     async leader(share) {
       const leaders = (await streams()).flatMap((own, at) =>

@@ -9,7 +9,7 @@ const LARGE_BYTES = { queue: 900_000, remote: 1_200_000 };
 let filler;
 
 /** The data that a task carries and its result carries back. It never repeats, so reordered chunks are detected. */
-export function ballastOf(id, { mode = 'queue', features }) {
+export function paddingOf(id, { mode = 'queue', features }) {
   if (!features.includes('large') || Number(id) % 40 !== 0) return id;
   filler ??= Array.from({ length: LARGE_BYTES[mode] / 6 }, (_, n) => 100_000 + n).join('');
   return id + filler;
@@ -17,13 +17,13 @@ export function ballastOf(id, { mode = 'queue', features }) {
 
 /** The text that is logged for a result. */
 export const outcomeOf = ({ outcome, ballast }, settings) =>
-  ballast === ballastOf(outcome.split('/')[0], settings) ? outcome : `${outcome}-damaged`;
+  ballast === paddingOf(outcome.split('/')[0], settings) ? outcome : `${outcome}-damaged`;
 
 export function taskOf(n, settings) {
   const every = (feature, count) => settings.features.includes(feature) && n % count === count - 1;
   return {
     id: `${n}`,
-    ballast: ballastOf(`${n}`, settings),
+    ballast: paddingOf(`${n}`, settings),
     failsOnce: every('retry', 11),
     fails: every('retry', 101),
     hangsOnce: every('timeout', 149),

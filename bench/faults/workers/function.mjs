@@ -1,2 +1,2 @@
 // Piscina and Tinypool call the default export.
-export { solve as default } from '../deeds.mjs';
+export { solve as default } from '../behaviours.mjs';

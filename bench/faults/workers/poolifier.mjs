@@ -1,4 +1,4 @@
 import { ThreadWorker } from 'poolifier';
-import { solve } from '../deeds.mjs';
+import { solve } from '../behaviours.mjs';
 
 export default new ThreadWorker(solve);

@@ -1,4 +1,4 @@
 import { exposeSolver } from '../../../dist/node/worker.js';
-import { solve } from '../deeds.mjs';
+import { solve } from '../behaviours.mjs';
 
 export default exposeSolver(solve);

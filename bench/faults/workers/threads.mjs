@@ -1,4 +1,4 @@
 import { expose } from 'threads/worker';
-import { solve } from '../deeds.mjs';
+import { solve } from '../behaviours.mjs';
 
 expose(solve);

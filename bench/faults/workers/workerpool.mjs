@@ -1,4 +1,4 @@
 import workerpool from 'workerpool';
-import { solve } from '../deeds.mjs';
+import { solve } from '../behaviours.mjs';
 
 workerpool.worker({ solve });

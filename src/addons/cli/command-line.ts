@@ -6,12 +6,12 @@ import type { Rate } from '../../base/types/pool-options.js';
 export class UsageError extends Error {}
 
 /** Parses the text after the flag `name` into its value. @throws UsageError */
-export type Read<V> = (text: string, name: string) => V;
+export type FlagParser<V> = (text: string, name: string) => V;
 
-const invalidFlag = (name: string, wanted: string, text: string): UsageError =>
-  new UsageError(`--${name} must be ${wanted}: got ${JSON.stringify(text)}`);
+const invalidFlag = (name: string, expected: string, text: string): UsageError =>
+  new UsageError(`--${name} must be ${expected}: got ${JSON.stringify(text)}`);
 
-export const asText: Read<string> = (text) => text;
+export const asText: FlagParser<string> = (text) => text;
 
 export function positiveInteger(text: string, name: string): number {
   if (/^\d+$/.test(text) && Number(text) >= 1 && Number.isSafeInteger(Number(text))) return Number(text);
@@ -24,7 +24,7 @@ export function nonNegativeInteger(text: string, name: string): number {
 }
 
 export const oneOf =
-  <W extends string>(...words: W[]): Read<W> =>
+  <W extends string>(...words: W[]): FlagParser<W> =>
   (text, name) => {
     if (words.includes(text as W)) return text as W;
     throw invalidFlag(name, words.length > 2 ? `one of ${words.join(', ')}` : words.join(' or '), text);

@@ -1,11 +1,11 @@
 import { parseArgs } from 'node:util';
 import { closestName } from '../../platform/node/closest-name.js';
-import { type Read, UsageError } from './command-line.js';
+import { type FlagParser, UsageError } from './command-line.js';
 
 /** A command-line flag: its parser and its help text. */
 export interface Flag<V> {
   /** Undefined if it takes no value. */
-  readonly read: Read<V> | undefined;
+  readonly read: FlagParser<V> | undefined;
   /** The placeholder for its value in the help, such as `FILE`. */
   readonly value: string;
   /** Undefined if the flag is not listed separately. A trailing default in parentheses is right-aligned. */
@@ -18,9 +18,9 @@ export interface Flag<V> {
 export type Flags<G> = { readonly [K in keyof G]-?: Flag<G[K]> };
 
 /** The value of each flag that was given. */
-export type Given<F> = { readonly [K in keyof F]?: (F[K] extends Flag<infer V> ? V : never) | undefined };
+export type FlagValues<F> = { readonly [K in keyof F]?: (F[K] extends Flag<infer V> ? V : never) | undefined };
 
-export const flag = <V>(read: Read<V>, value = '', help?: string): Flag<V> => ({ read, value, help });
+export const flag = <V>(read: FlagParser<V>, value = '', help?: string): Flag<V> => ({ read, value, help });
 
 /** A flag without a value. */
 export const toggle = (help?: string): Flag<boolean> => ({ read: undefined, value: '', help });
@@ -48,15 +48,17 @@ export function parseCommandLine<F extends Readonly<Record<string, Flag<unknown>
   args: readonly string[],
   flags: F,
   allowPositionals: boolean,
-): { readonly given: Given<F>; readonly others: readonly string[] } {
+): { readonly given: FlagValues<F>; readonly others: readonly string[] } {
   const options: Record<string, { type: 'string' | 'boolean'; short?: string }> = {};
   for (const [name, { read, short = name === 'help' ? 'h' : undefined }] of Object.entries(flags))
     options[name] = { type: read ? 'string' : 'boolean', ...(short && { short }) };
   const config = { args: [...args], options, allowPositionals };
   for (const token of parseArgs({ ...config, allowPositionals: true, strict: false, tokens: true }).tokens) {
     if (token.kind !== 'option' || token.name in options) continue;
-    const near = token.name.length > 1 ? closestName(token.name, Object.keys(options)) : undefined;
-    throw new UsageError(`unknown option ${token.rawName}${near === undefined ? '' : `: did you mean --${near}?`}`);
+    const closest = token.name.length > 1 ? closestName(token.name, Object.keys(options)) : undefined;
+    throw new UsageError(
+      `unknown option ${token.rawName}${closest === undefined ? '' : `: did you mean --${closest}?`}`,
+    );
   }
   try {
     const { values, positionals } = parseArgs(config);
@@ -64,7 +66,7 @@ export function parseCommandLine<F extends Readonly<Record<string, Flag<unknown>
       const read = flags[name]?.read;
       if (read) Object.defineProperty(values, name, { get: () => read(text as string, name) });
     }
-    return { given: values as Given<F>, others: positionals };
+    return { given: values as FlagValues<F>, others: positionals };
   } catch (error) {
     throw new UsageError(error instanceof Error ? error.message : String(error));
   }

@@ -30,7 +30,7 @@ else {
 }
 
 function unknownCommand(name: string): string {
-  const near = closestName(name, Object.keys(COMMANDS));
-  const meant = /\.[cm]?[jt]s$/.test(name) ? `run ${name}` : near;
-  return `unknown command ${name}${meant === undefined ? '' : `: did you mean rearguard ${meant}?`}`;
+  const closest = closestName(name, Object.keys(COMMANDS));
+  const suggestion = /\.[cm]?[jt]s$/.test(name) ? `run ${name}` : closest;
+  return `unknown command ${name}${suggestion === undefined ? '' : `: did you mean rearguard ${suggestion}?`}`;
 }

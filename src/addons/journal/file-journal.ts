@@ -189,8 +189,8 @@ function createSession(stream: StreamInfo, control: StreamControl, settings: Jou
 function checkStream({ scheduler, overflow, options }: StreamInfo, { id }: JournalSettings): void {
   const { transferList, onOutcome, payload } = options;
   if (transferList) {
-    const why = 'a transferred task cannot be stored with its outcome. Remove one of the two options';
-    throw new OptionError('transferList', transferList, `transferList cannot be combined with a journal: ${why}`);
+    const reason = 'a transferred task cannot be stored with its outcome. Remove one of the two options';
+    throw new OptionError('transferList', transferList, `transferList cannot be combined with a journal: ${reason}`);
   }
   if (id) return;
   if (onOutcome ?? payload) {

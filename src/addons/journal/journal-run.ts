@@ -128,7 +128,7 @@ export class JournalRun {
   /** Called when the stream has ended. */
   end(): void {
     this.crashFile?.remove();
-    this.crashWatch?.leave();
+    this.crashWatch?.detach();
     if (this.state === 'running') this.state = 'ended';
     if (!this.tracker.isConsumerBusy) this.close();
   }
@@ -143,7 +143,7 @@ export class JournalRun {
   private connect(): JournalWriter {
     const { path, syncInterval } = this.settings;
     this.realPath = realPath(path);
-    for (const run of openRuns) if (run.realPath === this.realPath) run.giveWay();
+    for (const run of openRuns) if (run.realPath === this.realPath) run.closeIfInactive();
     this.unlock = lockJournal(path, this.realPath);
     if (openRuns.size === 0) process.on('exit', closeAll);
     openRuns.add(this);
@@ -155,7 +155,7 @@ export class JournalRun {
    * Frees the journal for a new run, unless this one is still active. `retry()` resubscribes before the previous stream
    * has ended, and an abandoned iterator never finishes with its results.
    */
-  private giveWay(): void {
+  private closeIfInactive(): void {
     if (this.state !== 'ended' && !this.isMuted) return;
     this.crashFile?.remove();
     this.close();
@@ -194,8 +194,8 @@ export class JournalRun {
     if (this.stream.poolOptions.worker.kind === 'external') return;
     this.crashFile = new CrashFile(this.realPath, startedAt);
     const { found } = this.crashFile;
-    if (!found || found.calm > 0) return;
-    const run = { control, retried, nameOf: (task: Task) => keys.describe(task), problem: this.error.bind(this) };
+    if (!found || found.cooldownRuns > 0) return;
+    const run = { control, retried, nameOf: (task: Task) => keys.describe(task), createError: this.error.bind(this) };
     this.crashWatch = new CrashWatch(run, this.crashFile, found);
     control.setGate(this.crashWatch);
   }

@@ -104,8 +104,8 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
     return this.scheduler?.ticketFor?.(task);
   }
 
-  isSpent(): boolean {
-    return !this.hasLeftovers && this.buffered === 0 && (this.scheduler?.isSpent?.() ?? false);
+  isExhausted(): boolean {
+    return !this.hasLeftovers && this.buffered === 0 && (this.scheduler?.isExhausted?.() ?? false);
   }
 
   request(count: number): void {
@@ -133,7 +133,7 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
     this.isClosed = true;
     clearImmediate(this.nextTurn);
     clearTimeout(this.silence);
-    this.giveBack([...(this.filter?.waiting.splice(0) ?? []), ...this.inbox.splice(0)]);
+    this.returnTasks([...(this.filter?.waiting.splice(0) ?? []), ...this.inbox.splice(0)]);
     this.scheduler?.close();
     this.reportIfStopped();
   }
@@ -158,7 +158,7 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
     const messages = this.filter?.takeUnblocked() ?? [];
     if (messages.length === 0) return;
     if (how === 'stored') this.inbox = [...messages, ...this.inbox];
-    else this.giveBack(messages);
+    else this.returnTasks(messages);
     this.advance();
   }
 
@@ -182,10 +182,10 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
     const filter = new TaskFilter(run, replay, {
       next: (tasks) => {
         this.credits -= tasks.length;
-        if (this.isClosed) this.giveBack(tasks);
+        if (this.isClosed) this.returnTasks(tasks);
         else this.pool.next(tasks);
       },
-      restored: (outcome) => (this.isClosed ? this.giveBack([...outcome.values]) : this.pool.restored?.(outcome)),
+      restored: (outcome) => (this.isClosed ? this.returnTasks([...outcome.values]) : this.pool.restored?.(outcome)),
     });
     this.filter = filter;
     if (!run.options.ordered) yield* this.emitLeftovers(filter, replay, children);
@@ -307,7 +307,7 @@ export class JournalSource implements Source, SourceSink<unknown>, RunListener {
   }
 
   /** Reports messages that never entered the pool to `onOutcome`, as cancelled. */
-  private giveBack(tasks: unknown[]): void {
+  private returnTasks(tasks: unknown[]): void {
     const messages = tasks.map(dropHeld);
     if (this.run.isFromBroker && messages.length > 0) this.stage?.drop?.(messages);
   }

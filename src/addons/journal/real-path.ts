@@ -16,10 +16,10 @@ export function realPath(path: string): string {
     throw new JournalError(path, `the journal ${path} cannot be found: ${(error as Error).message}`, { cause: error });
   }
   const folder = dirname(real);
-  if (!isThere(folder)) {
+  if (!exists(folder)) {
     throw new JournalError(path, `the journal ${path} cannot be created: create the folder ${folder} first`);
   }
-  if (isThere(real) && !statSync(real).isFile()) {
+  if (exists(real) && !statSync(real).isFile()) {
     throw new JournalError(
       path,
       `${path} cannot be a journal, because it is a folder or a device: give the path of a file`,
@@ -29,15 +29,15 @@ export function realPath(path: string): string {
 }
 
 function follow(path: string): string {
-  if (isThere(path)) return realpathSync(path);
+  if (exists(path)) return realpathSync(path);
   const target = targetOf(path);
   if (target !== undefined) return follow(resolve(dirname(path), target));
   const folder = resolve(dirname(path));
-  return join(isThere(folder) ? realpathSync(folder) : folder, basename(path));
+  return join(exists(folder) ? realpathSync(folder) : folder, basename(path));
 }
 
 /** @throws Error: the path cannot be accessed */
-const isThere = (path: string): boolean => statSync(path, { throwIfNoEntry: false }) !== undefined;
+const exists = (path: string): boolean => statSync(path, { throwIfNoEntry: false }) !== undefined;
 
 /** Returns the target of a symbolic link, or undefined if the path is not one. */
 function targetOf(path: string): string | undefined {

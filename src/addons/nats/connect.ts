@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
 import { warn } from '#platform';
 import { describeThrown } from '../../base/errors/describe-thrown.js';
-import { asGiven } from '../../base/interop/prototype-pollution.js';
+import { safeOptions } from '../../base/interop/prototype-pollution.js';
 import { ConnectionError } from './errors.js';
 import { connectWithoutLeaks } from './sockets.js';
 
@@ -49,7 +49,7 @@ export async function dial(
   signal: AbortSignal,
 ): Promise<NatsConnection> {
   const own = typeof given === 'string' ? { servers: given.split(',').map((server) => server.trim()) } : given;
-  const options = asGiven<ConnectionOptions>(own);
+  const options = safeOptions<ConnectionOptions>(own);
   const tls = [options.servers ?? []].flat().some((server) => /^tls:\/\//i.test(server)) && { tls: options.tls ?? {} };
   const until = performance.now() + CONNECT_TIMEOUT_MS;
   const waiting = `waiting for a NATS server at ${addressOf(options)}: check the address, or start one with "npx rearguard server"`;
@@ -129,8 +129,10 @@ function adviceFor(error: unknown): string | undefined {
   return ADVICE.find(([pattern]) => pattern.test(`${name} ${code} ${message}`))?.[1];
 }
 
-const unreachable = (options: ConnectionOptions, why: string, cause: unknown): ConnectionError =>
-  new ConnectionError(`no connection to NATS at ${addressOf(options)}: ${why} (${describeThrown(cause)})`, { cause });
+const unreachable = (options: ConnectionOptions, reason: string, cause: unknown): ConnectionError =>
+  new ConnectionError(`no connection to NATS at ${addressOf(options)}: ${reason} (${describeThrown(cause)})`, {
+    cause,
+  });
 
 const addressOf = ({ servers, port = 4222 }: ConnectionOptions): string =>
   [servers ?? `127.0.0.1:${port}`].flat().map(withoutPassword).join(', ');

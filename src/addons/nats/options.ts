@@ -22,22 +22,22 @@ const MIN_ACK_WAIT_MS = 500;
 
 export const ackWaitRule: Rule<number> = need(
   `a number of milliseconds from ${MIN_ACK_WAIT_MS}, up to ${MAX_DELAY_MS}`,
-  (given) => typeof given === 'number' && given >= MIN_ACK_WAIT_MS && given <= MAX_DELAY_MS,
+  (value) => typeof value === 'number' && value >= MIN_ACK_WAIT_MS && value <= MAX_DELAY_MS,
 );
 
-const connectionRule: Rule<NatsOptions['connection']> = (given, option) => {
-  if (typeof given === 'string' && given !== '') return given;
-  if (isRecord(given)) return given;
+const connectionRule: Rule<NatsOptions['connection']> = (value, option) => {
+  if (typeof value === 'string' && value !== '') return value;
+  if (isRecord(value)) return value;
   const what = 'an address such as "nats://127.0.0.1:4222", connection options, or a NatsConnection';
-  throw given === undefined
-    ? new OptionError(option, given, `${option} is missing: give ${what}`)
-    : invalidOption(option, given, what);
+  throw value === undefined
+    ? new OptionError(option, value, `${option} is missing: give ${what}`)
+    : invalidOption(option, value, what);
 };
 
-const nameRule: Rule<string> = (given, option) => {
-  if (typeof given === 'string' && /^[A-Za-z0-9-]{1,64}$/.test(given)) return given;
-  if (given === undefined) throw new OptionError(option, given, `${option} is missing: give the queue a name`);
-  throw invalidOption(option, given, 'a name of letters, digits and "-", up to 64');
+const nameRule: Rule<string> = (value, option) => {
+  if (typeof value === 'string' && /^[A-Za-z0-9-]{1,64}$/.test(value)) return value;
+  if (value === undefined) throw new OptionError(option, value, `${option} is missing: give the queue a name`);
+  throw invalidOption(option, value, 'a name of letters, digits and "-", up to 64');
 };
 
 export const natsRules = (): Rules<NatsOptions & { readonly replicas: number }> => ({

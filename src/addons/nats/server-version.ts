@@ -1,7 +1,7 @@
 import { ServerVersionError } from './errors.js';
 
 /** Minimum version of the server. Earlier ones lose acknowledged tasks after a crash. */
-export const LEAST_VERSION = '2.10.27';
+export const MIN_VERSION = '2.10.27';
 const NEWEST_TESTED = '2.15';
 
 /**
@@ -10,20 +10,20 @@ const NEWEST_TESTED = '2.15';
  * @throws ServerVersionError: its version is older than 2.10.27, or cannot be compared.
  */
 export function checkServerVersion(version: string, server: string): void {
-  if (!isOlder(version, LEAST_VERSION)) return;
+  if (!isOlder(version, MIN_VERSION)) return;
   throw new ServerVersionError(
     version,
-    `nats-server ${version} at ${server} is too old: it can lose tasks when it crashes; use ${LEAST_VERSION} or later (tested: ${LEAST_VERSION} to ${NEWEST_TESTED})`,
+    `nats-server ${version} at ${server} is too old: it can lose tasks when it crashes; use ${MIN_VERSION} or later (tested: ${MIN_VERSION} to ${NEWEST_TESTED})`,
   );
 }
 
 function isOlder(version: string, than: string): boolean {
   const parts = (text: string): number[] => text.replace(/^v/, '').split(/[.+-]/).slice(0, 3).map(Number);
   const [have, need] = [parts(version), parts(than)];
-  for (const [i, least] of need.entries()) {
+  for (const [i, min] of need.entries()) {
     const part = have[i];
-    if (part === undefined || Number.isNaN(part) || part < least) return true;
-    if (part > least) return false;
+    if (part === undefined || Number.isNaN(part) || part < min) return true;
+    if (part > min) return false;
   }
   return false;
 }

@@ -11,7 +11,7 @@ import {
 } from '../../platform/option-rules.js';
 
 const oneOf = <V extends string>(...values: V[]): Rule<V> =>
-  need(values.map((value) => `"${value}"`).join(' or '), (given) => values.includes(given));
+  need(values.map((value) => `"${value}"`).join(' or '), (value) => values.includes(value));
 
 const fields = nested<Checked<LinkFault, never>>({
   frame: integerAtLeast(1),
@@ -21,8 +21,8 @@ const fields = nested<Checked<LinkFault, never>>({
   worker: or(integerAtLeast(1)),
 });
 
-const fault: Rule<LinkFault> = (given, option) => {
-  const read = fields(given, option);
+const fault: Rule<LinkFault> = (value, option) => {
+  const read = fields(value, option);
   if (read.do === 'delay' && read.duration === undefined)
     throw invalidOption(`${option}.duration`, read.duration, 'a number of milliseconds with do: "delay"');
   if (read.do !== 'delay' && read.duration !== undefined)
@@ -33,5 +33,5 @@ const fault: Rule<LinkFault> = (given, option) => {
 const list: Rule<readonly unknown[]> = need('an array of faults', Array.isArray);
 
 /** Checks the `faults` option of an inline worker. */
-export const linkFaults: Rule<readonly LinkFault[]> = (given, option) =>
-  list(given, option).map((each, at) => fault(each, `${option}[${at}]`));
+export const linkFaults: Rule<readonly LinkFault[]> = (value, option) =>
+  list(value, option).map((each, at) => fault(each, `${option}[${at}]`));

@@ -85,12 +85,12 @@ export interface PoolConstructor {
   readonly EventType: typeof PoolEventType;
 }
 
-function createPool<W>(spawnWorker: () => PromiseLike<W>, given?: number | PoolOptions): Pool<W> {
+function createPool<W>(spawnWorker: () => PromiseLike<W>, value?: number | PoolOptions): Pool<W> {
   callable()(spawnWorker, 'spawnWorker');
-  const number = (wanted: string, test: (given: number) => boolean) =>
-    need<number>(wanted, (value) => typeof value === 'number' && test(value));
+  const number = (expected: string, test: (value: number) => boolean) =>
+    need<number>(expected, (value) => typeof value === 'number' && test(value));
   const { size, concurrency, maxQueuedJobs, name } = checkAll(
-    typeof given === 'number' ? { size: given } : (given ?? undefined),
+    typeof value === 'number' ? { size: value } : (value ?? undefined),
     {
       size: or(
         number('a finite number above 0', (value) => value > 0 && Number.isFinite(value)),

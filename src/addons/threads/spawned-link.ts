@@ -1,4 +1,4 @@
-import { noticeWorkers } from '#platform';
+import { observeNewWorkers } from '#platform';
 import { PoolClosedError, WorkerLostError } from '../../base/errors/error-classes.js';
 import type { DownFrame } from '../../base/protocol/worker-frames.js';
 import { invalidOption } from '../../platform/option-rules.js';
@@ -31,7 +31,7 @@ export class SpawnedLink<W> implements Link {
   readonly tasks: Map<object, number> = new Map();
   private worker: WatchedWorker | undefined;
   /** The workers that the user's function has created so far. */
-  private made: WatchedWorker[] = [];
+  private created: WatchedWorker[] = [];
   private readonly name: string;
   private readonly events: LinkEvents;
 
@@ -40,17 +40,17 @@ export class SpawnedLink<W> implements Link {
     this.id = id;
     this.name = name;
     this.events = events;
-    const notices = noticeWorkers((worker) => this.notice(worker as RawWorker));
+    const observer = observeNewWorkers((worker) => this.onWorkerCreated(worker as RawWorker));
     const spawn = async (): Promise<W> => {
       try {
-        return notices.during(spawnWorker);
+        return observer.during(spawnWorker);
       } catch (error) {
         this.thrown = { error };
         throw error;
       }
     };
     spawn()
-      .finally(() => notices.stop())
+      .finally(() => observer.stop())
       .then(
         (thread) => this.spawned(thread),
         (error) => this.failToStart(error),
@@ -95,11 +95,11 @@ export class SpawnedLink<W> implements Link {
   /**
    * Watches a new worker. An unhandled load error would crash the process in Node, and cause a timeout in a browser.
    */
-  private notice(raw: RawWorker): void {
+  private onWorkerCreated(raw: RawWorker): void {
     // Ignore workers that threads.js did not create, such as a module loader's.
     if (typeof raw.addEventListener !== 'function') return;
     const worker = watch(raw);
-    this.made.push(worker);
+    this.created.push(worker);
     // This makes `spawn` reject. The user's function may try something else then.
     worker.onLoss.add((loss) => worker === this.worker || worker.end(this.errorOf(loss), 'all'));
   }
@@ -107,12 +107,12 @@ export class SpawnedLink<W> implements Link {
   private spawned(thread: W): void {
     const raw = privateOf(thread, 'thread.worker') as RawWorker | undefined;
     // The function may return a custom object that wraps the thread.
-    const worker = raw ? watch(raw) : this.made.at(-1);
+    const worker = raw ? watch(raw) : this.created.at(-1);
     if (!worker)
       return this.failToStart(invalidOption('the result of spawnWorker', thread, 'what spawn() resolves with'));
     this.thread = thread;
     this.worker = worker;
-    this.made = [];
+    this.created = [];
     if (this.error) return void this.end(this.error, 'none');
     if (worker.loss) return this.lose(worker.loss);
     worker.forget(INIT);
@@ -122,7 +122,7 @@ export class SpawnedLink<W> implements Link {
   }
 
   private failToStart(error: unknown): void {
-    const loss = this.made.at(-1)?.loss;
+    const loss = this.created.at(-1)?.loss;
     // If the user's function has ended the worker itself, its error says why.
     if (!loss || loss.reason === TERMINATED)
       return this.lose(lossOf({ failure: startFailure(error), exitCode: undefined, atStart: true }));
@@ -145,7 +145,7 @@ export class SpawnedLink<W> implements Link {
   private async end(error: Error, fails: Parameters<WatchedWorker['end']>[1]): Promise<void> {
     this.phase = 'gone';
     this.error = error;
-    await Promise.all([...this.made, this.worker].map((worker) => worker?.end(error, fails)));
+    await Promise.all([...this.created, this.worker].map((worker) => worker?.end(error, fails)));
     // This is `Thread.terminate`, which completes `Thread.events`.
     await (privateOf(this.thread, 'thread.terminate') as (() => unknown) | undefined)?.();
   }

@@ -69,12 +69,12 @@ export class ThreadPool<W> {
   private readonly waiting = new Set<Job<W>>();
   /** The jobs that hold one of the `size × concurrency` slots, and start as soon as a worker is ready. */
   private readonly due = new ArrayQueue<Job<W>>();
-  private placesTaken = 0;
+  private usedSlots = 0;
   private readonly waiters = new Set<Waiter>();
   /** The workers, indexed by `workerID - 1`. */
   private readonly links: SpawnedLink<W>[] = [];
   /** Lost workers that are not gone yet. */
-  private readonly leaving = new Set<unknown>();
+  private readonly exiting = new Set<unknown>();
   private readonly events$ = new Subject<PoolEvent<W>>();
   private readonly observable = new Observable<PoolEvent<W>>((observer) => {
     const subscription = this.events$.subscribe(observer);
@@ -122,7 +122,7 @@ export class ThreadPool<W> {
     if (this.isClosing) throw new PoolClosedError('Cannot schedule pool tasks after terminate() has been called.');
     if (this.failure) throw this.failure.error;
     callable()(run, 'task');
-    if (this.waiting.size >= maxQueuedJobs && !this.hasPlace) {
+    if (this.waiting.size >= maxQueuedJobs && !this.hasFreeSlot) {
       const message = `Maximum number of pool tasks queued. Refusing to queue another one.\nmaxQueuedJobs is ${maxQueuedJobs}.`;
       throw new QueueFullError(maxQueuedJobs, message);
     }
@@ -173,8 +173,8 @@ export class ThreadPool<W> {
     if (hasFailed) throw errors[0];
   }
 
-  private get hasPlace(): boolean {
-    return this.placesTaken < this.settings.size * this.settings.concurrency;
+  private get hasFreeSlot(): boolean {
+    return this.usedSlots < this.settings.size * this.settings.concurrency;
   }
 
   private open(id: number, events: LinkEvents, spawnWorker: () => PromiseLike<W>): SpawnedLink<W> {
@@ -196,16 +196,16 @@ export class ThreadPool<W> {
 
   /** Assigns free slots to waiting jobs. They start asynchronously, so that `queue` returns first. */
   private advance(): void {
-    while (this.backlog.size > 0 && this.hasPlace) {
+    while (this.backlog.size > 0 && this.hasFreeSlot) {
       const job = this.backlog.take();
       if (!this.waiting.delete(job)) continue;
-      this.placesTaken++;
+      this.usedSlots++;
       this.due.push(job);
     }
-    if (this.due.size > 0) queueMicrotask(() => this.beginDue());
+    if (this.due.size > 0) queueMicrotask(() => this.startDueTasks());
   }
 
-  private beginDue(): void {
+  private startDueTasks(): void {
     while (this.due.size > 0) {
       let best: SpawnedLink<W> | undefined;
       for (const link of this.links)
@@ -225,8 +225,8 @@ export class ThreadPool<W> {
     if (!this.jobs.has(job)) return;
     const end = (outcome: { value: unknown } | { error: unknown }): void => {
       this.settle(job, outcome);
-      if (link.answer(job)) this.placesTaken--;
-      this.moveOn();
+      if (link.answer(job)) this.usedSlots--;
+      this.afterJobEnded();
     };
     new Promise((resolve) => resolve(job.inContext(() => run(link.thread)))).then(
       (value) => this.jobs.has(job) && end({ value }),
@@ -249,10 +249,10 @@ export class ThreadPool<W> {
   }
 
   /** Called after a job has ended. */
-  private moveOn(): void {
+  private afterJobEnded(): void {
     if (this.waiting.size === 0 && !this.isClosing) this.events$.next({ type: 'taskQueueDrained' });
     this.advance();
-    this.tellIfIdle();
+    this.notifyIfIdle();
   }
 
   private cancel(job: Job<W>): void {
@@ -261,21 +261,21 @@ export class ThreadPool<W> {
     if (this.waiting.size === 0) this.backlog.clear();
     job.reject(new DOMException(`task ${job.task.id} was cancelled`, 'AbortError'));
     this.events$.next({ type: 'taskCanceled', taskID: job.task.id });
-    this.tellIfIdle();
+    this.notifyIfIdle();
   }
 
   /** Frees the slots of a lost worker immediately, because its functions may queue new tasks and await them. */
   private lost(id: number, { cause }: Loss): void {
     const { tasks, error, gone } = this.links.find((link) => link.id === id) as SpawnedLink<W>;
-    this.leaving.add(gone);
-    void gone?.then(() => this.leaving.delete(gone));
-    this.placesTaken -= tasks.size;
+    this.exiting.add(gone);
+    void gone?.then(() => this.exiting.delete(gone));
+    this.usedSlots -= tasks.size;
     for (const job of tasks.keys() as Iterable<Job<W>>) {
       // A listener of its last event may have ended the worker.
       if (!this.jobs.has(job)) continue;
       job.graceTimer = setTimeout(() => {
         this.settle(job, { error });
-        this.moveOn();
+        this.afterJobEnded();
       }, GRACE_MS);
     }
     const isTimeout = cause instanceof Error && cause.message.startsWith(NO_INIT);
@@ -288,11 +288,11 @@ export class ThreadPool<W> {
   private failBacklog(loss: Loss): void {
     const error = noWorkersError(loss);
     const jobs = [...this.due.takeUpTo(this.due.size), ...this.waiting];
-    this.placesTaken -= jobs.length - this.waiting.size;
+    this.usedSlots -= jobs.length - this.waiting.size;
     this.waiting.clear();
     this.backlog.clear();
     for (const job of jobs) this.settle(job, { error });
-    if (jobs.length > 0) this.moveOn();
+    if (jobs.length > 0) this.afterJobEnded();
   }
 
   private fail(error: unknown): void {
@@ -306,7 +306,7 @@ export class ThreadPool<W> {
     const remainingQueue = [...this.waiting].map(({ task }) => task);
     this.rejectAll(new PoolClosedError('Pool has been terminated before task was run.'));
     this.supervisor.stop();
-    this.ended = Promise.all([...this.leaving, ...this.links.map(({ gone }) => gone)]);
+    this.ended = Promise.all([...this.exiting, ...this.links.map(({ gone }) => gone)]);
     this.events$.next({ type: 'terminated', remainingQueue });
     this.events$.complete();
   }
@@ -318,16 +318,16 @@ export class ThreadPool<W> {
       for (const waiter of this.waiters) waiter.failed(error);
     }
     for (const each of [this.jobs, this.waiting, this.backlog, this.due]) each.clear();
-    this.tellIfIdle();
+    this.notifyIfIdle();
   }
 
-  private wait(waiter: Waiter, mayBeAtOnce: boolean): void {
+  private wait(waiter: Waiter, canResolveImmediately: boolean): void {
     if (this.failure) waiter.reject(this.failure.error);
-    else if (this.jobs.size === 0 && (mayBeAtOnce || this.isClosing)) waiter.idle();
+    else if (this.jobs.size === 0 && (canResolveImmediately || this.isClosing)) waiter.idle();
     else this.waiters.add(waiter);
   }
 
-  private tellIfIdle(): void {
+  private notifyIfIdle(): void {
     if (this.jobs.size > 0) return;
     for (const waiter of this.waiters) waiter.idle();
     this.waiters.clear();

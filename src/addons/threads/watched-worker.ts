@@ -27,7 +27,7 @@ interface Message {
 /** A call to the worker. It is tracked until the caller has received the last response. */
 interface Call {
   /** Whether the caller has added its listener. */
-  isHeard: boolean;
+  hasListener: boolean;
   isOver: boolean;
   isObservable: boolean;
   /** Responses that arrived before the caller added its listener. */
@@ -40,7 +40,7 @@ export const INIT = 0;
 /** The reason of the loss if the user has ended the worker. */
 export const TERMINATED = 'was terminated';
 
-const newCall = (): Call => ({ isHeard: false, isOver: false, isObservable: false, missed: [] });
+const newCall = (): Call => ({ hasListener: false, isOver: false, isObservable: false, missed: [] });
 
 const watched = new WeakMap<RawWorker, WatchedWorker>();
 
@@ -139,7 +139,7 @@ export class WatchedWorker {
   private lose(failure: Failure | undefined, exitCode?: number): void {
     if (this.loss || this.ending) return;
     this.loss = lossOf({ failure, exitCode, atStart: false });
-    for (const tell of this.onLoss) tell(this.loss);
+    for (const listener of this.onLoss) listener(this.loss);
   }
 
   private sent(data: Message | undefined): void {
@@ -163,22 +163,22 @@ export class WatchedWorker {
   private deliver(data: Message | undefined): void {
     const uid = data?.type === 'init' ? INIT : data?.uid;
     const call = this.calls.get(uid);
-    for (const listener of [...this.listeners]) this.offer(listener, data, call);
+    for (const listener of [...this.listeners]) this.deliverTo(listener, data, call);
     if (!data || !call) return;
     call.isObservable ||= data.resultType === 'observable';
     call.isOver ||= uid === INIT || data.type === 'error' || data.complete === true;
-    if (!call.isHeard) call.missed.push(data);
+    if (!call.hasListener) call.missed.push(data);
     else if (call.isOver) this.calls.delete(uid);
   }
 
   /** Offers a response to a listener. A threads.js listener reads `type` only for its own call, which identifies it. */
-  private offer(listener: Listener, data: Message | undefined, call: Call | undefined): void {
+  private deliverTo(listener: Listener, data: Message | undefined, call: Call | undefined): void {
     if (!this.listeners.has(listener)) return;
-    if (!call || call.isHeard) return listener({ data } as never);
+    if (!call || call.hasListener) return listener({ data } as never);
     const marked = {
       ...data,
       get type() {
-        call.isHeard = true;
+        call.hasListener = true;
         return data?.type;
       },
     };
@@ -190,10 +190,10 @@ export class WatchedWorker {
     this.holdProcess();
     queueMicrotask(() => {
       for (const [uid, call] of this.calls) {
-        if (call.isHeard || call.missed.length === 0) continue;
-        this.offer(listener, call.missed[0], call);
-        if (!call.isHeard) continue;
-        for (const data of call.missed.splice(0).slice(1)) this.offer(listener, data, call);
+        if (call.hasListener || call.missed.length === 0) continue;
+        this.deliverTo(listener, call.missed[0], call);
+        if (!call.hasListener) continue;
+        for (const data of call.missed.splice(0).slice(1)) this.deliverTo(listener, data, call);
         if (call.isOver) this.calls.delete(uid);
       }
     });

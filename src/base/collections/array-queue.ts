@@ -43,8 +43,8 @@ export class ArrayQueue<V> {
 
   private moveTo(head: number): void {
     if (head === this.values.length) return this.clear();
-    const isWorthIt = head > COMPACT_THRESHOLD && head * 2 > this.values.length;
-    if (isWorthIt) this.values = this.values.slice(head);
-    this.head = isWorthIt ? 0 : head;
+    const shouldCompact = head > COMPACT_THRESHOLD && head * 2 > this.values.length;
+    if (shouldCompact) this.values = this.values.slice(head);
+    this.head = shouldCompact ? 0 : head;
   }
 }

@@ -4,7 +4,7 @@ import type { ConsumerFailure, Producer, Ticket } from '../types/pipeline.js';
  * Maximum number of tickets that accumulate between two values reaching a stage. Beyond this, the values are assumed to
  * have been filtered out rather than buffered, and are acknowledged.
  */
-const MOST_CARRIED = 100_000;
+const MAX_CARRIED = 100_000;
 
 /**
  * A reference-counted ticket, which acknowledges a value once every pipeline stage that holds it has finished with it.
@@ -29,7 +29,7 @@ export class Claim implements Ticket {
     if (--this.holders === 0) this.settle(this.isDone, this.failure);
   }
 
-  passOn(outlet: Producer, emit: () => void): void {
+  propagate(outlet: Producer, emit: () => void): void {
     const outer = outlet.hold;
     this.holders++;
     outlet.hold = (earlier) => this.join(outer ? outer(earlier) : earlier);
@@ -47,7 +47,7 @@ export class Claim implements Ticket {
     this.holders++;
     if (!earlier) return this;
     if (!parts) return Claim.of([earlier, this]);
-    if (parts.length >= MOST_CARRIED) for (const part of parts.splice(0)) part.release(true);
+    if (parts.length >= MAX_CARRIED) for (const part of parts.splice(0)) part.release(true);
     parts.push(this);
     return earlier;
   }

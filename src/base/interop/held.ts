@@ -30,7 +30,7 @@ export function dropHeld(given: unknown): unknown {
 /** Emits a value that may have a ticket. Only downstream stages hold it afterwards. */
 export function emitHeld(given: unknown, outlet: Producer, observer: { next(value: unknown): void }): void {
   if (!isHeld(given)) return observer.next(given);
-  given.ticket.passOn(outlet, () => observer.next(given.value));
+  given.ticket.propagate(outlet, () => observer.next(given.value));
   given.ticket.release(true);
 }
 

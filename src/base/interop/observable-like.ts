@@ -23,7 +23,7 @@ export function isObservableLike(value: object): boolean {
   if (interopOf(candidate)) return true;
   if (typeof candidate.subscribe !== 'function') return false;
   // Either RxJS, in any version or copy, or the browser's Observable, which has no Symbol.observable.
-  return typeof candidate.lift === 'function' || isOfBrowser(candidate);
+  return typeof candidate.lift === 'function' || isNativeObservable(candidate);
 }
 
 /**
@@ -43,7 +43,7 @@ export function subscribeTo(value: object, receiver: ObservableReceiver): Teardo
   }
   const observer = observerOf(receiver);
   let aborter: AbortController | undefined;
-  if (isOfBrowser(subscribable)) {
+  if (isNativeObservable(subscribable)) {
     aborter = new AbortController();
     receiver.add(() => aborter?.abort());
   }
@@ -93,5 +93,5 @@ function interopOf(candidate: Candidate): (() => unknown) | undefined {
  * Whether a value is a browser's `Observable`, also one of another page. It is subscribed to with a signal and returns
  * nothing.
  */
-const isOfBrowser = (candidate: Candidate): boolean =>
+const isNativeObservable = (candidate: Candidate): boolean =>
   Object.prototype.toString.call(candidate) === '[object Observable]';

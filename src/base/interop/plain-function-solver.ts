@@ -7,7 +7,7 @@ import type { SolverHooks, SolverModule, TaskContext } from '../types/solver.js'
 export type ForeignCall = (args: readonly unknown[], context: TaskContext) => unknown;
 
 /** The functions of a worker file that was not written for this library. */
-export interface Foreign {
+export interface ForeignModule {
   /** The solver without a name. */
   readonly main?: ForeignCall | undefined;
   readonly named: ReadonlyMap<string, ForeignCall>;
@@ -23,14 +23,14 @@ interface Running extends TaskContext {
 }
 
 /** Combines the functions of a plain module or a threads.js worker into one solver. */
-export function foreignSolver({ main, named, hooks = {}, isThreadsJs }: Foreign): SolverModule<unknown, unknown> {
+export function foreignSolver({ main, named, hooks = {}, isThreadsJs }: ForeignModule): SolverModule<unknown, unknown> {
   const calls = new Map(named);
   if (main) calls.set('', main);
   return {
     hooks,
     isForeign: true,
     isThreadsJs,
-    offer: named.size > 0 ? [...calls.keys()] : undefined,
+    solverNames: named.size > 0 ? [...calls.keys()] : undefined,
     solve(task, context) {
       const { frame, worker } = context as Running;
       const call = calls.get(frame.solver ?? '');

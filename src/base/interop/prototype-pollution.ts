@@ -18,5 +18,5 @@ export const optionOf = (given: object, name: PropertyKey): unknown =>
  * Returns a view of the options that ignores polluted properties and applies no defaults. It has no enumerable keys, so
  * it cannot be spread.
  */
-export const asGiven = <O extends object>(given: O | undefined): Partial<O> =>
+export const safeOptions = <O extends object>(given: O | undefined): Partial<O> =>
   new Proxy(Object.create(null), { get: (_, name) => optionOf(Object(given), name) });

@@ -17,14 +17,14 @@ function isWorkerThread(value: unknown): value is WorkerThread {
  * Terminates a worker that was created by mistake, and returns whether the value was one. For a promise it returns
  * false, and terminates the worker once it is there.
  */
-export function terminateStrayWorker(made: unknown): boolean {
-  if (isThenable(made)) {
-    Promise.resolve(made).then(terminateStrayWorker, () => undefined);
+export function terminateStrayWorker(created: unknown): boolean {
+  if (isThenable(created)) {
+    Promise.resolve(created).then(terminateStrayWorker, () => undefined);
     return false;
   }
-  if (!isWorkerThread(made)) return false;
+  if (!isWorkerThread(created)) return false;
   // Without a listener, an `error` event of a Node worker would be thrown in this thread.
-  made.on?.('error', () => undefined);
-  new Promise((resolve) => resolve(made.terminate())).catch(() => undefined);
+  created.on?.('error', () => undefined);
+  new Promise((resolve) => resolve(created.terminate())).catch(() => undefined);
   return true;
 }

@@ -1,7 +1,7 @@
 import type { TaskContext } from '../types/solver.js';
 import type { TransferList } from '../types/transfer-list.js';
 import type { ObservableReceiver } from './observable-like.js';
-import type { Foreign, ForeignCall } from './plain-function-solver.js';
+import type { ForeignCall, ForeignModule } from './plain-function-solver.js';
 import { queueMicrotask } from './real-timers.js';
 import { errorOf, type ThreadsJsMessage } from './threads-js-messages.js';
 import { withTransfer } from './transfer-descriptor.js';
@@ -23,9 +23,9 @@ export interface ThreadsJsWorker {
 }
 
 /** The functions of such a worker. */
-export interface ThreadsJsCalls extends Foreign {
+export interface ThreadsJsCalls extends ForeignModule {
   /** Handles a message from the worker. Returns false if it is not a reply to a call. */
-  hear(message: ThreadsJsMessage, transferred: TransferList | undefined): boolean;
+  handleMessage(message: ThreadsJsMessage, transferred: TransferList | undefined): boolean;
 }
 
 /** What the worker runtime passes as the context of a task. */
@@ -86,7 +86,7 @@ export function threadsJsCalls({ exposed }: ThreadsJsMessage, worker: ThreadsJsW
     isThreadsJs: true,
     main: exposed?.methods ? undefined : callOf(),
     named: new Map(exposed?.methods?.map((method) => [method, callOf(method)])),
-    hear({ type, uid, resultType, payload, complete, error }, transferred) {
+    handleMessage({ type, uid, resultType, payload, complete, error }, transferred) {
       if (typeof uid !== 'number' || uid > 0 || (type !== 'running' && type !== 'result' && type !== 'error'))
         return false;
       const call = calls.get(uid);

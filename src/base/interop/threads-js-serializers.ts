@@ -58,9 +58,9 @@ export function threadsJsSerializer(
     isThreadsJs: true,
     encode(task) {
       if (!spread || !Array.isArray(task)) return argument(task);
-      const made = task.map(argument);
+      const created = task.map(argument);
       // Return the original array if nothing has changed, because a new one would be copied again.
-      return made.every((each, at) => each === task[at]) ? task : made;
+      return created.every((each, at) => each === task[at]) ? task : created;
     },
     decode: deserialize,
   };

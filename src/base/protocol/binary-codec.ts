@@ -9,7 +9,7 @@ import type { Outbox, OutboxEnv, PoolCodec, TaskWriter } from './codec-types.js'
 import { packDown, unpackDown } from './frame-codec.js';
 import type { WorkerInit } from './handshake.js';
 import { BufferedOutbox } from './outbox.js';
-import { AnswerReader } from './outbox-reader.js';
+import { BinaryOutboxReader } from './outbox-reader.js';
 import type { SharedMemory } from './shared-memory.js';
 import type { DownFrame } from './worker-frames.js';
 
@@ -25,7 +25,7 @@ export function createPoolCodec(rules: CloneRules, compile?: CompileRecord): Poo
   const cache = new ReaderCache(compile);
   return {
     pack: (frame, transferred) => packDown(frame, writer, transferred),
-    createReader: () => new AnswerReader(cache),
+    createReader: () => new BinaryOutboxReader(cache),
   };
 }
 

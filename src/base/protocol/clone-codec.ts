@@ -36,7 +36,7 @@ export function createPoolCodec(rules: CloneRules, _compile?: unknown): PoolCode
         isTransferred: transferred !== undefined,
       };
     },
-    createReader: () => ({ receive: (message: Prepared) => [readAnswer(message)] }),
+    createReader: () => ({ receive: (message: Prepared) => [readUpFrame(message)] }),
   };
 }
 
@@ -46,7 +46,7 @@ export function serializedBytes(message: unknown): number {
   return type === 'tasks' ? (values as Prepared[]).reduce((sum, [, bytes]) => sum + bytes, 0) : 0;
 }
 
-const readAnswer = (message: Prepared): UpFrame =>
+const readUpFrame = (message: Prepared): UpFrame =>
   ({
     type: 'outcomes',
     bytes: message[1],

@@ -12,7 +12,7 @@ export function cloneOption(option: string, value: unknown, rules: CloneRules, s
   try {
     return snapshot(option, value, rules, serializer);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new OptionError(option, value, `${option} must be cloneable: ${why}`);
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new OptionError(option, value, `${option} must be cloneable: ${reason}`);
   }
 }

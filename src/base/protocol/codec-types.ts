@@ -42,11 +42,11 @@ export interface Outbox {
   /** Absent if each answer is posted at once. */
   readonly buffer?: OutboxBuffer;
   /**
-   * @param isInRow - whether the task ran without waiting. Very short tasks may then skip reading the clock, so their
+   * @param isConsecutive - whether the task ran without waiting. Very short tasks may then skip reading the clock, so their
    *   time is attributed to a later task.
    * @throws DOMException: `DataCloneError`, if the result cannot be cloned.
    */
-  result(task: Attempt, result: unknown, isInRow: boolean): number;
+  result(task: Attempt, result: unknown, isConsecutive: boolean): number;
   /** Adds the successful end of a task that has already streamed all its results. */
   end(task: Attempt): number;
   failure(task: Attempt, error: EncodedError): number;

@@ -44,5 +44,5 @@ export const unreadableFrame = (): Error =>
 
 /** The first frame to a thread or process. It starts it as a worker or as a scheduler. */
 export type StartFrame =
-  | { readonly type: 'connect'; readonly welcome: WorkerInit }
+  | { readonly type: 'connect'; readonly workerInit: WorkerInit }
   | { readonly type: 'schedule'; readonly data: unknown; readonly reportsCloneLoss: boolean };

@@ -30,7 +30,7 @@ export const HAS_CHILDREN = 16;
  * The main-thread end of an outbox. It turns entries into frames, each entry once, whether it came in a message or was
  * read from shared memory earlier.
  */
-export class AnswerReader {
+export class BinaryOutboxReader {
   private messages = 0;
   /** The reader that has already read the start of the next message from shared memory. */
   private ahead: ValueReader | undefined;

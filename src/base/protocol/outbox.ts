@@ -63,12 +63,12 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
     this.progressSlot = shared && new ProgressSlotWriter(shared);
   }
 
-  result(task: Attempt, result: unknown, isInRow: boolean): number {
+  result(task: Attempt, result: unknown, isConsecutive: boolean): number {
     const wrapped = typeof result === 'object' ? unwrapTransfer(result) : undefined;
     const value = wrapped ? wrapped.value : result;
     try {
       const transferred = this.write(value, wrapped);
-      const isPlain = isInRow && !task.timed && !task.children && task.lease === this.nextLease;
+      const isPlain = isConsecutive && !task.timed && !task.children && task.lease === this.nextLease;
       if (!isPlain || this.untimed + 1 >= this.group) return this.outcome(RESULT, task, transferred);
       this.writer.byte(NEXT_RESULT);
       this.nextLease++;
@@ -200,7 +200,8 @@ export class BufferedOutbox implements Outbox, OutboxBuffer {
    * natives (values left to structured clone), which have not been copied yet.
    */
   private flushIfDue(transferred: TransferList | undefined): number | undefined {
-    const isDue = transferred !== undefined || this.followsOutput || this.writer.hasNatives || !this.writer.isAtHome;
+    const isDue =
+      transferred !== undefined || this.followsOutput || this.writer.hasNatives || !this.writer.usesInitialBuffer;
     return isDue ? this.flush(transferred) : undefined;
   }
 }

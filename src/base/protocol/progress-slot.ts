@@ -34,7 +34,7 @@ export class ProgressSlotWriter {
     writer.number(messages);
     writer.number(lease);
     writer.write(value);
-    const length = writer.isAtHome && !writer.hasNatives ? writer.length : 0;
+    const length = writer.usesInitialBuffer && !writer.hasNatives ? writer.length : 0;
     writer.reset();
     if (length === 0) return 0;
     this.lease = lease;

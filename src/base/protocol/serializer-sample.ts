@@ -6,7 +6,7 @@ import { decodeWith, encodeWith, type Serializer } from '../serialization/serial
 import type { Sample } from './worker-frames.js';
 
 /** What a worker reports about its serializer during the handshake. */
-export interface SerializerOffer {
+export interface SerializerInfo {
   /** Null if it cannot read the sample of the pool. */
   readonly sample?: Sample | null;
   /** It has called `expose` of threads.js, and has the serializers that were registered there. */
@@ -32,8 +32,8 @@ export function sampleOf(serializer: Serializer | undefined, side: Side): Sample
     return serializer && pack(encodeWith(serializer, known(side)));
   } catch (thrown) {
     if (!DEVELOPMENT) throw thrown;
-    const wanted = 'serializer must synchronously encode any plain data to a cloneable value';
-    throw new OptionError('serializer', serializer, `${wanted}: ${describeThrown(thrown)}`);
+    const expected = 'serializer must synchronously encode any plain data to a cloneable value';
+    throw new OptionError('serializer', serializer, `${expected}: ${describeThrown(thrown)}`);
   }
 }
 
@@ -48,10 +48,10 @@ export function canRead(serializer: Serializer | undefined, sample: Sample | nul
 }
 
 /** Returns the error to report if the serializers of the pool and the worker do not match. */
-export function serializerMisfit(serializer: Serializer | undefined, offer: SerializerOffer): OptionError | undefined {
-  const { sample, isThreadsJs } = offer;
+export function serializerMismatch(serializer: Serializer | undefined, info: SerializerInfo): OptionError | undefined {
+  const { sample, isThreadsJs } = info;
   if (canRead(serializer, sample, 'worker')) return undefined;
-  let why = !serializer
+  let reason = !serializer
     ? 'is missing: the worker has one, and the pool needs the same'
     : isThreadsJs
       ? 'must be omitted, because the worker calls expose of threads.js: use registerSerializer, or exposeSolver'
@@ -61,7 +61,7 @@ export function serializerMisfit(serializer: Serializer | undefined, offer: Seri
   try {
     if (serializer) decodeWith(serializer, unpack(sampleOf(serializer, 'pool')));
   } catch (thrown) {
-    why += `. Its decode throws ${describeThrown(thrown)}`;
+    reason += `. Its decode throws ${describeThrown(thrown)}`;
   }
-  return new OptionError('serializer', serializer, `serializer ${why}`);
+  return new OptionError('serializer', serializer, `serializer ${reason}`);
 }

@@ -39,16 +39,16 @@ export interface LeaseFile extends SharedMemory {
   /** Writes the block and the cells that have changed. `load` does that as well. */
   save(): void;
   /** Returns a block with the cells that the main thread writes: aborts and credit. */
-  marks(): LeaseBlock;
+  controlBlock(): LeaseBlock;
 }
 
 /** Number of cells in a block. */
-export const lengthOfBlock = (places: number): number => places * CELLS;
+export const lengthOfBlock = (slots: number): number => slots * CELLS;
 
 /** Allocates a block with one place for each task that a worker may run at the same time; undefined if memory cannot be shared. */
-export function createLeaseBlock(places: number): LeaseBlock | undefined {
+export function createLeaseBlock(slots: number): LeaseBlock | undefined {
   if (typeof SharedArrayBuffer === 'undefined') return undefined;
-  return new Int32Array(new SharedArrayBuffer(lengthOfBlock(places) * Int32Array.BYTES_PER_ELEMENT));
+  return new Int32Array(new SharedArrayBuffer(lengthOfBlock(slots) * Int32Array.BYTES_PER_ELEMENT));
 }
 
 /** The running leases; undefined without a block. */

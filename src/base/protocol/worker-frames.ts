@@ -1,4 +1,4 @@
-import type { SolverOffer } from '../types/solver.js';
+import type { SolverNames } from '../types/solver.js';
 import type { LeaseId } from '../types/task.js';
 
 /** A known value, encoded to check that both sides use the same serializer. Undefined if there is no serializer. */
@@ -10,7 +10,7 @@ export type EncodedPart = {
    * Set in the first part if another task had made the worker unhealthy, so that this failure does not count as an
    * attempt.
    */
-  isExcused?: true;
+  isWorkerFault?: true;
 } & (
   | { readonly kind: 'value'; readonly value: unknown }
   | {
@@ -136,7 +136,7 @@ export type UpFrame =
    */
   | {
       readonly type: 'ready';
-      readonly offer?: SolverOffer;
+      readonly solverNames?: SolverNames;
       /** Set only by an `ExternalWorker` that validates the solver name with each task. */
       readonly hasUnknownSolvers?: true;
       readonly memory?: MemoryUse;

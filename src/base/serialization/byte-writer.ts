@@ -10,20 +10,20 @@ export class ByteWriter {
   protected bytes: Uint8Array;
   private view: DataView;
   private buffer: NodeBytes | undefined;
-  private readonly home: Uint8Array;
+  private readonly initialBuffer: Uint8Array;
   /** The most recent overflow buffer. The next large message reuses it, unless it has been garbage-collected. */
   private spare: WeakRef<Uint8Array> | undefined;
   private isReused = false;
 
-  /** @param home - the memory to write into, for as long as it is large enough */
-  constructor(home: Uint8Array) {
-    this.home = this.bytes = home;
-    this.view = new DataView(home.buffer, home.byteOffset, home.length);
+  /** @param initialBuffer - the memory to write into, for as long as it is large enough */
+  constructor(initialBuffer: Uint8Array) {
+    this.initialBuffer = this.bytes = initialBuffer;
+    this.view = new DataView(initialBuffer.buffer, initialBuffer.byteOffset, initialBuffer.length);
   }
 
   /** Whether the output is still in the buffer that was passed to the constructor. */
-  get isAtHome(): boolean {
-    return this.bytes === this.home;
+  get usesInitialBuffer(): boolean {
+    return this.bytes === this.initialBuffer;
   }
 
   byte(byte: number): void {
@@ -102,10 +102,10 @@ export class ByteWriter {
   /** Discards what was written. */
   reset(): void {
     this.length = 0;
-    if (!this.isAtHome) {
+    if (!this.usesInitialBuffer) {
       // A WeakRef keeps its target until the last microtask has run. A loop that packs single values would fill the memory.
       if (this.isReused) this.spare = new WeakRef(this.bytes);
-      this.use(this.home);
+      this.use(this.initialBuffer);
     }
     this.isReused = true;
   }

@@ -15,12 +15,12 @@ type Describe = (root: CloneRoot, value: unknown) => string;
 /** Longer paths are abbreviated in the middle. */
 const MAX_STEPS = 12;
 
-/** Creates the error for a part of a value that cannot be cloned. `why` completes "a function, which …". */
-export function notCloneable(part: unknown, why = 'cannot be cloned', cause?: unknown): DOMException {
+/** Creates the error for a part of a value that cannot be cloned. `reason` completes "a function, which …". */
+export function notCloneable(part: unknown, reason = 'cannot be cloned', cause?: unknown): DOMException {
   const what = typeof part === 'object' ? describeObject(part as object) : `a ${typeof part}`;
-  return dataCloneError(`${what} ${why}`, cause, (root, value) => {
+  return dataCloneError(`${what} ${reason}`, cause, (root, value) => {
     const path = pathTo(part, value);
-    return path === undefined ? `${root} holds ${what}, which ${why}` : `${root}${path} is ${what}, which ${why}`;
+    return path === undefined ? `${root} holds ${what}, which ${reason}` : `${root}${path} is ${what}, which ${reason}`;
   });
 }
 
@@ -28,8 +28,8 @@ export function notCloneable(part: unknown, why = 'cannot be cloned', cause?: un
 export function cloneError(root: CloneRoot, value: unknown, thrown: unknown): unknown {
   const { [DESCRIBE]: describe, name, message, cause } = Object(thrown) as Error & { [DESCRIBE]?: Describe };
   if (describe) return dataCloneError(describe(root, value), cause);
-  const isOfPlatform = name === 'DataCloneError' && !Object.hasOwn(thrown as object, 'cause');
-  return isOfPlatform ? dataCloneError(`${root} cannot be cloned: ${message}`, thrown) : thrown;
+  const isPlatformObject = name === 'DataCloneError' && !Object.hasOwn(thrown as object, 'cause');
+  return isPlatformObject ? dataCloneError(`${root} cannot be cloned: ${message}`, thrown) : thrown;
 }
 
 function dataCloneError(message: string, cause: unknown, describe?: Describe): DOMException {

@@ -26,7 +26,7 @@ export const entryStep = (at: number): string => `.values()[${at}]`;
 export const tagOf = (value: object): string => Object.prototype.toString.call(value).slice(8, -1);
 
 /** Brand checks for built-in classes. Each throws unless the object is a real instance. */
-const PROOFS: readonly (readonly [new (...args: never[]) => object, (object: object) => unknown])[] = [
+const BRAND_CHECKS: readonly (readonly [new (...args: never[]) => object, (object: object) => unknown])[] = [
   [Map, (object) => Map.prototype.has.call(object, 0)],
   [Set, (object) => Set.prototype.has.call(object, 0)],
   [Date, (object) => Date.prototype.getTime.call(object)],
@@ -43,10 +43,10 @@ export function kindOf(object: object): string {
   if (isUntagged(object)) return 'Object';
   const tag = tagOf(object);
   if (object instanceof Error && (tag === 'Object' || !(tag in globalThis))) return 'Error';
-  for (const [Class, prove] of PROOFS) {
+  for (const [Class, checkBrand] of BRAND_CHECKS) {
     if (tag !== Class.name && !(object instanceof Class)) continue;
     try {
-      prove(object);
+      checkBrand(object);
       return Class.name;
     } catch {
       return 'Object';

@@ -50,7 +50,7 @@ export function findCloneLoss(
 ): CloneFault | undefined {
   if (!DEVELOPMENT || !isObject(value)) return undefined;
   try {
-    return new Walk(transferred, limit).look(value, 0);
+    return new Walk(transferred, limit).inspect(value, 0);
   } catch {
     // This is a proxy or an object that imitates a known type. Cloning it will report the error.
     return undefined;
@@ -71,7 +71,7 @@ class Walk {
     this.remaining = limit;
   }
 
-  look(value: object, depth: number): CloneFault | undefined {
+  inspect(value: object, depth: number): CloneFault | undefined {
     if (this.remaining-- <= 0 || depth > MAX_DEPTH || this.transferred?.includes(value)) return undefined;
     if (depth >= RECORD_FROM) {
       this.visited ??= new Set();
@@ -93,7 +93,7 @@ class Walk {
         this.remaining--;
         continue;
       }
-      const fault = this.look(each, depth + 1);
+      const fault = this.inspect(each, depth + 1);
       if (fault) return below(`[${at}]`, fault);
     }
     return undefined;
@@ -103,7 +103,7 @@ class Walk {
     for (const key of keys) {
       if (this.remaining-- <= 0) return undefined;
       const member = ownValue(value, key);
-      const fault = isObject(member) ? this.look(member, depth + 1) : undefined;
+      const fault = isObject(member) ? this.inspect(member, depth + 1) : undefined;
       if (fault) return below(propertyStep(key), fault);
     }
     return undefined;
@@ -123,9 +123,9 @@ class Walk {
     let at = 0;
     for (const [key, member] of Map.prototype.entries.call(map)) {
       if (this.remaining-- <= 0) return undefined;
-      const inKey = isObject(key) && this.look(key, depth + 1);
+      const inKey = isObject(key) && this.inspect(key, depth + 1);
       if (inKey) return below(keyStep(at), inKey);
-      const fault = isObject(member) && this.look(member, depth + 1);
+      const fault = isObject(member) && this.inspect(member, depth + 1);
       if (fault) return below(valueStep(key), fault);
       at++;
     }
@@ -136,7 +136,7 @@ class Walk {
     let at = 0;
     for (const member of Set.prototype.values.call(set)) {
       if (this.remaining-- <= 0) return undefined;
-      const fault = isObject(member) && this.look(member, depth + 1);
+      const fault = isObject(member) && this.inspect(member, depth + 1);
       if (fault) return below(entryStep(at), fault);
       at++;
     }
@@ -152,7 +152,7 @@ class Walk {
       return faultOf(`is an error named ${show([name])} that arrives as Error ${without}`);
     if (without) return faultOf(`is ${describeClass(error)} that arrives ${without}`);
     const cause = ownValue(error, 'cause');
-    const fault = isObject(cause) && this.look(cause, depth + 1);
+    const fault = isObject(cause) && this.inspect(cause, depth + 1);
     return fault ? below('.cause', fault) : undefined;
   }
 }

@@ -27,9 +27,9 @@ export class Shape {
   constructor(keys: readonly string[], compile?: CompileRecord) {
     this.keys = keys.length <= FEW_KEYS ? keys.map(intern) : keys;
     this.isInherited = this.keys.some(isInherited);
-    let made = 0;
+    let created = 0;
     this.make = (stack, from) => {
-      if (++made === HOT) this.make = compile?.(keys) ?? this.make;
+      if (++created === HOT) this.make = compile?.(keys) ?? this.make;
       return this.fill({}, stack, from);
     };
   }

@@ -1,5 +1,5 @@
 /** Up to this many objects, a linear search is faster than a set. */
-const FEW = 16;
+const MAX_LINEAR_SEARCH = 16;
 
 /** Numbers the objects in a value in visiting order, so that repeated references and cycles can be serialized. */
 export class SeenObjects {
@@ -10,9 +10,9 @@ export class SeenObjects {
   private numbers: Map<object, number> | undefined;
 
   /** Returns the number of an object that was met before. Otherwise the object gets the next number. */
-  meet(object: object): number | undefined {
+  visit(object: object): number | undefined {
     const { few, count } = this;
-    if (count < FEW) {
+    if (count < MAX_LINEAR_SEARCH) {
       for (let at = 0; at < count; at++) if (few[at] === object) return at;
       few[count] = object;
     } else if (this.numbers) {
@@ -28,7 +28,7 @@ export class SeenObjects {
   }
 
   clear(): void {
-    for (let at = Math.min(this.count, FEW) - 1; at >= 0; at--) this.few[at] = undefined;
+    for (let at = Math.min(this.count, MAX_LINEAR_SEARCH) - 1; at >= 0; at--) this.few[at] = undefined;
     this.count = 0;
     this.many = this.numbers = undefined;
   }

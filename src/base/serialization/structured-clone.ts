@@ -54,8 +54,8 @@ function trimViews(objects: Set<object>, transferred: TransferList): Map<unknown
   for (const view of views) {
     const { buffer, byteOffset, byteLength } = view;
     // A buffer that cannot be transferred, as that of WebAssembly, would be copied whole. Shared memory has no size.
-    const enough = (binaryBytes(buffer) as number) / (transferred.includes(buffer) ? 2 : 1);
-    if (objects.has(buffer) || (viewed.get(buffer) as number) >= enough) continue;
+    const threshold = (binaryBytes(buffer) as number) / (transferred.includes(buffer) ? 2 : 1);
+    if (objects.has(buffer) || (viewed.get(buffer) as number) >= threshold) continue;
     const View = Reflect.get(globalThis, Reflect.get(view, Symbol.toStringTag));
     copies.set(view, new View(buffer.slice(byteOffset, byteOffset + byteLength)));
   }

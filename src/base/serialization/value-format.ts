@@ -98,5 +98,5 @@ const util = globalThis.process?.getBuiltinModule?.('util');
 export const isProxy: ((value: object) => boolean) | undefined = util?.types.isProxy;
 
 /** True if a long array surely has no properties beside its elements. Only `inspect` tells that without listing them all. */
-export const hasNoNames = (array: readonly unknown[]): boolean =>
+export const hasOnlyIndexKeys = (array: readonly unknown[]): boolean =>
   util?.inspect(array, { maxArrayLength: 0, depth: 0, customInspect: false }) === `[ ... ${array.length} more items ]`;

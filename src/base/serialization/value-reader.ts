@@ -178,13 +178,13 @@ export class ValueReader {
         return BigInt(this.value(top) as string);
       case format.NATIVE: {
         const native = this.native();
-        return typeof native === 'string' ? native : this.note(native);
+        return typeof native === 'string' ? native : this.remember(native);
       }
       case format.DATE:
-        return this.note(new Date(this.number()));
+        return this.remember(new Date(this.number()));
       case format.BYTES: {
         const from = this.skip(this.size());
-        return this.note(new Uint8Array(this.bytes.subarray(from, this.at)).buffer);
+        return this.remember(new Uint8Array(this.bytes.subarray(from, this.at)).buffer);
       }
       case format.VIEW:
         return this.bufferView(top);
@@ -209,7 +209,7 @@ export class ValueReader {
     return native;
   }
 
-  private note<O>(object: O): O {
+  private remember<O>(object: O): O {
     this.seen[this.seenCount++] = object;
     return object;
   }
@@ -243,7 +243,7 @@ export class ValueReader {
 
   private bufferView(top: number): ArrayBufferView {
     const id = this.seenCount;
-    this.note(undefined);
+    this.remember(undefined);
     const name = format.VIEWS[this.byte()];
     const from = this.number();
     const size = this.number();
@@ -259,7 +259,7 @@ export class ValueReader {
   }
 
   private container(tag: number, container: object, top: number, depth: number): object {
-    this.note(container);
+    this.remember(container);
     if (depth < format.MAX_DEPTH) this.members(tag, container, top, depth + 1);
     else {
       this.deferred ??= [];

@@ -53,8 +53,8 @@ export class ValueWriter extends ByteWriter {
   /** Its parts that are not plain data, which cloning may change. */
   private exotic: object[] | undefined;
 
-  constructor(rules: format.CloneRules, home: Uint8Array = new Uint8Array(256), root = 'task') {
-    super(home);
+  constructor(rules: format.CloneRules, initialBuffer: Uint8Array = new Uint8Array(256), root = 'task') {
+    super(initialBuffer);
     this.rules = rules;
     this.root = root;
   }
@@ -230,7 +230,7 @@ export class ValueWriter extends ByteWriter {
 
   /** Writes a reference if the object has already occurred in this value. Otherwise, assigns it the next index. */
   private repeats(object: object): boolean {
-    const number = this.seen.meet(object);
+    const number = this.seen.visit(object);
     if (number === undefined) return false;
     this.byte(format.SEEN);
     this.size(number);
@@ -258,8 +258,8 @@ export class ValueWriter extends ByteWriter {
     if (this.transferred?.includes(object)) return this.attach(object);
     // Tags also identify objects from other realms. Platform objects either have a global class name or have no fields.
     const tag = kindOf(object);
-    const isOfUser = (tag === 'Object' || !(tag in globalThis)) && areFields(object, Object.keys(object));
-    if (isOfUser || (tag === 'Object' && isPlain(object))) return this.container(format.RECORD, object, depth);
+    const isUserDefined = (tag === 'Object' || !(tag in globalThis)) && areFields(object, Object.keys(object));
+    if (isUserDefined || (tag === 'Object' && isPlain(object))) return this.container(format.RECORD, object, depth);
     this.noteExotic(object);
     if (tag === 'Map') this.container(format.MAP, object, depth);
     else if (tag === 'Set') this.container(format.SET, object, depth);
@@ -325,7 +325,7 @@ export class ValueWriter extends ByteWriter {
   }
 
   private elements(array: unknown[], depth: number): void {
-    const isBare = array.length >= LONG_ARRAY && format.hasNoNames(array);
+    const isBare = array.length >= LONG_ARRAY && format.hasOnlyIndexKeys(array);
     if (isBare && areNumbers(array)) {
       this.byte(format.FLOAT);
       return this.floats(array);

@@ -4,7 +4,7 @@
 /** A request to end streams gracefully, whether or not their schedulers have ended. */
 export interface EarlyEnd {
   /** What happened, as the beginning of an error message: `the pool was closed`. */
-  readonly why: string;
+  readonly description: string;
   /** The error with which waiting tasks are cancelled. It is also the `cause` of the streams' own error. */
   readonly cause?: Error;
   /** Waiting tasks are cancelled instead of finished. */
@@ -113,5 +113,5 @@ export interface Ticket {
    */
   release(isDone: boolean, failure?: ConsumerFailure): void;
   /** Runs `emit`, which emits a value derived from this one. The stages that receive it also become holders. */
-  passOn(outlet: Producer, emit: () => void): void;
+  propagate(outlet: Producer, emit: () => void): void;
 }

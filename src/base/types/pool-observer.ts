@@ -18,7 +18,7 @@ export interface Observer {
   /** Called first, with the name of the solver of each open stream that has one. The pool keeps the map up to date. */
   attached?(solvers: ReadonlyMap<StreamId, string>): void;
   /** A stream was opened, for a scheduler or for `run()` calls. Called in the async context of the code that opened it. */
-  opened?(stream: StreamId, isOfCalls?: boolean): void;
+  opened?(stream: StreamId, isCallStream?: boolean): void;
   /** `run()` was called; its task gets number `index` in the stream. Called in the async context of the caller. */
   called?(stream: StreamId, index: number): void;
   /** Returns one value per task to send along with it. Solvers find the value in their context. */

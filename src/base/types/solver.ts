@@ -113,7 +113,7 @@ export interface SolverHooks {
 }
 
 /** The names of a worker's solvers. `''` stands for a solver without a name. */
-export type SolverOffer = readonly string[];
+export type SolverNames = readonly string[];
 
 declare const types: unique symbol;
 
@@ -122,7 +122,7 @@ export interface SolverModule<T, R> {
   readonly solve: Solve<T, R>;
   readonly hooks: SolverHooks;
   /** @internal */
-  readonly offer?: SolverOffer | undefined;
+  readonly solverNames?: SolverNames | undefined;
   /** @internal Its functions get no context, so they cannot see an abort. */
   readonly isForeign?: true | undefined;
   /** @internal Its values need the serializers of threads.js on the main thread. */

@@ -76,7 +76,7 @@ export interface Source {
    * Whether the scheduler has nothing left although it has not reported its end yet. Consumes no task. Absent if this
    * cannot be known. The source may produce nothing after this call.
    */
-  isSpent?(): boolean;
+  isExhausted?(): boolean;
   /** Resolves when the release begun by `close` is complete, or after `stopTimeout`; `undefined` if it was complete at once. Never rejects. */
   readonly released?: Promise<void> | undefined;
   /**
@@ -97,7 +97,7 @@ export interface Broker {
   /** Offers a task that has failed. `delay` is undefined if no retry is due. Returns whether the broker takes it. */
   redeliver(task: unknown, attempts: number, delay: number | undefined): boolean;
   /** Receives the tasks that `Stage.returnQueued` has removed from the pool. */
-  takeBack(tasks: readonly unknown[]): void;
+  reclaim(tasks: readonly unknown[]): void;
 }
 
 /** The clock and the event loop, as far as pulling needs them. */

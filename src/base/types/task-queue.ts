@@ -27,7 +27,7 @@ export interface QueueContext {
   readonly now: number;
   readonly sendTime: Readonly<SendTime>;
   /** A retry that is being taken only to wait for another worker. */
-  readonly passedOver: Task | undefined;
+  readonly deferredRetry: Task | undefined;
 }
 
 /**
@@ -44,7 +44,7 @@ export interface TaskQueue {
   /** Number of waiting tasks that already hold a place among the buffered results. */
   readonly returned: number;
   /** Whether its tasks must start as soon as they are sent, which rules out prefetching. */
-  readonly startsAtOnce?: boolean | undefined;
+  readonly startsImmediately?: boolean | undefined;
   /** When `advance` may make more tasks ready; undefined if no task waits for a time. */
   readonly wakeAt?: number | undefined;
   /** Updates `ready` for the current time. */

@@ -22,7 +22,7 @@ export interface KeyAndPriority {
 }
 
 /** The attributes that a stream's options compute for each task. */
-export interface Marks extends KeyAndPriority {
+export interface TaskAttributes extends KeyAndPriority {
   /** What `timeout` returns, if it is a function. */
   readonly timeout?: number | undefined;
   /** What `transferList` returns. */
@@ -63,7 +63,7 @@ export interface Task extends KeyAndPriority {
   worker: WorkerId;
   lease: LeaseId;
   /** Position in the queue that holds the task. Only that queue uses it. */
-  place: number;
+  queueIndex: number;
   /** Number of attempts that ended in an error or with the loss of their worker. */
   attempts: number;
   /** Number of attempts that ended with the loss of their worker. */

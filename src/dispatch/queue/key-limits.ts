@@ -4,8 +4,8 @@ import type { KeyRules, SendTime } from '../../base/types/task-queue.js';
 import { byArrival, type Entry, entryHeap, type KeyGroup } from './keyed-entry.js';
 
 /** Receives the first task of each key, for as long as the limits let it start. */
-export interface Offers {
-  offer(entry: Entry): void;
+export interface ReadyQueue {
+  addReady(entry: Entry): void;
   withdraw(entry: Entry): void;
 }
 
@@ -24,11 +24,11 @@ export class KeyLimits {
   private readonly started = new ArrayQueue<KeyGroup>();
   private readonly startedAt = new ArrayQueue<SendTime>();
   private readonly rules: KeyRules;
-  private readonly offers: Offers;
+  private readonly readyQueue: ReadyQueue;
 
-  constructor(rules: KeyRules, offers: Offers) {
+  constructor(rules: KeyRules, readyQueue: ReadyQueue) {
     this.rules = rules;
-    this.offers = offers;
+    this.readyQueue = readyQueue;
   }
 
   /** When a task that waits for its rate may be able to start; undefined if none waits. */
@@ -137,12 +137,12 @@ export class KeyLimits {
     if (entry === group.first) {
       this.setReady(group, 0);
       group.first = group.rest?.pop();
-    } else group.rest?.removeAt(entry.place);
+    } else group.rest?.removeAt(entry.queueIndex);
   }
 
   private setReady(group: KeyGroup, ready: number): void {
-    if (group.ready === 0 && ready > 0) this.offers.offer(group.first as Entry);
-    else if (group.ready > 0 && ready === 0) this.offers.withdraw(group.first as Entry);
+    if (group.ready === 0 && ready > 0) this.readyQueue.addReady(group.first as Entry);
+    else if (group.ready > 0 && ready === 0) this.readyQueue.withdraw(group.first as Entry);
     this.ready += ready - group.ready;
     group.ready = ready;
   }

@@ -15,7 +15,7 @@ export interface Entry {
   rank: number;
   turn: number;
   /** Its position in the heap that holds it. */
-  place: number;
+  queueIndex: number;
 }
 
 /** The waiting tasks of one key, and how much of its limits is in use. */
@@ -44,8 +44,8 @@ export const byRank = (a: Entry, b: Entry): boolean => (a.rank === b.rank ? a.tu
 export const byArrival = (a: Entry, b: Entry): boolean =>
   a.isReturned === b.isReturned ? a.task.id < b.task.id : a.isReturned;
 
-function setPlace(value: { place: number }, at: number): void {
-  value.place = at;
+function setQueueIndex(value: { queueIndex: number }, at: number): void {
+  value.queueIndex = at;
 }
 
-export const entryHeap = (before: typeof byRank): Heap<Entry> => new Heap<Entry>(before, setPlace);
+export const entryHeap = (before: typeof byRank): Heap<Entry> => new Heap<Entry>(before, setQueueIndex);

@@ -1,7 +1,7 @@
 import { LEVEL_MS, NO_KEY } from '../../base/task-attributes.js';
 import type { Task } from '../../base/types/task.js';
 import type { KeyRules, QueueContext, TaskQueue } from '../../base/types/task-queue.js';
-import { KeyLimits, type Offers } from './key-limits.js';
+import { KeyLimits, type ReadyQueue } from './key-limits.js';
 import { byRank, type Entry, entryHeap } from './keyed-entry.js';
 import { ResultSlots } from './ordered-result-slots.js';
 
@@ -9,15 +9,15 @@ import { ResultSlots } from './ordered-result-slots.js';
  * The queue for tasks that have a `key`. Tasks are grouped by key. The first task of a group is offered when the limits
  * of its key allow it, and offered tasks are taken by rank.
  */
-export class KeyedQueue implements TaskQueue, Offers {
+export class KeyedQueue implements TaskQueue, ReadyQueue {
   size = 0;
   returned = 0;
   private readonly context: QueueContext;
   private readonly entries = new Map<number, Entry>();
   private readonly limits: KeyLimits;
-  private readonly offered = entryHeap(byRank);
-  private readonly offeredAgain = entryHeap(byRank);
-  private readonly places: ResultSlots | undefined;
+  private readonly candidates = entryHeap(byRank);
+  private readonly returnedCandidates = entryHeap(byRank);
+  private readonly resultSlots: ResultSlots | undefined;
   private readonly rules: KeyRules;
   private turns = 0;
 
@@ -25,7 +25,7 @@ export class KeyedQueue implements TaskQueue, Offers {
     this.rules = rules;
     this.context = context;
     this.limits = new KeyLimits(rules, this);
-    this.places = ordered ? new ResultSlots() : undefined;
+    this.resultSlots = ordered ? new ResultSlots() : undefined;
   }
 
   get ready(): number {
@@ -33,7 +33,7 @@ export class KeyedQueue implements TaskQueue, Offers {
   }
 
   /** Prefetching is disabled under a rate limit, because the rate counts tasks when they are sent. */
-  get startsAtOnce(): boolean {
+  get startsImmediately(): boolean {
     return this.rules.rate !== undefined;
   }
 
@@ -58,7 +58,7 @@ export class KeyedQueue implements TaskQueue, Offers {
       isReturned: false,
       rank: 0,
       turn: task.id,
-      place: -1,
+      queueIndex: -1,
     };
     this.entries.set(task.id, entry);
     this.size++;
@@ -68,7 +68,7 @@ export class KeyedQueue implements TaskQueue, Offers {
   putBack(tasks: readonly Task[]): void {
     for (const task of tasks) {
       const entry = this.entries.get(task.id) as Entry;
-      entry.isReturned = !this.places;
+      entry.isReturned = !this.resultSlots;
       this.size++;
       this.returned++;
       this.limits.add(entry);
@@ -108,7 +108,7 @@ export class KeyedQueue implements TaskQueue, Offers {
   }
 
   skip({ seq }: Task): void {
-    this.places?.remove(seq);
+    this.resultSlots?.remove(seq);
   }
 
   remove(task: Task): boolean {
@@ -116,7 +116,7 @@ export class KeyedQueue implements TaskQueue, Offers {
     if (!entry?.isWaiting) return false;
     this.size--;
     if (this.cost(entry) === 0) this.returned--;
-    this.places?.remove(task.seq);
+    this.resultSlots?.remove(task.seq);
     this.forget(entry);
     return true;
   }
@@ -125,39 +125,39 @@ export class KeyedQueue implements TaskQueue, Offers {
     return [...this.entries.values()].map(({ task }) => task).filter((task) => this.remove(task));
   }
 
-  offer(entry: Entry): void {
+  addReady(entry: Entry): void {
     const { task, holdsKey } = entry;
     // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
     // round-robin.
-    const goesLast = this.rules.fair && !holdsKey;
-    if (goesLast) entry.turn = this.turns++;
-    if (!this.places) entry.rank = task.priority * LEVEL_MS - (goesLast ? this.context.now : task.queuedAt);
-    if (entry.isReturned) return this.offeredAgain.push(entry);
-    this.offered.push(entry);
+    const movesToBack = this.rules.fair && !holdsKey;
+    if (movesToBack) entry.turn = this.turns++;
+    if (!this.resultSlots) entry.rank = task.priority * LEVEL_MS - (movesToBack ? this.context.now : task.queuedAt);
+    if (entry.isReturned) return this.returnedCandidates.push(entry);
+    this.candidates.push(entry);
   }
 
   withdraw(entry: Entry): void {
-    (entry.isReturned ? this.offeredAgain : this.offered).removeAt(entry.place);
+    (entry.isReturned ? this.returnedCandidates : this.candidates).removeAt(entry.queueIndex);
   }
 
   private next(fresh: number): Entry | undefined {
-    const first = this.offered.peek();
-    const again = this.offeredAgain.peek();
+    const first = this.candidates.peek();
+    const again = this.returnedCandidates.peek();
     return !first || this.cost(first) > fresh || (again && byRank(again, first)) ? again : first;
   }
 
   /** Returns how many additional slots in the result buffer a task needs. */
   private cost({ task, isReturned }: Entry): number {
-    return this.places ? this.places.cost(task.seq) : Number(!isReturned);
+    return this.resultSlots ? this.resultSlots.cost(task.seq) : Number(!isReturned);
   }
 
   private start(entry: Entry): Task {
     this.size--;
     // The task takes one slot with it. The others are reserved for the tasks that it overtakes.
     this.returned += this.cost(entry) - 1;
-    this.places?.take(entry.task.seq);
+    this.resultSlots?.take(entry.task.seq);
     // A task that is passed over makes no attempt, so it does not count against a rate.
-    this.limits.start(entry, entry.task === this.context.passedOver ? undefined : this.context.sendTime);
+    this.limits.start(entry, entry.task === this.context.deferredRetry ? undefined : this.context.sendTime);
     return entry.task;
   }
 

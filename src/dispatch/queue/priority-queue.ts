@@ -15,8 +15,8 @@ import { TaskList } from './task-list.js';
 export class PriorityQueue implements TaskQueue {
   private isBackingOff = false;
   /** New tasks that came in the order of their rank, as nearly all do. Sorting them into a heap would cost more. */
-  private readonly line = new TaskList();
-  /** Rank and id of the last task in `line`. */
+  private readonly fifo = new TaskList();
+  /** Rank and id of the last task in `fifo`. */
   private lastRank = 0;
   private lastId = 0;
   /** New tasks that outrank earlier ones. */
@@ -24,7 +24,7 @@ export class PriorityQueue implements TaskQueue {
   private readonly putBackTasks = new TaskHeap(byPriority);
 
   get size(): number {
-    return this.line.size + this.overtaking.size + this.putBackTasks.size;
+    return this.fifo.size + this.overtaking.size + this.putBackTasks.size;
   }
 
   get ready(): number {
@@ -41,11 +41,11 @@ export class PriorityQueue implements TaskQueue {
 
   push(task: Task): void {
     const rank = rankOf(task);
-    if (this.line.size > 0 && (rank === this.lastRank ? task.id < this.lastId : rank > this.lastRank)) {
+    if (this.fifo.size > 0 && (rank === this.lastRank ? task.id < this.lastId : rank > this.lastRank)) {
       this.overtaking.push(task);
       return;
     }
-    this.line.push(task);
+    this.fifo.push(task);
     this.lastRank = rank;
     this.lastId = task.id;
   }
@@ -55,7 +55,7 @@ export class PriorityQueue implements TaskQueue {
   }
 
   take(count: number, fresh: number): Task[] {
-    if (this.overtaking.size + this.putBackTasks.size === 0) return this.line.takeUpTo(Math.min(count, fresh));
+    if (this.overtaking.size + this.putBackTasks.size === 0) return this.fifo.takeUpTo(Math.min(count, fresh));
     const taken: Task[] = [];
     let capacity = fresh;
     while (taken.length < count) {
@@ -75,11 +75,11 @@ export class PriorityQueue implements TaskQueue {
   }
 
   remove(task: Task): boolean {
-    return this.putBackTasks.remove(task) || this.overtaking.remove(task) || this.line.remove(task);
+    return this.putBackTasks.remove(task) || this.overtaking.remove(task) || this.fifo.remove(task);
   }
 
   clear(): Task[] {
-    const tasks = [...this.putBackTasks.clear(), ...this.overtaking.clear(), ...this.line.takeUpTo(this.line.size)];
+    const tasks = [...this.putBackTasks.clear(), ...this.overtaking.clear(), ...this.fifo.takeUpTo(this.fifo.size)];
     return tasks.sort((a, b) => (byPriority(a, b) ? -1 : 1));
   }
 
@@ -91,11 +91,11 @@ export class PriorityQueue implements TaskQueue {
     const returned = this.putBackTasks.peek();
     if (capacity <= 0) return this.putBackTasks;
     const overtaking = this.overtaking.peek();
-    const inLine = this.line.peek();
-    const isOvertaken = overtaking !== undefined && (!inLine || byPriority(overtaking, inLine));
-    const first = isOvertaken ? overtaking : inLine;
+    const fifoHead = this.fifo.peek();
+    const isOvertaken = overtaking !== undefined && (!fifoHead || byPriority(overtaking, fifoHead));
+    const first = isOvertaken ? overtaking : fifoHead;
     if (returned && (!first || byPriority(returned, first))) return this.putBackTasks;
-    return isOvertaken ? this.overtaking : this.line;
+    return isOvertaken ? this.overtaking : this.fifo;
   }
 }
 

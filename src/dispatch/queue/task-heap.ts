@@ -4,8 +4,8 @@ import type { Task } from '../../base/types/task.js';
 /** A heap of tasks from which any task can be removed. */
 export class TaskHeap extends Heap<Task> {
   constructor(before: (a: Task, b: Task) => boolean) {
-    super(before, (task: { place: number }, at) => {
-      task.place = at;
+    super(before, (task: { queueIndex: number }, at) => {
+      task.queueIndex = at;
     });
   }
 
@@ -16,8 +16,8 @@ export class TaskHeap extends Heap<Task> {
 
   /** Returns false if the task is not in this heap. */
   remove(task: Task): boolean {
-    if (this.at(task.place) !== task) return false;
-    this.removeAt(task.place);
+    if (this.at(task.queueIndex) !== task) return false;
+    this.removeAt(task.queueIndex);
     return true;
   }
 }

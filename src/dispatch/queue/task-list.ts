@@ -10,7 +10,7 @@ export class TaskList {
   private head = 0;
   /** Number of removed tasks that have left a gap behind `head`. */
   private gaps = 0;
-  /** The `place` of the first entry of the array. */
+  /** The `queueIndex` of the first entry of the array. */
   private origin = 0;
 
   get size(): number {
@@ -21,8 +21,8 @@ export class TaskList {
     return this.tasks[this.head];
   }
 
-  push(task: Task & { place: number }): void {
-    task.place = this.origin + this.tasks.push(task) - 1;
+  push(task: Task & { queueIndex: number }): void {
+    task.queueIndex = this.origin + this.tasks.push(task) - 1;
   }
 
   /** Takes the task that has waited longest. */
@@ -48,7 +48,7 @@ export class TaskList {
 
   /** Returns false if the task is not in this list. */
   remove(task: Task): boolean {
-    const at = task.place - this.origin;
+    const at = task.queueIndex - this.origin;
     if (at < this.head || this.tasks[at] !== task) return false;
     this.tasks[at] = undefined;
     this.gaps++;

@@ -10,8 +10,8 @@ import type { lingeringThreads as lingeringThreadsInNode } from '../node/lingeri
 import type { loadedSerializers as loadedSerializersInNode } from '../node/loader/threads-js-serializers.js';
 import type { drainOn as drainOnInNode } from '../node/signals/drain-on-signal.js';
 import type { startDeadline as startDeadlineInNode } from '../node/start/start-deadline.js';
-import type { noteOrigin as noteOriginInNode } from '../node/start/worker-environment.js';
-import type { whyUnsupported as whyUnsupportedInNode } from '../node/unsupported-options.js';
+import type { captureOrigin as captureOriginInNode } from '../node/start/worker-environment.js';
+import type { unsupportedReason as whyUnsupportedInNode } from '../node/unsupported-options.js';
 import type { carriers as carriersInNode } from '../node/worker-isolation.js';
 import type { LoadHints, OpenChannels, Signals, ThreadEvents, TimeSlicer } from '../platform-types.js';
 import { PageSlicer } from './time-slicer.js';
@@ -69,7 +69,7 @@ export const compileRecord = undefined;
 
 export { warn, warnOnce } from './console-warnings.js';
 export { loadThreads } from './load-threads.js';
-export { noticeWorkers } from './observe-new-workers.js';
+export { observeNewWorkers } from './observe-new-workers.js';
 export { startThread } from './web-worker.js';
 export { FACTORY_FORM as WORKER_EXAMPLE, suggestForString, WORKER_FORMS } from './worker-forms.js';
 
@@ -101,7 +101,7 @@ export const debugging: typeof debuggingInNode | undefined = undefined;
 export const carriers: typeof carriersInNode | undefined = undefined;
 
 /** Web Workers inherit no working directory, environment or flags. */
-export const noteOrigin: typeof noteOriginInNode | undefined = undefined;
+export const captureOrigin: typeof captureOriginInNode | undefined = undefined;
 
 /** Browsers have no diagnostics channels. */
 export const channels: OpenChannels | undefined = undefined;
@@ -122,7 +122,7 @@ export const expectUncaught =
 export const closestName: typeof nearestInNode = () => undefined;
 
 /** Accepts every option. Those that browsers do not support are ignored, so that one program can run everywhere. */
-export const whyUnsupported: typeof whyUnsupportedInNode = () => undefined;
+export const unsupportedReason: typeof whyUnsupportedInNode = () => undefined;
 
 /** Does nothing: browsers do not limit the memory of a worker. */
 export const warnOfLowerLimit: typeof warnOfLowerLimitInNode = () => undefined;

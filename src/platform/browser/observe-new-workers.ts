@@ -1,4 +1,4 @@
-import type { WorkerNotices } from '../platform-types.js';
+import type { NewWorkerObserver } from '../platform-types.js';
 
 type Listen = (this: Listening, ...args: unknown[]) => void;
 interface Listening {
@@ -10,7 +10,7 @@ declare const Worker: { readonly prototype: Listening } | undefined;
  * Reports the workers that a function creates and listens to, before their first event. Browsers have no hook for that,
  * so `addEventListener` of workers is replaced until the function returns. Workers created after an `await` are missed.
  */
-export function noticeWorkers(noticed: (worker: object) => void): WorkerNotices {
+export function observeNewWorkers(onWorker: (worker: object) => void): NewWorkerObserver {
   return {
     during(work) {
       if (typeof Worker === 'undefined') return work();
@@ -21,7 +21,7 @@ export function noticeWorkers(noticed: (worker: object) => void): WorkerNotices 
       prototype.addEventListener = function (...args) {
         if (seen.has(this)) return listen.apply(this, args);
         seen.add(this);
-        noticed(this);
+        onWorker(this);
         this.addEventListener(...args);
       };
       try {

@@ -52,7 +52,7 @@ export function recordScriptUrl<W>(create: () => W): W {
  * @param signal - aborts when the worker has answered or ended
  * @returns a description of the mistake, if one was found. It may never settle after an abort.
  */
-export async function findMistake(
+export async function diagnoseScript(
   worker: object,
   isBareUrl: boolean,
   signal: AbortSignal,

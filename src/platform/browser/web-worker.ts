@@ -6,7 +6,7 @@ import type { LeaseId } from '../../base/types/task.js';
 import type { RawThread, ThreadEvents, ThreadOptions, WorkerSource } from '../platform-types.js';
 import { noticeOf, POOL_HELLO } from '../thread-notices.js';
 import { postMessage } from './post-message.js';
-import { findMistake, recordScriptUrl, shouldCheckScripts } from './script-checks.js';
+import { diagnoseScript, recordScriptUrl, shouldCheckScripts } from './script-checks.js';
 import { FACTORY_FORM } from './worker-forms.js';
 
 interface WorkerEvent {
@@ -69,8 +69,8 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
     worker.terminate();
   };
   if (isChecked) {
-    void findMistake(worker, source.kind === 'url', loading.signal).then((mistake) => {
-      if (mistake && !loading.signal.aborted) fail(mistake);
+    void diagnoseScript(worker, source.kind === 'url', loading.signal).then((problem) => {
+      if (problem && !loading.signal.aborted) fail(problem);
     });
   }
 

@@ -1,7 +1,7 @@
-/** Returns undefined if `look` throws: a file or a package is missing, or this process may not read it. */
-export function attempt<V>(look: () => V): V | undefined {
+/** Returns undefined if `action` throws: a file or a package is missing, or this process may not read it. */
+export function attempt<V>(action: () => V): V | undefined {
   try {
-    return look();
+    return action();
   } catch {
     return undefined;
   }

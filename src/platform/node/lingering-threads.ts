@@ -44,12 +44,12 @@ const WARN_MS = 1_000;
 export class NodeLingeringThreads implements LingeringThreads {
   private readonly lingering = new Set<WorkerId>();
   private changed: () => void = () => undefined;
-  private mayLetGo: (worker: WorkerId) => boolean;
+  private canRelease: (worker: WorkerId) => boolean;
   private readonly config: LingeringConfig;
 
   constructor(config: LingeringConfig) {
     this.config = config;
-    this.mayLetGo = () => this.count < config.max;
+    this.canRelease = () => this.count < config.max;
   }
 
   get count(): number {
@@ -58,7 +58,7 @@ export class NodeLingeringThreads implements LingeringThreads {
 
   connect(...[pool, workers, holdsKeys]: Parameters<LingeringThreads['connect']>): void {
     this.changed = () => pool.changed();
-    this.mayLetGo = (worker) => workers.isStopping || (this.count < this.config.max && !holdsKeys(worker));
+    this.canRelease = (worker) => workers.isStopping || (this.count < this.config.max && !holdsKeys(worker));
   }
 
   endingOf(worker: WorkerId): ThreadEnding {
@@ -68,20 +68,22 @@ export class NodeLingeringThreads implements LingeringThreads {
       inNativeCall() {
         isInNativeCall = true;
       },
-      begin: (thread, letGo) => {
+      begin: (thread, onReleased) => {
         const { timeout, clock } = this.config;
         const force = (): void => void thread.terminate();
         if (!isInNativeCall) force();
         if (timers) return;
         const own = clock.schedule(force, timeout);
         timers = own;
-        own.add(clock.schedule(() => warnOnce('REARGUARD_LINGERING', () => stillRuns(worker, timeout)), WARN_MS));
+        own.add(
+          clock.schedule(() => warnOnce('REARGUARD_LINGERING', () => lingeringWarning(worker, timeout)), WARN_MS),
+        );
         const release = (): void => {
-          if (!this.mayLetGo(worker)) return void own.add(clock.schedule(release, FORCE_MS));
+          if (!this.canRelease(worker)) return void own.add(clock.schedule(release, FORCE_MS));
           this.lingering.add(worker);
           // If the process exited now, it would terminate the thread during its native call.
           thread.keepProcessAlive(true);
-          letGo();
+          onReleased();
         };
         if (isInNativeCall) release();
         else own.add(clock.schedule(release, FORCE_MS));
@@ -94,7 +96,7 @@ export class NodeLingeringThreads implements LingeringThreads {
   }
 }
 
-const stillRuns = (worker: WorkerId, timeout: number): string =>
+const lingeringWarning = (worker: WorkerId, timeout: number): string =>
   `worker ${worker} was asked to stop, but is still in a native call. It ends when the call returns. After ` +
   `${timeout} ms it is terminated, which can abort the process. To wait longer, raise stopTimeout above ` +
   'that';

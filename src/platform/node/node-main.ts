@@ -44,11 +44,11 @@ export { warn, warnOnce } from './process-warnings.js';
 export { drainOn } from './signals/drain-on-signal.js';
 export { signals } from './signals/process-signals.js';
 export { loadHints } from './start/load-hints.js';
-export { noticeWorkers } from './start/observe-new-workers.js';
+export { observeNewWorkers } from './start/observe-new-workers.js';
 export { startDeadline } from './start/start-deadline.js';
-export { noteOrigin } from './start/worker-environment.js';
+export { captureOrigin } from './start/worker-environment.js';
 export { suggestForString, WORKER_EXAMPLE, WORKER_FORMS } from './start/worker-forms.js';
-export { whyUnsupported } from './unsupported-options.js';
+export { unsupportedReason } from './unsupported-options.js';
 export { fileVersion } from './worker-file.js';
 export { carriers } from './worker-isolation.js';
 export { copyLargeBuffers, paceMessages } from './worker-messages.js';
@@ -65,9 +65,9 @@ export const channels: OpenChannels | undefined = openChannels;
  * `expectedUncaughtErrors`.
  */
 export const expectUncaught: (error: object) => () => void = expectedUncaughtErrors({
-  listen(heard) {
-    process.on('uncaughtException', heard);
-    return () => process.removeListener('uncaughtException', heard);
+  listen(onSignal) {
+    process.on('uncaughtException', onSignal);
+    return () => process.removeListener('uncaughtException', onSignal);
   },
   hasOthers: () => process.listenerCount('uncaughtException') > 1,
   rethrow(error) {

@@ -13,7 +13,7 @@ import {
 import { encodeError } from '../../base/protocol/encode-error.js';
 import { UNREADABLE_FRAME } from '../../base/protocol/handshake.js';
 import type { MemoryUse } from '../../base/protocol/worker-frames.js';
-import type { Control, WorkerWire } from '../platform-types.js';
+import type { Control, WorkerChannel } from '../platform-types.js';
 import { postWithTransfer, type TransferPort } from '../post-with-transfer.js';
 import { acceptStart } from '../start-handshake.js';
 import { type Envelope, EXPOSED } from '../thread-notices.js';
@@ -113,7 +113,7 @@ function exposeInThread(control: Control, parent: MessagePort): void {
   reportFatalErrors((notice) => parent.postMessage(notice));
   parent.on('messageerror', throwUnreadable);
   parent.postMessage(EXPOSED);
-  const post: WorkerWire['post'] = (frame, transfer) => postWithTransfer(port, frame, transfer, warnOnce);
+  const post: WorkerChannel['post'] = (frame, transfer) => postWithTransfer(port, frame, transfer, warnOnce);
   const receive = acceptStart(control, {
     post,
     leave: () => endWithoutNativeCalls(parent, post, 0),
@@ -178,7 +178,7 @@ function throwUnreadable(cause: unknown): never {
 export { afterInitialOutput, forwardOutput } from './thread-output.js';
 
 /** Interval between checks of what keeps the thread alive, in ms. */
-const LOOK_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 /**
  * Ends this thread, but not during a native call, because that would abort the whole process with many add-ons.
@@ -195,5 +195,5 @@ function endWithoutNativeCalls(input: { unref(): void }, post: (notice: Envelope
   setInterval(() => {
     if (isMainThread || bun || deno || process.getActiveResourcesInfo().length > 0) process.exit();
     post({ rearguard: { type: 'in-native-call' } });
-  }, LOOK_MS).unref();
+  }, POLL_INTERVAL_MS).unref();
 }

@@ -38,7 +38,7 @@ export function isSingleExecutable(): boolean {
 const PERMISSION_FLAGS = ['--permission', '--experimental-permission'];
 
 /** Returns the reason why this runtime does not support an option value, or undefined if it does. */
-export function whyUnsupported(option: Option, value: unknown): string | undefined {
+export function unsupportedReason(option: Option, value: unknown): string | undefined {
   if (option === 'isolation') return value === 'process' && isSingleExecutable() ? NO_PROGRAM : undefined;
   const { bun, deno } = process.versions;
   if (bun) return IN_BUN[option];

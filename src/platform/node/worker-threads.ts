@@ -81,7 +81,7 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
       clearTimeout(stuck);
     },
     keepProcessAlive: (keeps) => (keeps ? worker.ref() : worker.unref()),
-    hear: (message) => writeOutput(worker, message),
+    handleMessage: (message) => writeOutput(worker, message),
   };
 }
 
@@ -91,7 +91,7 @@ const STUCK_MS = 5_000;
 const STUCK =
   'A worker was terminated, but still runs. Some versions of V8 cannot interrupt certain loops: start node with --no-turboshaft-loop-unrolling.';
 
-const NOT_NEW =
+const REUSED_WORKER =
   'the worker factory must create a new worker each time, such as () => new Worker(url): it returned one ' +
   'that was used before';
 
@@ -118,7 +118,7 @@ const taken = new WeakSet<Worker>();
 
 function checkedWorker(worker: unknown): Worker {
   if (worker instanceof Worker) {
-    if (taken.has(worker) || worker.threadId === -1) throw new TypeError(NOT_NEW);
+    if (taken.has(worker) || worker.threadId === -1) throw new TypeError(REUSED_WORKER);
     taken.add(worker);
     return worker;
   }

@@ -1,8 +1,8 @@
 import { combineLatest, distinctUntilChanged, first, map, startWith } from 'rxjs';
 import { drainOn, expectUncaught, signals as processSignals } from '#platform';
 import { OptionError } from '../../base/errors/error-classes.js';
-import { asGiven } from '../../base/interop/prototype-pollution.js';
-import { fairClock } from '../../platform/clocks.js';
+import { safeOptions } from '../../base/interop/prototype-pollution.js';
+import { lagCompensatedClock } from '../../platform/clocks.js';
 import type { Drainable, DrainOn } from '../../platform/node/signals/drain-on-signal.js';
 import { checkAll, milliseconds, need, or, type Rules } from '../../platform/option-rules.js';
 import type { Signals } from '../../platform/platform-types.js';
@@ -100,8 +100,13 @@ export function drainOnSignals<T, R, S = unknown>(
   }
   const checked = checkAll(options, rules(processSignals));
   const drainable = drainableOf(pool as Pool<T, R> | PoolObservable<R>, checked.waiting);
-  const isHardLimit = asGiven(options).timeout !== undefined;
-  return drainOn(isHardLimit ? { ...drainable, unsaved: undefined } : drainable, checked, processSignals, fairClock);
+  const isHardLimit = safeOptions(options).timeout !== undefined;
+  return drainOn(
+    isHardLimit ? { ...drainable, unsaved: undefined } : drainable,
+    checked,
+    processSignals,
+    lagCompensatedClock,
+  );
 }
 
 const rules = (known: Signals | undefined): Rules<DrainOn & { readonly waiting: WaitingTasks }> => ({
@@ -126,26 +131,26 @@ const rules = (known: Signals | undefined): Rules<DrainOn & { readonly waiting: 
 function drainableOf<T, R>(pool: Pool<T, R> | PoolObservable<R>, waiting: WaitingTasks): Drainable {
   const { isRunning$, downstream, shutdown, engine } = controlsOf(pool);
   // Without a handler, a signal would end the process while the last results are being saved.
-  const isOn$ = combineLatest([isRunning$, downstream.isBusy$]).pipe(
+  const isActive$ = combineLatest([isRunning$, downstream.isBusy$]).pipe(
     map((states) => states.includes(true)),
     distinctUntilChanged(),
   );
   const expectUnhandledUntilStopped = (error: object): void => {
     const release = expectUncaught(error);
-    isOn$.pipe(first((isOn) => !isOn)).subscribe({ complete: release });
+    isActive$.pipe(first((isActive) => !isActive)).subscribe({ complete: release });
   };
   return {
-    isOn$,
+    isActive$,
     observe: (observer) => pool.observe(observer),
     unsaved: () => (engine()?.parts.streams.unconsumed ?? 0) + downstream.queued,
     drain(signal) {
-      const { why, cause } = withCause({ why: `${signal} ended the pool` });
+      const { description, cause } = withCause({ description: `${signal} ended the pool` });
       expectUnhandledUntilStopped(cause);
-      shutdown.close({ why, cause }, waiting);
+      shutdown.close({ description, cause }, waiting);
     },
-    terminate(reason, atOnce) {
+    terminate(reason, immediately) {
       expectUnhandledUntilStopped(reason);
-      shutdown.terminate(reason, atOnce);
+      shutdown.terminate(reason, immediately);
       downstream.cancel(reason);
     },
   };

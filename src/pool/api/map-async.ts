@@ -126,7 +126,7 @@ function run<T, R>(
     const { value, ticket } = given instanceof Held ? given : { value: given, ticket: undefined };
     const next = (result: R): void => {
       isEmitted = isSettled;
-      if (ticket) ticket.passOn(outlet, () => subscriber.next(result));
+      if (ticket) ticket.propagate(outlet, () => subscriber.next(result));
       else subscriber.next(result);
     };
     const complete = (): void => {

@@ -11,7 +11,7 @@ import type { Quorum } from '../../base/types/quorum.js';
 import { text } from '../../platform/option-rules.js';
 import { CLOSED, withCause } from '../../quorum/interruption.js';
 import type { ExternalWorker } from '../../workers/external-worker.js';
-import { mayRecordStack, nameCaller } from '../caller-stack.js';
+import { attachCallerStack, mayRecordStack } from '../caller-stack.js';
 import { CHILD_TASK_ERROR } from '../calls.js';
 import { type CheckedTaskOptions, cancelsWaiting, checkLimit, checkTaskOptions } from '../options/check-options.js';
 import type { PoolEngine } from '../pool-engine.js';
@@ -294,6 +294,6 @@ function checkCallOptions(options: object): CheckedTaskOptions {
   try {
     return checkTaskOptions(options);
   } catch (error) {
-    throw nameCaller(error, new Error(), undefined);
+    throw attachCallerStack(error, new Error(), undefined);
   }
 }

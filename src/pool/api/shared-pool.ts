@@ -57,8 +57,8 @@ export function sharedPool<T, R, S = unknown>(name: string, open: () => Pool<T, 
   }
   if (!shared || given !== shared.pool) {
     if (shared !== before) void shared?.pool.terminate().catch(() => undefined);
-    const wanted = 'open must call createPool and return that pool, as in () => createPool(…)';
-    throw new OptionError('open', given, `${wanted}: got ${describeValue(given)}`);
+    const expected = 'open must call createPool and return that pool, as in () => createPool(…)';
+    throw new OptionError('open', given, `${expected}: got ${describeValue(given)}`);
   }
   pools.set(name, shared);
   if (before && before !== shared)
@@ -67,9 +67,9 @@ export function sharedPool<T, R, S = unknown>(name: string, open: () => Pool<T, 
 }
 
 function registry(): Map<string, SharedPool> {
-  const home = globalThis as { [REGISTRY]?: Map<string, SharedPool> };
-  home[REGISTRY] ??= new Map();
-  return home[REGISTRY];
+  const scope = globalThis as { [REGISTRY]?: Map<string, SharedPool> };
+  scope[REGISTRY] ??= new Map();
+  return scope[REGISTRY];
 }
 
 /** Functions are compared by their source text, because reloading a module creates new ones. */
@@ -85,6 +85,6 @@ function originOf({ worker, options: given, solver }: PoolArguments): unknown {
   const code =
     worker.kind === 'factory'
       ? [worker.create]
-      : [worker.functions ?? worker.solve, worker.offer, setup, teardown, onBroadcast];
+      : [worker.functions ?? worker.solve, worker.solverNames, setup, teardown, onBroadcast];
   return { code: code.map(String), options };
 }

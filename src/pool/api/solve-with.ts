@@ -1,7 +1,7 @@
 import { type Observable, type OperatorFunction, type Subscriber, Subscription } from 'rxjs';
 import { DEVELOPMENT } from '#development';
 import { warnOnce } from '#platform';
-import { asGiven } from '../../base/interop/prototype-pollution.js';
+import { safeOptions } from '../../base/interop/prototype-pollution.js';
 import type { PoolOptions, SolveOptions } from '../../base/types/pool-options.js';
 import type { WorkerSource } from '../../base/types/worker-source.js';
 import { sinkOf } from '../../pipeline/subscriber-chain.js';
@@ -76,7 +76,7 @@ export function solveWith<T, R, P = R>(
   return (scheduler) => {
     const createPool = workerPoolFactory<P>(
       // A spread alone would lose the options that are inherited, such as the methods of a class.
-      Object.setPrototypeOf({ ...given, scheduler, worker }, asGiven(given)),
+      Object.setPrototypeOf({ ...given, scheduler, worker }, safeOptions(given)),
     );
     const latestSubscribers = new WeakMap<object, Subscriber<P>>();
     return new PausableObservable<P>((subscriber) => {

@@ -69,9 +69,9 @@ export type Limit = Pick<CheckedPoolOptions, 'size'> | Pick<CheckedPoolOptions, 
  *
  * @throws OptionError: it is invalid
  */
-export function checkLimit(option: 'size' | 'rate', given: unknown): Limit {
-  if (option === 'size') return { size: sizeRule(given, option) };
-  return { rate: rateRule(given, option) };
+export function checkLimit(option: 'size' | 'rate', value: unknown): Limit {
+  if (option === 'size') return { size: sizeRule(value, option) };
+  return { rate: rateRule(value, option) };
 }
 
 const TASK_RULES = /* @__PURE__ */ taskRules();
@@ -128,7 +128,7 @@ export function checkWorkerPoolOptions<T, R>(
 ): CheckedWorkerPoolOptions<T, R> & Adapters {
   const rules: Rules<Omit<CheckedWorkerPoolOptions<T, R>, 'cloneWarning'>> = {
     scheduler: schedulerRule<T>(),
-    worker: (given) => checkWorker<T, R>(unwrapWorker(given).target, allowedProtocols),
+    worker: (value) => checkWorker<T, R>(unwrapWorker(value).target, allowedProtocols),
     ...poolRules(defaults),
     ...solveRules<T, R>(),
   };
@@ -149,21 +149,21 @@ export function checkWorkerPoolOptions<T, R>(
 export function adaptToWorker<O extends Pick<Adapters, 'spread'>>(
   worker: CheckedWorker<never>,
   checked: O,
-  given: PoolOptions = {},
+  value: PoolOptions = {},
 ): O {
   if (worker.kind !== 'external') return checked;
-  worker.checkOptions(given);
+  worker.checkOptions(value);
   worker.checkOptions({ spreadArgs: checked.spread });
-  return { ...checked, size: { min: 1, max: 1 }, concurrencyPerWorker: 1, maxConcurrency: given.concurrencyPerWorker };
+  return { ...checked, size: { min: 1, max: 1 }, concurrencyPerWorker: 1, maxConcurrency: value.concurrencyPerWorker };
 }
 
 export const schedulerRule =
   <T>(): Rule<Scheduler<T>> =>
-  (given, option) => {
-    if (given !== undefined && given !== null) return given as Scheduler<T>;
+  (value, option) => {
+    if (value !== undefined && value !== null) return value as Scheduler<T>;
     throw new OptionError(
       option,
-      given,
+      value,
       'scheduler is missing: pass an iterable, an Observable, or a function that returns one',
     );
   };

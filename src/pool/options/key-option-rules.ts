@@ -1,4 +1,4 @@
-import { asGiven } from '../../base/interop/prototype-pollution.js';
+import { safeOptions } from '../../base/interop/prototype-pollution.js';
 import type { PerKey, Rate } from '../../base/types/pool-options.js';
 import type { KeyRules } from '../../base/types/task-queue.js';
 import {
@@ -25,7 +25,7 @@ export const limitRules = <D>(concurrency: D): Rules<{ concurrency: number | D; 
   concurrency: or(
     need<number>(
       'a positive integer, or Infinity',
-      (given) => given === Number.POSITIVE_INFINITY || isIntegerAtLeast(given, 1),
+      (value) => value === Number.POSITIVE_INFINITY || isIntegerAtLeast(value, 1),
     ),
     concurrency,
   ),
@@ -43,8 +43,8 @@ export const keyOptionRules = (): Rules<Required<KeyOptions>> => ({
 
 /** Applies the defaults. */
 export function keyRulesOf(options: KeyOptions): KeyRules {
-  const { perKey } = asGiven(options);
-  const { concurrency = 1, rate, fair = false } = asGiven(perKey);
+  const { perKey } = safeOptions(options);
+  const { concurrency = 1, rate, fair = false } = safeOptions(perKey);
   return { concurrency, rate, fair };
 }
 
@@ -53,5 +53,5 @@ type StreamOptions = KeyOptions & { readonly [K in 'key' | 'ordered']?: unknown 
 /** @throws OptionError: `perKey` is set without `key`, or `perKey.fair` is combined with `ordered`. */
 export function checkKeyOptions({ key, perKey, ordered }: StreamOptions): void {
   if (perKey && !key) throw invalidOption('key', key, 'a function that returns the key of a task when perKey is set');
-  if (asGiven(perKey).fair && ordered) throw invalidOption('perKey.fair', true, 'omitted when ordered is set');
+  if (safeOptions(perKey).fair && ordered) throw invalidOption('perKey.fair', true, 'omitted when ordered is set');
 }

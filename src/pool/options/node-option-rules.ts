@@ -1,4 +1,4 @@
-import { whyUnsupported } from '#platform';
+import { unsupportedReason } from '#platform';
 import { OptionError } from '../../base/errors/error-classes.js';
 import { isPolluted } from '../../base/interop/prototype-pollution.js';
 import type { PoolOptions } from '../../base/types/pool-options.js';
@@ -23,20 +23,20 @@ export type CheckedNodeOptions = Checked<
 > & { readonly env: Readonly<Record<string, string>> | undefined };
 
 const stack: Rule<number | undefined> = or(
-  need('a number of at least 0.5', (given) => Number.isFinite(given) && given >= 0.5),
+  need('a number of at least 0.5', (input) => Number.isFinite(input) && input >= 0.5),
 );
 
-const env: Rule<Record<string, string>> = (given, option) => {
-  if (!isRecord(given)) throw invalidOption(option, given, 'an object of strings');
+const env: Rule<Record<string, string>> = (input, option) => {
+  if (!isRecord(input)) throw invalidOption(option, input, 'an object of strings');
   // A Map or a promise has no properties, so the workers would have no variables.
-  if (Object.prototype.toString.call(given) !== '[object Object]' || Symbol.iterator in given) {
-    const { message } = invalidOption(option, given, 'an object of strings (for a Map, use Object.fromEntries)');
+  if (Object.prototype.toString.call(input) !== '[object Object]' || Symbol.iterator in input) {
+    const { message } = invalidOption(option, input, 'an object of strings (for a Map, use Object.fromEntries)');
     // The error does not carry the value, which may contain secrets.
     throw new OptionError(option, undefined, message);
   }
   const variables: [string, string][] = [];
-  for (const name in given) {
-    const value: unknown = isPolluted(given, name) ? undefined : Reflect.get(given, name);
+  for (const name in input) {
+    const value: unknown = isPolluted(input, name) ? undefined : Reflect.get(input, name);
     // A variable whose value is `undefined` would reach a Node worker as the text "undefined".
     if (value !== undefined) variables.push([name, text(value, `${option}.${name}`)]);
   }
@@ -45,17 +45,17 @@ const env: Rule<Record<string, string>> = (given, option) => {
 
 const words = need<readonly string[]>(
   'an array of strings',
-  (given: unknown) => Array.isArray(given) && given.every((each) => typeof each === 'string'),
+  (input: unknown) => Array.isArray(input) && input.every((each) => typeof each === 'string'),
 );
 
 /** Rejects an otherwise valid option that the current runtime does not support. */
 const ifSupported =
   <V>(rule: Rule<V>): Rule<V> =>
-  (given, option) => {
-    const value = rule(given, option);
-    const why = whyUnsupported(option as Parameters<typeof whyUnsupported>[0], value);
+  (input, option) => {
+    const value = rule(input, option);
+    const description = unsupportedReason(option as Parameters<typeof unsupportedReason>[0], value);
     // The environment may contain secrets, and an uncaught error is printed with all of its properties.
-    if (why) throw new OptionError(option, option === 'env' ? undefined : given, why);
+    if (description) throw new OptionError(option, option === 'env' ? undefined : input, description);
     return value;
   };
 
@@ -75,5 +75,5 @@ export const nodeRules: Rules<CheckedNodeOptions> = {
   ),
   env: or(ifSupported(env)),
   // A copy, so that later workers get the same flags.
-  execArgv: or(ifSupported((given, option) => [...words(given, option)])),
+  execArgv: or(ifSupported((input, option) => [...words(input, option)])),
 };

@@ -19,8 +19,8 @@ const SIZE_HINT = 'size, a number or { min, max }';
 
 /** Hints by name, in lower case: parts of nested options, and the names that other pools and queues use. Each hint begins with the option that is meant. */
 const ALIASES = new Map<string, string>();
-const addAliases = (meant: string, names: string): void => {
-  for (const name of names.split(' ')) ALIASES.set(name, meant);
+const addAliases = (suggestion: string, names: string): void => {
+  for (const name of names.split(' ')) ALIASES.set(name, suggestion);
 };
 
 addAliases(
@@ -112,9 +112,9 @@ export const optionHint: Hint = (name, allowed, near) => {
   if (near && (!ALIASES.has(key) || key.startsWith(near.toLowerCase()))) return undefined;
   const advice = ADVICE.get(key);
   if (advice) return advice;
-  const meant = ALIASES.get(key);
-  const [option = ''] = /^\w+/.exec(meant ?? '') ?? [];
-  if (!meant) return undefined;
+  const suggestion = ALIASES.get(key);
+  const [option = ''] = /^\w+/.exec(suggestion ?? '') ?? [];
+  if (!suggestion) return undefined;
   const otherFunctions = allowed.includes(option) ? '' : functionsWith(option);
-  return `use ${meant}${otherFunctions && `; an option of ${otherFunctions}`}`;
+  return `use ${suggestion}${otherFunctions && `; an option of ${otherFunctions}`}`;
 };

@@ -58,10 +58,10 @@ export type CheckedPoolOptions = Checked<
 
 const range = nested({ min: integerAtLeast(0), max: integerAtLeast(1) });
 
-export const sizeRule: Rule<CheckedPoolOptions['size']> = (given, option) => {
-  if (isIntegerAtLeast(given, 1)) return { min: given, max: given };
-  if (!isRecord(given)) throw invalidOption(option, given, 'a positive integer, or { min, max }');
-  const { min, max } = range(given, option);
+export const sizeRule: Rule<CheckedPoolOptions['size']> = (value, option) => {
+  if (isIntegerAtLeast(value, 1)) return { min: value, max: value };
+  if (!isRecord(value)) throw invalidOption(option, value, 'a positive integer, or { min, max }');
+  const { min, max } = range(value, option);
   if (max < min) throw invalidOption(`${option}.max`, max, `at least ${option}.min, ${min}`);
   return { min, max };
 };
@@ -93,16 +93,16 @@ export const poolRules = (defaults: { size: number }): Rules<Omit<CheckedPoolOpt
       onErrors: or(
         need(
           'an array of error names or codes, such as ["ExitStatus"]',
-          (given: unknown) =>
-            Array.isArray(given) &&
-            given.every((each) => Number.isInteger(each) || (typeof each === 'string' && each !== '')),
+          (value: unknown) =>
+            Array.isArray(value) &&
+            value.every((each) => Number.isInteger(each) || (typeof each === 'string' && each !== '')),
         ),
       ),
     }),
     NEVER,
   ),
   ...nodeRules,
-  workerData: (given) => given,
+  workerData: (value) => value,
   serializer: serializerRule,
 });
 

@@ -31,20 +31,20 @@ export type CheckedSolveOptions<T, R> = Checked<
   readonly deadLetters: NextObserver<DeadLetter<T>> | undefined;
 };
 
-const isSignal = (given: Partial<AbortSignal> | null): boolean =>
-  typeof given?.aborted === 'boolean' &&
-  typeof given.addEventListener === 'function' &&
-  typeof given.removeEventListener === 'function';
+const isSignal = (input: Partial<AbortSignal> | null): boolean =>
+  typeof input?.aborted === 'boolean' &&
+  typeof input.addEventListener === 'function' &&
+  typeof input.removeEventListener === 'function';
 
 /** An abort signal of any realm or polyfill, recognised by its members. */
-const abortSignal: Rule<AbortSignal> = (given, option) => {
-  if (isSignal(given as Partial<AbortSignal> | null)) return given as AbortSignal;
-  const { signal } = (given ?? {}) as { signal?: Partial<AbortSignal> | null };
-  const wanted = isSignal(signal ?? null) ? 'an AbortSignal (give its "signal")' : 'an AbortSignal';
-  throw invalidOption(option, given, wanted);
+const abortSignal: Rule<AbortSignal> = (input, option) => {
+  if (isSignal(input as Partial<AbortSignal> | null)) return input as AbortSignal;
+  const { signal } = (input ?? {}) as { signal?: Partial<AbortSignal> | null };
+  const expected = isSignal(signal ?? null) ? 'an AbortSignal (give its "signal")' : 'an AbortSignal';
+  throw invalidOption(option, input, expected);
 };
 
-const isCount = (given: unknown): given is number => given === Infinity || isIntegerAtLeast(given, 0);
+const isCount = (input: unknown): input is number => input === Infinity || isIntegerAtLeast(input, 0);
 
 export const retryRule = <T>(): Rule<Retry<T>> => {
   const rule = nested<Retry<T>>({
@@ -52,32 +52,32 @@ export const retryRule = <T>(): Rule<Retry<T>> => {
     delay: or(
       need<NonNullable<Retry<T>['delay']>>(
         `a non-negative number of milliseconds, up to ${MAX_DELAY_MS}, or a function`,
-        (given) => typeof given === 'function' || isDuration(given),
+        (input) => typeof input === 'function' || isDuration(input),
       ),
       0,
     ),
     shouldRetry: or(callable<NonNullable<Retry<T>['shouldRetry']>>()),
   });
-  return (given, option) => {
-    if (isRecord(given)) return rule(given, option);
-    if (isCount(given)) return { count: given, delay: 0, shouldRetry: undefined };
-    throw invalidOption(option, given, 'a non-negative integer, Infinity, or { count, delay, shouldRetry }');
+  return (input, option) => {
+    if (isRecord(input)) return rule(input, option);
+    if (isCount(input)) return { count: input, delay: 0, shouldRetry: undefined };
+    throw invalidOption(option, input, 'a non-negative integer, Infinity, or { count, delay, shouldRetry }');
   };
 };
 
-const observer = <V>(given: unknown, option: string): NextObserver<V> => {
-  if (typeof (given as { next?: unknown } | null)?.next === 'function') return given as NextObserver<V>;
-  if (typeof given === 'function') return { next: (value) => given(value) };
-  throw invalidOption(option, given, 'a function, or an observer with a next function');
+const observer = <V>(input: unknown, option: string): NextObserver<V> => {
+  if (typeof (input as { next?: unknown } | null)?.next === 'function') return input as NextObserver<V>;
+  if (typeof input === 'function') return { next: (value) => input(value) };
+  throw invalidOption(option, input, 'a function, or an observer with a next function');
 };
 
 /** Accepts a timeout, or a function that returns one. The function is wrapped to validate its return value too. */
 const timeoutRule =
   <T>(): Rule<NonNullable<SolveOptions<T, unknown>['timeout']>> =>
-  (given, option) =>
-    typeof given === 'function'
-      ? (task: T) => or(millisecondsOrInfinity)(given(task), option)
-      : millisecondsOrInfinity(given, option);
+  (input, option) =>
+    typeof input === 'function'
+      ? (task: T) => or(millisecondsOrInfinity)(input(task), option)
+      : millisecondsOrInfinity(input, option);
 
 /**
  * Rejects options that are valid alone but not together.
@@ -109,7 +109,7 @@ export const solveRules = <T, R>(): Rules<CheckedSolveOptions<T, R>> => ({
   priority: or(callable()),
   processConcurrency: or(integerAtLeast(1), 1),
   journal: or(
-    need('a journal, such as fileJournal(path)', (given: { wrapStream?: unknown } | null) => given?.wrapStream),
+    need('a journal, such as fileJournal(path)', (input: { wrapStream?: unknown } | null) => input?.wrapStream),
   ),
   onProgress: or(callable()),
   onInterrupted: or(callable()),
@@ -121,7 +121,7 @@ export type CheckedTaskOptions<T = unknown> = Checked<Omit<TaskOptions<T>, 'retr
   readonly retry: Retry<T> | undefined;
 };
 
-const value = /* @__PURE__ */ need('a value (only streams accept a function)', (given) => typeof given !== 'function');
+const value = /* @__PURE__ */ need('a value (only streams accept a function)', (input) => typeof input !== 'function');
 
 /** The rules for the options of one task. */
 export const taskRules = (): Rules<CheckedTaskOptions> => ({
@@ -131,7 +131,7 @@ export const taskRules = (): Rules<CheckedTaskOptions> => ({
   transferList: or(
     need(
       'an array of transferable objects',
-      (given: unknown) => Array.isArray(given) && given.every((each) => Object(each) === each),
+      (input: unknown) => Array.isArray(input) && input.every((each) => Object(each) === each),
     ),
   ),
   key: value,

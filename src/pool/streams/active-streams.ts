@@ -4,7 +4,7 @@ import type { StreamDefinition } from './definition.js';
 import { type Destination, Stream, type StreamPool } from './stream.js';
 
 /** The streams of a pool that have not ended. */
-export class OpenStreams {
+export class ActiveStreams {
   private readonly byId = new Map<StreamId, Stream>();
   private readonly pool: StreamPool;
   /** Id 0 belongs to the `run()` calls of the default solver. */

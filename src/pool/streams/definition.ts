@@ -1,7 +1,7 @@
 import { isObservable } from 'rxjs';
 import { isThenable } from '../../base/interop/is-thenable.js';
 import { DEFAULT_QUEUE_CAPACITY, MAX_BYTES } from '../../base/stream-limits.js';
-import { markTasks } from '../../base/task-attributes.js';
+import { createAttributeReader } from '../../base/task-attributes.js';
 import type { Scheduler } from '../../base/types/scheduler.js';
 import type { OpenSource, Overflow, Source } from '../../base/types/source.js';
 import type { StreamId } from '../../base/types/task.js';
@@ -131,15 +131,15 @@ export function dispatchConfig(
 export function taskCallbacks(
   { key, priority, timeout, transferList, payload, retry, onProgress }: StreamOptions,
   inContext: InContext,
-): Required<Pick<StreamHandlers, 'marks' | 'payload' | 'retryAfter' | 'progress'>> {
-  const marks = markTasks({
+): Required<Pick<StreamHandlers, 'attributes' | 'payload' | 'retryAfter' | 'progress'>> {
+  const attributes = createAttributeReader({
     key,
     priority,
     transferList,
     timeout: typeof timeout === 'function' ? timeout : undefined,
   });
   return {
-    marks: marks && ((values) => inContext(() => marks(values))),
+    attributes: attributes && ((values) => inContext(() => attributes(values))),
     payload: payload && ((value) => inContext(() => readPayload(payload, value))),
     retryAfter: (task, thrown) => retry && inContext(() => retryAfter(retry, task, thrown)),
     progress: onProgress && ((task, value) => inContext(() => onProgress(value, task.value))),

@@ -40,7 +40,7 @@ export class ResultStreams {
           timeout: this.poolOptions.stopTimeout,
           shared: [],
         } as const;
-        const report = (isFirst: boolean) => reportUnstarted(closing.why, definition, isFirst);
+        const report = (isFirst: boolean) => reportUnstarted(closing.description, definition, isFirst);
         if (this.enclosing.interrupt(subscriber, stop, report)) return undefined;
       } else this.enclosing.accepted(subscriber);
       return this.subscribe(definition, subscriber);
@@ -54,7 +54,7 @@ export class ResultStreams {
     return new ResultIterator<V>(
       (consumer, ended) =>
         this.open(definition, {
-          wanted: 'pulled values',
+          expects: 'pulled values',
           consumer,
           inContext: captureContext(),
           ended,
@@ -80,7 +80,7 @@ export class ResultStreams {
       this.downstream.follow([subscriber], () => inContext(notify));
     };
     const consumer = new PausableSubscriber(subscriber);
-    const stream = this.open(definition, { wanted: 'values', consumer, inContext, ended });
+    const stream = this.open(definition, { expects: 'values', consumer, inContext, ended });
     return () => {
       if (!hasEnded) stream?.abandon(new DOMException('the subscriber unsubscribed', 'AbortError'));
     };
@@ -113,12 +113,12 @@ class PausableSubscriber implements Consumer<unknown> {
 }
 
 /** Reports a stream that a shutdown has kept from starting, with the tasks that its scheduler gives synchronously. */
-function reportUnstarted(why: string, { scheduler, options }: StreamDefinition, shouldWarn: boolean): void {
+function reportUnstarted(description: string, { scheduler, options }: StreamDefinition, shouldWarn: boolean): void {
   const { onInterrupted } = options;
   const cancelledTasks: unknown[] = Array.isArray(scheduler) ? [...scheduler] : [];
   if (onInterrupted && isObservable(scheduler))
     scheduler.subscribe({ next: (task) => cancelledTasks.push(task), error: () => undefined }).unsubscribe();
-  const reason = new PoolClosedError(`${why} before this stream was started`, { cancelledTasks });
+  const reason = new PoolClosedError(`${description} before this stream was started`, { cancelledTasks });
   if (onInterrupted) onInterrupted(reason);
   else if (shouldWarn) warn(interruptionWarning(reason));
 }

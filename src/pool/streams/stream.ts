@@ -35,8 +35,8 @@ import { ReuseWatch } from '../reused-task-warning.js';
 import { dispatchConfig, type StreamDefinition, taskCallbacks } from './definition.js';
 import { type MakeSink, type MiddlewareSession, streamControl } from './middleware.js';
 
-/** How something ended: undefined for completion. An error `isOrderly` if it only reports a graceful shutdown. */
-export type Ending = { readonly error: unknown; readonly isOrderly?: true } | undefined;
+/** How something ended: undefined for completion. An error `isGraceful` if it only reports a graceful shutdown. */
+export type Ending = { readonly error: unknown; readonly isGraceful?: true } | undefined;
 
 /** Where the results of a stream go. */
 export type Destination = ResultConsumer & {
@@ -128,7 +128,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
     this.destination = destination;
     this.pool = pool;
     this.onEnded = onEnded;
-    this.outlet = destination.wanted === 'pulled values' ? undefined : destination.consumer.outlet;
+    this.outlet = destination.expects === 'pulled values' ? undefined : destination.consumer.outlet;
     if (this.outlet) this.outlet.supplier = this;
     this.session = definition.createSession?.(streamControl(pool.dispatcher, id));
     const make: MakeSink = (target, options, events) =>
@@ -152,7 +152,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
     else {
       // Listen first, because the scheduler itself may abort the signal.
       if (signal)
-        this.reaching('releasing')
+        this.whenPhase('releasing')
           .subscribe()
           .add(onAbort(signal, (reason) => this.abort(reason)));
       const open = sourceInContext((this.session ?? definition).open, destination.inContext);
@@ -366,7 +366,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
     return !this.isDelivered && !this.cancellation;
   }
 
-  private reaching(phase: Phase): Observable<Phase> {
+  private whenPhase(phase: Phase): Observable<Phase> {
     return this.phase$.pipe(
       filter((each) => each === phase),
       take(1),
@@ -374,7 +374,7 @@ export class Stream implements SinkEvents, Stage, Supplier {
   }
 
   private whenOpen(work: () => void): void {
-    if (this.phase === 'opening') this.reaching('reading').subscribe(work);
+    if (this.phase === 'opening') this.whenPhase('reading').subscribe(work);
     else work();
   }
 
@@ -416,17 +416,17 @@ export class Stream implements SinkEvents, Stage, Supplier {
   private handlers(reuse: ReuseWatch | undefined): StreamHandlers {
     const { source, sink } = this;
     const { options } = this.definition;
-    const { marks, payload, retryAfter, progress } = taskCallbacks(options, this.destination.inContext);
+    const { attributes, payload, retryAfter, progress } = taskCallbacks(options, this.destination.inContext);
     return {
       source,
       payload,
       retryAfter,
       progress,
-      marks:
-        marks &&
+      attributes:
+        attributes &&
         ((values) => {
           const wasActive = this.isActive;
-          const marked = marks(values);
+          const marked = attributes(values);
           // If an option has cancelled the stream, throwing gets the values reported as dropped.
           if (wasActive && this.cancellation) throw this.cancellation.error;
           return marked;
@@ -489,10 +489,10 @@ export class Stream implements SinkEvents, Stage, Supplier {
   /** Ends the input of an interrupted stream. */
   private closeSource(): void {
     if (!this.isActive) return;
-    if (this.source.isSpent?.()) this.isInputComplete = true;
+    if (this.source.isExhausted?.()) this.isInputComplete = true;
     this.endInput();
     // A loop may be awaiting `close()` instead of reading, so its remaining tasks must not wait for result capacity.
-    this.pool.dispatcher.drain(this.id, this.destination.wanted === 'pulled values');
+    this.pool.dispatcher.drain(this.id, this.destination.expects === 'pulled values');
     this.stopController?.abort();
   }
 
@@ -556,10 +556,10 @@ export class Stream implements SinkEvents, Stage, Supplier {
     try {
       this.destination.inContext(() => onInterrupted?.(error));
     } catch (thrown) {
-      return { error: thrown, isOrderly: true };
+      return { error: thrown, isGraceful: true };
     }
     if (onInterrupted || (this.interruption?.request.isWanted && error.cancelled === 0)) return undefined;
-    if (!this.outlet) return { error, isOrderly: true };
+    if (!this.outlet) return { error, isGraceful: true };
     // An Observable completes, so that downstream operators flush. A loop at the end of the pipeline throws afterwards.
     const loops = loopsDownstreamOf(this.outlet);
     for (const loop of loops) loop.interrupted?.(error);

@@ -166,11 +166,11 @@ class AsyncIteratorSource<T> implements Source {
   }
 
   /** The iterator has finished or failed, so it needs no `return()`. */
-  private finish(tell: () => void): void {
+  private finish(notify: () => void): void {
     const { phase } = this;
     this.pending = false;
     this.phase = 'closed';
     if (phase !== 'closed' || !this.canInterrupt) this.endWait?.();
-    if (phase !== 'closed') tell();
+    if (phase !== 'closed') notify();
   }
 }

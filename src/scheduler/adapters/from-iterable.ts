@@ -99,7 +99,7 @@ class IteratorSource<T> implements Source {
     if (phase === 'open' && !this.insideNext) this.release();
   }
 
-  isSpent(): boolean {
+  isExhausted(): boolean {
     if (this.phase !== 'open') return this.phase === 'spent';
     if (!this.isOwn || this.insideNext) return false;
     const step = this.iterator.next();

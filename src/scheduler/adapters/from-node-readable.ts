@@ -45,7 +45,7 @@ function readingOf<T>(stream: NodeReadable<T>, drop: (values: T[]) => void): Rea
   const hasBuffer = stream.readableLength !== undefined;
   if (hasBuffer && !stream.readableObjectMode) keepChunksApart(stream);
   const own = stream[Symbol.asyncIterator]();
-  let isLeft = false;
+  let isReleased = false;
   let isIdle: (() => boolean) | undefined;
   // Some streams, such as unzipper's, emit `end` themselves, so their state does not show it.
   let hasEmittedEnd = false;
@@ -61,8 +61,8 @@ function readingOf<T>(stream: NodeReadable<T>, drop: (values: T[]) => void): Rea
   // A destroyed stream may emit an error until it is closed.
   stream.on('close', removeListeners);
   const leave = (): void => {
-    if (isLeft) return;
-    isLeft = true;
+    if (isReleased) return;
+    isReleased = true;
     const rest = hasBuffer ? takeBuffer(stream, drop) : [];
     stream.destroy();
     drop(rest);
@@ -79,12 +79,12 @@ function readingOf<T>(stream: NodeReadable<T>, drop: (values: T[]) => void): Rea
         if (!step.done) return step;
         if (endedEarly(stream, hasEmittedEnd)) throw new SourceError('the Node stream was destroyed before its end');
       } catch (error) {
-        if (!isLeft) {
+        if (!isReleased) {
           leave();
           throw error;
         }
       }
-      if (!isLeft) removeListeners();
+      if (!isReleased) removeListeners();
       return { done: true, value: undefined };
     },
     async return() {

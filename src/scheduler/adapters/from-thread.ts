@@ -17,7 +17,7 @@ import type {
   TaskFactory,
   ThreadScheduler,
 } from '../../base/types/thread-scheduler.js';
-import { fairClock, rxjsClock } from '../../platform/clocks.js';
+import { lagCompensatedClock, rxjsClock } from '../../platform/clocks.js';
 import { DEFAULT_TIMEOUTS } from '../../platform/default-timeouts.js';
 import { invalidOption, reading } from '../../platform/option-rules.js';
 import { checkWorkerUrl, isClass, suggestFactory } from '../../workers/check-worker.js';
@@ -88,7 +88,7 @@ export function fromThread<T, D = unknown>(
 const startScheduler: StartScheduler = (thread, data, sourceOptions, events) =>
   thread.kind === 'inline'
     ? inlineScheduler({ ...sourceOptions, ...thread, data, clock: rxjsClock }, events)
-    : schedulerThread({ ...sourceOptions, source: thread, data, clock: fairClock }, events);
+    : schedulerThread({ ...sourceOptions, source: thread, data, clock: lagCompensatedClock }, events);
 
 /**
  * Opens a scheduler made by `fromThread`.
@@ -124,7 +124,7 @@ export type CheckedThread =
     };
 
 const OPTION = 'fromThread.worker';
-const WANTED =
+const EXPECTED =
   "a URL such as new URL('./tasks.worker.js', import.meta.url), a function without parameters that creates " +
   'a worker, or what exposeScheduler returned';
 
@@ -141,7 +141,7 @@ function checkThread(worker: unknown, allowedProtocols: readonly string[]): Chec
     if (typeof worker === 'function' && worker.length === 0) {
       return { kind: 'factory', create: worker as () => unknown };
     }
-    if (typeof worker !== 'object' || worker === null) throw invalidOption(OPTION, worker, WANTED);
+    if (typeof worker !== 'object' || worker === null) throw invalidOption(OPTION, worker, EXPECTED);
     const url = checkWorkerUrl(OPTION, worker, allowedProtocols);
     if (url) return { kind: 'url', url };
     const { tasks, serializer, solve, postMessage } = worker as Record<string, unknown>;
@@ -151,7 +151,7 @@ function checkThread(worker: unknown, allowedProtocols: readonly string[]): Chec
     throw invalidOption(
       OPTION,
       worker,
-      typeof postMessage === 'function' ? 'a function that creates the worker: () => new Worker(…)' : WANTED,
+      typeof postMessage === 'function' ? 'a function that creates the worker: () => new Worker(…)' : EXPECTED,
     );
   });
 }
@@ -168,13 +168,13 @@ class ThreadSource<T> implements Source {
   private readonly stage: Stage | undefined;
   private readonly serializer: Serializer | undefined;
   /** The thread does not have the serializer of the pool, so its tasks cannot be read. */
-  private isMisfit = false;
+  private hasSerializerMismatch = false;
   private isDraining = false;
   private readonly sink: SourceSink<T>;
   private readonly thread: SchedulerThread;
   private phase: 'starting' | 'ready' | 'leaving' | 'stopped' | 'lost' = 'starting';
   /** Number of tasks that were requested and have not arrived yet. */
-  private owed = 0;
+  private outstanding = 0;
   private reported: MemberState = 'starting';
   private report: ((state: MemberState) => void) | undefined;
 
@@ -194,14 +194,14 @@ class ThreadSource<T> implements Source {
 
   request(count: number): void {
     if (!this.isOpen) return;
-    this.owed += count;
+    this.outstanding += count;
     this.thread.request(count);
     this.reportChange();
   }
 
   /** The thread sends the tasks that it has already pulled before it reports that it has closed. */
   drain(): boolean {
-    const hasMore = this.isOpen && this.owed > 0;
+    const hasMore = this.isOpen && this.outstanding > 0;
     if (hasMore) this.close();
     this.isDraining = hasMore;
     return hasMore;
@@ -226,7 +226,7 @@ class ThreadSource<T> implements Source {
   }
 
   private get state(): MemberState {
-    if (this.phase === 'ready') return this.owed > 0 ? 'busy' : 'idle';
+    if (this.phase === 'ready') return this.outstanding > 0 ? 'busy' : 'idle';
     return this.phase === 'leaving' ? 'stopping' : this.phase;
   }
 
@@ -234,12 +234,12 @@ class ThreadSource<T> implements Source {
   private decode(frame: SchedulerUpFrame): void {
     const { serializer } = this;
     if (frame.type === 'ready' && !canRead(serializer, frame.sample, 'worker')) {
-      this.isMisfit = true;
-      const wanted = 'serializer must be the same in the pool and in exposeScheduler(tasks, { serializer })';
-      return this.fail(new OptionError('serializer', serializer, wanted));
+      this.hasSerializerMismatch = true;
+      const expected = 'serializer must be the same in the pool and in exposeScheduler(tasks, { serializer })';
+      return this.fail(new OptionError('serializer', serializer, expected));
     }
-    if (frame.type !== 'tasks' || !(serializer || this.isMisfit)) return this.receive(frame);
-    if (this.isMisfit) return;
+    if (frame.type !== 'tasks' || !(serializer || this.hasSerializerMismatch)) return this.receive(frame);
+    if (this.hasSerializerMismatch) return;
     const values: unknown[] = [];
     const flush = (): unknown => values.length > 0 && this.receive({ type: 'tasks', values: values.splice(0) });
     for (const data of frame.values) {
@@ -264,7 +264,7 @@ class ThreadSource<T> implements Source {
     if (!this.isOpen) return this.receiveLate(frame);
     if (frame.type === 'ready') this.phase = 'ready';
     else if (frame.type === 'tasks') {
-      this.owed -= frame.values.length;
+      this.outstanding -= frame.values.length;
       this.sink.next(frame.values as T[]);
     } else return this.ended(frame.error);
     this.reportChange();

@@ -46,8 +46,8 @@ export function exposeRole<K extends keyof Control>(role: K, begin: Control[K], 
     return;
   }
   if (!isFromEntry && roles[role]?.isFromEntry) return;
-  const offered: Role<K> = { begin, isFromEntry };
-  Object.assign(roles, { [role]: offered });
+  const entry: Role<K> = { begin, isFromEntry };
+  Object.assign(roles, { [role]: entry });
   whenStartedByPool(exposeControl, isFromEntry);
 }
 
@@ -56,8 +56,8 @@ function exposeControl(): void {
   if (isExposed) return;
   isExposed = true;
   expose({
-    connect: (wire, welcome) => requireRole('connect')(wire, welcome),
-    schedule: (wire, data, reportsCloneLoss) => requireRole('schedule')(wire, data, reportsCloneLoss),
+    connect: (channel, workerInit) => requireRole('connect')(channel, workerInit),
+    schedule: (channel, data, reportsCloneLoss) => requireRole('schedule')(channel, data, reportsCloneLoss),
   });
 }
 

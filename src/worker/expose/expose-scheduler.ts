@@ -5,7 +5,7 @@ import type { SchedulerDownFrame } from '../../base/protocol/scheduler-frames.js
 import { forwardedWarning } from '../../base/serialization/clone-warning.js';
 import type { Serializer } from '../../base/serialization/serializer.js';
 import type { SchedulerModule, TaskFactory } from '../../base/types/thread-scheduler.js';
-import type { WorkerWire } from '../../platform/platform-types.js';
+import type { WorkerChannel } from '../../platform/platform-types.js';
 import { checkHooks, serializerOf } from '../hooks.js';
 import { SchedulerRuntime } from '../scheduler/scheduler-runtime.js';
 import { exposeRole, requireFunction } from './expose-role.js';
@@ -59,25 +59,25 @@ export function exposeScheduler<T, D = unknown>(
   requireFunction('exposeScheduler', tasks);
   checkHooks(options, ['serializer']);
   const module = { tasks, serializer: serializerOf(options) };
-  exposeRole('schedule', (wire, data, checks) => begin(module, wire, unpack(data), checks), exposeScheduler);
+  exposeRole('schedule', (channel, data, checks) => begin(module, channel, unpack(data), checks), exposeScheduler);
   return module;
 }
 
 function begin(
   { tasks, serializer }: SchedulerModule<unknown, never>,
-  wire: WorkerWire,
+  channel: WorkerChannel,
   data: unknown,
   reportsCloneLoss: boolean,
 ): void {
-  wire.listen((frame) => runtime.receive(frame as SchedulerDownFrame));
+  channel.listen((frame) => runtime.receive(frame as SchedulerDownFrame));
   const runtime = new SchedulerRuntime(tasks, data, {
-    post: wire.post,
-    cloneWarning: DEVELOPMENT && reportsCloneLoss ? forwardedWarning(wire.post) : undefined,
+    post: channel.post,
+    cloneWarning: DEVELOPMENT && reportsCloneLoss ? forwardedWarning(channel.post) : undefined,
     serializer,
     now,
     later,
-    leave: wire.leave,
-    exit: wire.exit,
+    leave: channel.leave,
+    exit: channel.exit,
   });
   runtime.start();
 }

@@ -14,7 +14,7 @@ import {
 import type { WorkerInit } from '../../base/protocol/handshake.js';
 import { forwardedWarning } from '../../base/serialization/clone-warning.js';
 import type { Solve, SolverHooks, SolverModule } from '../../base/types/solver.js';
-import type { WorkerWire } from '../../platform/platform-types.js';
+import type { WorkerChannel } from '../../platform/platform-types.js';
 import { checkHooks } from '../hooks.js';
 import { MicrotaskGate } from '../microtask-gate.js';
 import { SolverRuntime } from '../solver-runtime.js';
@@ -67,31 +67,31 @@ export function exposeSolver<T, R>(solve: Solve<T, R>, hooks: SolverHooks = {}):
 
 /** Offers a module to the pool that started this thread. `call` is the public function that the worker file called. */
 export function exposeModule(module: SolverModule<unknown, unknown>, call: unknown): void {
-  exposeRole('connect', (wire, welcome) => begin(module, wire, welcome), call);
+  exposeRole('connect', (channel, workerInit) => begin(module, channel, workerInit), call);
 }
 
-function begin(module: SolverModule<unknown, unknown>, wire: WorkerWire, sent: WorkerInit): number | undefined {
+function begin(module: SolverModule<unknown, unknown>, channel: WorkerChannel, sent: WorkerInit): number | undefined {
   if (sent.spread && !module.isForeign)
     throw new TypeError('spreadArgs must be omitted, because the worker calls exposeSolver: write ([a, b]) => … there');
   const readFrame = createFrameReader(compileRecord);
-  wire.listen((message) => runtime.receive(readFrame(message)));
-  const welcome = { ...(wire.withLeaseFile?.(sent) ?? sent), workerData: unpack(sent.workerData) };
-  if (DEVELOPMENT && sent.reportsCloneLoss) welcome.cloneWarning = forwardedWarning(wire.post);
+  channel.listen((message) => runtime.receive(readFrame(message)));
+  const workerInit = { ...(channel.withLeaseFile?.(sent) ?? sent), workerData: unpack(sent.workerData) };
+  if (DEVELOPMENT && sent.reportsCloneLoss) workerInit.cloneWarning = forwardedWarning(channel.post);
   forwardOutput?.((output) => {
-    wire.post(output);
+    channel.post(output);
     runtime.outputSent();
   });
-  const runtime = new SolverRuntime(module, welcome, {
-    post: wire.post,
-    gate: welcome.concurrency > 1 ? new MicrotaskGate(afterMicrotasks) : undefined,
+  const runtime = new SolverRuntime(module, workerInit, {
+    post: channel.post,
+    gate: workerInit.concurrency > 1 ? new MicrotaskGate(afterMicrotasks) : undefined,
     clockOrigin: clockOrigin(),
     now,
     memory,
     later,
-    leave: wire.leave,
-    exit: wire.exit,
+    leave: channel.leave,
+    exit: channel.exit,
   });
-  wire.beforeClose?.(() => runtime.close());
+  channel.beforeClose?.(() => runtime.close());
   afterInitialOutput(() => runtime.start());
   return sent.reportsHeapLimit ? heapLimitMb() : undefined;
 }

@@ -59,8 +59,8 @@ export class ObservableEmitter extends ResultEmitter implements ObservableReceiv
   }
 
   next(value: unknown): void {
-    const { worker, place, lease } = this.task;
-    if (this.sent >= this.allowed) this.allow(creditOf(worker.leaseFile?.marks() ?? worker.block, place, lease));
+    const { worker, slot, lease } = this.task;
+    if (this.sent >= this.allowed) this.allow(creditOf(worker.leaseFile?.controlBlock() ?? worker.block, slot, lease));
     if (this.closed) return discardResult(value);
     try {
       if (this.buffered.size === 0 && this.canSend && !worker.outbox.isWriting) this.send(value);

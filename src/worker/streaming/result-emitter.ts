@@ -59,20 +59,20 @@ export abstract class ResultEmitter {
   }
 
   protected beginWaiting(): void {
-    const { worker, place, startedAt } = this.task;
+    const { worker, slot, startedAt } = this.task;
     this.state = 'waiting';
     this.waitingSince = worker.env.now();
-    pauseTimer(worker.block, place, this.waitingSince - startedAt - this.waitedMs);
+    pauseTimer(worker.block, slot, this.waitingSince - startedAt - this.waitedMs);
     worker.leaseFile?.save();
   }
 
   protected endWaiting(): void {
-    const { worker, place } = this.task;
+    const { worker, slot } = this.task;
     this.state = 'running';
     // The lease block holds whole milliseconds and most waits are shorter, so their sum is rounded instead of each.
     const before = Math.ceil(this.waitedMs);
     this.waitedMs += worker.env.now() - this.waitingSince;
-    resumeTimer(worker.block, place, Math.ceil(this.waitedMs) - before);
+    resumeTimer(worker.block, slot, Math.ceil(this.waitedMs) - before);
     worker.leaseFile?.save();
   }
 }

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import {
   afterCrash,
-  BEAT_MS,
   type Evidence,
   falseAlarm,
+  HEARTBEAT_MS,
   NO_EVIDENCE,
   waitOf,
 } from '../../../src/addons/journal/crashes/crash-evidence.js';
@@ -22,15 +22,15 @@ function randomFrom(seed: number): () => number {
  */
 function endsUntilBlame(taskMs: number, lifeOf: (waitMs: number) => number, most: number): number | undefined {
   let evidence: Evidence = NO_EVIDENCE;
-  for (let ends = 1; ends <= most; ends++) {
+  for (let crashes = 1; crashes <= most; crashes++) {
     const { suspect } = evidence;
     const waitMs = suspect ? waitOf(suspect) : 0;
-    const lifeMs = lifeOf(waitMs);
+    const trialMs = lifeOf(waitMs);
     const trial = suspect && { trialAt: 0, leasedAt: waitMs };
-    const beatAt = lifeMs - (lifeMs % BEAT_MS);
-    if (suspect && lifeMs > waitMs + taskMs) evidence = afterCrash(falseAlarm(evidence), 0);
-    else evidence = afterCrash({ ...evidence, ...trial, alone: lifeMs < waitMs ? undefined : 'task' }, beatAt);
-    if ('task' in evidence.guilty) return ends;
+    const beatAt = trialMs - (trialMs % HEARTBEAT_MS);
+    if (suspect && trialMs > waitMs + taskMs) evidence = afterCrash(falseAlarm(evidence), 0);
+    else evidence = afterCrash({ ...evidence, ...trial, alone: trialMs < waitMs ? undefined : 'task' }, beatAt);
+    if ('task' in evidence.poisonTasks) return crashes;
   }
   return undefined;
 }
@@ -64,7 +64,7 @@ it.each([
 });
 
 it('a trial without heartbeats is inconclusive', () => {
-  const suspect = { name: 'task', ends: 2, runTime: 0, lifeMs: 1_000, chance: 0.001 };
+  const suspect = { name: 'task', crashes: 2, runTime: 0, trialMs: 1_000, probability: 0.001 };
   const trial = { ...NO_EVIDENCE, suspect, alone: 'task', trialAt: 500, leasedAt: 2_500 };
-  expect([afterCrash(trial, 2_500).guilty, afterCrash(trial, 0).guilty]).toEqual([{ task: 3 }, {}]);
+  expect([afterCrash(trial, 2_500).poisonTasks, afterCrash(trial, 0).poisonTasks]).toEqual([{ task: 3 }, {}]);
 });

@@ -51,7 +51,7 @@ describe.each<[string, Options, number?]>([
 
   it('a task is recorded before it starts, and none is suspected yet', async () => {
     const { learned } = await afterACrash({}, options);
-    expect(learned.get(0)?.careful).toBeGreaterThan(0);
+    expect(learned.get(0)?.throttledTasks).toBeGreaterThan(0);
     expect([...learned.values()].filter(({ suspect }) => suspect)).toEqual([]);
   });
 
@@ -62,7 +62,7 @@ describe.each<[string, Options, number?]>([
   });
 
   it('a poison task fails without running, and all other tasks complete', async () => {
-    const { learned, letters, results } = await afterACrash({ open: 3, guilty: { 'task "1"': 3 } }, options);
+    const { learned, letters, results } = await afterACrash({ open: 3, poisonTasks: { 'task "1"': 3 } }, options);
     expect(letters.map(({ task }) => task)).toEqual([1]);
     expect(letters[0]?.error.message).toContain('task "1" kills the whole process');
     expect([learned.has(1), results.length]).toEqual([false, 19]);
@@ -70,7 +70,7 @@ describe.each<[string, Options, number?]>([
 });
 
 it('crash records of an earlier journal at the same path are ignored', async () => {
-  const { letters } = await afterACrash({ open: 3, guilty: { 'task "1"': 3 }, journal: 1 } as Partial<Evidence>);
+  const { letters } = await afterACrash({ open: 3, poisonTasks: { 'task "1"': 3 }, journal: 1 } as Partial<Evidence>);
   expect(letters).toEqual([]);
 });
 
@@ -81,5 +81,5 @@ it('a task that runs in isolation does not permanently block the tasks that it w
     if (task === 1) release(0);
     return task === 0 ? second : task;
   });
-  expect((await afterACrash({ open: 2, beganAt: Date.now() }, { worker })).results).toHaveLength(20);
+  expect((await afterACrash({ open: 2, startedAt: Date.now() }, { worker })).results).toHaveLength(20);
 });

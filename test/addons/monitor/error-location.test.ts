@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
-import { errorPlace, withPlace } from '../../../src/addons/monitor/report/error-location.js';
+import { errorLocation, withLocation } from '../../../src/addons/monitor/report/error-location.js';
 import { TaskError } from '../../../src/base/errors/error-classes.js';
 
 const thrownAt = (frames: readonly string[], message = 'no', cause?: unknown): Error =>
@@ -25,22 +25,22 @@ it.each([
   ['a package with no visible caller', [POOL, PACKAGE], '/app/node_modules/yaml/index.js:1:2'],
   ['frames of the pool are ignored', [POOL], undefined],
 ])('the location of an error: %s', (_, frames, place) => {
-  expect(errorPlace(failed(thrownAt(frames)))).toBe(place);
+  expect(errorLocation(failed(thrownAt(frames)))).toBe(place);
 });
 
 it('is not in a stack that the message quotes, and is added to the first line', () => {
   const error = failed(thrownAt(['/app/a.js:3:4'], 'Command failed\n    at /other/b.js:1:1'));
-  expect(withPlace('one\ntwo', error)).toBe('one (/app/a.js:3:4)\ntwo');
+  expect(withLocation('one\ntwo', error)).toBe('one (/app/a.js:3:4)\ntwo');
 });
 
 it('is that of a cause, if the error has none', () => {
-  expect(errorPlace(failed(thrownAt([], 'no', thrownAt(['/app/a.js:3:4']))))).toBe('/app/a.js:3:4');
+  expect(errorLocation(failed(thrownAt([], 'no', thrownAt(['/app/a.js:3:4']))))).toBe('/app/a.js:3:4');
 });
 
 it('is unknown for non-errors and circular causes', () => {
   const circle = thrownAt([]);
   circle.cause = circle;
-  expect([failed('text'), failed(undefined), failed(circle)].map(errorPlace)).toEqual([
+  expect([failed('text'), failed(undefined), failed(circle)].map(errorLocation)).toEqual([
     undefined,
     undefined,
     undefined,

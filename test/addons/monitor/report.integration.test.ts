@@ -34,7 +34,7 @@ it('outcomes from a journal are counted, and no worker is drawn for them', async
     done: 1,
     reused: 2,
     bars: [{ task: 'c' }],
-    failures: [{ task: 'bad', place: expect.stringMatching(/report\.integration\.test\.ts:\d+:\d+$/) }],
+    failures: [{ task: 'bad', location: expect.stringMatching(/report\.integration\.test\.ts:\d+:\d+$/) }],
   });
   expect(readFileSync(events, 'utf8').match(/"ph":"X"/g)).toHaveLength(1);
 });

@@ -15,9 +15,9 @@ interface Event {
 }
 
 /** Writes a trace of what `run` reports to the observer, and returns the events of attempts. */
-function traced(run: (observer: AttemptObserver) => void, mostSingle?: number): Event[] {
+function traced(run: (observer: AttemptObserver) => void, maxIndividualEvents?: number): Event[] {
   const file = join(temporaryFolder(), 'run.json');
-  const observer = new AttemptObserver(() => new TraceWriter(openSync(file, 'w'), mostSingle));
+  const observer = new AttemptObserver(() => new TraceWriter(openSync(file, 'w'), maxIndividualEvents));
   run(observer);
   observer.phase('stopped');
   return (JSON.parse(readFileSync(file, 'utf8')) as Event[]).filter(({ ph }) => ph === 'X');

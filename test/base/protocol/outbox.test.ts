@@ -4,7 +4,7 @@ import { decodeError } from '../../../src/base/protocol/decode-error.js';
 import { encodeError } from '../../../src/base/protocol/encode-error.js';
 import type { WorkerInit } from '../../../src/base/protocol/handshake.js';
 import { BufferedOutbox } from '../../../src/base/protocol/outbox.js';
-import { AnswerReader } from '../../../src/base/protocol/outbox-reader.js';
+import { BinaryOutboxReader } from '../../../src/base/protocol/outbox-reader.js';
 import { createSharedBuffer, ThreadMemory } from '../../../src/base/protocol/shared-memory.js';
 import type { EncodedError, UpFrame } from '../../../src/base/protocol/worker-frames.js';
 import type { PackedMessage } from '../../../src/base/serialization/value-format.js';
@@ -21,7 +21,7 @@ class Line {
     { post: (message) => this.underWay.push(message as PackedMessage), now: () => this.now, memory: () => undefined },
     this.shared,
   );
-  private readonly reader = new AnswerReader();
+  private readonly reader = new BinaryOutboxReader();
 
   attempt(lease: number, timed = false) {
     return { lease, timed, startedAt: this.now, children: undefined };

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { markTasks, NO_KEY } from '../../../src/base/task-attributes.js';
+import { createAttributeReader, NO_KEY } from '../../../src/base/task-attributes.js';
 
 test('computes nothing if neither key nor priority is set', () => {
-  expect(markTasks({})).toBeUndefined();
+  expect(createAttributeReader({})).toBeUndefined();
 });
 
 test('computes the key and priority of a task from the options', () => {
-  const marks = markTasks<number>({ key: (task) => `k${task}`, priority: (task) => -task });
+  const marks = createAttributeReader<number>({ key: (task) => `k${task}`, priority: (task) => -task });
   expect(marks?.([1, 2])).toEqual([
     { key: 'k1', priority: -1 },
     { key: 'k2', priority: -2 },
@@ -14,8 +14,8 @@ test('computes the key and priority of a task from the options', () => {
 });
 
 test('defaults to no key and priority 0', () => {
-  expect(markTasks({ priority: () => 3 })?.(['a'])).toEqual([{ key: NO_KEY, priority: 3 }]);
-  expect(markTasks({ key: () => undefined })?.(['a'])).toEqual([{ key: undefined, priority: 0 }]);
+  expect(createAttributeReader({ priority: () => 3 })?.(['a'])).toEqual([{ key: NO_KEY, priority: 3 }]);
+  expect(createAttributeReader({ key: () => undefined })?.(['a'])).toEqual([{ key: undefined, priority: 0 }]);
 });
 
 test.each([
@@ -24,6 +24,6 @@ test.each([
   ['7', '"7"'],
   [undefined, 'undefined'],
 ])('%s is not a valid priority', (given, shown) => {
-  const marks = markTasks({ priority: () => given as number });
+  const marks = createAttributeReader({ priority: () => given as number });
   expect(() => marks?.(['a'])).toThrow(`priority must return a finite number: got ${shown}`);
 });

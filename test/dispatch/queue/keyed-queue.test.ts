@@ -5,7 +5,7 @@ import { KeyedQueue } from '../../../src/dispatch/queue/keyed-queue.js';
 import { runs } from '../../support/property-runs.js';
 import { ids, taskOf } from './make-task.js';
 
-const context = { now: 0, sendTime: { at: 0 }, passedOver: undefined };
+const context = { now: 0, sendTime: { at: 0 }, deferredRetry: undefined };
 
 const keyed = (...keys: unknown[]): Task[] => keys.map((key, id) => taskOf({ id, key }));
 

@@ -18,7 +18,7 @@ export const taskOf = ({ id, ...more }: Partial<Task> & Pick<Task, 'id'>): Task 
   leasedAt: 0,
   worker: -1,
   lease: -1,
-  place: -1,
+  queueIndex: -1,
   attempts: 0,
   losses: 0,
   suspect: false,

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import type { WorkerWire } from '../../../src/platform/platform-types.js';
+import type { WorkerChannel } from '../../../src/platform/platform-types.js';
 import type { ExposedModule } from '../../../src/platform/threads-js/threads-api.js';
 import { waitUntil } from '../../support/wait-for.js';
 
@@ -15,7 +15,7 @@ class FakeSelf extends EventTarget {
 
 let scope: FakeSelf;
 let exposed: ExposedModule;
-let wire: WorkerWire;
+let wire: WorkerChannel;
 
 vi.mock('threads/worker', () => ({
   expose(module: ExposedModule) {

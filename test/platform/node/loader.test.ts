@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { compileFunction } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
-import { type Foreign, foreignSolver } from '../../../src/base/interop/plain-function-solver.js';
+import { type ForeignModule, foreignSolver } from '../../../src/base/interop/plain-function-solver.js';
 import { unwrapTransfer } from '../../../src/base/interop/transfer-descriptor.js';
 import type { TaskContext } from '../../../src/base/types/solver.js';
 import { findKind, type KindSearch } from '../../../src/platform/node/loader/find-kind.js';
@@ -11,7 +11,7 @@ import { plainModule } from '../../../src/platform/node/loader/plain-module.js';
 const double = (n: number): number => n * 2;
 
 async function call(module: unknown, task: unknown, solver?: string, spread?: boolean): Promise<unknown> {
-  const { solve } = foreignSolver((await plainModule(module)) as Foreign);
+  const { solve } = foreignSolver((await plainModule(module)) as ForeignModule);
   return solve(task, { frame: { solver }, worker: { spread } } as unknown as TaskContext);
 }
 
@@ -47,15 +47,17 @@ describe('the exports of a module', () => {
 
   it('include the hooks of jest-worker', async () => {
     const [setup, teardown] = [vi.fn(), vi.fn()];
-    const { hooks, offer } = foreignSolver((await plainModule({ default: double, setup, teardown })) as Foreign);
+    const { hooks, solverNames } = foreignSolver(
+      (await plainModule({ default: double, setup, teardown })) as ForeignModule,
+    );
     hooks.setup?.('data');
     hooks.teardown?.();
-    expect([setup.mock.calls, teardown.mock.calls, offer]).toEqual([[['data']], [[]], ['setup', 'teardown', '']]);
+    expect([setup.mock.calls, teardown.mock.calls, solverNames]).toEqual([[['data']], [[]], ['setup', 'teardown', '']]);
   });
 
   it('are not hooks if they lack their argument', async () => {
     const [setup, teardown] = [vi.fn((_config) => undefined), vi.fn()];
-    const { hooks } = foreignSolver((await plainModule({ setup, teardown })) as Foreign);
+    const { hooks } = foreignSolver((await plainModule({ setup, teardown })) as ForeignModule);
     hooks.setup?.(undefined);
     hooks.teardown?.();
     expect([setup.mock.calls, teardown.mock.calls]).toEqual([[], []]);
@@ -81,13 +83,13 @@ it('attributes a call to the worker file, unless it comes from the top level of 
 
 describe('the kind of a file', () => {
   const begin = (): void => undefined;
-  const watched: Foreign = { named: new Map() };
+  const watched: ForeignModule = { named: new Map() };
 
   /** Loads a module that has something pending. `waits` resolves when the search has no answer at once. */
   function search(module: object, { offers = false, canExpose = false } = {}) {
     const file = {
       offer: (_: () => void, _isOwn: boolean) => {},
-      found: (_: Foreign) => {},
+      found: (_: ForeignModule) => {},
       idle: (_isIdle = true) => {},
       warn: vi.fn(),
       timeout: 0,

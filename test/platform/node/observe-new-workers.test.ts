@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { noticeWorkers } from '../../../src/platform/browser/observe-new-workers.js';
+import { observeNewWorkers } from '../../../src/platform/browser/observe-new-workers.js';
 
 it('in a page, reports a worker once when a function listens to it, and restores the class', () => {
   class Worker extends EventTarget {}
@@ -11,7 +11,7 @@ it('in a page, reports a worker once when a function listens to it, and restores
     for (const name of ['first', 'second']) worker.addEventListener('message', () => heard.push(name));
     throw new Error('no');
   };
-  expect(() => noticeWorkers((each) => heard.push(each === worker)).during(listenAndThrow)).toThrow('no');
+  expect(() => observeNewWorkers((each) => heard.push(each === worker)).during(listenAndThrow)).toThrow('no');
   other.addEventListener('message', () => undefined);
   worker.dispatchEvent(new Event('message'));
   expect(heard).toEqual([true, 'first', 'second']);

@@ -13,7 +13,7 @@ const NUMBERS: Record<string, number> = { SIGINT: 2, SIGTERM: 15, SIGHUP: 1 };
 /** Creates a fake process and a fake pool in virtual time. */
 function scene({ isOn = true, signals = ['SIGTERM', 'SIGINT'] } = {}) {
   const clock = new VirtualTimeScheduler();
-  const isOn$ = new BehaviorSubject(isOn);
+  const isActive$ = new BehaviorSubject(isOn);
   const log: string[] = [];
   const heard: [string, () => void][] = [];
   const process: Signals = {
@@ -27,7 +27,7 @@ function scene({ isOn = true, signals = ['SIGTERM', 'SIGINT'] } = {}) {
   };
   const uninstall = drainOn(
     {
-      isOn$,
+      isActive$,
       drain: () => log.push('drain'),
       terminate: (reason) => log.push(`terminate: ${String(reason)}`),
     },
@@ -36,7 +36,7 @@ function scene({ isOn = true, signals = ['SIGTERM', 'SIGINT'] } = {}) {
     clock,
   );
   return {
-    isOn$,
+    isActive$,
     log,
     clock,
     uninstall,
@@ -99,38 +99,38 @@ describe('drainOnSignals', () => {
   });
 
   it('adds one listener per signal while the pool is active', () => {
-    const { isOn$, listening } = scene({ isOn: false, signals: ['SIGHUP', 'SIGHUP', 'SIGINT'] });
+    const { isActive$, listening } = scene({ isOn: false, signals: ['SIGHUP', 'SIGHUP', 'SIGINT'] });
     expect(listening()).toEqual([]);
-    isOn$.next(true);
+    isActive$.next(true);
     expect(listening()).toEqual(['SIGHUP', 'SIGINT']);
-    isOn$.next(false);
+    isActive$.next(false);
     expect(listening()).toEqual([]);
   });
 
   it('leaves no handler and no timer when the pool has stopped', () => {
-    const { isOn$, listening, send, pass, log } = scene();
+    const { isActive$, listening, send, pass, log } = scene();
     send('SIGTERM');
-    isOn$.next(false);
+    isActive$.next(false);
     pass(10_000);
     expect(listening()).toEqual([]);
     expect(log).toEqual(['exit code 143', 'drain']);
   });
 
   it('is reset for a new run', () => {
-    const { isOn$, send, pass, log } = scene();
+    const { isActive$, send, pass, log } = scene();
     send('SIGTERM');
-    isOn$.next(false);
-    isOn$.next(true);
+    isActive$.next(false);
+    isActive$.next(true);
     pass(10_000);
     send('SIGINT');
     expect(log).toEqual(['exit code 143', 'drain', 'exit code 130', 'drain']);
   });
 
   it('removes its handlers and its timer on request', () => {
-    const { isOn$, listening, send, pass, log, uninstall } = scene();
+    const { isActive$, listening, send, pass, log, uninstall } = scene();
     send('SIGTERM');
     uninstall();
-    isOn$.next(true);
+    isActive$.next(true);
     pass(10_000);
     expect(listening()).toEqual([]);
     expect(log).toEqual(['exit code 143', 'drain']);

@@ -8,27 +8,27 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 /** Older servers lose tasks: see docs/guides/distributed.md. */
-export const LEAST_VERSION = '2.10.27';
+export const MIN_VERSION = '2.10.27';
 
 /** The paths to which `npm run nats:server` downloads the oldest and the newest server. git ignores them. */
 const CACHE = fileURLToPath(new URL('../../../.cache/nats-server', import.meta.url));
 const CACHED = join(CACHE, 'nats-server');
 export const CACHED_NEWEST = join(CACHE, 'newest', 'nats-server');
 
-export const NO_SERVER = `there is no nats-server ≥ ${LEAST_VERSION}: npm run nats:server`;
+export const NO_SERVER = `there is no nats-server ≥ ${MIN_VERSION}: npm run nats:server`;
 
 const START_MS = 20_000;
 
 /**
  * Looks for a server in this order: `NATS_SERVER_BIN`, `nats-server` on the PATH or in /usr/sbin, the download of `npm run nats:server`.
- * @returns {{ bin: string | undefined, version: string | undefined, passedOver: string[] }}
+ * @returns {{ bin: string | undefined, version: string | undefined, deferredRetry: string[] }}
  */
 export function findNatsServer(env = process.env) {
-  const passedOver = [];
+  const deferredRetry = [];
   const good = (bin, where) => {
     const version = versionOf(bin);
-    if (version !== undefined && !isOlder(version, LEAST_VERSION)) return { bin, version, passedOver };
-    passedOver.push(`${where}: ${version ?? 'does not start'}`);
+    if (version !== undefined && !isOlder(version, MIN_VERSION)) return { bin, version, deferredRetry };
+    deferredRetry.push(`${where}: ${version ?? 'does not start'}`);
     return undefined;
   };
   const named = env.NATS_SERVER_BIN ? good(env.NATS_SERVER_BIN, `NATS_SERVER_BIN=${env.NATS_SERVER_BIN}`) : undefined;
@@ -39,7 +39,7 @@ export function findNatsServer(env = process.env) {
     if (found) return found;
   }
   const cached = existsSync(CACHED) ? good(CACHED, CACHED) : undefined;
-  return cached ?? { bin: undefined, version: undefined, passedOver };
+  return cached ?? { bin: undefined, version: undefined, deferredRetry };
 }
 
 /** @returns {string | undefined} */

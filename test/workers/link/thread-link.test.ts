@@ -27,7 +27,7 @@ class FakeThread {
   readonly losses: Loss[] = [];
   readonly clock = new VirtualTimeScheduler();
   terminations = 0;
-  welcome: WorkerInit | undefined;
+  workerInit: WorkerInit | undefined;
   /** Whether the thread exposes its control module. */
   answers = true;
   afterThreadPoolWork = (then: () => void): void => then();
@@ -62,8 +62,8 @@ class FakeThread {
   }
 
   get block(): LeaseBlock {
-    if (!this.welcome?.block) throw new Error('there is no lease block');
-    return this.welcome.block;
+    if (!this.workerInit?.block) throw new Error('there is no lease block');
+    return this.workerInit.block;
   }
 
   exits(code: number): void {
@@ -87,7 +87,7 @@ vi.mock('../../../src/workers/link/thread/threads-js-thread.js', () => ({
     return {
       post(frame: DownFrame | Extract<StartFrame, { type: 'connect' }>) {
         if (frame.type !== 'connect') return void current.posted.push(frame);
-        current.welcome = frame.welcome;
+        current.workerInit = frame.workerInit;
         notify({ type: 'started' });
       },
       keepProcessAlive: () => undefined,
@@ -132,8 +132,8 @@ async function ready(concurrency = 1, thread = new FakeThread()) {
 describe('the start of a thread', () => {
   it('sends the time origin of the pool and whether to report heap usage', async () => {
     const { fake } = await connected();
-    expect(fake.welcome).toMatchObject({ workerId: 7, clockOrigin: 1234, reportsMemory: true });
-    expect(unpack(fake.welcome?.workerData as Packed)).toBe('data');
+    expect(fake.workerInit).toMatchObject({ workerId: 7, clockOrigin: 1234, reportsMemory: true });
+    expect(unpack(fake.workerInit?.workerData as Packed)).toBe('data');
   });
 
   it('fails after startTimeout', async () => {
@@ -238,7 +238,7 @@ describe('a thread that ends', () => {
   ])('begins no more tasks of its batch once it %s', async (_, end) => {
     const { fake, link } = await ready();
     link.send(batch);
-    const claims = new TaskClaims(new ThreadMemory(fake.welcome?.shared as SharedArrayBuffer));
+    const claims = new TaskClaims(new ThreadMemory(fake.workerInit?.shared as SharedArrayBuffer));
     expect(claims.claim(0)).toBe(true);
     end(fake, link);
     expect(claims.claim(1)).toBe(false);

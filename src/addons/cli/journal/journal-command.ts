@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream/promises';
 import { describeThrown } from '../../../base/errors/describe-thrown.js';
 import { originalError } from '../../../base/errors/original-error.js';
 import { type JournalContent, readFailed, readJournal } from '../../journal/read-journal.js';
-import { withPlace } from '../../monitor/report/error-location.js';
+import { withLocation } from '../../monitor/report/error-location.js';
 import { count, duration, number, span } from '../../monitor/terminal/format-numbers.js';
 import { UsageError } from '../command-line.js';
 import { helpOf, parseCommandLine, toggle } from '../flags.js';
@@ -23,7 +23,7 @@ ${helpOf(FLAGS, 13)}`;
 
 type Line = string | Uint8Array;
 
-const MOST_NAMED = 10;
+const MAX_LISTED = 10;
 const CHUNK = 64 * 1024;
 
 /** `rearguard journal`: prints the summary, the results or the failed tasks of a journal. */
@@ -107,9 +107,9 @@ async function summary(file: string): Promise<string[]> {
   for await (const { task, history, attempts } of readFailed(file)) {
     const error = history.at(-1)?.error;
     const tried = count(attempts, { one: 'attempt', many: 'attempts' });
-    lines.push(`  ${taskLine(task)}: ${withPlace(`${describeThrown(originalError(error))} (${tried})`, error)}`);
-    if (lines.length === 6 + MOST_NAMED) break;
+    lines.push(`  ${taskLine(task)}: ${withLocation(`${describeThrown(originalError(error))} (${tried})`, error)}`);
+    if (lines.length === 6 + MAX_LISTED) break;
   }
-  if (failed > MOST_NAMED) lines.push(`  and ${number(failed - MOST_NAMED)} more: see --failed`);
+  if (failed > MAX_LISTED) lines.push(`  and ${number(failed - MAX_LISTED)} more: see --failed`);
   return lines;
 }

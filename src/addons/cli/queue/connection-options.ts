@@ -9,7 +9,7 @@ import type { ConnectionFlags } from './connection-flags.js';
  *
  * @throws UsageError: an address is empty, or the credentials cannot be read.
  */
-export function connectionOptions(list: string, given: ConnectionFlags, env: NodeJS.ProcessEnv): ConnectionOptions {
+export function connectionOptions(list: string, value: ConnectionFlags, env: NodeJS.ProcessEnv): ConnectionOptions {
   const {
     creds,
     user,
@@ -17,7 +17,7 @@ export function connectionOptions(list: string, given: ConnectionFlags, env: Nod
     'tls-ca': caFile,
     'tls-cert': certFile,
     'tls-key': keyFile,
-  } = given;
+  } = value;
   const tls = { ...(caFile && { caFile }), ...(certFile && { certFile }), ...(keyFile && { keyFile }) };
   const servers = list.split(',').map((server) => server.trim());
   // An empty address usually comes from an unset shell variable. The client would silently use its default.

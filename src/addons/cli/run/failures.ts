@@ -1,47 +1,47 @@
 import { closeSync, fstatSync, ftruncateSync, openSync, realpathSync, statSync, unlinkSync } from 'node:fs';
 import type { DeadLetter } from '../../../base/types/outcome.js';
-import { errorPlace, withPlace } from '../../monitor/report/error-location.js';
+import { errorLocation, withLocation } from '../../monitor/report/error-location.js';
 import { UsageError } from '../command-line.js';
 import { STDIN } from './input-files.js';
 import { jsonLine, noJsonError, plainError, taskLine } from './json-line.js';
 import { AppendedFile, type OutputFile, ReplayedFile } from './output-files.js';
 import type { RunArguments } from './run-arguments.js';
-import { hasContent, noteOf } from './run-files.js';
+import { hasContent, walOf } from './run-files.js';
 import { statOf } from './stat.js';
-import type { BrokenLine } from './task-reader.js';
-import type { RunScreen } from './terminal-output.js';
+import type { InvalidLine } from './task-reader.js';
+import type { TerminalOutput } from './terminal-output.js';
 
 /** Maximum number of failures that are printed on stderr. Further ones are only counted. */
-const MOST_NAMED = 10;
-const MOST_TEXT = 100;
+const MAX_LISTED = 10;
+const MAX_TEXT_LENGTH = 100;
 
-const short = (text: string): string => (text.length > MOST_TEXT ? `${text.slice(0, MOST_TEXT)}…` : text);
+const short = (text: string): string => (text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text);
 
 const letter = (task: string, error: Error, attempts: number): string =>
-  `{"task":${task},"error":${JSON.stringify({ ...plainError(error), at: errorPlace(error) })},"attempts":${attempts}}`;
+  `{"task":${task},"error":${JSON.stringify({ ...plainError(error), at: errorLocation(error) })},"attempts":${attempts}}`;
 
 /** Reports failed tasks and invalid input lines on stderr, in the dead letter file and in the printed outcomes. */
 export class Failures {
   count = 0;
-  private readonly screen: RunScreen;
+  private readonly terminal: TerminalOutput;
   /** A hint that tells the user how to see all failures. */
-  private readonly allAre: string;
+  private readonly listAllHint: string;
   private readonly withOutcomes: boolean;
-  private readonly file: DeadFile | undefined;
+  private readonly file: DeadLetterFile | undefined;
   private readonly journal: RunArguments['journal'];
 
   /** @throws UsageError: the file cannot be written. */
-  constructor(screen: RunScreen, given: RunArguments) {
-    const { outcomes, dead, journal } = given;
-    this.screen = screen;
-    this.allAre = given.queue
-      ? `rearguard queue dead ${given.queue.name} prints them all`
+  constructor(terminal: TerminalOutput, args: RunArguments) {
+    const { outcomes, dead, journal } = args;
+    this.terminal = terminal;
+    this.listAllHint = args.queue
+      ? `rearguard queue dead ${args.queue.name} prints them all`
       : '--dead FILE keeps them all';
     this.withOutcomes = outcomes;
     this.journal = journal;
     if (dead === undefined) return;
     try {
-      this.file = openDeadFile(dead, given);
+      this.file = openDeadLetterFile(dead, args);
     } catch (error) {
       throw new UsageError(`--dead: cannot write ${dead}: ${(error as Error).message}`);
     }
@@ -67,7 +67,7 @@ export class Failures {
     return this.task({ task, error: noJsonError(cause), attempts: 1 });
   }
 
-  line({ at, input, error }: BrokenLine): void {
+  line({ at, input, error }: InvalidLine): void {
     this.add(at, error, jsonLine({ at, input, error: plainError(error) }));
   }
 
@@ -87,20 +87,20 @@ export class Failures {
 
   close(): void {
     this.file?.close();
-    const unnamed = this.count - MOST_NAMED;
+    const unnamed = this.count - MAX_LISTED;
     if (unnamed > 0) {
-      const hint = this.file === undefined ? `; ${this.allAre}` : '';
-      this.screen.messages.line(`rearguard run: ${unnamed.toLocaleString('en-US')} more failed${hint}`);
+      const hint = this.file === undefined ? `; ${this.listAllHint}` : '';
+      this.terminal.messages.line(`rearguard run: ${unnamed.toLocaleString('en-US')} more failed${hint}`);
     }
   }
 
   private add(what: string, error: Error, record: string): Promise<void> | undefined {
     this.count++;
     const { name, message } = plainError(error);
-    if (this.count <= MOST_NAMED)
-      this.screen.messages.line(`rearguard run: ${short(what)}: ${withPlace(`${name}: ${message}`, error)}`);
+    if (this.count <= MAX_LISTED)
+      this.terminal.messages.line(`rearguard run: ${short(what)}: ${withLocation(`${name}: ${message}`, error)}`);
     this.keep(record);
-    return this.withOutcomes ? this.screen.results.line(record) : undefined;
+    return this.withOutcomes ? this.terminal.results.line(record) : undefined;
   }
 
   private keep(record: string): void {
@@ -109,36 +109,36 @@ export class Failures {
 }
 
 /** The file of `--dead`. */
-interface DeadFile extends OutputFile {
+interface DeadLetterFile extends OutputFile {
   /** Removes what an earlier run has written, unless this run resumes it. */
   begin?(): void;
 }
 
-function openDeadFile(path: string, given: RunArguments): DeadFile {
-  const { journal, output } = given;
-  const goesOn = journal !== undefined && !journal.retryFailed && hasContent(journal.file);
+function openDeadLetterFile(path: string, args: RunArguments): DeadLetterFile {
+  const { journal, output } = args;
+  const isResumed = journal !== undefined && !journal.retryFailed && hasContent(journal.file);
   // A pipe, such as >(gzip > dead.gz), has no previous content to clear.
   const isFile = statOf(path)?.isFile() ?? true;
   // For `--output`, the journal delivers all failures again.
-  if (isFile && goesOn && output !== undefined) return new ReplayedFile(path, () => undefined);
-  const note = isFile ? noteOf(given, 'dead') : undefined;
+  if (isFile && isResumed && output !== undefined) return new ReplayedFile(path, () => undefined);
+  const wal = isFile ? walOf(args, 'dead') : undefined;
   let fd = openSync(path, 'a');
-  let file = new AppendedFile(fd, note);
-  let isOld = isFile && !goesOn && fstatSync(fd).size > 0;
+  let file = new AppendedFile(fd, wal);
+  let isStale = isFile && !isResumed && fstatSync(fd).size > 0;
   const begin = (): void => {
-    if (!isOld) return;
-    isOld = false;
-    const fresh = given.files.includes(STDIN) ? replaced(path) : undefined;
+    if (!isStale) return;
+    isStale = false;
+    const fresh = args.files.includes(STDIN) ? replaced(path) : undefined;
     if (fresh === undefined) return ftruncateSync(fd);
     closeSync(fd);
     fd = fresh;
-    file = new AppendedFile(fd, note);
+    file = new AppendedFile(fd, wal);
   };
   return {
     begin,
-    write(piece) {
+    write(chunk) {
       begin();
-      file.write(piece);
+      file.write(chunk);
     },
     close() {
       file.close();

@@ -6,7 +6,7 @@ import { originalError } from '../../../base/errors/original-error.js';
 /** Values nested more deeply take the slow path, which detects circular references. */
 const PLAIN_DEPTH = 32;
 /** A fixed limit, so that whether a value can be printed does not depend on the available stack. */
-const MOST_DEPTH = 2_000;
+const MAX_DEPTH = 2_000;
 
 /**
  * Serializes a value as one line of JSON. What `JSON.stringify` would drop or garble is written in the closest form:
@@ -58,25 +58,25 @@ function isPlain(value: unknown, depth: number): boolean {
   return true;
 }
 
-/** `around` holds the ancestors of this value, to detect circular references. */
-function textOf(value: unknown, around: Set<unknown>): string | undefined {
+/** `ancestors` holds the ancestors of this value, to detect circular references. */
+function textOf(value: unknown, ancestors: Set<unknown>): string | undefined {
   if (typeof value === 'bigint') return String(value);
   if (typeof value === 'number' && !Number.isFinite(value)) return `"${value}"`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
-  if (around.has(value)) throw new TypeError('it contains a circular reference');
-  if (around.size === MOST_DEPTH) throw new RangeError(`it is nested more than ${MOST_DEPTH} levels deep`);
+  if (ancestors.has(value)) throw new TypeError('it contains a circular reference');
+  if (ancestors.size === MAX_DEPTH) throw new RangeError(`it is nested more than ${MAX_DEPTH} levels deep`);
   const form = closestForm(value);
-  if (typeof form !== 'object') return textOf(form, around);
-  around.add(value);
+  if (typeof form !== 'object') return textOf(form, ancestors);
+  ancestors.add(value);
   const parts: string[] = [];
-  if (Array.isArray(form)) for (const each of form) parts.push(textOf(each, around) ?? 'null');
+  if (Array.isArray(form)) for (const each of form) parts.push(textOf(each, ancestors) ?? 'null');
   else {
     for (const [name, each] of Object.entries(form as object)) {
-      const text = textOf(each, around);
+      const text = textOf(each, ancestors);
       if (text !== undefined) parts.push(`${JSON.stringify(name)}:${text}`);
     }
   }
-  around.delete(value);
+  ancestors.delete(value);
   return Array.isArray(form) ? `[${parts.join()}]` : `{${parts.join()}}`;
 }
 

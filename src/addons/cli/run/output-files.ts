@@ -6,72 +6,72 @@ import { closeSync, fstatSync, ftruncateSync, openSync, readSync, rmSync, statSy
  * journal's lock.
  */
 export interface OutputFile {
-  /** @throws Error: the piece cannot be written. No part of it stays in the file. */
-  write(piece: string | Uint8Array): void;
+  /** @throws Error: the chunk cannot be written. No part of it stays in the file. */
+  write(chunk: string | Uint8Array): void;
   /** Called when the run has completed. */
   finish?(): void;
   close(): void;
 }
 
-/** A side file in which a run with a journal records each piece of output before appending it. */
-export interface Note {
+/** A side file in which a run with a journal records each chunk of output before appending it. */
+export interface WriteAheadLog {
   readonly path: string;
-  /** Whether an earlier run of the same job may have left a note. */
+  /** Whether an earlier run of the same job may have left a log. */
   readonly isResumed: boolean;
 }
 
-/** A note begins with the offset and the length of its piece, as two doubles. */
-const NOTE_HEAD = 16;
+/** The log begins with the offset and the length of its chunk, as two doubles. */
+const WAL_HEADER_BYTES = 16;
 const LINE_FEED = 0x0a;
 
 /**
  * Appends to a file that may also hold what others wrote, as after `>>`.
  *
- * A kill can leave a piece partially written. So each piece is first copied to a note, as in a write-ahead log. The
- * next run truncates the file only if it ends with a prefix of the noted piece at the noted offset. The journal then
- * delivers the piece again.
+ * A kill can leave a chunk partially written. So each chunk is first copied to a write-ahead log. The
+ * next run truncates the file only if it ends with a prefix of the logged chunk at the logged offset. The journal then
+ * delivers the chunk again.
  */
 export class AppendedFile implements OutputFile {
   private readonly fd: number;
-  private readonly note: Note | undefined;
-  private noteFd: number | undefined;
+  private readonly wal: WriteAheadLog | undefined;
+  private walFd: number | undefined;
 
   /** @param fd - is not closed by this class */
-  constructor(fd: number, note: Note | undefined) {
+  constructor(fd: number, wal: WriteAheadLog | undefined) {
     this.fd = fd;
-    this.note = note;
+    this.wal = wal;
   }
 
-  write(piece: string | Uint8Array): void {
-    const bytes = bytesOf(piece);
-    if (this.note && this.noteFd === undefined) {
-      this.mend(this.note);
-      this.noteFd = openSync(this.note.path, 'w', 0o600);
+  write(chunk: string | Uint8Array): void {
+    const bytes = bytesOf(chunk);
+    if (this.wal && this.walFd === undefined) {
+      this.repair(this.wal);
+      this.walFd = openSync(this.wal.path, 'w', 0o600);
     }
     const { size } = fstatSync(this.fd);
-    if (this.noteFd !== undefined) {
-      writeAll(this.noteFd, bytes, NOTE_HEAD);
-      writeAll(this.noteFd, new Uint8Array(Float64Array.of(size, bytes.length).buffer), 0);
+    if (this.walFd !== undefined) {
+      writeAll(this.walFd, bytes, WAL_HEADER_BYTES);
+      writeAll(this.walFd, new Uint8Array(Float64Array.of(size, bytes.length).buffer), 0);
     }
     append(this.fd, bytes, size);
   }
 
   close(): void {
-    if (!this.note || this.noteFd === undefined) return;
-    closeSync(this.noteFd);
-    rmSync(this.note.path, { force: true });
+    if (!this.wal || this.walFd === undefined) return;
+    closeSync(this.walFd);
+    rmSync(this.wal.path, { force: true });
   }
 
-  private mend({ path, isResumed }: Note): void {
+  private repair({ path, isResumed }: WriteAheadLog): void {
     let { size } = fstatSync(this.fd);
     // The shell opened the descriptor write-only, so the file must be reopened to read it.
     const own = (at: number, length: number) => readIfPossible(`/dev/fd/${this.fd}`, at, length);
-    const head = isResumed ? readIfPossible(path, 0, NOTE_HEAD) : undefined;
-    if (head?.length === NOTE_HEAD) {
+    const head = isResumed ? readIfPossible(path, 0, WAL_HEADER_BYTES) : undefined;
+    if (head?.length === WAL_HEADER_BYTES) {
       const [offset = 0, length = 0] = new Float64Array(Uint8Array.from(head).buffer);
       const written = size - offset;
-      const noted = written > 0 && written < length ? readIfPossible(path, NOTE_HEAD, written) : undefined;
-      if (noted && own(offset, written)?.equals(noted)) {
+      const logged = written > 0 && written < length ? readIfPossible(path, WAL_HEADER_BYTES, written) : undefined;
+      if (logged && own(offset, written)?.equals(logged)) {
         ftruncateSync(this.fd, offset);
         size = offset;
       }
@@ -88,24 +88,24 @@ export class AppendedFile implements OutputFile {
 export class ReplayedFile implements OutputFile {
   private readonly path: string;
   private readonly fd: number;
-  private readonly tell: (message: string) => void;
+  private readonly warn: (message: string) => void;
   /** Number of bytes verified or written so far. */
   private offset = 0;
   private isComparing = true;
 
   /**
-   * @param tell - called with a message when existing content is replaced
+   * @param warn - called with a message when existing content is replaced
    * @throws Error: it cannot be opened, or is not a regular file
    */
-  constructor(path: string, tell: (message: string) => void) {
+  constructor(path: string, warn: (message: string) => void) {
     if (statSync(path, { throwIfNoEntry: false })?.isFile() === false) throw new Error('it is not a regular file');
     this.path = path;
     this.fd = openSync(path, 'a+');
-    this.tell = tell;
+    this.warn = warn;
   }
 
-  write(piece: string | Uint8Array): void {
-    const bytes = bytesOf(piece);
+  write(chunk: string | Uint8Array): void {
+    const bytes = bytesOf(chunk);
     let same = 0;
     if (this.isComparing) {
       const old = read(this.fd, this.offset, bytes.length);
@@ -134,7 +134,7 @@ export class ReplayedFile implements OutputFile {
     this.isComparing = false;
     if (fstatSync(this.fd).size <= this.offset) return;
     ftruncateSync(this.fd, this.offset);
-    this.tell(`${this.path} differed from the journal after ${this.offset} bytes, and is written again from there`);
+    this.warn(`${this.path} differed from the journal after ${this.offset} bytes, and is written again from there`);
   }
 }
 
@@ -150,7 +150,7 @@ function append(fd: number, bytes: Uint8Array, size: number): void {
   }
 }
 
-const bytesOf = (piece: string | Uint8Array): Uint8Array => (typeof piece === 'string' ? Buffer.from(piece) : piece);
+const bytesOf = (chunk: string | Uint8Array): Uint8Array => (typeof chunk === 'string' ? Buffer.from(chunk) : chunk);
 
 function writeAll(fd: number, bytes: Uint8Array, offset: number): void {
   for (let at = 0; at < bytes.length; ) at += writeSync(fd, bytes, at, bytes.length - at, offset + at);

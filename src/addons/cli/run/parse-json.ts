@@ -1,5 +1,5 @@
 /** Cloning a task and storing it in a journal are recursive, and fail at a few thousand levels. */
-const MOST_DEPTH = 1_000;
+const MAX_DEPTH = 1_000;
 
 /**
  * A double preserves all numbers with up to 15 digits and an exponent of up to two. This matches all other numbers,
@@ -17,8 +17,8 @@ const TOKEN = /\\.|"|-?\d[\d.eE+-]*/g;
  */
 export function parseJson(text: string): unknown {
   const value: unknown = JSON.parse(text);
-  if (text.length > 2 * MOST_DEPTH && isDeeper(value, MOST_DEPTH)) {
-    throw new RangeError(`the task is nested more than ${MOST_DEPTH} levels deep`);
+  if (text.length > 2 * MAX_DEPTH && isDeeper(value, MAX_DEPTH)) {
+    throw new RangeError(`the task is nested more than ${MAX_DEPTH} levels deep`);
   }
   if (!mayChange(text)) return value;
   // In Node 20, a reviver does not get the source text, so large integers are passed to it as strings with a unique

@@ -6,7 +6,7 @@ import { checkLine, noJsonError } from './json-line.js';
 import type { RunArguments } from './run-arguments.js';
 
 /** Keeps a journal and the output consistent. A result that cannot be printed fails its task before it is stored. */
-export function printingJournal(journal: Journal, given: RunArguments): Journal & StreamMiddleware {
+export function printingJournal(journal: Journal, args: RunArguments): Journal & StreamMiddleware {
   return {
     ...journal,
     wrapStream(stream) {
@@ -15,7 +15,7 @@ export function printingJournal(journal: Journal, given: RunArguments): Journal 
         const session = createSession(control);
         return {
           open: session.open,
-          sink: (make, target, events) => session.sink(printingSink(make, given), target, events),
+          sink: (make, target, events) => session.sink(printingSink(make, args), target, events),
         };
       };
     },

@@ -34,12 +34,12 @@ export function openStdin(): Readable {
  *   exited; this process then exits with the same status.
  * @throws UsageError: threads are asked for in Bun or Deno.
  */
-export async function withOwnStdio(given: RunArguments, args: readonly string[]): Promise<RunArguments | undefined> {
-  const { options } = given;
-  if (options.isolation === 'process') return given;
+export async function withOwnStdio(runArgs: RunArguments, args: readonly string[]): Promise<RunArguments | undefined> {
+  const { options } = runArgs;
+  if (options.isolation === 'process') return runArgs;
   // Bun cannot give its standard input to a process under another number, and Deno's threads bypass `process.stdout`.
   if (process.versions.bun || process.versions.deno) {
-    if (options.isolation === undefined) return { ...given, options: { ...options, isolation: 'process' } };
+    if (options.isolation === undefined) return { ...runArgs, options: { ...options, isolation: 'process' } };
     throw new UsageError(
       '--isolation must be process in Bun and Deno, where threads share standard input and output: got "thread"',
     );
@@ -56,7 +56,7 @@ export async function withOwnStdio(given: RunArguments, args: readonly string[])
     Object.defineProperty(process, 'stdout', { get: () => value });
   }
   followParent(readerOf(lifeline));
-  return given;
+  return runArgs;
 }
 
 async function runInChild(args: readonly string[]): Promise<void> {
@@ -89,10 +89,10 @@ async function runInChild(args: readonly string[]): Promise<void> {
   );
   const line = child.stdio?.[lifeline] as Writable | undefined;
   line?.on('error', () => undefined);
-  const tell = (signal: NodeJS.Signals): void => void line?.write(String(SIGNALS.indexOf(signal as 'SIGINT')));
-  for (const signal of SIGNALS) process.on(signal, tell);
+  const forward = (signal: NodeJS.Signals): void => void line?.write(String(SIGNALS.indexOf(signal as 'SIGINT')));
+  for (const signal of SIGNALS) process.on(signal, forward);
   const [code, signal] = (await builtin('node:events').once(child, 'exit')) as [number | null, NodeJS.Signals | null];
-  for (const each of SIGNALS) process.off(each, tell);
+  for (const each of SIGNALS) process.off(each, forward);
   line?.destroy();
   process.exitCode = code ?? 1;
   if (signal) process.kill(process.pid, signal);
@@ -100,7 +100,7 @@ async function runInChild(args: readonly string[]): Promise<void> {
 
 /** Delivers each signal of the parent to this process exactly once, and kills this process if the parent is killed. */
 function followParent(lifeline: Readable & { unref?(): void }): void {
-  const onTold = SIGNALS.map((signal) => {
+  const onForwarded = SIGNALS.map((signal) => {
     /**
      * Counts signals that were received directly and not yet forwarded by the parent. A signal to the process group,
      * such as Ctrl-C, reaches both.
@@ -119,7 +119,9 @@ function followParent(lifeline: Readable & { unref?(): void }): void {
     };
   });
   // Node handles signals after the other events of the same turn.
-  lifeline.on('data', (told) => setImmediate(() => [...String(told)].map((index) => onTold[Number(index)]?.())));
+  lifeline.on('data', (forwarded) =>
+    setImmediate(() => [...String(forwarded)].map((index) => onForwarded[Number(index)]?.())),
+  );
   lifeline.on('error', () => undefined).on('close', () => process.kill(process.pid, 'SIGKILL'));
   lifeline.unref?.();
 }

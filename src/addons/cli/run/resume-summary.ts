@@ -3,10 +3,10 @@ import { JournalReader, storageError } from '../../journal/storage/journal-reade
 import { number } from '../../monitor/terminal/format-numbers.js';
 import type { RunArguments } from './run-arguments.js';
 import { hasContent } from './run-files.js';
-import type { RunScreen } from './terminal-output.js';
+import type { TerminalOutput } from './terminal-output.js';
 
 /** The tasks that a resumed run skips. */
-export interface Earlier {
+export interface PreviousCounts {
   readonly done: number;
   readonly failed: number;
 }
@@ -16,18 +16,18 @@ export interface Earlier {
  *
  * @throws JournalError: the journal cannot be read.
  */
-export function tellEarlier({ journal }: RunArguments, screen: RunScreen): Earlier | undefined {
+export function printResumeSummary({ journal }: RunArguments, terminal: TerminalOutput): PreviousCounts | undefined {
   if (!journal || !hasContent(journal.file)) return undefined;
   const { done, failed } = countOutcomes(journal.file);
   const again = journal.retryFailed && failed > 0 ? ': those are solved again' : '';
   if (done + failed > 0) {
-    screen.messages.line(`rearguard run: earlier runs: ${number(done)} done, ${number(failed)} failed${again}`);
+    terminal.messages.line(`rearguard run: earlier runs: ${number(done)} done, ${number(failed)} failed${again}`);
   }
   return { done, failed: journal.retryFailed ? 0 : failed };
 }
 
 /** The run verifies every row of the journal, so this does not. */
-function countOutcomes(path: string): Earlier {
+function countOutcomes(path: string): PreviousCounts {
   let journal: JournalReader | undefined;
   try {
     journal = new JournalReader(path, realPath(path));
@@ -40,7 +40,7 @@ function countOutcomes(path: string): Earlier {
 }
 
 /** Estimates how many of the tasks are left. It is exact if the input is the same as before. */
-export function leftOf(tasks: number | undefined, earlier: Earlier | undefined): number | undefined {
+export function remainingTasks(tasks: number | undefined, earlier: PreviousCounts | undefined): number | undefined {
   if (tasks === undefined || !earlier) return tasks;
   const left = tasks - earlier.done - earlier.failed;
   return left > 0 ? left : undefined;

@@ -10,7 +10,7 @@ import {
   rateOf,
   UsageError,
 } from '../command-line.js';
-import { flag, type Given, helpOf, parseCommandLine, toggle } from '../flags.js';
+import { type FlagValues, flag, helpOf, parseCommandLine, toggle } from '../flags.js';
 import { CONNECTION_FLAGS, type ConnectionFlags } from '../queue/connection-flags.js';
 
 const FLAGS = {
@@ -141,14 +141,14 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
   };
 }
 
-type GivenFlags = Given<typeof FLAGS> & ConnectionFlags;
+type RunFlags = FlagValues<typeof FLAGS> & ConnectionFlags;
 
-function addressOf(given: GivenFlags, option: string, name: string): NatsAddress {
+function addressOf(given: RunFlags, option: string, name: string): NatsAddress {
   if (given.nats === undefined) throw new UsageError(`--${option} needs --nats URL`);
   return { servers: given.nats, name, login: given, replicas: given.replicas };
 }
 
-function serveOf(given: GivenFlags): NatsAddress | undefined {
+function serveOf(given: RunFlags): NatsAddress | undefined {
   if (given.serve === undefined) return undefined;
   const unsupported = Object.keys(given).find((option) => !['serve', ...SERVE_FLAGS, ...NATS_FLAGS].includes(option));
   if (unsupported) {
@@ -157,35 +157,36 @@ function serveOf(given: GivenFlags): NatsAddress | undefined {
   return addressOf(given, 'serve', given.serve);
 }
 
-function queueOf(given: GivenFlags): QueueAddress | undefined {
+function queueOf(given: RunFlags): QueueAddress | undefined {
   const { queue: name, 'until-empty': untilEmpty = false } = given;
   if (name === undefined && untilEmpty) throw new UsageError('--until-empty needs --queue NAME');
   if (name === undefined) return undefined;
-  const needless = ['journal', 'dead'].find((option) => option in given);
-  if (needless) throw new UsageError(`--${needless} is for files: a queue keeps its tasks and dead letters itself`);
+  const fileOnlyFlag = ['journal', 'dead'].find((option) => option in given);
+  if (fileOnlyFlag)
+    throw new UsageError(`--${fileOnlyFlag} is for files: a queue keeps its tasks and dead letters itself`);
   return { ...addressOf(given, 'queue', name), untilEmpty };
 }
 
-function workerOf(given: Given<typeof FLAGS>, file: string | undefined): URL {
-  const useless = (given.queue ?? given.serve) === undefined && NATS_FLAGS.find((option) => option in given);
-  if (useless) throw new UsageError(`--${useless} needs --queue NAME or --serve NAME`);
+function workerOf(given: FlagValues<typeof FLAGS>, file: string | undefined): URL {
+  const natsOnlyFlag = (given.queue ?? given.serve) === undefined && NATS_FLAGS.find((option) => option in given);
+  if (natsOnlyFlag) throw new UsageError(`--${natsOnlyFlag} needs --queue NAME or --serve NAME`);
   if (file === undefined) throw new UsageError('WORKER is missing: the file that solves the tasks');
   return fileUrl(file);
 }
 
-function journalOf(given: Given<typeof FLAGS>): RunArguments['journal'] {
+function journalOf(given: FlagValues<typeof FLAGS>): RunArguments['journal'] {
   const { journal: file, resume = false, 'retry-failed': retryFailed = false, 'duplicate-ids': duplicateIds } = given;
   const job = given.id === undefined ? undefined : `--id ${given.id}`;
   if (file !== undefined)
     return { file, resume: resume || retryFailed, retryFailed, duplicateIds, job, force: given.force };
-  const useless = (['resume', 'retry-failed', 'force', 'id', 'duplicate-ids', 'output'] as const).find(
+  const natsOnlyFlag = (['resume', 'retry-failed', 'force', 'id', 'duplicate-ids', 'output'] as const).find(
     (option) => given[option] !== undefined,
   );
-  if (useless) throw new UsageError(`--${useless} needs --journal FILE`);
+  if (natsOnlyFlag) throw new UsageError(`--${natsOnlyFlag} needs --journal FILE`);
   return undefined;
 }
 
-function poolOptions(given: Given<typeof FLAGS>): RunArguments['options'] {
+function poolOptions(given: FlagValues<typeof FLAGS>): RunArguments['options'] {
   const { recycle, retry, ordered, size, isolation, timeout, rate } = given;
   return {
     recycle,

@@ -6,9 +6,9 @@ import { RUN_HELP, readRunArguments } from './run-arguments.js';
 /** `rearguard run`: solves tasks, and sets the exit code of the process. */
 export async function runCommand(args: readonly string[]): Promise<void> {
   try {
-    const given = readRunArguments(args);
-    if (!given) return void process.stdout.write(`${RUN_HELP}\n`);
-    const own = await withOwnStdio(given, args);
+    const runArgs = readRunArguments(args);
+    if (!runArgs) return void process.stdout.write(`${RUN_HELP}\n`);
+    const own = await withOwnStdio(runArgs, args);
     // These are imported lazily, so that help and usage errors appear without delay.
     if (own?.serve) await (await import('./serve-remote.js')).serveCallers(own.serve, own);
     else if (own) await (await import('./run-tasks.js')).runTasks(own);

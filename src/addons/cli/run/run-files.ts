@@ -3,7 +3,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { UsageError } from '../command-line.js';
 import { STDIN } from './input-files.js';
-import { AppendedFile, type Note, type OutputFile, ReplayedFile } from './output-files.js';
+import { AppendedFile, type OutputFile, ReplayedFile, type WriteAheadLog } from './output-files.js';
 import { stdinFd } from './redirect-stdio.js';
 import type { RunArguments } from './run-arguments.js';
 import { statOf } from './stat.js';
@@ -47,8 +47,8 @@ export function checkDistinct({ files, worker, journal, output, dead, report, tr
     const isRead = other.kind === 'tasks' || other.kind === 'worker';
     // Several writers may share a pipe. After `2>&1`, stdout and stderr also share their file offset.
     if (!isRead && (identity.startsWith('pipe') || kind === 'stream')) continue;
-    const why = isRead ? ADVICE[other.kind] : 'one would overwrite the other';
-    throw new UsageError(`${name} and ${other.name} are the same file: ${why}. Write to another one`);
+    const reason = isRead ? ADVICE[other.kind] : 'one would overwrite the other';
+    throw new UsageError(`${name} and ${other.name} are the same file: ${reason}. Write to another one`);
   }
 }
 
@@ -79,11 +79,11 @@ function futurePath(path: string): string {
 /** Whether the file exists and is not empty. */
 export const hasContent = (file: string): boolean => (statOf(file)?.size ?? 0) > 0;
 
-export const noteOf = ({ journal }: RunArguments, what: 'results' | 'dead'): Note | undefined =>
+export const walOf = ({ journal }: RunArguments, what: 'results' | 'dead'): WriteAheadLog | undefined =>
   journal && { path: `${journal.file}.writing-${what}`, isResumed: hasContent(journal.file) };
 
 /** Deletes the side files used to repair partial writes, which are not needed once a run has completed. */
-export function removeNotes({ journal }: RunArguments): void {
+export function removeWalFiles({ journal }: RunArguments): void {
   for (const what of journal ? ['results', 'dead'] : []) rmSync(`${journal?.file}.writing-${what}`, { force: true });
 }
 
@@ -92,16 +92,16 @@ export function removeNotes({ journal }: RunArguments): void {
  *
  * @throws UsageError
  */
-export function openResults(given: RunArguments, tell: (message: string) => void): OutputFile | undefined {
-  const { output, journal } = given;
+export function openResults(args: RunArguments, warn: (message: string) => void): OutputFile | undefined {
+  const { output, journal } = args;
   const { fd } = process.stdout;
-  if (output === undefined) return statOf(fd)?.isFile() ? new AppendedFile(fd, noteOf(given, 'results')) : undefined;
+  if (output === undefined) return statOf(fd)?.isFile() ? new AppendedFile(fd, walOf(args, 'results')) : undefined;
   try {
     if (journal && !hasContent(journal.file) && hasContent(output) && statOf(output)?.isFile()) {
       throw new Error(`it is not empty, and the journal ${journal.file} is new. Remove it, or name another file`);
     }
-    const why = given.options.ordered ? '. With --ordered, that is normal if an earlier run left a task out' : '';
-    return new ReplayedFile(output, (message) => tell(message + why));
+    const reason = args.options.ordered ? '. With --ordered, that is normal if an earlier run left a task out' : '';
+    return new ReplayedFile(output, (message) => warn(message + reason));
   } catch (error) {
     throw new UsageError(`--output: cannot write ${output}: ${(error as Error).message}`);
   }

@@ -14,11 +14,11 @@ const dataOf = (message: unknown): unknown => (message as QueueMessage<unknown>)
 /** Opens the queue of `rearguard run --queue`. `consume` adapts pool options to consume from it. */
 export function queueOfRun(
   { servers, name, login, replicas, untilEmpty }: QueueAddress,
-  given: RunArguments,
+  args: RunArguments,
   failures: Failures,
 ): { consume(options: Options): Options; close(): Promise<void> } {
   const utf8 = new TextDecoder('utf-8', { fatal: true });
-  const decode = (body: Uint8Array): unknown => (given.lines ? utf8.decode(body) : parseTask(utf8.decode(body), given));
+  const decode = (body: Uint8Array): unknown => (args.lines ? utf8.decode(body) : parseTask(utf8.decode(body), args));
   const connection = connectionOptions(servers, login, process.env);
   const queue = createNatsQueue({ connection, name, replicas, codec: { encode: jsonLine, decode } });
   const consumeOptions: ConsumeOptions = {

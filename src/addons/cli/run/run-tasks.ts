@@ -11,52 +11,53 @@ import { Failures } from './failures.js';
 import { checkInputs, checkWorkerFile, countLines } from './input-files.js';
 import { jsonLine, plainLine } from './json-line.js';
 import { printingJournal } from './printing-journal.js';
-import { type Earlier, leftOf, tellEarlier } from './resume-summary.js';
+import { type PreviousCounts, printResumeSummary, remainingTasks } from './resume-summary.js';
 import type { RunArguments } from './run-arguments.js';
-import { checkDistinct, hasContent, openResults, removeNotes } from './run-files.js';
+import { checkDistinct, hasContent, openResults, removeWalFiles } from './run-files.js';
 import { titleOf } from './run-title.js';
 import { taskIdentity } from './task-identity.js';
 import { fieldOf, TaskReader } from './task-reader.js';
-import { RunScreen } from './terminal-output.js';
+import { TerminalOutput } from './terminal-output.js';
 
 /** The conventional exit code for SIGPIPE, used when the reader has closed stdout. */
 const OUTPUT_CLOSED = 141;
 /** Time allowed for cleanup after the run has ended early, in ms. */
-const FAREWELL_MS = 1_000;
+const CLEANUP_TIMEOUT_MS = 1_000;
 /** Maximum number of results being written concurrently. */
-const MOST_PROCESSING = 1_024;
+const MAX_PROCESSING = 1_024;
 
 /** Solves the tasks. Sets the exit code, except where it throws. */
-export async function runTasks(given: RunArguments): Promise<void> {
-  const { files, outcomes, worker, options } = given;
+export async function runTasks(args: RunArguments): Promise<void> {
+  const { files, outcomes, worker, options } = args;
   checkWorkerFile(worker);
   checkInputs(files);
-  checkDistinct(given);
-  const journaled = journalOptions(given);
-  const file = openResults(given, (message) => screen.messages.line(`rearguard run: ${message}`));
-  const screen: RunScreen = new RunScreen(given.progress, file);
-  const failures = new Failures(screen, given);
+  checkDistinct(args);
+  const journaled = journalOptions(args);
+  const file = openResults(args, (message) => terminal.messages.line(`rearguard run: ${message}`));
+  const terminal: TerminalOutput = new TerminalOutput(args.progress, file);
+  const failures = new Failures(terminal, args);
   const closed = new AbortController();
-  screen.stdout.on('error', (error) => closed.abort(error));
+  terminal.stdout.on('error', (error) => closed.abort(error));
   // If stderr fails, there is nowhere to report it.
-  screen.stderr.on('error', () => undefined);
-  const earlier = tellEarlier(given, screen);
+  terminal.stderr.on('error', () => undefined);
+  const earlier = printResumeSummary(args, terminal);
 
   const textOf = (task: unknown, result: unknown): string | Uint8Array => {
     if (outcomes) return jsonLine({ task, result });
-    return given.lines ? plainLine(result) : jsonLine(result);
+    return args.lines ? plainLine(result) : jsonLine(result);
   };
-  const waitForDrain = (): Promise<void> | undefined => screen.results.waitForDrain() ?? screen.messages.waitForDrain();
+  const waitForDrain = (): Promise<void> | undefined =>
+    terminal.results.waitForDrain() ?? terminal.messages.waitForDrain();
   // Journals and queues acknowledge a task once its result is processed, so processing must include the write.
-  const awaitsPrint = (given.journal ?? given.queue) !== undefined;
-  const queue = given.queue && (await import('./run-on-queue.js')).queueOfRun(given.queue, given, failures);
+  const awaitsPrint = (args.journal ?? args.queue) !== undefined;
+  const queue = args.queue && (await import('./run-on-queue.js')).queueOfRun(args.queue, args, failures);
   const all: WorkerPoolOptions<unknown, unknown, void> = {
-    worker: adaptWorker(given),
+    worker: adaptWorker(args),
     ...options,
-    ...fieldOptions(given),
+    ...fieldOptions(args),
     ...journaled,
     scheduler: () =>
-      new TaskReader(files, given, {
+      new TaskReader(files, args, {
         started: () => failures.begin(),
         broken: (line) => failures.line(line),
         waitForDrain,
@@ -66,7 +67,7 @@ export async function runTasks(given: RunArguments): Promise<void> {
       throw reason;
     },
     // As for a result, only a journal waits until a failure is printed.
-    deadLetters: (letter) => (given.journal ? failures.task(letter) : void failures.task(letter)),
+    deadLetters: (letter) => (args.journal ? failures.task(letter) : void failures.task(letter)),
     processResult(result, task) {
       let text: string | Uint8Array;
       try {
@@ -74,43 +75,47 @@ export async function runTasks(given: RunArguments): Promise<void> {
       } catch (error) {
         return failures.unwritable(task, error as Error);
       }
-      const written = screen.results.line(text);
+      const written = terminal.results.line(text);
       // Awaiting each write would reduce the throughput of tiny tasks by a fifth.
       return awaitsPrint ? written : waitForDrain();
     },
     // Concurrent processing lets many results share one write.
-    processConcurrency: awaitsPrint ? MOST_PROCESSING : 1,
+    processConcurrency: awaitsPrint ? MAX_PROCESSING : 1,
   };
   const pool$ = workerPool(queue?.consume(all) ?? all);
   drainOnSignals(pool$, { timeout: MAX_DELAY_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
-  await writeAbout(pool$, given, earlier);
+  await attachReports(pool$, args, earlier);
   // With --output, the results of earlier runs are replayed instead of skipped.
-  const skipped = given.output === undefined ? earlier : undefined;
-  screen.watch(pool$, screen.showsProgress && !queue ? leftOf(countLines(files), skipped) : undefined);
-  const hint = screen.announceInterrupt(pool$);
+  const skipped = args.output === undefined ? earlier : undefined;
+  terminal.watch(pool$, terminal.showsProgress && !queue ? remainingTasks(countLines(files), skipped) : undefined);
+  const hint = terminal.announceInterrupt(pool$);
   try {
     await lastValueFrom(pool$, { defaultValue: undefined }).finally(() => hint.unsubscribe());
     file?.finish?.();
     failures.finish();
-    removeNotes(given);
-    if (failures.count > 0 || hasOldFailures(screen, earlier)) process.exitCode ??= 1;
+    removeWalFiles(args);
+    if (failures.count > 0 || hasOldFailures(terminal, earlier)) process.exitCode ??= 1;
   } catch (error) {
-    onEarlyEnd(error, await firstValueFrom(pool$.status$), screen, failures);
+    onEarlyEnd(error, await firstValueFrom(pool$.status$), terminal, failures);
   } finally {
     await queue?.close();
-    screen.end();
+    terminal.end();
     failures.close();
     file?.close();
   }
 }
 
 /** @throws UsageError: a file cannot be written */
-async function writeAbout(pool: PoolObservable<unknown>, given: RunArguments, earlier?: Earlier): Promise<void> {
-  const { report, trace } = given;
-  const about = { ...titleOf(given), earlier };
+async function attachReports(
+  pool: PoolObservable<unknown>,
+  args: RunArguments,
+  earlier?: PreviousCounts,
+): Promise<void> {
+  const { report, trace } = args;
+  const metadata = { ...titleOf(args), earlier };
   let option = 'report';
   try {
-    if (report !== undefined) (await import('../../monitor/report/report.js')).report(pool, report, about);
+    if (report !== undefined) (await import('../../monitor/report/report.js')).report(pool, report, metadata);
     option = 'trace';
     if (trace !== undefined) (await import('../../monitor/report/trace.js')).trace(pool, trace);
   } catch (error) {
@@ -123,8 +128,8 @@ const fieldOptions = ({ key, priority }: RunArguments): Pick<SolveOptions<unknow
   ...(priority !== undefined && { priority: (task) => Number(fieldOf(task, priority)) }),
 });
 
-function journalOptions(given: RunArguments): Pick<SolveOptions<unknown, unknown>, 'journal'> {
-  const { journal, id, output } = given;
+function journalOptions(args: RunArguments): Pick<SolveOptions<unknown, unknown>, 'journal'> {
+  const { journal, id, output } = args;
   if (!journal) return {};
   const { file, resume, ...options } = journal;
   if (!resume && hasContent(file)) {
@@ -132,15 +137,15 @@ function journalOptions(given: RunArguments): Pick<SolveOptions<unknown, unknown
   }
   // The output file is verified against all results in the journal.
   if (output !== undefined) Object.assign(options, { replay: 'results' });
-  return { journal: printingJournal(fileJournal(file, { ...options, id: taskIdentity(id) }), given) };
+  return { journal: printingJournal(fileJournal(file, { ...options, id: taskIdentity(id) }), args) };
 }
 
 /** Whether earlier runs left failed tasks that this run has not retried. */
-function hasOldFailures(screen: RunScreen, earlier: Earlier | undefined): boolean {
+function hasOldFailures(terminal: TerminalOutput, earlier: PreviousCounts | undefined): boolean {
   const failed = earlier?.failed ?? 0;
   if (failed === 0) return false;
   const tasks = `${failed.toLocaleString('en-US')} ${failed === 1 ? 'task' : 'tasks'}`;
-  screen.messages.line(`rearguard run: ${tasks} failed in earlier runs: --retry-failed solves them again`);
+  terminal.messages.line(`rearguard run: ${tasks} failed in earlier runs: --retry-failed solves them again`);
   return true;
 }
 
@@ -149,8 +154,8 @@ const keyOf = (value: unknown): unknown =>
   typeof value === 'object' || typeof value === 'bigint' ? jsonLine(value) : value;
 
 /** Handles a run that was ended by a signal or by a closed stdout. Rethrows all other errors. */
-function onEarlyEnd(error: unknown, status: PoolStatus, screen: RunScreen, failures: Failures): void {
-  const isUnread = error === screen.results.failure && (error as NodeJS.ErrnoException).code === 'EPIPE';
+function onEarlyEnd(error: unknown, status: PoolStatus, terminal: TerminalOutput, failures: Failures): void {
+  const isUnread = error === terminal.results.failure && (error as NodeJS.ErrnoException).code === 'EPIPE';
   if (isUnread) process.exitCode ??= OUTPUT_CLOSED;
   else if (error instanceof PoolClosedError || (error as Error).name === 'AbortError') {
     if (error instanceof PoolClosedError) failures.cancelledTasks(error.cancelledTasks, error.cause as Error);
@@ -159,7 +164,7 @@ function onEarlyEnd(error: unknown, status: PoolStatus, screen: RunScreen, failu
     const [done, failed, cancelled] = [status.done, status.failed, status.cancelled].map((n) =>
       n.toLocaleString('en-US'),
     );
-    screen.messages.line(`rearguard run: ${done} done, ${failed} failed, ${cancelled} read but not done`);
+    terminal.messages.line(`rearguard run: ${done} done, ${failed} failed, ${cancelled} read but not done`);
   } else if (error instanceof OptionError && error.option === 'serializer') {
     throw new UsageError(
       'the worker uses a serializer, which this command does not support: remove it from the worker file, or ' +
@@ -167,5 +172,5 @@ function onEarlyEnd(error: unknown, status: PoolStatus, screen: RunScreen, failu
     );
   } else throw error;
   // Unread output or an unresponsive worker must not keep the process alive.
-  if (!(error instanceof PoolClosedError)) setTimeout(() => process.exit(), FAREWELL_MS).unref();
+  if (!(error instanceof PoolClosedError)) setTimeout(() => process.exit(), CLEANUP_TIMEOUT_MS).unref();
 }

@@ -7,18 +7,15 @@ import { connectionOptions } from '../queue/connection-options.js';
 import { adaptWorker } from './adapt-worker.js';
 import { checkWorkerFile } from './input-files.js';
 import type { NatsAddress, RunArguments } from './run-arguments.js';
-import { RunScreen } from './terminal-output.js';
+import { TerminalOutput } from './terminal-output.js';
 
 /** `rearguard run --serve`: solves the tasks of `remote` callers until a signal arrives, which sets the exit code. */
-export async function serveCallers(
-  { servers, name, login, replicas }: NatsAddress,
-  given: RunArguments,
-): Promise<void> {
-  checkWorkerFile(given.worker);
+export async function serveCallers({ servers, name, login, replicas }: NatsAddress, args: RunArguments): Promise<void> {
+  checkWorkerFile(args.worker);
   const connection = connectionOptions(servers, login, process.env);
-  const { size, concurrencyPerWorker, isolation, recycle, rate, timeout } = given.options;
-  const screen = new RunScreen(given.progress);
-  const pool = createPool(adaptWorker(given), {
+  const { size, concurrencyPerWorker, isolation, recycle, rate, timeout } = args.options;
+  const terminal = new TerminalOutput(args.progress);
+  const pool = createPool(adaptWorker(args), {
     size,
     concurrencyPerWorker,
     isolation,
@@ -28,10 +25,10 @@ export async function serveCallers(
   });
   drainOnSignals(pool, { timeout: MAX_DELAY_MS, signals: ['SIGTERM', 'SIGINT', 'SIGHUP'] });
 
-  const log = (text: string): void => void screen.messages.line(`rearguard run: ${text}`);
+  const log = (text: string): void => void terminal.messages.line(`rearguard run: ${text}`);
   // A closed log must not stop the machine from serving.
-  screen.stderr.on('error', () => undefined);
-  screen.announceInterrupt(pool);
+  terminal.stderr.on('error', () => undefined);
+  terminal.announceInterrupt(pool);
   try {
     // A machine whose worker file does not load must not take any tasks.
     await pool.waitUntilReady();
@@ -40,12 +37,12 @@ export async function serveCallers(
     const { workers } = await firstValueFrom(pool.status$);
     const size = workers.filter(({ state }) => state !== 'stopped' && state !== 'lost').length;
     if (pool.isOpen) log(`serving ${name} with ${size} ${size === 1 ? 'worker' : 'workers'}`);
-    screen.watch(pool);
+    terminal.watch(pool);
     await server.closed;
   } catch (error) {
     const isInterrupt = error instanceof PoolClosedError || (error as Error).name === 'AbortError';
     if (!isInterrupt) throw error;
   } finally {
-    await pool.close().finally(() => screen.end());
+    await pool.close().finally(() => terminal.end());
   }
 }

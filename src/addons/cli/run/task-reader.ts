@@ -5,7 +5,7 @@ import { type Line, readLines, UndecodableLine } from './line-reader.js';
 import { parseJson } from './parse-json.js';
 
 /** An input line that is not a valid task. */
-export interface BrokenLine {
+export interface InvalidLine {
   /** The file and line number, such as `tasks.ndjson:12`. */
   readonly at: string;
   readonly input: string;
@@ -24,7 +24,7 @@ export interface TaskFormat {
 export interface ReaderEvents {
   /** Called once, on the first input or at the end of an empty input. */
   started(): void;
-  broken(line: BrokenLine): void;
+  broken(line: InvalidLine): void;
   /** Returns a promise while the output applies backpressure. */
   waitForDrain(): Promise<void> | undefined;
 }

@@ -9,7 +9,7 @@ import { TextOutput, type WriteText, writerOf } from './text-output.js';
  * Writes results to stdout and everything else to stderr. If both are the same terminal, both appear above the progress
  * display.
  */
-export class RunScreen {
+export class TerminalOutput {
   /** The command's own streams. Those of `process` are redirected for the workers. */
   readonly stdout: NodeJS.WriteStream = process.stdout;
   readonly stderr: NodeJS.WriteStream = process.stderr;

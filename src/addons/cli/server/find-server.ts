@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { delimiter, isAbsolute, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { RearguardError } from '../../../base/errors/error-classes.js';
-import { checkServerVersion, LEAST_VERSION } from '../../nats/server-version.js';
+import { checkServerVersion, MIN_VERSION } from '../../nats/server-version.js';
 import { howToGetServer } from './server-advice.js';
 
 const VERSION_MS = 10_000;
@@ -31,7 +31,7 @@ export function findServer(env: NodeJS.ProcessEnv): ServerProgram {
   }
   const seen = unusable.length > 0 ? ` (${unusable.join(', ')})` : '';
   const advice = named ? 'name another one, or unset NATS_SERVER_BIN' : howToGetServer(cache);
-  throw new RearguardError(`found no nats-server ${LEAST_VERSION} or later${seen}: ${advice}`);
+  throw new RearguardError(`found no nats-server ${MIN_VERSION} or later${seen}: ${advice}`);
 }
 
 function installed(path: string, cache: string): string[] {
@@ -44,8 +44,8 @@ function installed(path: string, cache: string): string[] {
 
 function versionOf(file: string): string | undefined {
   try {
-    const said = execFileSync(file, ['--version'], { encoding: 'utf8', stdio: 'pipe', timeout: VERSION_MS });
-    return /nats-server\D*(\d\S+)/.exec(said)?.[1];
+    const output = execFileSync(file, ['--version'], { encoding: 'utf8', stdio: 'pipe', timeout: VERSION_MS });
+    return /nats-server\D*(\d\S+)/.exec(output)?.[1];
   } catch {
     return undefined;
   }

@@ -11,15 +11,15 @@
  */
 
 /** Interval of the heartbeat that records that the process is alive during a trial, in ms. */
-export const BEAT_MS = 5;
-const SHORTEST_WAIT_MS = 1_000;
+export const HEARTBEAT_MS = 5;
+const MIN_WAIT_MS = 1_000;
 /**
  * A suspect is guilty once its trials are this unlikely to have been ended by an external kill. Each false alarm
  * tightens the threshold, so that the total error rate stays small for any number of suspects.
  */
 const FALSE_POSITIVE_RATE = 1e-4;
 /** Maximum number of runs that skip crash detection after a false alarm, so that a frequently killed job stays fast. */
-const MOST_CALM = 8;
+const MAX_COOLDOWN_RUNS = 8;
 
 /**
  * A task that was running alone when the process died. It is tested in _trials_: runs in which it starts alone after a
@@ -28,27 +28,27 @@ const MOST_CALM = 8;
 export interface Suspect {
   readonly name: string;
   /** Number of times that the process died while it was running. */
-  readonly ends: number;
+  readonly crashes: number;
   /** How long the task ran in its last trial, and how long that trial lasted with its wait, in ms. 0 before the first. */
   readonly runTime: number;
-  readonly lifeMs: number;
+  readonly trialMs: number;
   /** The probability that external kills would explain all of its trials. */
-  readonly chance: number;
+  readonly probability: number;
 }
 
 /** The crash detection state that a run saves for the next one. */
 export interface Evidence {
   /** The tasks that kill the process, and how often each did. They are kept for runs that retry failed tasks. */
-  readonly guilty: Readonly<Record<string, number>>;
+  readonly poisonTasks: Readonly<Record<string, number>>;
   /** Number of suspects that turned out to be innocent. */
-  readonly alarms: number;
+  readonly falseAlarms: number;
   /** Number of upcoming runs that skip crash detection. */
-  readonly calm: number;
+  readonly cooldownRuns: number;
   /** Number of watched tasks in flight, and number of tasks still to run at reduced concurrency. */
   readonly open: number;
-  readonly careful: number;
+  readonly throttledTasks: number;
   /** When the first watched task was dispatched, in ms since the epoch. */
-  readonly beganAt?: number | undefined;
+  readonly startedAt?: number | undefined;
   readonly suspect?: Suspect | undefined;
   /** The name of the task that runs alone. */
   readonly alone?: string | undefined;
@@ -57,40 +57,58 @@ export interface Evidence {
   readonly leasedAt?: number | undefined;
 }
 
-export const NO_EVIDENCE: Evidence = { guilty: {}, alarms: 0, calm: 0, open: 0, careful: 0 };
+export const NO_EVIDENCE: Evidence = { poisonTasks: {}, falseAlarms: 0, cooldownRuns: 0, open: 0, throttledTasks: 0 };
 
 /** Computes the initial state of a run from the saved state and the last heartbeat of the crashed run. */
-export function afterCrash(last: Evidence, beatAt: number): Evidence {
-  const { alone, trialAt, leasedAt = 0, guilty, alarms, calm, open, careful, beganAt } = last;
-  if (calm > 0) return { ...NO_EVIDENCE, guilty, alarms, calm: calm - 1 };
+export function afterCrash(last: Evidence, heartbeatAt: number): Evidence {
+  const {
+    alone,
+    trialAt,
+    leasedAt = 0,
+    poisonTasks,
+    falseAlarms,
+    cooldownRuns,
+    open,
+    throttledTasks,
+    startedAt,
+  } = last;
+  if (cooldownRuns > 0) return { ...NO_EVIDENCE, poisonTasks, falseAlarms, cooldownRuns: cooldownRuns - 1 };
   // No task was running.
   if (trialAt !== undefined && alone === undefined) return falseAlarm(last);
-  const next = { guilty, alarms, calm, open, careful: Math.max(open, careful), beganAt };
+  const next = {
+    poisonTasks,
+    falseAlarms,
+    cooldownRuns,
+    open,
+    throttledTasks: Math.max(open, throttledTasks),
+    startedAt,
+  };
   const { suspect } = last;
   if (alone === undefined) return { ...next, suspect };
   if (alone !== suspect?.name) {
-    const fresh = { name: alone, ends: 1, runTime: 0, lifeMs: 0, chance: 1 };
-    return { ...next, alarms: alarms + (suspect ? 1 : 0), suspect: fresh };
+    const fresh = { name: alone, crashes: 1, runTime: 0, trialMs: 0, probability: 1 };
+    return { ...next, falseAlarms: falseAlarms + (suspect ? 1 : 0), suspect: fresh };
   }
-  const ends = suspect.ends + 1;
+  const crashes = suspect.crashes + 1;
   // Without heartbeats, the time of the crash is unknown.
-  if (trialAt === undefined || !(beatAt > trialAt)) return { ...next, suspect: { ...suspect, ends } };
-  const runTime = Math.max(0, beatAt - leasedAt);
-  const lifeMs = leasedAt + runTime - trialAt;
+  if (trialAt === undefined || !(heartbeatAt > trialAt)) return { ...next, suspect: { ...suspect, crashes } };
+  const runTime = Math.max(0, heartbeatAt - leasedAt);
+  const trialMs = leasedAt + runTime - trialAt;
   // The probability that a kill at a random time would match the previous trial's run time this closely.
-  const fit = Math.min(1, (2 * Math.abs(runTime - suspect.runTime) + BEAT_MS) / lifeMs);
-  const chance = suspect.chance * fit;
-  if (chance <= FALSE_POSITIVE_RATE / (1 + alarms) ** 2) return { ...next, guilty: { ...guilty, [alone]: ends } };
-  return { ...next, suspect: { name: alone, ends, runTime, lifeMs, chance } };
+  const fit = Math.min(1, (2 * Math.abs(runTime - suspect.runTime) + HEARTBEAT_MS) / trialMs);
+  const probability = suspect.probability * fit;
+  if (probability <= FALSE_POSITIVE_RATE / (1 + falseAlarms) ** 2)
+    return { ...next, poisonTasks: { ...poisonTasks, [alone]: crashes } };
+  return { ...next, suspect: { name: alone, crashes, runTime, trialMs, probability } };
 }
 
 /** Clears the suspect, because something else killed the process. */
-export const falseAlarm = ({ guilty, alarms }: Evidence): Evidence => ({
+export const falseAlarm = ({ poisonTasks, falseAlarms }: Evidence): Evidence => ({
   ...NO_EVIDENCE,
-  guilty,
-  alarms: alarms + 1,
-  calm: Math.min(alarms + 1, MOST_CALM),
+  poisonTasks,
+  falseAlarms: falseAlarms + 1,
+  cooldownRuns: Math.min(falseAlarms + 1, MAX_COOLDOWN_RUNS),
 });
 
 /** Returns how long the next trial waits, in ms. */
-export const waitOf = ({ lifeMs }: Suspect): number => Math.max(SHORTEST_WAIT_MS, 2 * lifeMs);
+export const waitOf = ({ trialMs }: Suspect): number => Math.max(MIN_WAIT_MS, 2 * trialMs);

@@ -1,18 +1,18 @@
 import { closeSync, fstatSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
-import { afterCrash, BEAT_MS, type Evidence, NO_EVIDENCE } from './crash-evidence.js';
+import { afterCrash, type Evidence, HEARTBEAT_MS, NO_EVIDENCE } from './crash-evidence.js';
 
 /** The first line of the file is the time of the last heartbeat, and has this length. The second is the evidence. */
-const BEAT_LENGTH = 16;
+const HEARTBEAT_LENGTH = 16;
 
 /** The heartbeat script. It runs in a dedicated thread, because a task may block the main thread. */
-const BEATS = `import { openSync, writeSync } from 'node:fs';
+const HEARTBEAT_SCRIPT = `import { openSync, writeSync } from 'node:fs';
 import { workerData } from 'node:worker_threads';
 const file = openSync(workerData, 'r+');
-setInterval(() => writeSync(file, String(process.hrtime.bigint() / 1000000n).padStart(${BEAT_LENGTH}), 0), ${BEAT_MS});`;
+setInterval(() => writeSync(file, String(process.hrtime.bigint() / 1000000n).padStart(${HEARTBEAT_LENGTH}), 0), ${HEARTBEAT_MS});`;
 
 /** The heartbeat clock, in ms. */
-export const beatTime = (): number => Number(process.hrtime.bigint() / 1_000_000n);
+export const heartbeatTime = (): number => Number(process.hrtime.bigint() / 1_000_000n);
 
 /**
  * A marker file that exists next to the journal during a run. If it exists at startup, the previous run crashed. It is
@@ -24,7 +24,7 @@ export class CrashFile {
   readonly found: Evidence | undefined;
   private readonly journal: number;
   private file: number | undefined;
-  private beats: Worker | undefined;
+  private heartbeat: Worker | undefined;
 
   /** `journal` distinguishes this journal from an earlier one at the same path. */
   constructor(real: string, journal: number) {
@@ -41,7 +41,7 @@ export class CrashFile {
       // Create a new file, so that a run that has lost its lock cannot write to it.
       rmSync(this.path, { force: true });
       this.file = openSync(this.path, 'wx', 0o600);
-      writeSync(this.file, `${'0'.padStart(BEAT_LENGTH)}\n`);
+      writeSync(this.file, `${'0'.padStart(HEARTBEAT_LENGTH)}\n`);
     } catch {}
     this.write(this.found ?? NO_EVIDENCE);
   }
@@ -49,25 +49,25 @@ export class CrashFile {
   write(evidence: Evidence): void {
     if (this.file === undefined) return;
     try {
-      writeSync(this.file, `${JSON.stringify({ ...evidence, journal: this.journal })}\n`, BEAT_LENGTH + 1);
+      writeSync(this.file, `${JSON.stringify({ ...evidence, journal: this.journal })}\n`, HEARTBEAT_LENGTH + 1);
     } catch {}
   }
 
-  startBeats(): void {
+  startHeartbeat(): void {
     try {
-      const code = new URL(`data:text/javascript,${encodeURIComponent(BEATS)}`);
-      this.beats = new Worker(code, { workerData: this.path, execArgv: [], env: {} }).on('error', () => undefined);
-      this.beats.unref();
+      const code = new URL(`data:text/javascript,${encodeURIComponent(HEARTBEAT_SCRIPT)}`);
+      this.heartbeat = new Worker(code, { workerData: this.path, execArgv: [], env: {} }).on('error', () => undefined);
+      this.heartbeat.unref();
     } catch {}
   }
 
-  stopBeats(): void {
-    void this.beats?.terminate();
-    this.beats = undefined;
+  stopHeartbeat(): void {
+    void this.heartbeat?.terminate();
+    this.heartbeat = undefined;
   }
 
   remove(): void {
-    this.stopBeats();
+    this.stopHeartbeat();
     const { file } = this;
     if (file === undefined) return;
     this.file = undefined;

@@ -4,11 +4,11 @@ import type { ResultConsumer, StreamOptions } from '../../../pool/extension.js';
 import { withNext } from '../../../pool/extension.js';
 import { type DeliveryTracker, Receipt } from './delivery-tracker.js';
 
-type Loop = Extract<ResultConsumer, { wanted: 'pulled values' }>['consumer'];
+type Loop = Extract<ResultConsumer, { expects: 'pulled values' }>['consumer'];
 
 /** Returns a consumer that accepts receipts, and passes their values to `target`. */
 export function unwrapForConsumer(target: ResultConsumer, tracker: DeliveryTracker): ResultConsumer {
-  if (target.wanted === 'pulled values') return { ...target, consumer: unwrapForLoop(target.consumer, tracker) };
+  if (target.expects === 'pulled values') return { ...target, consumer: unwrapForLoop(target.consumer, tracker) };
   const { consumer } = target;
   const emit = (receipt: Receipt): void => {
     if (receipt.isDuplicate) tracker.acknowledge(receipt);

@@ -7,7 +7,7 @@ import { MAX_ARGUMENTS } from '../../../base/interop/transfer-descriptor.js';
 import { pack, unpack } from '../../../base/serialization/pack-values.js';
 import { SeenObjects } from '../../../base/serialization/seen-objects.js';
 import { decodeWith, encodeWith, type Serializer } from '../../../base/serialization/serializer.js';
-import { hasNoNames } from '../../../base/serialization/value-format.js';
+import { hasOnlyIndexKeys } from '../../../base/serialization/value-format.js';
 
 /** The key of a wrapper object for a value that JSON cannot represent. */
 const PACKED = '$packed';
@@ -25,7 +25,7 @@ const threadsJs = (): Serializers => (serializers ??= loadedSerializers());
 
 /** Deeper values are packed, because parsers of JSON have limits. */
 const MAX_DEPTH = 24;
-/** From this length, listing the keys of an array takes longer than `hasNoNames`. */
+/** From this length, listing the keys of an array takes longer than `hasOnlyIndexKeys`. */
 const LONG_ARRAY = 256;
 
 /**
@@ -51,11 +51,11 @@ function packedText(value: unknown): string {
 
 /** Only instances of user classes go through the serializers, because packing would turn them into plain objects. */
 function serialized(value: unknown): unknown {
-  const maker = typeof value === 'object' ? value?.constructor : undefined;
-  if (typeof maker !== 'function' || maker.name in globalThis) return value;
-  const made = threadsJs().serialize(value);
+  const type = typeof value === 'object' ? value?.constructor : undefined;
+  if (typeof type !== 'function' || type.name in globalThis) return value;
+  const encoded = threadsJs().serialize(value);
   // Packing keeps more of an error than threads.js does.
-  return Object(made).__error_marker ? value : made;
+  return Object(encoded).__error_marker ? value : encoded;
 }
 
 /** Undefined if no serializer changes anything. */
@@ -63,9 +63,9 @@ function serializedText(value: unknown): string | undefined {
   const whole = serialized(value);
   if (!Object.is(whole, value)) return `{"${SERIALIZED}":[${packedText(whole)}]}`;
   if (!Array.isArray(value) || value.length > MAX_ARGUMENTS) return undefined;
-  const made = value.map(serialized);
-  const positions = [...made.keys()].filter((at) => !Object.is(made[at], value[at]));
-  return positions.length > 0 ? `{"${SERIALIZED}":[${packedText(made)},[${positions}]]}` : undefined;
+  const encoded = value.map(serialized);
+  const positions = [...encoded.keys()].filter((at) => !Object.is(encoded[at], value[at]));
+  return positions.length > 0 ? `{"${SERIALIZED}":[${packedText(encoded)},[${positions}]]}` : undefined;
 }
 
 /** Restores a value from the parsed text of `toText`. */
@@ -81,9 +81,9 @@ export function fromText(parsed: unknown, serializer?: Serializer): unknown {
   }
   if (isSerialized(parsed)) {
     const [text, positions] = parsed[SERIALIZED];
-    const made = fromText(text) as unknown[];
-    for (const at of positions ?? []) made[at] = threadsJs().deserialize(made[at]);
-    return positions ? made : threadsJs().deserialize(made);
+    const encoded = fromText(text) as unknown[];
+    for (const at of positions ?? []) encoded[at] = threadsJs().deserialize(encoded[at]);
+    return positions ? encoded : threadsJs().deserialize(encoded);
   }
   if (!isPacked(parsed)) return parsed;
   const [bytes, natives] = parsed[PACKED].map((text) => Buffer.from(text as string, 'base64'));
@@ -107,22 +107,22 @@ function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {
   if (value === null) return true;
   if (depth === 0 || typeof (value as { toJSON?: unknown }).toJSON === 'function') return false;
   // The root need not be recorded, because a cycle through it also visits another object twice.
-  if (seen?.meet(value) !== undefined) return false;
-  let met = seen;
+  if (seen?.visit(value) !== undefined) return false;
+  let visited = seen;
   if (Array.isArray(value)) {
     for (let at = 0; at < value.length; at++) {
       const member: unknown = value[at];
-      if (typeof member === 'object') met ??= new SeenObjects();
-      if (!fitsJson(member, depth - 1, met)) return false;
+      if (typeof member === 'object') visited ??= new SeenObjects();
+      if (!fitsJson(member, depth - 1, visited)) return false;
     }
     // An array can have named properties, as a regular expression match does.
-    return value.length < LONG_ARRAY ? Object.keys(value).length === value.length : hasNoNames(value);
+    return value.length < LONG_ARRAY ? Object.keys(value).length === value.length : hasOnlyIndexKeys(value);
   }
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
   for (const key in value) {
     const member: unknown = value[key as never];
-    if (typeof member === 'object') met ??= new SeenObjects();
-    if (!fitsJson(member, depth - 1, met)) return false;
+    if (typeof member === 'object') visited ??= new SeenObjects();
+    if (!fitsJson(member, depth - 1, visited)) return false;
   }
   return true;
 }

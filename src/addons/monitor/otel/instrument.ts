@@ -84,15 +84,15 @@ interface Checked {
 const SPANS: readonly unknown[] = ['task', 'batch', 'none'];
 
 const optionalWith = <V>(what: string, method: keyof V): Rule<V | undefined> =>
-  or(need<V>(what, (given: V | null) => typeof given?.[method] === 'function'));
+  or(need<V>(what, (value: V | null) => typeof value?.[method] === 'function'));
 
 const RULES: Rules<Checked> = {
   name: or(
-    need<string>('a string', (given) => typeof given === 'string'),
+    need<string>('a string', (value) => typeof value === 'string'),
     'rearguard',
   ),
   spans: or(
-    need<Checked['spans']>(`one of ${SPANS.join(', ')}`, (given) => SPANS.includes(given)),
+    need<Checked['spans']>(`one of ${SPANS.join(', ')}`, (value) => SPANS.includes(value)),
     'task',
   ),
   tracer: optionalWith<Tracer>('a Tracer of @opentelemetry/api', 'startSpan'),

@@ -33,9 +33,9 @@ export class Spans implements Observer {
     this.solvers = solvers;
   }
 
-  opened(streamId: StreamId, isOfCalls?: boolean): void {
+  opened(streamId: StreamId, isCallStream?: boolean): void {
     // Each `run()` call has a context of its own.
-    if (!isOfCalls) this.streams.set(streamId, context.active());
+    if (!isCallStream) this.streams.set(streamId, context.active());
   }
 
   called(streamId: StreamId, index: number): void {

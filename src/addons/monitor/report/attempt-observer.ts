@@ -49,8 +49,8 @@ export class AttemptObserver implements Observer {
   /** The end time of the last attempt in each lane (a worker's row in the timeline). */
   private ends: number[] = [];
   /** For each lane, the number of tasks in flight, and when its worker became busy. */
-  private inHand: { count: number; since: number }[] = [];
-  private beganAt = 0;
+  private inFlight: { count: number; since: number }[] = [];
+  private startedAt = 0;
 
   constructor(begin: () => RunEvents) {
     this.begin = begin;
@@ -62,14 +62,14 @@ export class AttemptObserver implements Observer {
 
   workerReady(worker: WorkerId): void {
     this.run();
-    this.inHand[this.lanes.of(worker)] = { count: 0, since: 0 };
+    this.inFlight[this.lanes.of(worker)] = { count: 0, since: 0 };
   }
 
   started(worker: WorkerId, tasks: readonly Task[]): void {
     this.run();
     const lane = this.lanes.of(worker);
-    const { count, since } = this.inHand[lane] ?? { count: 0, since: 0 };
-    this.inHand[lane] = { count: count + tasks.length, since: count > 0 ? since : this.now() };
+    const { count, since } = this.inFlight[lane] ?? { count: 0, since: 0 };
+    this.inFlight[lane] = { count: count + tasks.length, since: count > 0 ? since : this.now() };
   }
 
   done(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number): void {
@@ -112,7 +112,7 @@ export class AttemptObserver implements Observer {
     const events = this.run();
     const lane = this.lanes.of(worker);
     const at = this.now();
-    const { count, since } = this.inHand[lane] ?? { count: 0, since: 0 };
+    const { count, since } = this.inFlight[lane] ?? { count: 0, since: 0 };
     events.lost(lane, count > 0 ? Math.max(since, this.ends[lane] ?? 0) : at, at, reason);
     this.lanes.leave(worker);
   }
@@ -127,13 +127,13 @@ export class AttemptObserver implements Observer {
 
   /** Ends the run, if there is one. A pool that was never used has a run without tasks. */
   end(phase: Phase): void {
-    const events = this.beganAt === 0 ? this.run() : this.events;
+    const events = this.startedAt === 0 ? this.run() : this.events;
     this.events = undefined;
     events?.over(phase, this.now());
   }
 
   private now(): number {
-    return performance.now() - this.beganAt;
+    return performance.now() - this.startedAt;
   }
 
   /** The current run. The first event after the end of the last one begins another. */
@@ -141,8 +141,8 @@ export class AttemptObserver implements Observer {
     if (this.events) return this.events;
     this.lanes = new Lanes();
     this.ends = [];
-    this.inHand = [];
-    this.beganAt = performance.now();
+    this.inFlight = [];
+    this.startedAt = performance.now();
     this.events = this.begin();
     return this.events;
   }
@@ -156,7 +156,7 @@ export class AttemptObserver implements Observer {
   }
 
   private settled(lane: number, tasks: readonly Task[]): void {
-    const hand = this.inHand[lane];
-    if (hand) hand.count = Math.max(0, hand.count - tasks.length);
+    const load = this.inFlight[lane];
+    if (load) load.count = Math.max(0, load.count - tasks.length);
   }
 }

@@ -8,22 +8,22 @@ import { TaskError } from '../../../base/errors/error-classes.js';
  */
 const FRAME = /^\s+at (?:async )?(?:(?!eval )[^(]* \()?((?:file:\/\/|\/|[a-z]:\\|\\\\).*?)(:\d+:\d+)\)?$/i;
 /** Limits the search, because a chain of causes may be circular. */
-const MOST_CAUSES = 8;
+const MAX_CAUSES = 8;
 
 /**
  * Returns where the error of a failed task was created, as `FILE:LINE:COLUMN`: the innermost call in the user's code,
  * or else in a package. Undefined if no stack has one, as after a timeout.
  */
-export function errorPlace(error: unknown): string | undefined {
-  const places: string[] = [];
-  for (let each = error, depth = 0; each instanceof Error && depth < MOST_CAUSES; each = each.cause, depth++) {
+export function errorLocation(error: unknown): string | undefined {
+  const locations: string[] = [];
+  for (let each = error, depth = 0; each instanceof Error && depth < MAX_CAUSES; each = each.cause, depth++) {
     // A TaskError is created by the pool on the main thread, so its stack does not show the solver.
-    if (!(each instanceof TaskError)) places.push(...placesOf(each));
+    if (!(each instanceof TaskError)) locations.push(...locationsOf(each));
   }
-  return places.find((place) => !/(^|[\\/])node_modules[\\/]/.test(place)) ?? places[0];
+  return locations.find((location) => !/(^|[\\/])node_modules[\\/]/.test(location)) ?? locations[0];
 }
 
-function placesOf({ stack, message }: Error): string[] {
+function locationsOf({ stack, message }: Error): string[] {
   // A message may quote the stack of another program.
   const lines = String(stack).replace(String(message), '').split('\n');
   // A linked package is not in node_modules.
@@ -53,7 +53,7 @@ export function shortPath(path: string): string {
 }
 
 /** Appends the source location of an error to the first line of `text`. */
-export function withPlace(text: string, error: unknown): string {
-  const place = errorPlace(error);
-  return place === undefined ? text : text.replace(/$/m, () => ` (${place})`);
+export function withLocation(text: string, error: unknown): string {
+  const location = errorLocation(error);
+  return location === undefined ? text : text.replace(/$/m, () => ` (${location})`);
 }

@@ -2,14 +2,14 @@ import { script, style } from '#report-page';
 import type { RunRecord } from './run-recorder.js';
 
 /** Renders the report as a self-contained HTML document. */
-export const htmlPage = (record: RunRecord, about: object): string => `<!doctype html>
+export const htmlPage = (record: RunRecord, metadata: object): string => `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
 <title>rearguard: report of a run</title>
 <style>${style}</style>
 <body>
-<script type="application/json" id="run">${JSON.stringify({ ...about, ...record }, rounded).replaceAll('<', '\\u003c')}</script>
+<script type="application/json" id="run">${JSON.stringify({ ...metadata, ...record }, rounded).replaceAll('<', '\\u003c')}</script>
 <script>${script}</script>
 </html>
 `;

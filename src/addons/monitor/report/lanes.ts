@@ -1,7 +1,7 @@
 import type { WorkerId } from '../../../base/types/task.js';
 
 /** Number of exited workers to remember, because their last attempts are reported after the exit. */
-const MOST_GONE = 256;
+const MAX_EXITED = 256;
 
 /**
  * Gives each worker a lane: a row of the timeline. A replacement takes the lane that has become free, so there are about
@@ -11,7 +11,7 @@ export class Lanes {
   count = 0;
   private readonly lanes = new Map<WorkerId, number>();
   private readonly free: number[] = [];
-  private readonly gone = new Set<WorkerId>();
+  private readonly exited = new Set<WorkerId>();
 
   of(worker: WorkerId): number {
     const known = this.lanes.get(worker);
@@ -24,12 +24,12 @@ export class Lanes {
   /** The worker has ended. */
   leave(worker: WorkerId): void {
     const lane = this.lanes.get(worker);
-    if (lane === undefined || this.gone.has(worker)) return;
+    if (lane === undefined || this.exited.has(worker)) return;
     this.free.push(lane);
-    this.gone.add(worker);
-    if (this.gone.size <= MOST_GONE) return;
-    const [oldest] = this.gone as Set<WorkerId> & Iterable<WorkerId>;
-    this.gone.delete(oldest as WorkerId);
+    this.exited.add(worker);
+    if (this.exited.size <= MAX_EXITED) return;
+    const [oldest] = this.exited as Set<WorkerId> & Iterable<WorkerId>;
+    this.exited.delete(oldest as WorkerId);
     this.lanes.delete(oldest as WorkerId);
   }
 }

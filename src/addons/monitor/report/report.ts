@@ -52,10 +52,10 @@ const RULES: Rules<Required<ReportOptions>> = {
  * {@includeCode ../../../../docs/snippets/guides/report.ts}
  */
 export function report(pool: Reportable, file: string | URL, options?: ReportOptions): () => void {
-  const about = checkAll(options, RULES);
+  const metadata = checkAll(options, RULES);
   const save = (record: RunRecord): void => {
     try {
-      writeFileSync(file, htmlPage(record, about));
+      writeFileSync(file, htmlPage(record, metadata));
     } catch (error) {
       warn(`the report was not written: ${error instanceof Error ? error.message : error}`);
     }

@@ -5,24 +5,24 @@ import type { FailedAttempt } from '../../../base/types/outcome.js';
 import type { Phase } from '../../../base/types/pool-status.js';
 import type { Task } from '../../../base/types/task.js';
 import type { Attempt, AttemptEnd, RunEvents } from './attempt-observer.js';
-import { errorPlace } from './error-location.js';
+import { errorLocation } from './error-location.js';
 import { taskText, truncated } from './task-preview.js';
 import { TimeSeries } from './time-series.js';
 
 /** Number of attempts that the timeline shows individually. The longest are kept. */
-const MOST_BARS = 1_000;
+const MAX_BARS = 1_000;
 /** Number of failed attempts that the timeline shows regardless of their length. The first are kept. */
-const MOST_FAILED_BARS = 200;
-const MOST_SLOWEST = 20;
-const MOST_FAILURES = 100;
-const MOST_LOSSES = 200;
+const MAX_FAILED_BARS = 200;
+const MAX_SLOWEST = 20;
+const MAX_FAILURES = 100;
+const MAX_LOSSES = 200;
 /** Histogram buckets per doubling of the duration. It must match the value in the page's script. */
 const STEPS = 4;
 
 /** The data of a report. Times are in milliseconds, from the beginning of the run. */
 export interface RunRecord {
   /** When the run began, in milliseconds since the epoch. */
-  readonly beganAt: number;
+  readonly startedAt: number;
   readonly phase: Phase;
   readonly ms: number;
   readonly lanes: number;
@@ -73,14 +73,14 @@ export interface Failure {
   readonly task: string;
   readonly error: string;
   /** Where the error was created: `FILE:LINE:COLUMN`. */
-  readonly place?: string | undefined;
+  readonly location?: string | undefined;
   readonly attempts: number;
   readonly ms: number;
 }
 
 /** Collects the data of a report, in memory that does not grow with the number of tasks. */
 export class RunRecorder implements RunEvents {
-  private readonly beganAt = Date.now();
+  private readonly startedAt = Date.now();
   private readonly series = new TimeSeries();
   private readonly bars = new Heap<Bar>(
     (a, b) => a.to - a.from < b.to - b.from,
@@ -126,7 +126,7 @@ export class RunRecorder implements RunEvents {
   lost(lane: number, from: number, at: number, reason: string): void {
     this.lostCount++;
     this.lanes = Math.max(this.lanes, lane + 1);
-    if (this.losses.length < MOST_LOSSES) this.losses.push({ lane, from, at, reason: truncated(reason) });
+    if (this.losses.length < MAX_LOSSES) this.losses.push({ lane, from, at, reason: truncated(reason) });
   }
 
   cancelled(count: number): void {
@@ -136,7 +136,7 @@ export class RunRecorder implements RunEvents {
   over(phase: Phase, at: number): void {
     const bars = this.bars.clear();
     this.save({
-      beganAt: this.beganAt,
+      startedAt: this.startedAt,
       phase,
       ms: at,
       lanes: this.lanes,
@@ -153,7 +153,7 @@ export class RunRecorder implements RunEvents {
       failedBars: this.failedBars.filter((bar) => !bars.includes(bar)),
       losses: this.losses,
       durations: [...this.durations].sort(([a], [b]) => a - b),
-      slowest: bars.slice(-MOST_SLOWEST).reverse(),
+      slowest: bars.slice(-MAX_SLOWEST).reverse(),
       failures: this.failures,
     });
   }
@@ -161,20 +161,20 @@ export class RunRecorder implements RunEvents {
   private failed(task: Task, failure: FailedAttempt | undefined, at: number): void {
     this.counts.failed++;
     this.series.add('dead', at, 1);
-    if (this.failures.length >= MOST_FAILURES) return;
+    if (this.failures.length >= MAX_FAILURES) return;
     this.failures.push({
       task: taskText(task.value),
       error: truncated(describeThrown(originalError(failure?.error))),
-      place: errorPlace(failure?.error),
+      location: errorLocation(failure?.error),
       attempts: failure?.attempt ?? 1,
       ms: failure?.runTime ?? 0,
     });
   }
 
   private keepBar({ lane, from, to, end, task }: Attempt): void {
-    const shortest = this.bars.size < MOST_BARS ? undefined : this.bars.peek();
+    const shortest = this.bars.size < MAX_BARS ? undefined : this.bars.peek();
     const isLong = !shortest || shortest.to - shortest.from < to - from;
-    const isEarlyFailure = end !== 'done' && this.failedBars.length < MOST_FAILED_BARS;
+    const isEarlyFailure = end !== 'done' && this.failedBars.length < MAX_FAILED_BARS;
     if (!isLong && !isEarlyFailure) return;
     const bar = { lane, from, to, end, task: taskText(task.value) };
     if (isEarlyFailure) this.failedBars.push(bar);

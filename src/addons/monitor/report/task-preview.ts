@@ -1,8 +1,9 @@
 import { inspect } from 'node:util';
 
-const MOST_TEXT = 200;
+const MAX_TEXT_LENGTH = 200;
 
-export const truncated = (text: string): string => (text.length > MOST_TEXT ? `${text.slice(0, MOST_TEXT)}…` : text);
+export const truncated = (text: string): string =>
+  text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text;
 
 const BRIEF = {
   breakLength: Number.POSITIVE_INFINITY,
@@ -10,7 +11,7 @@ const BRIEF = {
   customInspect: false,
   depth: 2,
   maxArrayLength: 10,
-  maxStringLength: MOST_TEXT,
+  maxStringLength: MAX_TEXT_LENGTH,
 } as const;
 
 /** Returns a short preview of a task, without traversing all of a large one. */

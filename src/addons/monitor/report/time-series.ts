@@ -1,5 +1,5 @@
 /** Maximum number of buckets in a series. As the run gets longer, adjacent buckets are merged. */
-const MOST_BUCKETS = 512;
+const MAX_BUCKETS = 512;
 
 /** Time series of sums, in bounded memory however long the run is. All series of an instance use the same buckets. */
 export class TimeSeries {
@@ -31,14 +31,14 @@ export class TimeSeries {
   }
 
   private bucketOf(at: number): number {
-    while (at >= this.bucketMs * MOST_BUCKETS) this.merge();
+    while (at >= this.bucketMs * MAX_BUCKETS) this.merge();
     return Math.max(0, Math.floor(at / this.bucketMs));
   }
 
   private sumsOf(name: string): Float64Array {
     const known = this.series.get(name);
     if (known) return known;
-    const sums = new Float64Array(MOST_BUCKETS);
+    const sums = new Float64Array(MAX_BUCKETS);
     this.series.set(name, sums);
     return sums;
   }
@@ -46,7 +46,7 @@ export class TimeSeries {
   private merge(): void {
     this.bucketMs *= 2;
     for (const sums of this.series.values()) {
-      for (let i = 0; i < MOST_BUCKETS; i++) sums[i] = (sums[2 * i] ?? 0) + (sums[2 * i + 1] ?? 0);
+      for (let i = 0; i < MAX_BUCKETS; i++) sums[i] = (sums[2 * i] ?? 0) + (sums[2 * i + 1] ?? 0);
     }
   }
 }

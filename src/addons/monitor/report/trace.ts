@@ -8,7 +8,7 @@ import { openOutput } from './open-output.js';
 import { taskText } from './task-preview.js';
 
 /** Maximum number of attempts written as individual events. Trace viewers become slow with more. */
-const MOST_SINGLE = 500_000;
+const MAX_INDIVIDUAL_EVENTS = 500_000;
 /** The length in ms at which an event for merged attempts is written. */
 const SUMMARY_MS = 10;
 const CHUNK = 64 * 1024;
@@ -18,7 +18,7 @@ const CHUNK = 64 * 1024;
  */
 const OVERLAP_US = 500;
 /** Maximum number of rows for a worker that runs tasks concurrently. */
-const MOST_ROWS = 1_000;
+const MAX_ROWS = 1_000;
 
 /**
  * Writes a timeline of a run in the Trace Event Format: open the file with https://ui.perfetto.dev, or in Chrome with
@@ -56,21 +56,21 @@ interface Summary {
 /** Writes the events of one run into an open file, and closes it. */
 export class TraceWriter implements RunEvents {
   private readonly file: number;
-  private readonly mostSingle: number;
+  private readonly maxIndividualEvents: number;
   private text = '[\n{"name":"process_name","ph":"M","pid":1,"args":{"name":"rearguard"}}';
   private single = 0;
   /** For each row of each lane, when its last event has ended, in µs. */
   private readonly rows: number[][] = [];
   private readonly summaries: (Summary | undefined)[] = [];
 
-  constructor(file: number, mostSingle: number = MOST_SINGLE) {
+  constructor(file: number, maxIndividualEvents: number = MAX_INDIVIDUAL_EVENTS) {
     this.file = file;
-    this.mostSingle = mostSingle;
+    this.maxIndividualEvents = maxIndividualEvents;
   }
 
   readonly attempt = (attempt: Attempt): void => {
     const { lane, from, to, end, task, failure } = attempt;
-    if (this.single >= this.mostSingle && end === 'done' && to - from < SUMMARY_MS)
+    if (this.single >= this.maxIndividualEvents && end === 'done' && to - from < SUMMARY_MS)
       return this.summarize(lane, from, to);
     this.single++;
     const args = {
@@ -125,17 +125,17 @@ export class TraceWriter implements RunEvents {
   private placeOf(lane: number, from: number, to: number): { ts: number; dur: number; tid: number } {
     this.rows[lane] ??= [];
     const rows = this.rows[lane] as number[];
-    const beganAt = Math.round(from * 1_000);
-    let row = rows.findIndex((end) => end <= beganAt + OVERLAP_US);
+    const startedAt = Math.round(from * 1_000);
+    let row = rows.findIndex((end) => end <= startedAt + OVERLAP_US);
     if (row < 0) {
-      row = Math.min(rows.length, MOST_ROWS - 1);
+      row = Math.min(rows.length, MAX_ROWS - 1);
       const name = `worker ${lane + 1}${row > 0 ? ` (${row + 1})` : ''}`;
-      this.write({ name: 'thread_name', ph: 'M', pid: 1, tid: lane * MOST_ROWS + row + 1, args: { name } });
+      this.write({ name: 'thread_name', ph: 'M', pid: 1, tid: lane * MAX_ROWS + row + 1, args: { name } });
     }
-    const ts = Math.max(beganAt, rows[row] ?? 0);
+    const ts = Math.max(startedAt, rows[row] ?? 0);
     const end = Math.max(ts, Math.round(to * 1_000));
     rows[row] = end;
-    return { ts, dur: end - ts, tid: lane * MOST_ROWS + row + 1 };
+    return { ts, dur: end - ts, tid: lane * MAX_ROWS + row + 1 };
   }
 
   private write(event: object): void {

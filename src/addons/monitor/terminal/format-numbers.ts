@@ -28,7 +28,8 @@ export function duration(ms: number): string {
 }
 
 /** Like `duration`, but rounded to seconds, for estimates. */
-export const about = (ms: number): string => prettyMs(Math.max(Math.round(ms / 1000), 1) * 1000, { unitCount: 2 });
+export const roughDuration = (ms: number): string =>
+  prettyMs(Math.max(Math.round(ms / 1000), 1) * 1000, { unitCount: 2 });
 
 /** Short durations with two significant digits: `0.31ms`, `4.2ms`, `1.5s`. */
 export function span(ms: number): string {

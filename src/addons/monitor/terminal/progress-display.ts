@@ -1,63 +1,65 @@
 import type { Colors } from 'picocolors/types.js';
 import type { PoolStatus, WorkerStatus } from '../../../base/types/pool-status.js';
-import { fitted, type Piece } from './fit-line.js';
-import { about, count, duration, number, percent, perSecond, span } from './format-numbers.js';
-import { finishedOf, isPresent, type Scene, settledOf, troubles } from './progress-lines.js';
+import { fitLine, type Segment } from './fit-line.js';
+import { count, duration, number, percent, perSecond, roughDuration, span } from './format-numbers.js';
+import { type DisplayContext, finishedOf, isPresent, problemsOf, settledOf } from './progress-lines.js';
 
 const LEVELS = [...'▁▂▃▄▅▆▇█'];
 const SPINNER = [...'⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏'];
-const MOST_WORKERS = 32;
+const MAX_WORKERS = 32;
 const WORKERS = { one: 'worker', many: 'workers' };
 
 /** Returns the lines of the display: progress, workers, problems and the user's details. */
-export function displayLines(status: PoolStatus, scene: Scene): string[] {
-  const lines = [progress(status, scene), workersLine(status, scene), trouble(status, scene)];
-  if (scene.details !== '') lines.push(fitted([{ text: scene.details }], scene.columns));
+export function displayLines(status: PoolStatus, context: DisplayContext): string[] {
+  const lines = [progress(status, context), workersLine(status, context), problemsLine(status, context)];
+  if (context.details !== '') lines.push(fitLine([{ text: context.details }], context.columns));
   return lines.filter((line) => line !== '');
 }
 
-function progress(status: PoolStatus, { unit, elapsedMs, columns, colors }: Scene): string {
+function progress(status: PoolStatus, { unit, elapsedMs, columns, colors }: DisplayContext): string {
   const settled = settledOf(status);
   const { total, remainingTime, rate, phase } = status;
-  const speed: Piece = { text: perSecond(rate), rank: 3 };
-  const elapsed: Piece = { text: duration(elapsedMs), paint: colors.dim, rank: 5 };
+  const speed: Segment = { text: perSecond(rate), rank: 3 };
+  const elapsed: Segment = { text: duration(elapsedMs), paint: colors.dim, rank: 5 };
   if (total === undefined || total === 0) {
     const spinner = SPINNER[Math.floor(elapsedMs / 100) % SPINNER.length] as string;
     const position = { text: count(finishedOf(status), unit) };
-    return fitted([{ text: spinner, paint: colors.cyan }, state(status, colors), position, speed, elapsed], columns);
+    return fitLine([{ text: spinner, paint: colors.cyan }, state(status, colors), position, speed, elapsed], columns);
   }
   const width = Math.min(Math.max(Math.floor(columns * 0.3), 6), 32);
   const filled = Math.floor((Math.min(settled, total) / total) * width);
   const paint = phase === 'failed' ? colors.red : colors.green;
-  const bar: Piece = {
+  const bar: Segment = {
     text: '━'.repeat(filled) + '─'.repeat(width - filled),
     paint: (text) => paint(text.slice(0, filled)) + colors.dim(text.slice(filled)),
     rank: 1,
   };
-  const done: Piece = { text: percent(settled, total).padStart(4), paint: colors.bold };
-  const remaining: Piece | undefined =
-    remainingTime === undefined || settled >= total ? undefined : { text: `${about(remainingTime)} left`, rank: 2 };
-  const position: Piece = { text: `${number(settled)} of ${count(total, unit)}`, rank: 4 };
-  return fitted([bar, done, state(status, colors), remaining, position, speed, elapsed], columns);
+  const done: Segment = { text: percent(settled, total).padStart(4), paint: colors.bold };
+  const remaining: Segment | undefined =
+    remainingTime === undefined || settled >= total
+      ? undefined
+      : { text: `${roughDuration(remainingTime)} left`, rank: 2 };
+  const position: Segment = { text: `${number(settled)} of ${count(total, unit)}`, rank: 4 };
+  return fitLine([bar, done, state(status, colors), remaining, position, speed, elapsed], columns);
 }
 
 /** Names a state that the user may not expect. */
-function state({ phase, closing, paused }: PoolStatus, colors: Colors): Piece | undefined {
+function state({ phase, closing, paused }: PoolStatus, colors: Colors): Segment | undefined {
   if (phase === 'failed') return { text: 'stopping', paint: colors.red };
   if (closing) return { text: 'draining', paint: colors.yellow };
   return paused ? { text: 'paused', paint: colors.yellow } : undefined;
 }
 
-function workersLine({ workers, inFlight, queued, runTime }: PoolStatus, { columns, colors }: Scene): string {
-  const shown = workers.slice(0, MOST_WORKERS);
-  const bars: Piece = {
-    text: shown.map(level).join('') + (workers.length > MOST_WORKERS ? '…' : ''),
+function workersLine({ workers, inFlight, queued, runTime }: PoolStatus, { columns, colors }: DisplayContext): string {
+  const shown = workers.slice(0, MAX_WORKERS);
+  const bars: Segment = {
+    text: shown.map(level).join('') + (workers.length > MAX_WORKERS ? '…' : ''),
     paint: () =>
       shown.map((worker) => paintOf(worker, colors)(level(worker))).join('') +
-      (workers.length > MOST_WORKERS ? '…' : ''),
+      (workers.length > MAX_WORKERS ? '…' : ''),
   };
   const here = workers.filter(isPresent);
-  return fitted(
+  return fitLine(
     [
       bars,
       {
@@ -96,7 +98,10 @@ function states(workers: readonly WorkerStatus[]): string {
     .join(', ');
 }
 
-function trouble(status: PoolStatus, { columns, colors }: Scene): string {
-  const pieces = troubles(status).map(({ text, bad }) => ({ text, paint: bad ? colors.red : colors.yellow }));
-  return pieces.length > 0 ? fitted(pieces, columns) : '';
+function problemsLine(status: PoolStatus, { columns, colors }: DisplayContext): string {
+  const segments = problemsOf(status).map(({ text, isError }) => ({
+    text,
+    paint: isError ? colors.red : colors.yellow,
+  }));
+  return segments.length > 0 ? fitLine(segments, columns) : '';
 }

@@ -1,10 +1,10 @@
 import type { Colors } from 'picocolors/types.js';
 import type { PoolStatus, WorkerStatus } from '../../../base/types/pool-status.js';
-import { fitted } from './fit-line.js';
-import { about, count, duration, number, percent, perSecond, type Unit } from './format-numbers.js';
+import { fitLine } from './fit-line.js';
+import { count, duration, number, percent, perSecond, roughDuration, type Unit } from './format-numbers.js';
 
 /** What is shown in addition to the status, and how. */
-export interface Scene {
+export interface DisplayContext {
   readonly unit: Unit;
   readonly elapsedMs: number;
   /** A line of text from the user. */
@@ -21,8 +21,8 @@ export const settledOf = ({ done, failed, cancelled }: PoolStatus): number => do
 /** Counts the tasks that succeeded or failed. */
 export const finishedOf = ({ done, failed }: PoolStatus): number => done + failed;
 
-/** Lists what went wrong. `bad` is set if something was lost. */
-export function troubles(status: PoolStatus): { readonly text: string; readonly bad: boolean }[] {
+/** Lists what went wrong. `isError` is set if something was lost. */
+export function problemsOf(status: PoolStatus): { readonly text: string; readonly isError: boolean }[] {
   const all = [
     [status.failed, '✖', 'failed', true],
     [status.lostWorkers, '✖', status.lostWorkers === 1 ? 'worker lost' : 'workers lost', true],
@@ -32,11 +32,11 @@ export function troubles(status: PoolStatus): { readonly text: string; readonly 
   ] as const;
   return all
     .filter(([some]) => some > 0)
-    .map(([some, sign, what, bad]) => ({ text: `${sign} ${number(some)} ${what}`, bad }));
+    .map(([some, sign, what, isError]) => ({ text: `${sign} ${number(some)} ${what}`, isError }));
 }
 
 /** Returns the progress as one plain line, for logs. */
-export function logLine(status: PoolStatus, { unit, elapsedMs, details }: Scene): string {
+export function logLine(status: PoolStatus, { unit, elapsedMs, details }: DisplayContext): string {
   const settled = settledOf(status);
   const { total, remainingTime, rate } = status;
   const position =
@@ -44,30 +44,32 @@ export function logLine(status: PoolStatus, { unit, elapsedMs, details }: Scene)
       ? count(finishedOf(status), unit)
       : `${number(settled)} of ${count(total, unit)} (${percent(settled, total)})`;
   const remaining =
-    remainingTime === undefined || total === undefined || settled >= total ? undefined : `${about(remainingTime)} left`;
+    remainingTime === undefined || total === undefined || settled >= total
+      ? undefined
+      : `${roughDuration(remainingTime)} left`;
   const words = [
     status.closing ? 'draining' : status.paused ? 'paused' : undefined,
     position,
     perSecond(rate),
     remaining,
-    ...troubles(status).map(({ text }) => text.slice(2)),
+    ...problemsOf(status).map(({ text }) => text.slice(2)),
     details,
   ];
   return [...words.filter((word) => word), duration(elapsedMs)].join(', ');
 }
 
 /** Returns the final summary line. */
-export function lastLine(status: PoolStatus, { unit, elapsedMs, columns, colors }: Scene): string {
+export function lastLine(status: PoolStatus, { unit, elapsedMs, columns, colors }: DisplayContext): string {
   const finished = finishedOf(status);
-  const isGood = status.phase === 'stopped' && status.failed === 0 && !(status.closing && status.cancelled > 0);
-  const sign = isGood ? '✔' : status.phase === 'failed' ? '✖' : '!';
-  const paint = isGood ? colors.green : status.phase === 'failed' ? colors.red : colors.yellow;
-  return fitted(
+  const hasSucceeded = status.phase === 'stopped' && status.failed === 0 && !(status.closing && status.cancelled > 0);
+  const sign = hasSucceeded ? '✔' : status.phase === 'failed' ? '✖' : '!';
+  const paint = hasSucceeded ? colors.green : status.phase === 'failed' ? colors.red : colors.yellow;
+  return fitLine(
     [
       { text: sign, paint },
       { text: `${count(finished, unit)} in ${duration(elapsedMs)}`, paint: colors.bold },
       { text: perSecond((finished * 1000) / Math.max(elapsedMs, 1)), paint: colors.dim, rank: 1 },
-      ...troubles(status).map(({ text, bad }) => ({ text, paint: bad ? colors.red : colors.yellow })),
+      ...problemsOf(status).map(({ text, isError }) => ({ text, paint: isError ? colors.red : colors.yellow })),
     ],
     columns,
   );

@@ -4,7 +4,7 @@ import type { PoolStatus } from '../../../base/types/pool-status.js';
 import { callable, checkAll, integerAtLeast, need, or, type Rules } from '../../../platform/option-rules.js';
 import type { Unit } from './format-numbers.js';
 import { displayLines } from './progress-display.js';
-import { lastLine, logLine, type Scene } from './progress-lines.js';
+import { type DisplayContext, lastLine, logLine } from './progress-lines.js';
 import { type ProgressScreen, surfaceOf } from './screen.js';
 
 /** A pool whose progress can be shown, as returned by `createPool` or `workerPool`. */
@@ -59,22 +59,22 @@ export function showProgress(pool: Watchable, options?: ProgressOptions): Progre
   const surface = surfaceOf(screen, process.env);
   const colors = picocolors.createColors(surface.hasColors);
   let status: PoolStatus | undefined;
-  let beganAt: number | undefined;
+  let startedAt: number | undefined;
   let ended = false;
   let timer: NodeJS.Timeout | undefined;
 
-  const scene = (): Scene => ({
+  const context = (): DisplayContext => ({
     unit: unitOf(unit),
-    elapsedMs: performance.now() - (beganAt ?? 0),
+    elapsedMs: performance.now() - (startedAt ?? 0),
     details: details?.() ?? '',
     columns: surface.columns(),
     colors,
   });
   const draw = (): void => {
-    if (status) surface.draw(surface.isLive ? displayLines(status, scene()) : [logLine(status, scene())]);
+    if (status) surface.draw(surface.isLive ? displayLines(status, context()) : [logLine(status, context())]);
   };
   const begin = (): void => {
-    beganAt = performance.now();
+    startedAt = performance.now();
     // Node prints a warning at the cursor, where the next drawing would erase it.
     if (surface.isLive) process.prependListener('warning', surface.clear);
     const scheduleDraw = (ms: number): void => {
@@ -92,15 +92,15 @@ export function showProgress(pool: Watchable, options?: ProgressOptions): Progre
     process.off('warning', surface.clear);
     subscription.unsubscribe();
     if (clear) surface.clear();
-    else if (status && beganAt !== undefined) surface.draw([lastLine(status, scene())]);
+    else if (status && startedAt !== undefined) surface.draw([lastLine(status, context())]);
     surface.leave();
   };
   const subscription = pool.status$.subscribe((latest) => {
     if (ended) return;
     const hasStartedClosing = latest.closing && status?.closing === false;
     status = withTotal(latest, total);
-    if (beganAt === undefined && latest.phase !== 'new') begin();
-    if (hasStartedClosing && beganAt !== undefined) draw();
+    if (startedAt === undefined && latest.phase !== 'new') begin();
+    if (hasStartedClosing && startedAt !== undefined) draw();
     if (isOver(latest)) queueMicrotask(end);
   });
   return { log: (text) => surface.print(text), end, [Symbol.dispose]: end };
@@ -129,14 +129,14 @@ interface Checked {
 }
 
 const RULES: Rules<Checked> = {
-  screen: (given) =>
+  screen: (value) =>
     or(
       need<ProgressScreen>(
         'an object with a write method',
         (screen: ProgressScreen | null) => typeof screen?.write === 'function',
       ),
       process.stderr,
-    )(given, 'screen'),
+    )(value, 'screen'),
   unit: or(
     need<Checked['unit']>(
       'a string, or an array of the singular and the plural',
@@ -149,7 +149,7 @@ const RULES: Rules<Checked> = {
   total: or(integerAtLeast(0)),
   details: or(callable<() => string>()),
   clear: or(
-    need<boolean>('true or false', (given) => typeof given === 'boolean'),
+    need<boolean>('true or false', (value) => typeof value === 'boolean'),
     false,
   ),
 };

@@ -8,9 +8,9 @@ import { NANOS_PER_MS } from '../streams.js';
 const matchesAny = (patterns: string[], subject: string): boolean => patterns.some((each) => matches(each, subject));
 
 function matches(pattern: string, subject: string): boolean {
-  const [wanted, given] = [pattern.split('.'), subject.split('.')];
-  const fits = wanted.at(-1) === '>' ? given.length >= wanted.length : given.length === wanted.length;
-  return fits && wanted.every((token, at) => token === given[at] || token === '*' || token === '>');
+  const [expected, given] = [pattern.split('.'), subject.split('.')];
+  const fits = expected.at(-1) === '>' ? given.length >= expected.length : given.length === expected.length;
+  return fits && expected.every((token, at) => token === given[at] || token === '*' || token === '>');
 }
 
 /** Returns the subject, or its pattern, under which a stream stores a message. Undefined if it does not store it. */

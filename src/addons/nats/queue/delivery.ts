@@ -6,7 +6,7 @@ import type { Lease } from '../lease.js';
 import type { QueueStore, TaskHistory } from './store.js';
 import type { QueueDeadLetter, QueueMessage } from './types.js';
 
-const NO_HISTORY: TaskHistory = { attempts: 0, excused: 0, consumerFailures: 0, isRunningAlone: false };
+const NO_HISTORY: TaskHistory = { attempts: 0, exemptDeliveries: 0, consumerFailures: 0, isRunningAlone: false };
 
 interface DeliveryOwner {
   /** The pool has settled the task. */
@@ -47,7 +47,7 @@ export class Delivery {
   }
 
   private get deliveriesLeft(): number {
-    return this.store.options.maxDeliveries - (this.lease.deliveries - this.history.excused);
+    return this.store.options.maxDeliveries - (this.lease.deliveries - this.history.exemptDeliveries);
   }
 
   async load(): Promise<void> {
@@ -75,12 +75,14 @@ export class Delivery {
 
   /** Returns the task to the queue for another attempt after `delay` milliseconds. */
   retry(attempts: number, delay: number): Promise<void> {
-    return this.requeue({ attempts, excused: this.history.excused + 1 }, delay);
+    return this.requeue({ attempts, exemptDeliveries: this.history.exemptDeliveries + 1 }, delay);
   }
 
   /** Returns an unstarted task. To save a write, this is recorded only if it would make the task a suspect. */
   handOff(): Promise<void> {
-    return this.requeue(this.isLoaded && this.deliveriesLeft <= 1 ? { excused: this.history.excused + 1 } : undefined);
+    return this.requeue(
+      this.isLoaded && this.deliveriesLeft <= 1 ? { exemptDeliveries: this.history.exemptDeliveries + 1 } : undefined,
+    );
   }
 
   async deadLetter(error: QueueDeadLetter<unknown>['error']): Promise<void> {

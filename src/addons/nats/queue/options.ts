@@ -26,16 +26,16 @@ export interface CheckedQueue extends Pick<NatsQueueOptions, 'connection' | 'nam
 
 /** A replacer that rejects values that do not survive a round trip. An `undefined` property reads the same afterwards. */
 function unchanged(this: Record<string, unknown>, key: string, value: unknown): unknown {
-  const given = this[key];
+  const input = this[key];
   const isKept =
-    typeof given === 'object'
-      ? given === value && (given === null || Array.isArray(given) || !classNameOf(given))
-      : typeof given === 'string' ||
-        typeof given === 'boolean' ||
-        Number.isFinite(given) ||
-        (given === undefined && key !== '' && !Array.isArray(this));
+    typeof input === 'object'
+      ? input === value && (input === null || Array.isArray(input) || !classNameOf(input))
+      : typeof input === 'string' ||
+        typeof input === 'boolean' ||
+        Number.isFinite(input) ||
+        (input === undefined && key !== '' && !Array.isArray(this));
   if (isKept) return value;
-  const what = `${key ? `the field ${JSON.stringify(key)} of a task` : 'a task'} is ${describeValue(given)}`;
+  const what = `${key ? `the field ${JSON.stringify(key)} of a task` : 'a task'} is ${describeValue(input)}`;
   throw new TypeError(`${what}, which JSON cannot hold: convert it, or give the queue a codec`);
 }
 
@@ -50,15 +50,15 @@ const onCopies = (codec: QueueCodec<unknown>): QueueCodec<unknown> => ({
   decode: (body) => assertNotPromise(codec.decode(keptBytes(body) as Uint8Array), 'codec'),
 });
 
-const matching = (wanted: string, pattern: RegExp) =>
-  need<string>(wanted, (given) => typeof given === 'string' && pattern.test(given));
+const matching = (expected: string, pattern: RegExp) =>
+  need<string>(expected, (input) => typeof input === 'string' && pattern.test(input));
 
 /** @throws OptionError: an option is missing, unknown or wrong. */
-export function checkQueue(given: unknown): CheckedQueue {
+export function checkQueue(input: unknown): CheckedQueue {
   const serverName = matching('a name without spaces, ".", "*", ">" or slashes', /^[^\s.*>/\\]+$/);
   const isCodec = (codec: QueueCodec<unknown>) =>
     isRecord(codec) && typeof codec.encode === 'function' && typeof codec.decode === 'function';
-  const checked = checkAll(given, {
+  const checked = checkAll(input, {
     ...natsRules(),
     ackWait: or(ackWaitRule),
     maxDeliveries: or(integerAtLeast(2), 5),
@@ -71,20 +71,20 @@ export function checkQueue(given: unknown): CheckedQueue {
   return { ...checked, codec: codec ? onCopies(codec) : jsonCodec(), stream, subject };
 }
 
-export const checkConsume = (given: unknown): ConsumeOptions =>
-  checkAll<ConsumeOptions>(given, { untilEmpty: or(flag), onRejected: or(callable<() => void>()) });
+export const checkConsume = (input: unknown): ConsumeOptions =>
+  checkAll<ConsumeOptions>(input, { untilEmpty: or(flag), onRejected: or(callable<() => void>()) });
 
-export const checkTasks = (given: unknown): unknown =>
+export const checkTasks = (input: unknown): unknown =>
   need(
     'an array, an iterable other than a string, an async iterable or an Observable',
     (tasks) =>
       typeof tasks === 'object' &&
       tasks !== null &&
       (isObservable(tasks) || Symbol.iterator in tasks || Symbol.asyncIterator in tasks),
-  )(given, 'tasks');
+  )(input, 'tasks');
 
-export const checkAdd = (given: unknown): { id: string | undefined; signal: AbortSignal | undefined } =>
-  checkAll(given, {
+export const checkAdd = (input: unknown): { id: string | undefined; signal: AbortSignal | undefined } =>
+  checkAll(input, {
     id: or(matching('one line of text without spaces around it', /^\S(.*\S)?$/)),
     signal: or(need<AbortSignal>('an AbortSignal', (signal: unknown) => signal instanceof AbortSignal)),
   });

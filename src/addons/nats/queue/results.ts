@@ -42,10 +42,10 @@ export function trackResults(open: OpenSource<unknown>, options: StreamOptions):
 }
 
 function ticketed(target: ResultConsumer, inTransit: Set<unknown>): ResultConsumer {
-  if (target.wanted === 'pulled values') {
+  if (target.expects === 'pulled values') {
     const loop = target.consumer;
     return {
-      wanted: target.wanted,
+      expects: target.expects,
       consumer: {
         attach: (buffer) => loop.attach(Object.assign(buffer, { holds: true })),
         arrived: () => loop.arrived(),
@@ -59,7 +59,7 @@ function ticketed(target: ResultConsumer, inTransit: Set<unknown>): ResultConsum
   const { consumer } = target;
   const { outlet } = consumer;
   return {
-    wanted: target.wanted,
+    expects: target.expects,
     consumer: withNext(consumer, (held) => {
       inTransit.delete(held);
       emitHeld(held, outlet, consumer);

@@ -150,7 +150,7 @@ export class QueueSource implements Source, Broker {
     return true;
   }
 
-  takeBack(tasks: readonly unknown[]): void {
+  reclaim(tasks: readonly unknown[]): void {
     for (const delivery of tasks.map(Message.deliveryOf)) this.settle(delivery, delivery.handOff());
   }
 

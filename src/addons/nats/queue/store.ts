@@ -28,7 +28,7 @@ export interface TaskHistory {
   /** The number of failed attempts of the solver. */
   readonly attempts: number;
   /** The number of deliveries that do not count towards `maxDeliveries`. */
-  readonly excused: number;
+  readonly exemptDeliveries: number;
   /** The number of times that `mapAsync` or a `for await` loop failed on its result. */
   readonly consumerFailures: number;
   /** If a delivery finds this set, the previous consumer died while it ran only this task. */

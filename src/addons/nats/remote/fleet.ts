@@ -3,7 +3,7 @@ import type { MachineStatus } from './protocol.js';
 /** A machine is forgotten after it has missed this many heartbeats. */
 const MAX_SILENCE = 10;
 /** A task that has failed on this many machines is not tried on more. */
-const MAX_OPINIONS = 3;
+const MAX_FAILED_MACHINES = 3;
 const MIN_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 5_000;
 /** For each machine, one chunk runs, one waits there, one waits on the server, and one is being reported. */
@@ -55,10 +55,10 @@ export class Fleet {
 
   /** Whether a task that has failed on these machines is itself at fault, or no other machine could tell. */
   confirmsFailure(failedOn: ReadonlySet<string>): boolean {
-    const witnesses = [...failedOn].flatMap((id) => this.members.get(id) ?? []);
-    if (witnesses.some(({ status }) => status.isHealthy)) return true;
-    if (witnesses.filter(({ falseFailures }) => falseFailures === 0).length >= MAX_OPINIONS) return true;
-    return this.isDiscovered && witnesses.length === this.size;
+    const machines = [...failedOn].flatMap((id) => this.members.get(id) ?? []);
+    if (machines.some(({ status }) => status.isHealthy)) return true;
+    if (machines.filter(({ falseFailures }) => falseFailures === 0).length >= MAX_FAILED_MACHINES) return true;
+    return this.isDiscovered && machines.length === this.size;
   }
 
   /** Records that a task has succeeded after it had failed on these machines. */

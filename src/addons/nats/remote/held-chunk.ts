@@ -124,7 +124,7 @@ export class HeldChunk {
     this.host.changed();
   }
 
-  private get hasNews(): boolean {
+  private get hasUpdates(): boolean {
     return this.jobs.size === 0 || Object.values(this.unreported).some(({ length }) => length > 0);
   }
 
@@ -132,7 +132,7 @@ export class HeldChunk {
     if (this.phase === 'running' && this.jobs.size > 0) await this.wait(MAX_WAIT_MS);
     if (this.phase === 'running') this.phase = 'overdue';
     this.returnUnstarted();
-    if (!this.hasNews) await this.wait(HEARTBEAT_MS);
+    if (!this.hasUpdates) await this.wait(HEARTBEAT_MS);
   }
 
   /** Resolves after `ms`, or when `wake` is called. */

@@ -1,4 +1,4 @@
-import type { Foreign } from '../../../base/interop/plain-function-solver.js';
+import type { ForeignModule } from '../../../base/interop/plain-function-solver.js';
 import type { NoSolverReason } from '../../thread-notices.js';
 import type { Loader } from './loader-mark.js';
 
@@ -16,7 +16,7 @@ const TOO_LATE =
   'the worker file exposed its solver too late, after the pool had begun to use its exports: make the call while the file loads, with top-level await if necessary';
 
 /** Called before the file is loaded. It calls `found` when the file shows that it is of its kind, however late. */
-export type Watcher = (found: (foreign: Foreign) => void) => void;
+export type Watcher = (found: (foreign: ForeignModule) => void) => void;
 
 /** What `findKind` does with a file, and with the worker in which it is loaded. */
 export interface KindSearch {
@@ -28,7 +28,7 @@ export interface KindSearch {
   readonly isOwnCall: Loader['isOwnCall'];
   /** Loads the file. `offer` takes the calls of `exposeSolver` that it makes, at any time. */
   load(offer: Loader['offer']): Promise<unknown>;
-  functionsOf(module: unknown): Promise<Foreign | undefined>;
+  functionsOf(module: unknown): Promise<ForeignModule | undefined>;
   /** Resolves to true when nothing is pending, or to false after `ms`. */
   idle(ms: number): Promise<boolean>;
   /** Runs `work` after `ms`, if the worker lives that long. */
@@ -43,16 +43,16 @@ export interface KindSearch {
  *
  * @returns the functions of a plain module or threads.js worker, or the function that starts an `exposeSolver` worker
  */
-export function findKind(search: KindSearch): Promise<Foreign | (() => void)> {
+export function findKind(search: KindSearch): Promise<ForeignModule | (() => void)> {
   return new Promise((resolve, reject) => {
-    let watched: Foreign | undefined;
+    let watched: ForeignModule | undefined;
     let own: (() => void) | undefined;
     let imported: (() => void) | undefined;
     let isLoaded = false;
     let hasMain = false;
     let usesExports = false;
-    let kind: Foreign | (() => void) | undefined;
-    const choose = (plain?: Foreign): void => {
+    let kind: ForeignModule | (() => void) | undefined;
+    const choose = (plain?: ForeignModule): void => {
       if (isLoaded) kind ??= own ?? watched ?? (hasMain ? undefined : imported) ?? plain;
       if (kind) resolve(kind);
     };

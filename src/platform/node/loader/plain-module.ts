@@ -1,4 +1,4 @@
-import type { Foreign, ForeignCall } from '../../../base/interop/plain-function-solver.js';
+import type { ForeignCall, ForeignModule } from '../../../base/interop/plain-function-solver.js';
 import { isSerializer, type Serializer } from '../../../base/serialization/serializer.js';
 import type { SolverHooks } from '../../../base/types/solver.js';
 
@@ -21,7 +21,7 @@ const defaultOf = (given: unknown): unknown => (given as Exports | undefined)?.d
  * @param module - the result of `import()`
  * @throws the rejection reason, if the default export is a promise that rejects
  */
-export async function plainModule(module: unknown): Promise<Foreign | undefined> {
+export async function plainModule(module: unknown): Promise<ForeignModule | undefined> {
   // CommonJS has `module.exports` as its default. If it was compiled from a module, that has a default again.
   const outer = await defaultOf(module);
   const inner = await defaultOf(outer);

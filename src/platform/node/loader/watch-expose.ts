@@ -43,7 +43,7 @@ export const watchExpose =
         for (const listener of listeners) port.off('message', listener);
         calls = threadsJsCalls(message, { post, end });
         found(calls);
-      } else if (!calls?.hear(message, transfer)) pass(data, transfer);
+      } else if (!calls?.handleMessage(message, transfer)) pass(data, transfer);
     };
   };
 

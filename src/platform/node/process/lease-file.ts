@@ -19,7 +19,7 @@ import {
 import { openUnnamedFile } from './open-unnamed-file.js';
 
 /** Minimum interval between reads of the pool's abort and credit marks, in ms. A read takes about a microsecond. */
-const LOOK_MS = 0.05;
+const POLL_INTERVAL_MS = 0.05;
 
 /**
  * An in-memory copy of the lease file, which replaces shared memory between the pool and a worker process. It holds a
@@ -38,8 +38,8 @@ class FileCopy {
   protected readonly endOfWorkerCells: number;
   protected fd = -1;
 
-  constructor(places: number) {
-    const length = lengthOfBlock(places);
+  constructor(slots: number) {
+    const length = lengthOfBlock(slots);
     const start = 4 + PROGRESS_BYTES;
     const buffer = new ArrayBuffer(start + 4 * (2 * length + SHARED_CELLS) + OUTBOX_BYTES);
     this.bytes = new Uint8Array(buffer);
@@ -89,10 +89,10 @@ class FileCopy {
 
 /** The worker's side of a lease file. */
 export class WorkerLeaseFile extends FileCopy implements LeaseFile {
-  private lookedAt = Number.NEGATIVE_INFINITY;
+  private polledAt = Number.NEGATIVE_INFINITY;
 
-  constructor(fd: number, places: number) {
-    super(places);
+  constructor(fd: number, slots: number) {
+    super(slots);
     this.fd = fd;
   }
 
@@ -109,10 +109,10 @@ export class WorkerLeaseFile extends FileCopy implements LeaseFile {
     this.write(this.block.byteOffset, this.endOfWorkerCells - this.block.byteOffset);
   }
 
-  marks(): LeaseBlock {
+  controlBlock(): LeaseBlock {
     const now = performance.now();
-    if (now - this.lookedAt >= LOOK_MS) {
-      this.lookedAt = now;
+    if (now - this.polledAt >= POLL_INTERVAL_MS) {
+      this.polledAt = now;
       this.read(this.marked.byteOffset, this.marked.byteLength);
     }
     return this.marked;

@@ -46,10 +46,10 @@ export function writeToPool(message: unknown): void {
   while (rest.length > 0) rest = rest.subarray(write(rest));
 }
 
-/** See `WorkerWire.withLeaseFile`. */
-export function withLeaseFile(welcome: WorkerInit): WorkerInit {
-  const leaseFile = new WorkerLeaseFile(LEASES, welcome.concurrency);
-  return { ...welcome, block: leaseFile.block, leaseFile };
+/** See `WorkerChannel.withLeaseFile`. */
+export function withLeaseFile(workerInit: WorkerInit): WorkerInit {
+  const leaseFile = new WorkerLeaseFile(LEASES, workerInit.concurrency);
+  return { ...workerInit, block: leaseFile.block, leaseFile };
 }
 
 /** When the parent process exits, the worker handles this frame, which aborts its tasks and runs its teardown. */

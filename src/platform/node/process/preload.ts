@@ -2,7 +2,7 @@ import { EMPTY_HEADER } from './framing.js';
 import { LIFELINE, MARK, UP, WORKER_DATA } from './pipe-descriptors.js';
 
 /** Time that a worker process has to run its teardown after its parent has exited, in ms. */
-const LAST_MS = 1_000;
+const ORPHAN_GRACE_MS = 1_000;
 
 /** Name of the listener that reports an error while the file of the worker is loaded. */
 const AT_LOAD = 'rearguardAtLoad';
@@ -25,7 +25,7 @@ const KILL = `process.kill(${HAS_GROUP ? '-' : ''}process.pid, 'SIGKILL')`;
 /** Kills the worker after its parent exits. It runs in a dedicated thread, because the main thread may be blocked. */
 const GUARD = `
 const { Socket } = require('node:net');
-const end = () => setTimeout(() => ${KILL}, ${LAST_MS});
+const end = () => setTimeout(() => ${KILL}, ${ORPHAN_GRACE_MS});
 new Socket({ fd: ${LIFELINE} }).on('error', () => {}).on('close', end).resume();
 `;
 

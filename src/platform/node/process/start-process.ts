@@ -4,7 +4,7 @@ import { closeSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
-import { asGiven } from '../../../base/interop/prototype-pollution.js';
+import { safeOptions } from '../../../base/interop/prototype-pollution.js';
 import { clearTimeout, setTimeout } from '../../../base/interop/real-timers.js';
 import { decodeError } from '../../../base/protocol/decode-error.js';
 import type { ResourceLimits } from '../../../base/types/pool-options.js';
@@ -32,7 +32,7 @@ import { HAS_GROUP, preloadFlags } from './preload.js';
 const CLOSED_MS = 500;
 
 /** Prepares a worker process, which starts when its link asks for a thread. */
-export const openProcess = (places: number): WorkerCarrier => new WorkerProcess(places);
+export const openProcess = (slots: number): WorkerCarrier => new WorkerProcess(slots);
 
 class WorkerProcess implements WorkerCarrier {
   readonly leaseFile: LinkLeaseFile;
@@ -42,8 +42,8 @@ class WorkerProcess implements WorkerCarrier {
   /** The fatal error that the process reported before it exited. */
   private fatal: { readonly error: unknown } | undefined;
 
-  constructor(places: number) {
-    this.leaseFile = new LinkLeaseFile(places);
+  constructor(slots: number) {
+    this.leaseFile = new LinkLeaseFile(slots);
   }
 
   startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread {
@@ -208,7 +208,7 @@ const killedBy = (signal: NodeJS.Signals | null): Killed | undefined =>
 
 /** Converts `resourceLimits` to the equivalent V8 flags. */
 function limitFlags(limits: ResourceLimits | undefined): string[] {
-  const { maxOldGenerationSizeMb: oldMb, maxYoungGenerationSizeMb: youngMb, stackSizeMb } = asGiven(limits);
+  const { maxOldGenerationSizeMb: oldMb, maxYoungGenerationSizeMb: youngMb, stackSizeMb } = safeOptions(limits);
   return [
     ...(oldMb ? [`--max-old-space-size=${Math.ceil(oldMb)}`] : []),
     // The young generation has three semi-spaces.

@@ -8,10 +8,10 @@ import type { Observer } from '../../../base/types/pool-observer.js';
  */
 const GROUP_MS = 10;
 /** A service manager or a script signals one process after the other. */
-const ONE_BY_ONE_MS = 1_000;
+const SEQUENTIAL_SIGNAL_MS = 1_000;
 
 /** The signals that end a job, and the exit codes by which shells report them. */
-const SIGNS = /\b(SIG(INT|TERM|HUP)|129|130|143)\b/;
+const SIGNAL_PATTERN = /\b(SIG(INT|TERM|HUP)|129|130|143)\b/;
 
 /** Delays each failure until it is known whether a shutdown signal caused it. If so, the task is cancelled instead. */
 export class DeferredFailures implements Observer {
@@ -32,7 +32,7 @@ export class DeferredFailures implements Observer {
       );
     };
     // Node looks for signals after the timers and before the immediates.
-    const timer = setTimeout(() => (turn = setImmediate(decide)), namesSignal(error) ? ONE_BY_ONE_MS : GROUP_MS);
+    const timer = setTimeout(() => (turn = setImmediate(decide)), namesSignal(error) ? SEQUENTIAL_SIGNAL_MS : GROUP_MS);
     this.waiting.add(decide);
     if (this.signal) decide();
   };
@@ -50,6 +50,6 @@ export class DeferredFailures implements Observer {
 function namesSignal({ cause }: Error): boolean {
   const { signal, code, status, exitCode, message = cause } = Object(cause) as Record<string, unknown>;
   return [signal, code, status, exitCode, message].some(
-    (field) => (typeof field === 'string' || typeof field === 'number') && SIGNS.test(String(field)),
+    (field) => (typeof field === 'string' || typeof field === 'number') && SIGNAL_PATTERN.test(String(field)),
   );
 }

@@ -4,17 +4,17 @@ import type { Signals } from '../../platform-types.js';
 import { DeferredFailures } from './deferred-failures.js';
 
 /** Time in which a repeated signal is ignored. One Ctrl-C may arrive twice: from the terminal, and from `npm`, which forwards it. */
-const ECHO_MS = 100;
+const DUPLICATE_SIGNAL_MS = 100;
 
 /** A pool that can be drained and terminated. */
 export interface Drainable {
-  readonly isOn$: Observable<boolean>;
+  readonly isActive$: Observable<boolean>;
   observe?(observer: Observer): () => void;
   /** Returns the number of finished results that wait for their consumer. The timeout restarts while it changes. */
   readonly unsaved?: (() => number) | undefined;
   drain(signal: string): void;
-  /** @param atOnce - whether to end the workers without time for `teardown` */
-  terminate(reason: DOMException, atOnce: boolean): void;
+  /** @param immediately - whether to end the workers without time for `teardown` */
+  terminate(reason: DOMException, immediately: boolean): void;
 }
 
 /** The signals that drain a pool, and the timeout in ms. */
@@ -41,7 +41,8 @@ export function drainOn(
   let deadline: Subscription | undefined;
   let first: { readonly signal: string; readonly at: number } | undefined;
 
-  const terminate = (why: string, atOnce = false): void => pool.terminate(new DOMException(why, 'AbortError'), atOnce);
+  const terminate = (reason: string, immediately = false): void =>
+    pool.terminate(new DOMException(reason, 'AbortError'), immediately);
   const startDeadline = (signal: string): void => {
     const before = pool.unsaved?.();
     deadline = clock.schedule(() => {
@@ -51,7 +52,7 @@ export function drainOn(
   };
   const onSignal = (signal: string): void => {
     if (first) {
-      if (signal === first.signal && clock.now() - first.at < ECHO_MS) return;
+      if (signal === first.signal && clock.now() - first.at < DUPLICATE_SIGNAL_MS) return;
       return terminate(`${signal} was received while the pool was draining because of ${first.signal}`, true);
     }
     first = { signal, at: clock.now() };
@@ -72,7 +73,7 @@ export function drainOn(
     failures?.end();
   };
 
-  const watch = pool.isOn$.subscribe((isOn) => (isOn ? listen() : reset()));
+  const watch = pool.isActive$.subscribe((isActive) => (isActive ? listen() : reset()));
   return () => {
     watch.unsubscribe();
     reset();

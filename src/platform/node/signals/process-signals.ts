@@ -7,7 +7,7 @@ const numbers: Readonly<Record<string, number>> = Object.assign({ SIGBREAK: 21 }
 
 /** The callbacks for one signal. */
 interface SignalCallbacks {
-  readonly all: Set<{ heard(): void }>;
+  readonly all: Set<{ onSignal(): void }>;
   /** Calls all of them. It is the only listener of the process for this signal. */
   notify(): void;
 }
@@ -16,12 +16,12 @@ interface SignalCallbacks {
 const callbacks = new Map<string, SignalCallbacks>();
 
 function signalCallbacks(): SignalCallbacks {
-  const all = new Set<{ heard(): void }>();
+  const all = new Set<{ onSignal(): void }>();
   return {
     all,
     notify() {
       // Callbacks added during the loop are not called, and neither are those removed by an earlier one.
-      for (const member of [...all]) if (all.has(member)) member.heard();
+      for (const member of [...all]) if (all.has(member)) member.onSignal();
     },
   };
 }
@@ -29,8 +29,8 @@ function signalCallbacks(): SignalCallbacks {
 /** The signals of this process. */
 export const signals: Signals | undefined = {
   number: (signal) => (Object.hasOwn(numbers, signal) && !UNSTOPPABLE.includes(signal) ? numbers[signal] : undefined),
-  listen: (signal, heard) => {
-    const member = { heard };
+  listen: (signal, onSignal) => {
+    const member = { onSignal };
     const existing = callbacks.get(signal);
     const { all, notify } = existing ?? signalCallbacks();
     all.add(member);

@@ -42,7 +42,7 @@ const REQUIRES = /^(-r|--require|--preload)$/;
 const READS =
   /^--(env-file|(experimental-)?config(-file)?|experimental-policy|openssl-config|icu-data-dir|snapshot-blob)$/;
 /** These paths need not exist. */
-const MAY_USE =
+const OPTIONAL_PATH_FLAGS =
   /^--(env-file-if-exists|allow-fs-(read|write)|localstorage-file|redirect-warnings|tls-keylog|.*-(dir|directory))$/;
 
 /**
@@ -57,7 +57,7 @@ export function anchored(flag: Flag, folders: Folders, here: string): Flag {
   let path: string | undefined;
   if (isImport || REQUIRES.test(name)) path = anchoredModule(value, isImport && !process.versions.bun, folders, here);
   else if (READS.test(name)) path = anchoredFile(value, folders);
-  else if (MAY_USE.test(name)) path = resolve(folders[0], value);
+  else if (OPTIONAL_PATH_FLAGS.test(name)) path = resolve(folders[0], value);
   if (path === undefined) return flag;
   return flag.length > 1 ? [name, path] : [`${name}=${path}`];
 }

@@ -1,15 +1,15 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import type { WorkerNotices } from '../../platform-types.js';
+import type { NewWorkerObserver } from '../../platform-types.js';
 
 /**
  * Reports the workers that a function creates, including after an `await`. They are reported from their constructor, so
  * no event is missed.
  */
-export function noticeWorkers(noticed: (worker: object) => void): WorkerNotices {
+export function observeNewWorkers(onWorker: (worker: object) => void): NewWorkerObserver {
   const inside = new AsyncLocalStorage<true>();
   const created = (message: unknown): void => {
-    if (inside.getStore()) noticed((message as { worker: object }).worker);
+    if (inside.getStore()) onWorker((message as { worker: object }).worker);
   };
   subscribe('worker_threads', created);
   return {

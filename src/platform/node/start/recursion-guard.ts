@@ -12,7 +12,7 @@ export function isOwnEntry(url: URL): boolean {
   return url.protocol === 'file:' && !!entry && !!attempt(() => realpathSync(url) === realpathSync(entry));
 }
 
-const ENDLESS =
+const RECURSION_MESSAGE =
   'a worker starts workers from its own file, which would recurse forever: move the solver to a file ' +
   'that does not create a pool. ' +
   "isMainThread is true in a worker with isolation: 'process'";
@@ -27,7 +27,7 @@ const ENDLESS =
 export function checkNestingDepth(url: URL): void {
   if (isMainThread ? !workerProcess() : !isStartedByPool(getEnvironmentData(MARK), threadId)) return;
   if ((HAS_STARTED in process && !workerProcess()?.isProgram) || !isOwnEntry(url)) return;
-  const error = new OptionError('worker', url.href, ENDLESS);
+  const error = new OptionError('worker', url.href, RECURSION_MESSAGE);
   process.nextTick(() => {
     throw error;
   });

@@ -35,7 +35,7 @@ const workingFolder = (): string | undefined => attempt(() => process.cwd());
 const importedIn = /* @__PURE__ */ (() => (process.versions.deno ? undefined : workingFolder()))();
 
 /** Records the directory in which a pool is created, so that all its workers start with the same environment. */
-export const noteOrigin = (isolation?: string): Origin => ({
+export const captureOrigin = (isolation?: string): Origin => ({
   folder: process.versions.deno && isolation !== 'process' ? undefined : workingFolder(),
   first: undefined,
 });
@@ -55,13 +55,13 @@ const NOT_INHERITED = /^(-(e|p|pe|i|c)?$|--(eval|print|check|interactive|input-t
 
 export function inheritedFlags(words: readonly string[]): Flag[] {
   const tsNodeAt = words.findIndex(isTsNodeCommand);
-  const nodeWords = tsNodeAt < 0 ? words : words.slice(0, tsNodeAt);
-  return toFlags(nodeWords).filter(([word]) => !NOT_INHERITED.test(word));
+  const nodeArgs = tsNodeAt < 0 ? words : words.slice(0, tsNodeAt);
+  return toFlags(nodeArgs).filter(([word]) => !NOT_INHERITED.test(word));
 }
 
 /** Returns the startup environment of a pool's workers, which is fixed when the first one starts. */
 export function environmentOf(options: ThreadOptions, isProcess: boolean): WorkerEnvironment {
-  const { origin = noteOrigin() } = options;
+  const { origin = captureOrigin() } = options;
   origin.first ??= { env: Object.assign(Object.create(null), process.env), execArgv: [...process.execArgv] };
   const { first } = origin;
   const now = workingFolder();

@@ -32,7 +32,7 @@ import { MicrotaskGate } from '../../../worker/microtask-gate.js';
 import { SolverRuntime } from '../../../worker/solver-runtime.js';
 import type { Link, LinkEvents, Loss, OpenLink } from '../link.js';
 import { guardModule } from './guard-module.js';
-import { SimulatedChannel, soon } from './simulated-channel.js';
+import { defer, SimulatedChannel } from './simulated-channel.js';
 
 export interface InlineLinkConfig {
   readonly module: SolverModule<unknown, unknown>;
@@ -63,7 +63,7 @@ export function inlineLinks(config: InlineLinkConfig): OpenLink {
  * would not work in virtual time.
  */
 function afterMicrotasks(work: () => void, left = 32): void {
-  soon(left > 1 ? () => afterMicrotasks(work, left - 1) : work);
+  defer(left > 1 ? () => afterMicrotasks(work, left - 1) : work);
 }
 
 /** Creates the links of an inline worker. */
@@ -84,7 +84,7 @@ class InlineLink implements Link {
   private readonly block: LeaseBlock | undefined;
   private readonly revocable: RevocableTasks | undefined;
   private readonly codec: PoolCodec<never>;
-  private readonly answers: OutboxReader<never>;
+  private readonly outboxReader: OutboxReader<never>;
   private readonly readFrame = createFrameReader();
   /**
    * A thread has no async context of the caller. Without a thread, the runtime runs in the context in which the worker
@@ -105,7 +105,7 @@ class InlineLink implements Link {
     const shared = createSharedBuffer();
     this.revocable = shared && new RevocableTasks(new ThreadMemory(shared));
     this.codec = createPoolCodec({ cloneWarning });
-    this.answers = this.codec.createReader();
+    this.outboxReader = this.codec.createReader();
     this.whenGone = new Promise((resolve) => {
       this.resolveGone = resolve;
     });
@@ -134,7 +134,7 @@ class InlineLink implements Link {
         now: () => clock.now(),
         // All workers share one heap, so its size says nothing about one of them.
         memory: () => undefined,
-        later: (work) => soon(() => this.inContext(work)),
+        later: (work) => defer(() => this.inContext(work)),
         startTimer(work, ms) {
           const timer = clock.schedule(work, ms);
           return () => timer.unsubscribe();
@@ -173,7 +173,7 @@ class InlineLink implements Link {
     this.exitRequested = true;
     this.end();
     // Do not wait for delayed frames: this is a forced termination.
-    soon(() => this.gone());
+    defer(() => this.gone());
     return this.whenGone;
   }
 
@@ -192,7 +192,7 @@ class InlineLink implements Link {
   }
 
   private framesOf(message: unknown): UpFrame[] {
-    if (isPacked(message)) return this.answers.receive(message);
+    if (isPacked(message)) return this.outboxReader.receive(message);
     const frame = message as UpFrame;
     return [frame.type === 'returned' && this.revocable ? this.revocable.returned(frame.leases) : frame];
   }
@@ -237,8 +237,8 @@ class InlineLink implements Link {
     this.phase = 'gone';
     this.resolveGone();
     if (!failure && (exitRequested || phase === 'stopped')) return this.events.exited();
-    const why = failure ?? { reason: 'went away', cause: undefined };
-    this.events.lost({ ...why, exitCode: undefined, atStart: phase === 'starting', forced: false });
+    const reason = failure ?? { reason: 'went away', cause: undefined };
+    this.events.lost({ ...reason, exitCode: undefined, atStart: phase === 'starting', forced: false });
   }
 }
 

@@ -9,7 +9,7 @@ import type { TaskFactory } from '../../../base/types/thread-scheduler.js';
 import { warnOfStuckScheduler } from '../../../platform/scheduler-timeout-warning.js';
 import { SchedulerRuntime } from '../../../worker/scheduler/scheduler-runtime.js';
 import type { SchedulerThread, SchedulerThreadEvents } from '../scheduler-link.js';
-import { soon } from './simulated-channel.js';
+import { defer } from './simulated-channel.js';
 
 export interface InlineSchedulerConfig {
   readonly tasks: TaskFactory<unknown, never>;
@@ -40,17 +40,17 @@ export function inlineScheduler(config: InlineSchedulerConfig, events: Scheduler
   const runtime = new SchedulerRuntime(tasks, snapshot('data', data, {}), {
     post(message, transfer) {
       const copy = readSchedulerFrame(detach(message, transfer));
-      soon(() => isGone || events.frame(copy));
+      defer(() => isGone || events.frame(copy));
     },
     cloneWarning,
     serializer,
     now: () => clock.now(),
-    later: (work) => soon(() => inContext(work)),
-    leave: () => soon(gone),
+    later: (work) => defer(() => inContext(work)),
+    leave: () => defer(gone),
     exit: gone,
   });
-  const send = (frame: SchedulerDownFrame): void => soon(() => isGone || inContext(() => runtime.receive(frame)));
-  soon(() => inContext(() => runtime.start()));
+  const send = (frame: SchedulerDownFrame): void => defer(() => isGone || inContext(() => runtime.receive(frame)));
+  defer(() => inContext(() => runtime.start()));
   return {
     request: (count) => send({ type: 'request', count }),
     close() {

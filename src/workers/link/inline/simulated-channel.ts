@@ -11,7 +11,7 @@ export interface FaultEffect {
 const NO_FAULT: FaultEffect = { crash: false, times: 1, ms: 0 };
 
 /** Runs `work` after the current synchronous code, in the order of the calls. Virtual inside `TestScheduler.run`. */
-export const soon = (work: () => void): void => void asapScheduler.schedule(work);
+export const defer = (work: () => void): void => void asapScheduler.schedule(work);
 
 /** One direction of the port of an inline worker. It delivers frames later, in order. */
 export class SimulatedChannel {
@@ -42,7 +42,7 @@ export class SimulatedChannel {
   /** Delivers after `ms` milliseconds, but never before earlier frames. */
   deliverLater(deliver: () => void, ms = 0): void {
     if (this.delaying) this.waiting.push({ deliver, due: this.clock.now() + ms });
-    else if (ms <= 0) soon(deliver);
+    else if (ms <= 0) defer(deliver);
     else {
       this.delaying = true;
       this.clock.schedule(() => this.deliverDue(deliver), ms);
@@ -51,7 +51,7 @@ export class SimulatedChannel {
 
   private deliverDue(deliver: () => void): void {
     this.delaying = false;
-    soon(deliver);
+    defer(deliver);
     while (!this.delaying) {
       const next = this.waiting.shift();
       if (!next) return;

@@ -31,15 +31,15 @@ export function openBridge(
   receive: (frame: unknown) => void,
   end: () => void,
 ): Bridge {
-  const calls = threadsJsCalls(init, { post: (message) => thread.post(message, movable(message)), end, discard });
+  const calls = threadsJsCalls(init, { post: (message) => thread.post(message, transferables(message)), end, discard });
   const { terminate } = thread;
   const readFrame = createFrameReader();
   let runtime: SolverRuntime | undefined;
-  const start = (welcome: WorkerInit): void => {
-    runtime = new SolverRuntime(foreignSolver(calls), welcome, {
+  const start = (workerInit: WorkerInit): void => {
+    runtime = new SolverRuntime(foreignSolver(calls), workerInit, {
       // The results are copies already.
       post: (frame) => queueMicrotask(() => receive(frame)),
-      clockOrigin: welcome.clockOrigin,
+      clockOrigin: workerInit.clockOrigin,
       now,
       memory: () => undefined,
       later: afterPendingEvents,
@@ -58,10 +58,10 @@ export function openBridge(
   return {
     post(message, transfer) {
       const frame = message as StartFrame;
-      if (frame.type === 'connect') start(frame.welcome);
+      if (frame.type === 'connect') start(frame.workerInit);
       else postWithTransfer(port, message, transfer, warnOnce);
     },
-    handleMessage: (message: ThreadsJsMessage) => void calls.hear(message, movable(message.payload)),
+    handleMessage: (message: ThreadsJsMessage) => void calls.handleMessage(message, transferables(message.payload)),
     terminate,
     close(then) {
       if (!runtime) return then([]);
@@ -76,21 +76,21 @@ export function openBridge(
 
 export type OpenBridge = typeof openBridge;
 
-const MOVABLE =
+const TRANSFERABLE =
   /^(ArrayBuffer|MessagePort|OffscreenCanvas|ImageBitmap|VideoFrame|AudioData|(Readable|Writable|Transform)Stream)$/;
 
 /**
  * Finds the transferable objects in a value. A message does not reveal its transfer list, but the bridge owns the only
  * copy, so it can safely transfer all of them.
  */
-function movable(value: unknown): TransferList | undefined {
+function transferables(value: unknown): TransferList | undefined {
   const found: object[] = [];
   // The set grows during the loop.
   const seen = new Set([value]);
   for (const each of seen) {
     if (typeof each !== 'object' || each === null) continue;
     if (ArrayBuffer.isView(each)) seen.add(each.buffer);
-    else if (MOVABLE.test(each.constructor?.name)) found.push(each);
+    else if (TRANSFERABLE.test(each.constructor?.name)) found.push(each);
     else {
       const members = each instanceof Map || each instanceof Set ? each.values() : Object.values(each);
       for (const member of members) if (typeof member === 'object') seen.add(member);

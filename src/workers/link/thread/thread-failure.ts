@@ -25,7 +25,7 @@ export interface ThreadEnd extends Exit {
   /** The first failure; undefined if there was none or none was reported. */
   readonly failure: Failure | undefined;
   /** The thread was told to exit, or had announced its end. */
-  readonly asked: boolean;
+  readonly isExpected: boolean;
   /** The thread was never ready. */
   readonly atStart: boolean;
   /** The leases (dispatched tasks) that were running, if the thread reported them. */
@@ -99,10 +99,10 @@ export function startTimedOut(
   of: ThreadFile,
 ): Failure {
   const limit = `${startTimeout * times} ms (startTimeout${times > 1 ? ` × ${times}` : ''})`;
-  return { what: `was not ready within ${limit}${whyLate(progress, of)}${hint}`, cause: undefined };
+  return { what: `was not ready within ${limit}${startTimeoutHint(progress, of)}${hint}`, cause: undefined };
 }
 
-function whyLate(progress: Progress, of: ThreadFile): string {
+function startTimeoutHint(progress: Progress, of: ThreadFile): string {
   if (progress === 'loading')
     return `: is ${fileName(of)} slow to load or stuck in a top-level await, or does it not call ${of.call}?`;
   if (progress === 'connecting') return '';
@@ -116,7 +116,7 @@ export const reasonOf = (failure: Failure | undefined, { exitCode, killed }: Exi
   failure?.what ?? killed?.what ?? (exitCode === undefined ? 'went away' : `exited with code ${exitCode}`);
 
 /** Builds the loss of a worker from what is known about the end of its thread. */
-export function lossOf(end: Omit<ThreadEnd, 'asked' | 'running'>): Loss {
+export function lossOf(end: Omit<ThreadEnd, 'isExpected' | 'running'>): Loss {
   const { failure, exitCode, killed, atStart } = end;
   const loss = {
     reason: reasonOf(failure, end),

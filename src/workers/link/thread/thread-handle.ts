@@ -39,14 +39,14 @@ import {
 import { startThreadsJs } from './threads-js-thread.js';
 
 /** Time for a thread to exit after it has announced its end. If it takes longer, something keeps it busy. */
-const LEAVE_MS = 500;
+const SELF_EXIT_TIMEOUT_MS = 500;
 /** Time for a thread to exit after it was asked to. Then it is terminated. */
 const EXIT_REQUEST_MS = 250;
 /**
  * Replaces `EXIT_REQUEST_MS` if exiting is the only way to abort the thread's tasks. It is still long enough to detect
  * a native call.
  */
-const HASTY_EXIT_MS = 100;
+const FAST_EXIT_MS = 100;
 
 export interface ThreadHandleConfig {
   /** Default: a thread. */
@@ -122,7 +122,7 @@ export class ThreadHandle {
 
   /** Called when the thread reports that it is ready. Returns false if it has failed before. */
   ready(ignoresAbort?: boolean): boolean {
-    if (ignoresAbort) this.exitMs = HASTY_EXIT_MS;
+    if (ignoresAbort) this.exitMs = FAST_EXIT_MS;
     if (this.failure) return false;
     this.progress = 'ready';
     if (this.state$.value === 'starting') this.state$.next('ready');
@@ -157,7 +157,7 @@ export class ThreadHandle {
       message: (message, hasMore) => {
         const notice = noticeOf(message);
         if (notice) this.handleNotice(notice);
-        else if (!this.thread?.hear?.(message)) this.events.frame(message, hasMore);
+        else if (!this.thread?.handleMessage?.(message)) this.events.frame(message, hasMore);
       },
       unreadable: (cause) => {
         // With a frame missing, the partial results of a task could be mistaken for complete ones.
@@ -209,7 +209,7 @@ export class ThreadHandle {
         tap((late) => this.fail(startTimedOut(startTimeout, late, this.progress, this.file))),
       );
     }
-    if (state === 'leaving') return timer(LEAVE_MS, clock).pipe(tap(() => this.kill()));
+    if (state === 'leaving') return timer(SELF_EXIT_TIMEOUT_MS, clock).pipe(tap(() => this.kill()));
     if (state !== 'exiting' || !this.shouldAskToExit) return EMPTY;
     return timer(this.exitMs, clock).pipe(
       tap(() => {
@@ -255,9 +255,16 @@ export class ThreadHandle {
     this.events.drained?.();
     this.ignoreFrames();
     if (this.progress === 'loading') this.cause ??= exitedBeforeReady({ exitCode, killed }, this.file);
-    const asked = this.cause === 'terminated' || this.state$.value === 'leaving';
+    const isExpected = this.cause === 'terminated' || this.state$.value === 'leaving';
     this.state$.next('gone');
     this.state$.complete();
-    this.events.gone({ failure: this.failure, exitCode, killed, asked, atStart: this.progress !== 'ready', running });
+    this.events.gone({
+      failure: this.failure,
+      exitCode,
+      killed,
+      isExpected,
+      atStart: this.progress !== 'ready',
+      running,
+    });
   }
 }

@@ -61,7 +61,7 @@ class ThreadLink implements Link {
   readonly collect: Link['collect'];
   private readonly handle: ThreadHandle;
   private readonly codec: PoolCodec<SharedMemory>;
-  private readonly answers: OutboxReader<SharedMemory>;
+  private readonly outboxReader: OutboxReader<SharedMemory>;
   /** These three are undefined if no memory is shared. */
   private readonly shared: SharedMemory | undefined;
   private readonly revocable: RevocableTasks | undefined;
@@ -84,13 +84,13 @@ class ThreadLink implements Link {
     const carrier = openCarrier?.(instructions.concurrency);
     this.leaseFile = carrier?.leaseFile;
     this.codec = codec;
-    this.answers = codec.createReader();
-    this.collect = this.answers.collect && (() => this.readOutbox(false));
+    this.outboxReader = codec.createReader();
+    this.collect = this.outboxReader.collect && (() => this.readOutbox(false));
     this.block = carrier ? undefined : createLeaseBlock(instructions.concurrency);
     const shared = carrier ? undefined : createSharedBuffer();
     this.shared = this.leaseFile ?? (shared && new ThreadMemory(shared));
     this.revocable = this.shared && new RevocableTasks(this.shared);
-    const welcome: WorkerInit = {
+    const workerInit: WorkerInit = {
       ...instructions,
       reportsCloneLoss: this.cloneWarning?.hasWarned === false,
       workerId: id,
@@ -106,7 +106,7 @@ class ThreadLink implements Link {
         thread: { ...thread, worker: id },
         ending: lingering?.endingOf(id),
         call: 'exposeSolver',
-        startFrame: () => ({ type: 'connect', welcome }),
+        startFrame: () => ({ type: 'connect', workerInit }),
       },
       {
         frame: (message, hasMore) => this.receive(message, hasMore),
@@ -154,7 +154,7 @@ class ThreadLink implements Link {
   }
 
   private readOutbox(hasEnded: boolean): void {
-    if (this.shared && !this.handle.isGone) this.report(this.answers.collect?.(this.shared, hasEnded));
+    if (this.shared && !this.handle.isGone) this.report(this.outboxReader.collect?.(this.shared, hasEnded));
   }
 
   private report(frames: readonly UpFrame[] = []): void {
@@ -162,7 +162,7 @@ class ThreadLink implements Link {
   }
 
   private receive(message: unknown, hasMore?: boolean): void {
-    if (isPacked(message)) return this.report(this.answers.receive(message, hasMore));
+    if (isPacked(message)) return this.report(this.outboxReader.receive(message, hasMore));
     const frame = message as UpFrame | CloneLossFrame;
     if (frame.type === 'clone-loss') return this.cloneWarning?.report(frame.loss);
     if (frame.type === 'returned' && this.revocable) return this.events.frame(this.revocable.returned(frame.leases));
@@ -184,10 +184,10 @@ class ThreadLink implements Link {
   }
 
   private gone(end: ThreadEnd): void {
-    const { failure, asked, running } = end;
+    const { failure, isExpected, running } = end;
     this.revokeAll();
     this.lastRunning = running?.map((lease) => ({ tag: tagOf(lease), since: 0 }));
-    if (asked && !failure) this.events.exited();
+    if (isExpected && !failure) this.events.exited();
     else this.events.lost(this.handle.progress === 'loading' ? { ...lossOf(end), atLoad: true } : lossOf(end));
   }
 }

@@ -17,16 +17,16 @@ it('a resumed command shows its earlier progress and the location of an error, o
   await runCommand(args, '', folder);
   writeFileSync(join(folder, 'tasks'), `${tasks}{"do":"throw","message":"new"}\n`);
   const { stderr } = await runCommand([...args, '--report', 'run.html'], '', folder);
-  const record = recordIn(join(folder, 'run.html')) as { failures: [{ place: string }] };
+  const record = recordIn(join(folder, 'run.html')) as { failures: [{ location: string }] };
   expect(record).toMatchObject({
     job: fileURLToPath(anyWorker),
     input: 'tasks',
     earlier: { done: 1, failed: 1 },
-    failures: [{ place: expect.stringMatching(/fixtures.*\.mjs:\d+:\d+$/) }],
+    failures: [{ location: expect.stringMatching(/fixtures.*\.mjs:\d+:\d+$/) }],
   });
   expect(stderr.split('\n')).toEqual([
     'rearguard run: earlier runs: 1 done, 1 failed',
-    `rearguard run: {"do":"throw","message":"new"}: TypeError: new (${record.failures[0].place})`,
+    `rearguard run: {"do":"throw","message":"new"}: TypeError: new (${record.failures[0].location})`,
     '',
   ]);
 });

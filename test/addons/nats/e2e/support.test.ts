@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { expectNoChildLeft, natsChild } from '../../../support/nats/child.js';
 import { natsCluster } from '../../../support/nats/cluster.js';
-import { findNatsServer, isOlder, LEAST_VERSION, startNatsServer } from '../../../support/nats/nats-server.mjs';
+import { findNatsServer, isOlder, MIN_VERSION, startNatsServer } from '../../../support/nats/nats-server.mjs';
 import { natsServer } from '../../../support/nats/server.js';
 import { fixture } from '../../../support/pools.js';
 import { waitUntil } from '../../../support/wait-for.js';
@@ -35,7 +35,7 @@ describe('the server of a test file', () => {
   it('accepts clients, has JetStream and is a supported version', async () => {
     const { jetstream, version } = await info(server().port);
     expect(jetstream).toBe(true);
-    expect(isOlder(version, LEAST_VERSION)).toBe(false);
+    expect(isOlder(version, MIN_VERSION)).toBe(false);
   });
 
   it('restarts on the same port and the same store after kill -9 and after a stop', async () => {
@@ -107,8 +107,8 @@ describe('a test subprocess', () => {
 describe('the search for a server', () => {
   it('prefers the configured binary, and skips files that are not servers', () => {
     const { bin } = findNatsServer();
-    expect(findNatsServer({ NATS_SERVER_BIN: bin ?? '' })).toMatchObject({ bin, passedOver: [] });
-    expect(findNatsServer({ NATS_SERVER_BIN: '/no/such' }).passedOver[0]).toBe(
+    expect(findNatsServer({ NATS_SERVER_BIN: bin ?? '' })).toMatchObject({ bin, deferredRetry: [] });
+    expect(findNatsServer({ NATS_SERVER_BIN: '/no/such' }).deferredRetry[0]).toBe(
       'NATS_SERVER_BIN=/no/such: does not start',
     );
   });

@@ -2,14 +2,14 @@
 
 const MARGIN = { left: 64, right: 24, top: 10, bottom: 26 };
 /** A tooltip is shown up to this distance from its mark, in pixels. */
-const REACH = 20;
+const TOOLTIP_RANGE = 20;
 
-/** Returns round tick values from 0 until `most` is covered, with at most `room` steps below it. */
-export function ticksUpTo(most, room) {
-  const least = most / Math.max(room, 1);
-  const power = 10 ** Math.floor(Math.log10(least));
-  const step = power * [1, 2, 5, 10].find((factor) => factor * power >= least);
-  return Array.from({ length: Math.ceil(most / step) + 1 }, (_, i) => Number((i * step).toPrecision(12)));
+/** Returns round tick values from 0 until `max` is covered, with at most `maxSteps` steps below it. */
+export function ticksUpTo(max, maxSteps) {
+  const min = max / Math.max(maxSteps, 1);
+  const power = 10 ** Math.floor(Math.log10(min));
+  const step = power * [1, 2, 5, 10].find((factor) => factor * power >= min);
+  return Array.from({ length: Math.ceil(max / step) + 1 }, (_, i) => Number((i * step).toPrecision(12)));
 }
 
 /** Round durations in ms, from a microsecond to 20 days. */
@@ -20,19 +20,19 @@ const ROUND_MS = [
   ...[1, 2, 5, 10, 24, 48, 120, 240, 480].map((hours) => hours * 3_600_000),
 ];
 
-/** A logarithmic axis around `from` and `to`, in ms: its ends, and at least two and at most `room` round durations. */
-export function logTicks(from, to, room) {
-  const least = ROUND_MS.findLast((ms) => ms <= from) ?? from;
-  const most = ROUND_MS.find((ms) => ms >= to) ?? to;
-  const all = ROUND_MS.filter((ms) => ms >= least && ms <= most);
-  const every = Math.ceil((all.length - 1) / Math.max(Math.floor(room) - 1, 1));
-  return { least, most, ticks: all.filter((_, i) => i % every === 0) };
+/** A logarithmic axis around `from` and `to`, in ms: its ends, and at least two and at most `maxSteps` round durations. */
+export function logTicks(from, to, maxSteps) {
+  const min = ROUND_MS.findLast((ms) => ms <= from) ?? from;
+  const max = ROUND_MS.find((ms) => ms >= to) ?? to;
+  const all = ROUND_MS.filter((ms) => ms >= min && ms <= max);
+  const every = Math.ceil((all.length - 1) / Math.max(Math.floor(maxSteps) - 1, 1));
+  return { min, max, ticks: all.filter((_, i) => i % every === 0) };
 }
 
 function svg(name, attributes) {
-  const made = document.createElementNS('http://www.w3.org/2000/svg', name);
-  for (const [key, value] of Object.entries(attributes)) made.setAttribute(key, value);
-  return made;
+  const node = document.createElementNS('http://www.w3.org/2000/svg', name);
+  for (const [key, value] of Object.entries(attributes)) node.setAttribute(key, value);
+  return node;
 }
 
 /** A chart. Its coordinates are pixels from the top left corner inside the margins. */
@@ -57,9 +57,9 @@ export class Drawing {
     this.add('path', { d, stroke, 'stroke-width': width, fill: 'none' });
   }
 
-  rect(box, look, tip) {
+  rect(box, style, tip) {
     // Anti-aliasing would leave a seam between adjacent rectangles.
-    this.add('rect', { ...box, ...look, ...(!look.stroke && { 'shape-rendering': 'crispEdges' }) });
+    this.add('rect', { ...box, ...style, ...(!style.stroke && { 'shape-rendering': 'crispEdges' }) });
     if (tip) this.tip(box, tip);
   }
 
@@ -102,7 +102,7 @@ export class Drawing {
 
   #tipAt(x, y) {
     const outside = (at, from, length) => Math.max(from - at, 0, at - from - length);
-    let nearest = { distance: REACH, text: '' };
+    let nearest = { distance: TOOLTIP_RANGE, text: '' };
     for (const tip of this.#tips) {
       const distance = Math.hypot(outside(x, tip.x, tip.width), outside(y, tip.y, tip.height));
       if (distance <= nearest.distance) nearest = { distance, text: tip.text };

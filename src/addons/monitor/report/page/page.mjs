@@ -4,7 +4,7 @@ import { Drawing, logTicks, ticksUpTo } from './drawing.mjs';
 const run = JSON.parse(document.getElementById('run').textContent);
 
 const COLORS = { done: 'var(--done)', retried: 'var(--retried)', failed: 'var(--failed)' };
-const WORDS = { done: 'done', retried: 'failed and was tried again', failed: 'failed' };
+const OUTCOME_LABELS = { done: 'done', retried: 'failed and was tried again', failed: 'failed' };
 
 const number = (value) => value.toLocaleString('en', { maximumSignificantDigits: value < 100 ? 3 : 21 });
 /** `950`, `1.2M`: for the labels of axes, which have little room. */
@@ -21,11 +21,11 @@ function duration(ms) {
 }
 
 /** Up to this number of attempts, the timeline is sufficient without further charts. */
-const FEW = 50;
+const MIN_ATTEMPTS_FOR_CHARTS = 50;
 /** Failures that are shown initially. A click shows the others. */
 const FIRST_FAILURES = 3;
 const sum = (values) => values.reduce((a, b) => a + b, 0);
-const ENDED = sum(run.durations.map(([, many]) => many));
+const ATTEMPT_COUNT = sum(run.durations.map(([, many]) => many));
 
 /** Length of the run, and the unit for its time axis. */
 const LENGTH = Math.max(run.ms, 1);
@@ -48,9 +48,9 @@ function timeAxis(drawing) {
   return x;
 }
 
-/** Draws an axis from 0 to at least `most`. Returns a function that maps a value to its position. */
-function valueAxis(drawing, most, unit) {
-  const ticks = ticksUpTo(Math.max(most, 1), Math.min(4, Math.max(most, 1)));
+/** Draws an axis from 0 to at least `max`. Returns a function that maps a value to its position. */
+function valueAxis(drawing, max, unit) {
+  const ticks = ticksUpTo(Math.max(max, 1), Math.min(4, Math.max(max, 1)));
   const y = (value) => drawing.height * (1 - value / ticks.at(-1));
   for (const tick of ticks) drawing.yTick(y(tick), short(tick) + unit);
   return y;
@@ -63,9 +63,9 @@ function timeline(width) {
   const drawing = new Drawing(width, (first + run.lanes) * row);
   const x = timeAxis(drawing);
   const middle = (lane) => (first + lane + 0.5) * row;
-  const box = (lane, from, to, least = 0) => {
-    const left = Math.min(x(from), drawing.width - least);
-    return { x: left, y: middle(lane) - 0.4 * row, width: Math.max(x(to) - left, least), height: 0.8 * row };
+  const box = (lane, from, to, min = 0) => {
+    const left = Math.min(x(from), drawing.width - min);
+    return { x: left, y: middle(lane) - 0.4 * row, width: Math.max(x(to) - left, min), height: 0.8 * row };
   };
   const bucket = (i) => [i * run.bucketMs, Math.min((i + 1) * run.bucketMs, LENGTH)];
 
@@ -83,16 +83,16 @@ function timeline(width) {
   ];
   for (const [lane, busy] of run.busyByTime.entries()) {
     if (run.lanes <= 40 || lane % 5 === 0) drawing.yLabel(middle(lane), `worker ${lane + 1}`);
-    for (const [i, ms] of bars.length < ENDED ? busy.entries() : []) {
+    for (const [i, ms] of bars.length < ATTEMPT_COUNT ? busy.entries() : []) {
       // A minimum opacity keeps workers with low utilization visible.
       const strength = 0.35 + 0.4 * Math.min(1, ms / run.bucketMs);
       if (ms > 0) drawing.rect(box(lane, ...bucket(i)), { fill: COLORS.done, 'fill-opacity': strength });
     }
   }
   for (const { lane, from, to, end, task } of bars) {
-    const look = { fill: COLORS[end], stroke: 'var(--paper)', 'stroke-width': 0.5 };
-    const tip = `${task}\n${duration(to - from)}, ${WORDS[end]}`;
-    drawing.rect(box(lane, from, to, end === 'done' ? 2 : 3), look, tip);
+    const style = { fill: COLORS[end], stroke: 'var(--paper)', 'stroke-width': 0.5 };
+    const tip = `${task}\n${duration(to - from)}, ${OUTCOME_LABELS[end]}`;
+    drawing.rect(box(lane, from, to, end === 'done' ? 2 : 3), style, tip);
   }
   for (const { lane, from, at, reason } of run.losses) {
     drawing.rect(box(lane, from, at), { fill: COLORS.failed, 'fill-opacity': 0.35 });
@@ -106,7 +106,7 @@ function timeline(width) {
 function throughput(width) {
   const drawing = new Drawing(width, HEIGHT);
   // A step for every six pixels, and for every five tasks if there are few.
-  const size = Math.ceil(run.doneByTime.length / Math.min(width / 6, ENDED / 5));
+  const size = Math.ceil(run.doneByTime.length / Math.min(width / 6, ATTEMPT_COUNT / 5));
   const steps = [];
   for (let i = 0; i < run.doneByTime.length; i += size) {
     const from = i * run.bucketMs;
@@ -131,8 +131,8 @@ function throughput(width) {
 function histogram(width) {
   const drawing = new Drawing(width, HEIGHT);
   const bars = run.durations.map(([step, many]) => ({ from: 2 ** (step / 4), to: 2 ** ((step + 1) / 4), many }));
-  const { ticks, least, most } = logTicks(bars[0].from, bars.at(-1).to, drawing.width / 64);
-  const x = (ms) => (Math.log(ms / least) / Math.log(most / least)) * drawing.width;
+  const { ticks, min, max } = logTicks(bars[0].from, bars.at(-1).to, drawing.width / 64);
+  const x = (ms) => (Math.log(ms / min) / Math.log(max / min)) * drawing.width;
   for (const ms of ticks) drawing.xTick(x(ms), duration(ms).replace(/ 0 \w+$/, ''));
   const y = valueAxis(drawing, Math.max(...bars.map(({ many }) => many)), '');
   for (const { from, to, many } of bars) {
@@ -140,17 +140,17 @@ function histogram(width) {
     // A minimum height keeps one slow attempt among millions visible.
     const height = Math.max(HEIGHT - y(many), 2);
     drawing.rect({ ...column, y: HEIGHT - height, height }, { fill: COLORS.done });
-    const share = `${counted(many, 'attempt', 'attempts')}, ${round((many / ENDED) * 100, 2)} %`;
+    const share = `${counted(many, 'attempt', 'attempts')}, ${round((many / ATTEMPT_COUNT) * 100, 2)} %`;
     drawing.tip(column, `${duration(from)} to ${duration(to)}\n${share}`);
   }
   return drawing;
 }
 
 function element(name, className, ...children) {
-  const made = document.createElement(name);
-  if (className) made.className = className;
-  made.append(...children);
-  return made;
+  const node = document.createElement(name);
+  if (className) node.className = className;
+  node.append(...children);
+  return node;
 }
 
 const charts = [];
@@ -167,7 +167,7 @@ function table(title, note, columns, rows) {
   return element('section', '', element('h2', '', title), element('p', 'note', note), element('div', 'scroll', whole));
 }
 
-function failure({ task, error, place, attempts, ms }) {
+function failure({ task, error, location, attempts, ms }) {
   const tried = `${counted(attempts, 'attempt', 'attempts')}, ${duration(ms)}`;
   return element(
     'div',
@@ -177,7 +177,7 @@ function failure({ task, error, place, attempts, ms }) {
     element(
       'div',
       'note',
-      ...(place ? ['at ', element('code', '', place), ', '] : []),
+      ...(location ? ['at ', element('code', '', location), ', '] : []),
       element('span', 'whole', tried),
     ),
   );
@@ -211,25 +211,25 @@ const facts = [
   [`${number(round((run.done * 1000) / LENGTH, 3))}/s`, 'tasks done', ''],
 ].filter(Boolean);
 
-const ENDS = { stopped: '', failed: ' The run ended with an error.', running: ' The pool was still open.' };
+const PHASE_NOTES = { stopped: '', failed: ' The run ended with an error.', running: ' The pool was still open.' };
 
 const sections = [
   element('h1', '', job || 'Report of a run'),
   input ? element('p', 'note', `Tasks from ${input}`) : '',
-  element('p', 'note', `Began ${new Date(run.beganAt).toLocaleString()}.${ENDS[run.phase] ?? ''}`),
+  element('p', 'note', `Began ${new Date(run.startedAt).toLocaleString()}.${PHASE_NOTES[run.phase] ?? ''}`),
   element('ul', 'facts', ...facts.map(([value, what, kind]) => element('li', kind, element('b', '', value), what))),
 ];
 if (job) document.title = `${job}: report of a run`;
 if (run.failures.length > 0) sections.push(failures());
-if (ENDED > 0) {
+if (ATTEMPT_COUNT > 0) {
   sections.push(
     chart(
       'What the workers did',
-      `A bar is an attempt of a task, a cross a lost worker.${run.failed + run.retried > 0 ? ' Red has failed, amber was tried again.' : ''}${ENDED > FEW ? ' Where tasks are too short for bars, the colour is stronger the busier the worker was.' : ''}`,
+      `A bar is an attempt of a task, a cross a lost worker.${run.failed + run.retried > 0 ? ' Red has failed, amber was tried again.' : ''}${ATTEMPT_COUNT > MIN_ATTEMPTS_FOR_CHARTS ? ' Where tasks are too short for bars, the colour is stronger the busier the worker was.' : ''}`,
       timeline,
     ),
   );
-  if (ENDED > FEW) {
+  if (ATTEMPT_COUNT > MIN_ATTEMPTS_FOR_CHARTS) {
     const note =
       run.failed + run.retried > 0 ? 'The red line shows failed attempts.' : 'Tasks that were done over time.';
     sections.push(
@@ -251,7 +251,7 @@ if (ENDED > 0) {
     ),
   );
 }
-if (ENDED === 0) {
+if (ATTEMPT_COUNT === 0) {
   sections.push(element('p', '', run.cancelled + run.lost > 0 ? 'No task has ended.' : 'No task ran.'));
 }
 const main = element('main', '', ...sections);

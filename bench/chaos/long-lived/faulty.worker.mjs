@@ -23,7 +23,7 @@ const DEFECTS = {
     }
   },
   listed() {
-    throw Object.assign(new Error('broken: with a code'), { code: 'ESPOILED' });
+    throw Object.assign(new Error('broken: with a code'), { code: 'ECORRUPT' });
   },
   asking(context) {
     context.recycleWorker();
@@ -51,7 +51,7 @@ function isEarly({ id, waitMs }) {
 
 function solve(task, context) {
   if (context.attempt === 1) {
-    defect ??= task.spoils;
+    defect ??= task.defect;
     if (task.exits) process.exit(3);
   }
   if (defect && task.checksHealth) context.recycleWorker();
@@ -66,6 +66,6 @@ function solve(task, context) {
 export default exposeSolver(solve, {
   setup(data) {
     ({ folder } = data);
-    if (existsSync(join(folder, 'outage'))) throw new Error('the database is away');
+    if (existsSync(join(folder, 'outage'))) throw new Error('the database is unavailable');
   },
 });

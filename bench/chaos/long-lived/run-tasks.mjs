@@ -3,18 +3,18 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { lastValueFrom } from 'rxjs';
 import { pullFrom, solveWith } from '../../../dist/node/index.js';
-import { SIZE } from './site.mjs';
+import { SIZE } from './harness.mjs';
 
 /** The pool counts as hung after this long without an outcome. */
 const STALL_MS = 30_000;
 /** The time allowed for all workers to recover. */
-const HEAL_MS = 330_000;
+const RECOVERY_TIMEOUT_MS = 330_000;
 const CALLERS = 64;
 
 export const RETRY = 2;
 
 /** The ways to hand tasks to a pool, as options of a stream. `run` makes a call for each task. */
-export const WAYS = { run: undefined, stream: {}, ordered: { ordered: true }, keyed: { key: ({ id }) => id % 37 } };
+export const MODES = { run: undefined, stream: {}, ordered: { ordered: true }, keyed: { key: ({ id }) => id % 37 } };
 
 export function check(holds, violation) {
   if (!holds) throw new Error(violation);
@@ -26,17 +26,17 @@ export const textOf = (error) => (error ? `${error}${error.cause ? ` ← ${textO
 /**
  * Runs `count` tasks. Rejects if the pool hangs, or if an outcome is missing, doubled, wrong or too early.
  *
- * @param {object} site
+ * @param {object} harness
  * @param {object} job
  * @param {number} job.count
- * @param {keyof typeof WAYS} [job.way]
+ * @param {keyof typeof MODES} [job.mode]
  * @param {number} [job.retry]
  * @param {(n: number) => object | undefined} [job.taskAt] what the nth task does, from 0: see the worker
  * @param {(settled: number) => void} [job.onSettled] is called after each outcome
  * @returns {Promise<{ failures: Map<number, Error>, workers: Set<string> }>} the errors by n, and who gave results
  */
-export async function work(site, { count, way = 'run', retry, taskAt, onSettled }) {
-  const { pool, tally } = site;
+export async function runTasks(harness, { count, mode = 'run', retry, taskAt, onSettled }) {
+  const { pool, tally } = harness;
   const first = tally.calls;
   tally.calls += count;
   const seen = new Uint8Array(count);
@@ -45,14 +45,14 @@ export async function work(site, { count, way = 'run', retry, taskAt, onSettled 
   let settled = 0;
   let stall;
   const stalled = new Promise((_, reject) => {
-    stall = setTimeout(() => reject(new Error(`hangs after ${settled} of ${count}: ${site.status}`)), STALL_MS);
+    stall = setTimeout(() => reject(new Error(`hangs after ${settled} of ${count}: ${harness.status}`)), STALL_MS);
   });
 
-  const book = ({ task, status, value, error, reason }) => {
+  const record = ({ task, status, value, error, reason }) => {
     const n = task.id - first;
     check(seen[n]++ === 0, `task ${n} has a second outcome`);
     check(status !== 'cancelled', `task ${n} was cancelled: ${textOf(reason)}`);
-    check(way !== 'ordered' || n === settled, `task ${n} came in place ${settled}`);
+    check(mode !== 'ordered' || n === settled, `task ${n} came in place ${settled}`);
     tally[status]++;
     if (status === 'failed') failures.set(n, error);
     else {
@@ -74,14 +74,14 @@ export async function work(site, { count, way = 'run', retry, taskAt, onSettled 
         (value) => ({ task, status: 'done', value }),
         (error) => ({ task, status: 'failed', error }),
       );
-      book(outcome);
+      record(outcome);
     }
   };
 
   const ended =
-    way === 'run'
+    mode === 'run'
       ? Promise.all(Array.from({ length: CALLERS }, caller))
-      : lastValueFrom(pullFrom(tasks).pipe(solveWith(pool, { ...WAYS[way], retry, onOutcome: book })), {
+      : lastValueFrom(pullFrom(tasks).pipe(solveWith(pool, { ...MODES[mode], retry, onOutcome: record })), {
           defaultValue: undefined,
         });
   await Promise.race([ended, stalled]).finally(() => clearTimeout(stall));
@@ -94,28 +94,28 @@ export function expectFailures({ failures }, expected = []) {
   const others = [...failures].filter(([n]) => !expected.includes(n));
   const [n, error] = others[0] ?? [];
   check(others.length === 0, `${others.length} good tasks failed, first task ${n}: ${textOf(error)}`);
-  const spared = expected.filter((each) => !failures.has(each));
-  check(spared.length === 0, `tasks ${spared} have not failed`);
+  const succeeded = expected.filter((each) => !failures.has(each));
+  check(succeeded.length === 0, `tasks ${succeeded} have not failed`);
 }
 
-/** Polls `look` until it reports no problem. */
-export async function eventually(look) {
-  const until = performance.now() + HEAL_MS;
+/** Polls `sample` until it reports no problem. */
+export async function eventually(sample) {
+  const until = performance.now() + RECOVERY_TIMEOUT_MS;
   let pauseMs = 10;
-  for (let complaint = await look(); complaint; complaint = await look()) {
-    check(performance.now() < until, `after ${HEAL_MS / 1_000} s, ${complaint}`);
+  for (let problem = await sample(); problem; problem = await sample()) {
+    check(performance.now() < until, `after ${RECOVERY_TIMEOUT_MS / 1_000} s, ${problem}`);
     await pause(pauseMs);
     pauseMs = Math.min(400, 1.5 * pauseMs);
   }
 }
 
 /** Waits until the pool has recovered: in one round of slow calls, all `size` workers respond and no call fails. */
-export function whole(site, size = SIZE) {
-  const count = 2 * size * site.shape.concurrencyPerWorker;
+export function waitUntilHealthy(harness, size = SIZE) {
+  const count = 2 * size * harness.shape.concurrencyPerWorker;
   return eventually(async () => {
     // The pool keeps a broken worker until it asks to be replaced.
-    const { failures, workers } = await work(site, { count, taskAt: () => ({ ms: 10, checksHealth: true }) });
+    const { failures, workers } = await runTasks(harness, { count, taskAt: () => ({ ms: 10, checksHealth: true }) });
     if (failures.size > 0) return `calls still fail: ${textOf([...failures.values()][0])}`;
-    return workers.size !== size && `${workers.size} workers answer instead of ${size}: ${site.status}`;
+    return workers.size !== size && `${workers.size} workers answer instead of ${size}: ${harness.status}`;
   });
 }

@@ -1,4 +1,4 @@
-// A site is a running pool of four threads or processes, together with the controls that inject its faults.
+// A harness is a running pool of four threads or processes, together with the controls that inject its faults.
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,22 +8,22 @@ import { createPool } from '../../../dist/node/index.js';
 export const KINDS = ['threads', 'processes'];
 export const SIZE = 4;
 
-const WORKER = new URL('./lasting.worker.mjs', import.meta.url);
+const WORKER = new URL('./faulty.worker.mjs', import.meta.url);
 
 /**
  * @param {'threads' | 'processes'} kind
- * @param {ReturnType<typeof import('./dice.mjs').diceOf>} dice chooses the options
+ * @param {ReturnType<typeof import('./random.mjs').createRandom>} random chooses the options
  */
-export async function openSite(kind, dice) {
-  const folder = mkdtempSync(join(tmpdir(), 'rearguard-lasting-'));
-  const shape = { concurrencyPerWorker: dice.pick(1, 1, 2) };
+export async function createHarness(kind, random) {
+  const folder = mkdtempSync(join(tmpdir(), 'rearguard-long-lived-'));
+  const shape = { concurrencyPerWorker: random.pick(1, 1, 2) };
   const options = {
     concurrencyPerWorker: shape.concurrencyPerWorker,
-    recycle: { onErrors: ['ESPOILED'] },
+    recycle: { onErrors: ['ECORRUPT'] },
     execArgv: [],
   };
   const started = await startPool({ kind, folder, options });
-  const site = {
+  const harness = {
     ...started,
     kind,
     shape,
@@ -46,8 +46,8 @@ export async function openSite(kind, dice) {
       }
     },
   };
-  const watching = started.pool.status$.subscribe((status) => (site.status = status));
-  return site;
+  const watching = started.pool.status$.subscribe((status) => (harness.status = status));
+  return harness;
 }
 
 async function startPool({ kind, folder, options }) {

@@ -11,11 +11,11 @@ export const ALLOWED_GROWTH = { 'heap MiB': 2, handles: 0, descriptors: 0, threa
 export async function footprint() {
   setFlagsFromString('--expose-gc');
   const collectGarbage = runInNewContext('gc');
-  const looks = [];
-  for (let look = 0; look < 4; look++) {
+  const samples = [];
+  for (let sample = 0; sample < 4; sample++) {
     await pause(250);
     collectGarbage();
-    looks.push({
+    samples.push({
       'heap MiB': process.memoryUsage().heapUsed / 2 ** 20,
       handles: process.getActiveResourcesInfo().length,
       descriptors: readdirSync('/proc/self/fd').length,
@@ -24,5 +24,7 @@ export async function footprint() {
       'RSS MiB': process.memoryUsage.rss() / 2 ** 20,
     });
   }
-  return Object.fromEntries(Object.keys(looks[0]).map((name) => [name, Math.min(...looks.map((look) => look[name]))]));
+  return Object.fromEntries(
+    Object.keys(samples[0]).map((name) => [name, Math.min(...samples.map((sample) => sample[name]))]),
+  );
 }

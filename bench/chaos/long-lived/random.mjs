@@ -1,7 +1,7 @@
 import { seeded } from '../nats/plan.mjs';
 
 /** Returns random choices that repeat for the same seed. */
-export function diceOf(seed) {
+export function createRandom(seed) {
   const random = seeded(seed);
   /** An integer from `min` to `max`. */
   const between = (min, max) => min + Math.floor(random() * (max - min + 1));

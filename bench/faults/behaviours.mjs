@@ -12,7 +12,7 @@ export const FAULTS = {
 /** Works for a moment, so that the good tasks are spread over both workers. */
 const BUSY_MS = 1;
 
-const deeds = {
+const behaviours = {
   exit: () => process.exit(3),
   uncaught() {
     setTimeout(() => {
@@ -21,8 +21,8 @@ const deeds = {
     return new Promise(() => undefined);
   },
   oom() {
-    const hoard = [];
-    for (;;) hoard.push(new Array(100_000).fill(hoard.length));
+    const retained = [];
+    for (;;) retained.push(new Array(100_000).fill(retained.length));
   },
   hang() {
     for (;;);
@@ -36,7 +36,7 @@ const deeds = {
  * @param {{ id: number, fault?: keyof typeof deeds, begun?: Int32Array, always?: boolean }} task
  */
 export function solve({ id, fault, begun, always }) {
-  if (fault && (Atomics.add(begun, 0, 1) === 0 || always)) return deeds[fault]();
+  if (fault && (Atomics.add(begun, 0, 1) === 0 || always)) return behaviours[fault]();
   const until = performance.now() + BUSY_MS;
   while (performance.now() < until);
   return id;
