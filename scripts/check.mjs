@@ -57,6 +57,6 @@ for (const name of steps) {
 
 if (failed.length === 0) console.log('good');
 else {
-  console.log(`not good: ${failed.join(', ')}`);
+  console.log(`failed: ${failed.join(', ')}`);
   process.exitCode = 1;
 }

@@ -32,7 +32,8 @@ process.exitCode = hosts.length === 0 ? 0 : 1;
 function platformOf(name) {
   const os = OS.exec(name)?.[1];
   const cpu = CPU.exec(name)?.[1];
-  if (os === undefined || cpu === undefined) throw new Error(`${name}: cannot tell its platform by its name`);
+  if (os === undefined || cpu === undefined)
+    throw new Error(`${name}: cannot infer the platform from the package name`);
   const libc = os === 'linux' ? LIBC[name.slice(name.lastIndexOf('-') + 1)] : undefined;
   return { cpu: [cpu], libc: libc && [libc], os: [os] };
 }

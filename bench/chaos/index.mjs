@@ -31,7 +31,7 @@ const { values } = parseArgs({
 function parseInteger(name, given, min) {
   const value = Number(given);
   if (Number.isSafeInteger(value) && value >= min) return value;
-  console.error(`--${name} must be an integer from ${min}: got ${given}`);
+  console.error(`--${name} must be an integer of at least ${min}: got ${given}`);
   process.exit(2);
 }
 
@@ -51,7 +51,7 @@ const until = minutes ? performance.now() + minutes * 60_000 : Number.POSITIVE_I
 if (values['long-lived'] !== undefined || values.soak !== undefined) {
   const kinds = values['long-lived']?.split(',') ?? KINDS;
   if (kinds.some((kind) => !KINDS.includes(kind))) {
-    console.error(`--long-lived takes some of ${KINDS}: got ${values['long-lived']}`);
+    console.error(`--long-lived must be one or more of ${KINDS}: got ${values['long-lived']}`);
     process.exit(2);
   }
   const passed =
@@ -89,7 +89,7 @@ const sum = `${total.seeds} seeds (${total.exact} predicted exactly), ${total.ta
 if (failure) {
   const short = await shrink(failure.plan, failure.violations, { budgetMs: SHRINK_MS, printProgress });
   printProgress('');
-  console.log(`the shortest that still fails (${short.tried} tried):`);
+  console.log(`smallest failing plan (${short.tried} tried):`);
   console.log(history(short.plan, short.violations));
   console.log(
     verdict(false, `\nFAILED: seed ${failure.plan.seed} with --tasks ${tasks} --isolation ${isolation}; ${sum}`),

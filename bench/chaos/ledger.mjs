@@ -53,14 +53,14 @@ export class Ledger {
     for (const { attempt, error: each } of history ?? [{ attempt: attempts, error }]) {
       const { ends, pattern } = BEHAVIOURS[behaviourAt(account.task, attempt)];
       if (each.name === ends && pattern && !pattern.test(each.message))
-        this.violate(`task ${task.id}, attempt ${attempt}: says "${each.message}"`);
+        this.violate(`task ${task.id}, attempt ${attempt}: unexpected message "${each.message}"`);
     }
   }
 
   cancelled(task) {
     const account = this.#accounts.get(task?.id);
     const allowed = account && (account.stream.cancel || account.task.aborted);
-    if (!allowed) this.violate(`task ${task?.id}: cancelled, though nobody asked for it`);
+    if (!allowed) this.violate(`task ${task?.id}: cancelled unexpectedly`);
     if (this.#record(task?.id, 'cancelled')) this.tally.cancelled++;
   }
 
@@ -72,7 +72,7 @@ export class Ledger {
     if (open.length > 0) this.violate(`${open.length} tasks without an outcome: ${open.slice(0, 8).join(', ')}`);
     const late = maxUnplannedTimeouts(this.#accounts.size);
     if (!this.#slack.expected && this.tally.unplanned > late)
-      this.violate(`${this.tally.unplanned} timeouts that nobody planned; ${late} are let pass`);
+      this.violate(`${this.tally.unplanned} unplanned timeouts; at most ${late} are allowed`);
     if (status) this.#compare(status);
   }
 
@@ -105,7 +105,7 @@ export class Ledger {
     const all = pulled + enqueued;
     const description = JSON.stringify({ pulled, enqueued, queued, inFlight, waitingRetry, done, failed, cancelled });
     if (queued + inFlight + waitingRetry + done + failed + cancelled !== all)
-      this.violate(`not conserved: ${description}`);
+      this.violate(`the task counts do not add up: ${description}`);
     if (queued + inFlight + waitingRetry > 0) this.violate(`closed with work left: ${description}`);
     // The status also counts the outcomes that a cancelled stream no longer delivers.
     const isComplete = !this.#plan.streams.some(({ cancel }) => cancel);

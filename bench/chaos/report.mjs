@@ -39,7 +39,7 @@ export function tableOf({ begun, tally, status, ms }) {
     cancelled: status.cancelled,
     retried: status.retried,
     'lost workers': status.lostWorkers,
-    'hit by others': tally.unplanned,
+    unplanned: tally.unplanned,
     seconds: (ms / 1000).toFixed(1),
   });
   const end = table(

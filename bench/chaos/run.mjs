@@ -69,13 +69,13 @@ export async function run(plan, { stallMs = STALL_MS, progress } = {}) {
       streams: streams.map(({ name, state }) => `${name}: ${state()}`),
       open: open.slice(0, 20),
     };
-    ledger.violate(`nothing moved for ${stallMs} ms: ${open.length} tasks without an outcome`);
+    ledger.violate(`no progress for ${stallMs} ms: ${open.length} tasks without an outcome`);
     // Copy the list: violations that terminating the pool causes do not count.
     violations = [...violations];
     await Promise.race([pool.terminate(), new Promise((resolve) => setTimeout(resolve, 5_000).unref())]);
   } else {
     ledger.close(status);
-    if (!quorum.allStopped) ledger.violate(`not everybody has stopped: ${JSON.stringify(quorum.members)}`);
+    if (!quorum.allStopped) ledger.violate(`some members have not stopped: ${JSON.stringify(quorum.members)}`);
   }
   for (const look of looks) look.unsubscribe();
   if (folder) {

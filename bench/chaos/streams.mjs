@@ -8,7 +8,7 @@ const CALLS = 8;
 const ABORT_MS = 4;
 
 /** Message of the error that cancels a stream or a call. */
-const REASON = 'called off by the plan';
+const REASON = 'cancelled by the plan';
 
 /** Returns the task to submit. An uncloneable one gets a function as a property. */
 const sent = (task) => (task.uncloneable ? { ...task, notCloneable: () => undefined } : task);
@@ -37,7 +37,7 @@ function startPipeline(pool, stream, name, ledger) {
       end('left');
     };
     const record = (write) => {
-      if (left) ledger.violate(`${name}: an outcome after it was left`);
+      if (left) ledger.violate(`${name}: an outcome arrived after unsubscribing`);
       write();
       if (cancel && ++seen === cancel.after) leave();
     };

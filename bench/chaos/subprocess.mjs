@@ -31,13 +31,12 @@ export function runInSubprocess(plan, { stallMs = 30_000, progress } = {}) {
       }, ms);
     };
     let last = { status: { pulled: 0, enqueued: 0, lostWorkers: 0, retried: 0 }, recorded: 0 };
-    const silent = () =>
-      limit(stallMs + SILENT_MS, 'the process is alive, and silent: something holds its main thread');
+    const silent = () => limit(stallMs + SILENT_MS, 'the process is unresponsive: its main thread is blocked');
     silent();
     child.on('message', (message) => {
       if (message.report) {
         report = message.report;
-        limit(EXIT_TIMEOUT_MS, 'everything is closed, and something keeps the process alive');
+        limit(EXIT_TIMEOUT_MS, 'the process did not exit after the pool was closed');
       } else {
         last = message;
         progress?.(message.status, message.recorded);

@@ -12,7 +12,7 @@ import { bufferCount, filter, from, mergeMap, noop } from 'rxjs';
 const [pool, load, seconds, mebibytes, capacity] = process.argv.slice(2);
 const SIZE = 2;
 const GROUP = 50;
-/** The writer has four writes under way, and each takes 1 ms, and 1 ms more for each 2 kB. */
+/** The writer has four writes in progress, and each takes 1 ms, and 1 ms more for each 2 kB. */
 const WRITES = 4;
 const BYTES_PER_MS = 2000;
 

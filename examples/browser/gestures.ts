@@ -14,7 +14,7 @@ const STRIDE = 80;
 
 /** Handles the mouse, the wheel, dragging and pinching, and the arrow, plus, minus and 0 keys. */
 export function listenToGestures(canvas: HTMLCanvasElement, moves: Moves): void {
-  const fingers = new Map<number, Point>();
+  const pointers = new Map<number, Point>();
   const placeOf = (event: MouseEvent): Point => {
     const { left, top } = canvas.getBoundingClientRect();
     return { x: event.clientX - left, y: event.clientY - top };
@@ -22,22 +22,22 @@ export function listenToGestures(canvas: HTMLCanvasElement, moves: Moves): void 
 
   canvas.addEventListener('pointerdown', (event) => {
     canvas.setPointerCapture(event.pointerId);
-    fingers.set(event.pointerId, placeOf(event));
+    pointers.set(event.pointerId, placeOf(event));
   });
   for (const end of ['pointerup', 'pointercancel'] as const) {
-    canvas.addEventListener(end, (event) => fingers.delete(event.pointerId));
+    canvas.addEventListener(end, (event) => pointers.delete(event.pointerId));
   }
   canvas.addEventListener('pointermove', (event) => {
     const now = placeOf(event);
     moves.point(now);
-    const before = fingers.get(event.pointerId);
+    const before = pointers.get(event.pointerId);
     if (!before) return;
-    const [other] = [...fingers].filter(([id]) => id !== event.pointerId).map(([, at]) => at);
+    const [other] = [...pointers].filter(([id]) => id !== event.pointerId).map(([, at]) => at);
     if (other) {
       const spread = (at: Point): number => Math.max(1, Math.hypot(at.x - other.x, at.y - other.y));
       moves.zoom(spread(now) / spread(before), { x: (now.x + other.x) / 2, y: (now.y + other.y) / 2 });
     } else moves.pan(now.x - before.x, now.y - before.y);
-    fingers.set(event.pointerId, now);
+    pointers.set(event.pointerId, now);
   });
   canvas.addEventListener(
     'wheel',

@@ -44,7 +44,7 @@ export class Backpressure {
               ? 'the scheduler waits'
               : queued + inFlight === 0
                 ? 'nothing to do'
-                : `room for ${credits} more`;
+                : `capacity for ${credits} more`;
     setText(this.headline, words);
   }
 }

@@ -6,12 +6,12 @@ export interface Claims {
   readonly owners: BigInt64Array<SharedArrayBuffer>;
 }
 
-/** Creates a table with `places` entries. It gets slower when it is almost full. */
-export function claims(places: number): Claims {
-  const available = places * BigInt64Array.BYTES_PER_ELEMENT;
+/** Creates a table with `capacity` entries. It gets slower when it is almost full. */
+export function claims(capacity: number): Claims {
+  const byteLength = capacity * BigInt64Array.BYTES_PER_ELEMENT;
   return {
-    hashes: new BigInt64Array(new SharedArrayBuffer(available)),
-    owners: new BigInt64Array(new SharedArrayBuffer(available)),
+    hashes: new BigInt64Array(new SharedArrayBuffer(byteLength)),
+    owners: new BigInt64Array(new SharedArrayBuffer(byteLength)),
   };
 }
 
@@ -22,14 +22,14 @@ export function claims(places: number): Claims {
 export function claim({ hashes, owners }: Claims, name: string, owner: number): boolean {
   const hash = createHash('sha256').update(name).digest().readBigInt64LE() || 1n;
   // 0 means that the entry is free, and -1 is a valid owner.
-  const me = BigInt(owner) + 2n;
+  const ownerId = BigInt(owner) + 2n;
   const start = Number(BigInt.asUintN(52, hash)) % hashes.length;
   for (let step = 0; step < hashes.length; step++) {
     const at = (start + step) % hashes.length;
-    const there = Atomics.compareExchange(hashes, at, 0n, hash);
-    if (there !== 0n && there !== hash) continue;
-    const had = Atomics.compareExchange(owners, at, 0n, me);
-    return had === 0n || had === me;
+    const existingHash = Atomics.compareExchange(hashes, at, 0n, hash);
+    if (existingHash !== 0n && existingHash !== hash) continue;
+    const existingOwner = Atomics.compareExchange(owners, at, 0n, ownerId);
+    return existingOwner === 0n || existingOwner === ownerId;
   }
-  throw new Error(`there is no room for more than ${hashes.length} pages`);
+  throw new Error(`the table is full (capacity ${hashes.length} pages)`);
 }

@@ -13,7 +13,7 @@ export interface Interrupt {
 export function onInterrupt(atOnce: () => void): Interrupt {
   const controller = new AbortController();
   let firstAt = 0;
-  const heard = (): void => {
+  const onSignal = (): void => {
     if (!controller.signal.aborted) {
       firstAt = performance.now();
       controller.abort();
@@ -22,6 +22,6 @@ export function onInterrupt(atOnce: () => void): Interrupt {
       process.exit(130);
     }
   };
-  process.on('SIGINT', heard);
-  return { signal: controller.signal, release: () => void process.off('SIGINT', heard) };
+  process.on('SIGINT', onSignal);
+  return { signal: controller.signal, release: () => void process.off('SIGINT', onSignal) };
 }

@@ -16,7 +16,7 @@ have the same size as another.
   PATH           folder to read (default: the node_modules of this project)
   -w, --workers  workers in each pool, 1 to ${MOST_WORKERS} (default: one per core)
   -t, --top      maximum number of rows in a table, 1 to ${MOST_ROWS} (default: 10)
-  -r, --resume   go on where an interrupted or killed run of this PATH was
+  -r, --resume   resume an interrupted or killed scan of this PATH
   -h, --help     show this help
 
 Ctrl-C stops the run and prints the results so far. A second one exits at once.

@@ -53,8 +53,7 @@ function headline({ root, interrupted, elapsedMs, notes, tally }: Scan, { width,
     notes.specialFiles > 0 ? count(notes.specialFiles, 'special file') : '',
   ].filter((text) => text !== '');
   const lines = [colors.bold(begin + name), facts.join(' · ')];
-  if (interrupted)
-    lines.push(colors.yellow('Stopped early: this is what was read so far. --resume goes on from here.'));
+  if (interrupted) lines.push(colors.yellow('Stopped early: these results are partial. Use --resume to continue.'));
   if (skipped.length > 0) lines.push(colors.dim(`${skipped.join(' and ')} not followed or read`));
   return lines.join('\n');
 }

@@ -15,7 +15,7 @@ const size = whole('--workers', given.workers, 1);
 function whole(option: string, text: string | undefined, from: number): number | undefined {
   if (text === undefined) return undefined;
   if (/^\d+$/.test(text) && Number(text) >= from) return Number(text);
-  console.error(`${option} must be an integer from ${from}: got "${text}"`);
+  console.error(`${option} must be an integer of at least ${from}: got "${text}"`);
   process.exit(2);
 }
 

@@ -221,7 +221,7 @@ export class Dispatcher {
     });
   }
 
-  /** The consumer has taken results from the result buffer. A negative count occupies places. */
+  /** The consumer has taken results from the result buffer. A negative count reserves capacity. */
   consumed(id: StreamId, count: number): void {
     this.update(id, (stream) => stream.consume(count, this.state.now));
   }

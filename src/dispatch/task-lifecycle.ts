@@ -299,7 +299,7 @@ export function reportRetry(
   });
 }
 
-/** Settles a task with its last recorded failure. `observed` is what the observers are told. */
+/** Settles a task with its last recorded failure. `observed` is the error that observers receive. */
 export function fail(state: DispatchState, task: Task, observed: FailedAttempt = lastFailure(task)): void {
   const stream = state.touch(state.streamOf(task));
   stream.settle([task], 'failed');

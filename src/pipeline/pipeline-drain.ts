@@ -129,7 +129,7 @@ export class PipelineDrain {
 
   private abandon({ timeout }: StopRequest): void {
     warn(
-      `a pipeline was told to stop, but the operators before a stage did not complete within ${timeout} ms ` +
+      `a pipeline is shutting down, but the operators before a stage did not complete within ${timeout} ms ` +
         '(stopTimeout). Their unfinished work is discarded. Raise stopTimeout, or end them with takeUntil.',
     );
     this.completeOperators(() => false);

@@ -15,7 +15,7 @@ import { ADAPTER, type Adapter, EMPTY_SOURCE, failedSource } from './source-life
 export interface SchedulerSource<T> {
   /**
    * Starts the scheduler. May be called again for another run: a scheduler that can be read only once then fails with a
-   * `SourceError`. If the scheduler ends or fails at once, the sink is told before this returns.
+   * `SourceError`. If the scheduler ends or fails at once, the sink is notified before this returns.
    */
   readonly open: OpenSource<T>;
 }
@@ -30,23 +30,23 @@ export interface SchedulerSource<T> {
  * @throws OptionError: not a scheduler
  */
 export function sourceOf<T>(scheduler: Scheduler<T>, overflow?: Overflow): SchedulerSource<T> {
-  const openerOf = (given: unknown): OpenSource<T> | undefined => opener<T>(given, overflow);
+  const openerOf = (value: unknown): OpenSource<T> | undefined => opener<T>(value, overflow);
   if (typeof scheduler === 'function') return { open: fromFunction(scheduler, openerOf) };
   const open = openerOf(scheduler);
   if (open !== undefined) return { open };
   throw new OptionError(
     'scheduler',
     scheduler,
-    `scheduler must be ${EXPECTED}, or a function that returns one of these: got ${describeGiven(scheduler)}`,
+    `scheduler must be ${EXPECTED}, or a function that returns one of these: got ${describeScheduler(scheduler)}`,
   );
 }
 
 function fromFunction<T>(
-  make: (...given: never[]) => unknown,
-  openerOf: (given: unknown) => OpenSource<T> | undefined,
+  make: (...value: never[]) => unknown,
+  openerOf: (value: unknown) => OpenSource<T> | undefined,
 ): OpenSource<T> {
   return (sink, sourceOptions, from) => {
-    let given: unknown;
+    let value: unknown;
     let open: OpenSource<T> | undefined;
     let isClosed = false;
     sink.opening?.({
@@ -57,22 +57,22 @@ function fromFunction<T>(
     try {
       // A parameter with a default, as in `rows(pageSize = 100)`, is not meant to receive the start index.
       const position = from === undefined && make.length === 0 ? [] : [from ?? 0];
-      given = Reflect.apply(
+      value = Reflect.apply(
         make,
         undefined,
         make.length > 1 ? [...position, sourceOptions?.stage?.stopSignal] : position,
       );
-      open = openerOf(given);
+      open = openerOf(value);
     } catch (error) {
       return failedSource(sink, error);
     }
     // The function itself ended the run. A scheduler that starts when it is opened is not opened; any other is opened,
     // so that it can be closed.
-    if (isClosed && isPushed(given)) return EMPTY_SOURCE;
+    if (isClosed && isPushed(value)) return EMPTY_SOURCE;
     if (open !== undefined) return open(sink, from === undefined ? sourceOptions : withoutDrops(sourceOptions));
     return failedSource(
       sink,
-      new SourceError(`the scheduler function must return ${EXPECTED}: it returned ${describeGiven(given)}`),
+      new SourceError(`the scheduler function must return ${EXPECTED}: it returned ${describeScheduler(value)}`),
     );
   };
 }
@@ -89,20 +89,20 @@ function withoutDrops(sourceOptions: Partial<SourceStartOptions> = {}): Partial<
   return { ...sourceOptions, stage };
 }
 
-function opener<T>(given: unknown, overflow: Overflow | undefined): OpenSource<T> | undefined {
-  switch (kindOf(given)) {
+function opener<T>(value: unknown, overflow: Overflow | undefined): OpenSource<T> | undefined {
+  switch (kindOf(value)) {
     case 'observable':
-      return fromObservable(given as Observable<T> | InteropObservable<T>, overflow);
+      return fromObservable(value as Observable<T> | InteropObservable<T>, overflow);
     case 'adapted':
-      return (given as { [ADAPTER]: Adapter<T> })[ADAPTER](overflow);
+      return (value as { [ADAPTER]: Adapter<T> })[ADAPTER](overflow);
     case 'readable stream':
-      return fromReadableStream(given as ReadableStreamLike<T>);
+      return fromReadableStream(value as ReadableStreamLike<T>);
     case 'node readable':
-      return fromNodeReadable(given as NodeReadable<T>);
+      return fromNodeReadable(value as NodeReadable<T>);
     case 'async iterable':
-      return fromAsyncIterable(given as AsyncIterable<T>);
+      return fromAsyncIterable(value as AsyncIterable<T>);
     case 'iterable':
-      return (sink, sourceOptions) => fromIterable(given as Iterable<T>, sourceOptions?.eventLoop)(sink, sourceOptions);
+      return (sink, sourceOptions) => fromIterable(value as Iterable<T>, sourceOptions?.eventLoop)(sink, sourceOptions);
     case undefined:
       return undefined;
   }
@@ -115,42 +115,42 @@ type SchedulerKind = 'observable' | 'adapted' | 'readable stream' | 'node readab
 const EXPECTED = 'an iterable, an async iterable, a web or Node stream, an Observable, fromDemand(…) or fromThread(…)';
 
 /** Determines the kind of a scheduler without reading from it; `undefined` if the value is not a scheduler. */
-function kindOf(given: unknown): SchedulerKind | undefined {
+function kindOf(value: unknown): SchedulerKind | undefined {
   // A string is iterable as well, but one task per letter is never intended.
-  if (typeof given !== 'object' || given === null) return undefined;
+  if (typeof value !== 'object' || value === null) return undefined;
   try {
-    return kindOfObject(given);
+    return kindOfObject(value);
   } catch {
     return undefined;
   }
 }
 
 /** Whether opening the scheduler has effects before any task is requested. */
-function isPushed(given: unknown): boolean {
-  const kind = kindOf(given);
+function isPushed(value: unknown): boolean {
+  const kind = kindOf(value);
   return kind === 'observable' || kind === 'adapted';
 }
 
 /** Describes a value that is not a scheduler, with advice if the intention can be guessed. */
-function describeGiven(given: unknown): string {
-  if (!DEVELOPMENT) return describeValue(given);
-  if (given === null || given === undefined) return String(given);
-  if (typeof given === 'string')
+function describeScheduler(value: unknown): string {
+  if (!DEVELOPMENT) return describeValue(value);
+  if (value === null || value === undefined) return String(value);
+  if (typeof value === 'string')
     return 'a string, which would produce one task per character: split it, or put it in an array';
-  if (typeof given === 'function') return 'a function: call it';
-  if (typeof given !== 'object') return `a ${typeof given}`;
+  if (typeof value === 'function') return 'a function: call it';
+  if (typeof value !== 'object') return `a ${typeof value}`;
   try {
     // Throws if a getter throws.
-    kindOfObject(given);
-    if (has(given, 'then')) return 'a promise: await it, or use an async generator';
-    if (has(given, 'next'))
+    kindOfObject(value);
+    if (has(value, 'then')) return 'a promise: await it, or use an async generator';
+    if (has(value, 'next'))
       return 'an iterator that is not iterable: give it a [Symbol.iterator] or [Symbol.asyncIterator] method that returns it';
-    if (has(given, 'subscribe'))
+    if (has(value, 'subscribe'))
       return 'an object with a subscribe method but no Symbol.observable: wrap it in new Observable((subscriber) => …)';
-    if (has(given, 'pipe') && has(given, 'on'))
+    if (has(value, 'pipe') && has(value, 'on'))
       return 'a Node stream that cannot be iterated over: pass new Readable({ objectMode: true }).wrap(stream)';
-    if (has(given, 'tasks')) return 'what exposeScheduler returned: pass it to fromThread';
-    const className: unknown = Object.getPrototypeOf(given)?.constructor?.name;
+    if (has(value, 'tasks')) return 'what exposeScheduler returned: pass it to fromThread';
+    const className: unknown = Object.getPrototypeOf(value)?.constructor?.name;
     return typeof className === 'string' && className !== 'Object' ? `an instance of ${className}` : 'a plain object';
   } catch {
     return 'an object that cannot be read';
@@ -158,15 +158,15 @@ function describeGiven(given: unknown): string {
 }
 
 // The order matters: a Node stream is async iterable as well, and so is a web stream, but not in every browser.
-function kindOfObject(given: object): SchedulerKind | undefined {
-  if (isAnyObservable(given)) return 'observable';
-  if (has(given, ADAPTER)) return 'adapted';
-  if (has(given, 'getReader')) return 'readable stream';
-  if (has(given, Symbol.asyncIterator))
-    return has(given, 'pipe') && has(given, 'destroy') ? 'node readable' : 'async iterable';
-  return has(given, Symbol.iterator) ? 'iterable' : undefined;
+function kindOfObject(value: object): SchedulerKind | undefined {
+  if (isAnyObservable(value)) return 'observable';
+  if (has(value, ADAPTER)) return 'adapted';
+  if (has(value, 'getReader')) return 'readable stream';
+  if (has(value, Symbol.asyncIterator))
+    return has(value, 'pipe') && has(value, 'destroy') ? 'node readable' : 'async iterable';
+  return has(value, Symbol.iterator) ? 'iterable' : undefined;
 }
 
-function has(given: object, method: string | symbol): boolean {
-  return typeof Reflect.get(given, method) === 'function';
+function has(value: object, method: string | symbol): boolean {
+  return typeof Reflect.get(value, method) === 'function';
 }

@@ -11,7 +11,7 @@ import {
 import type { LeaseId } from '../base/types/task.js';
 
 /**
- * Records in shared memory that a lease (a dispatched task) is running in a place (a concurrency slot of the worker).
+ * Records in shared memory that a lease (a dispatched task) is running in a concurrency slot of the worker.
  *
  * @param at - start time by the pool's clock
  */
@@ -31,24 +31,24 @@ export function markEnded(block: LeaseBlock | undefined, slot: number): void {
   if (block) block[slot * CELLS] = 0;
 }
 
-/** Pauses the running time of the lease in a place, which has run for `runTime`. */
+/** Pauses the running time of the lease in a slot, which has run for `runTime`. */
 export function pauseTimer(block: LeaseBlock | undefined, slot: number, runTime: number): void {
   if (block) Atomics.store(block, slot * CELLS + WAITS, Math.max(0, runTime) + 1);
 }
 
-/** Resumes the running time of the lease in a place, after a pause of `ms`. */
+/** Resumes the running time of the lease in a slot, after a pause of `ms`. */
 export function resumeTimer(block: LeaseBlock | undefined, slot: number, ms: number): void {
   if (!block) return;
   block[slot * CELLS + SINCE] = (block[slot * CELLS + SINCE] as number) + ms;
   Atomics.store(block, slot * CELLS + WAITS, 0);
 }
 
-/** Whether the pool has marked the lease in a place as aborted. */
+/** Whether the pool has marked the lease in a slot as aborted. */
 export function isAborted(block: LeaseBlock | undefined, slot: number, lease: LeaseId): boolean {
   return block !== undefined && Atomics.load(block, slot * CELLS + ABORTED) === tagOf(lease);
 }
 
-/** Returns how many streamed results the pool has allowed for the lease in a place, or 0. */
+/** Returns how many streamed results the pool has allowed for the lease in a slot, or 0. */
 export function creditOf(block: LeaseBlock | undefined, slot: number, lease: LeaseId): number {
   const at = slot * CELLS;
   return block && Atomics.load(block, at + CREDITED) === tagOf(lease) ? Atomics.load(block, at + CREDIT) : 0;

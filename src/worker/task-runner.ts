@@ -31,7 +31,7 @@ const FLUSH_MS = 20;
  */
 export class TaskRunner {
   private readonly backlog = new Backlog();
-  /** The running tasks, by their place in the lease block. */
+  /** The running tasks, by their slot in the lease block. */
   private readonly slots: (RunningTask | undefined)[];
   private runningCount = 0;
   private readonly emitters = new Map<RunningTask, ResultEmitter>();
@@ -190,7 +190,7 @@ export class TaskRunner {
     this.env.post({ type: 'returned', leases });
   }
 
-  /** Starts waiting tasks while there is a free place, and sends buffered outcomes from time to time. */
+  /** Starts waiting tasks while there is a free slot, and sends buffered outcomes from time to time. */
   private pump(now = this.env.now()): void {
     const { backlog, outbox } = this;
     const { gate } = this.env;
@@ -352,7 +352,7 @@ export class TaskRunner {
   }
 
   /**
-   * Frees the place of a task, but only after its outcome is written, because serializing it may crash the worker.
+   * Frees the slot of a task, but only after its outcome is written, because serializing it may crash the worker.
    * Returns `time`.
    */
   private releaseSlot(task: RunningTask, time: number): number {

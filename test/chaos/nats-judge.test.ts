@@ -50,7 +50,7 @@ test.each([
 test.each([
   [undefined, {}],
   [undefined, { isKilled: true, ended: 'SIGKILL' }],
-  ['p has ended with code 0, and said nothing', { ended: 'code 0' }],
+  ['p has ended with code 0, without any output', { ended: 'code 0' }],
   ['p has ended with Error', { said: { failed: 'Error' }, isKilled: true }],
   ['p has ended with complete', { said: { complete: true }, ended: 'code 0' }],
   ['p has not ended with complete', { mustEnd: 'complete', said: { complete: true } }],

@@ -266,17 +266,12 @@ describe('the failure of a scheduler in a thread', () => {
   });
 
   it.each([
-    ['exit', scheduler('exits', { upTo: 5, code: 3 }), 'the thread of the scheduler exited with code 3', 5],
-    [
-      'an exit with code 0',
-      scheduler('exits', { upTo: 5, code: 0 }),
-      'the thread of the scheduler exited with code 0',
-      5,
-    ],
+    ['exit', scheduler('exits', { upTo: 5, code: 3 }), 'the scheduler thread exited with code 3', 5],
+    ['an exit with code 0', scheduler('exits', { upTo: 5, code: 0 }), 'the scheduler thread exited with code 0', 5],
     [
       'an uncaught error',
       scheduler('uncaught'),
-      'the thread of the scheduler died of an uncaught error (TypeError: in a timer)',
+      'the scheduler thread crashed with an uncaught error (TypeError: in a timer)',
       1,
     ],
     ['its data', scheduler('fails'), 'the scheduler failed: Error: no database', 0],
@@ -284,19 +279,19 @@ describe('the failure of a scheduler in a thread', () => {
     [
       'a missing file',
       fromThread<TestTask>(fixture('missing.mjs')),
-      'the thread of the scheduler could not be started (Error: Worker file not found: ',
+      'the scheduler thread could not be started (Error: Worker file not found: ',
       0,
     ],
     [
       'a factory that returns no worker',
       fromThread<TestTask>(() => ({}) as Worker),
-      'the thread of the scheduler could not be started (TypeError: the worker factory must return a Worker',
+      'the scheduler thread could not be started (TypeError: the worker factory must return a Worker',
       0,
     ],
     [
       'a file that throws',
       fromThread<TestTask>(fixture('throws-at-start.worker.mjs')),
-      'died of an uncaught error (Error: broken at the top)',
+      'crashed with an uncaught error (Error: broken at the top)',
       0,
     ],
     [
@@ -322,7 +317,7 @@ describe('the failure of a scheduler in a thread', () => {
   it('by running out of memory is reported as such', async () => {
     const small = () => new Worker(url, { resourceLimits: { maxOldGenerationSizeMb: 16 } });
     const { failure, quorum } = await runPool(fromThread<TestTask>(small, { kind: 'outOfMemory' }));
-    expect(String(failure?.error)).toContain('the thread of the scheduler ran out of memory');
+    expect(String(failure?.error)).toContain('the scheduler thread ran out of memory');
     expect(quorum.members.find(({ kind }) => kind === 'scheduler')?.state).toBe('lost');
   });
 

@@ -97,7 +97,7 @@ describe('fromThread', () => {
     thread.gone('exited with code 3', cause);
     expect(run.values).toEqual([1]);
     expect(run.error).toBeInstanceOf(SourceError);
-    expect(run.error).toMatchObject({ message: 'the thread of the scheduler exited with code 3', cause });
+    expect(run.error).toMatchObject({ message: 'the scheduler thread exited with code 3', cause });
     expect(thread.states.at(-1)).toBe('lost');
     run.request(1);
     expect(thread.heard).toEqual([2]);

@@ -168,7 +168,7 @@ describe('rejects with advice', () => {
     [
       'an AbortController',
       new AbortController(),
-      'signal must be an AbortSignal (give its "signal"): got an instance of AbortController',
+      'signal must be an AbortSignal (pass its "signal"): got an instance of AbortController',
     ],
     ['an event emitter', new EventEmitter(), 'signal must be an AbortSignal: got an instance of EventEmitter'],
     [

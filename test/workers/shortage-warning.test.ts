@@ -2,7 +2,7 @@ import { asyncScheduler } from 'rxjs';
 import { expect, it, vi } from 'vitest';
 import { CircuitBreaker } from '../../src/workers/circuit-breaker.js';
 
-it.each(['failed in setup', 'died of an uncaught error (Error: no database)'])(
+it.each(['failed in setup', 'crashed with an uncaught error (Error: no database)'])(
   'names the cause of a worker shortage once if the last worker %s',
   (reason) => {
     const warn = vi.fn<(message: string) => void>();

@@ -85,12 +85,13 @@ function* afterRun(job, names, before, { begun, taken, settled }) {
   for (const name of begun.slice(before.begun.length)) {
     if (before.settled.has(name)) yield `${name} was executed again after its outcome was stored`;
   }
-  for (const name of before.settled) if (!settled.has(name)) yield `the outcome of ${name} has left the journal`;
+  for (const name of before.settled)
+    if (!settled.has(name)) yield `the outcome of ${name} has disappeared from the journal`;
   const once = new Set();
   for (const name of taken) {
     if (!names.has(name)) yield `the consumer got the wrong result ${name}`;
     else if (!settled.has(name)) yield `the result of ${name} was delivered, and is not in the journal`;
-    if (once.has(name) && isCommand(job)) yield `the result of ${name} is twice in the output`;
+    if (once.has(name) && isCommand(job)) yield `the result of ${name} appears twice in the output`;
     once.add(name);
   }
 }

@@ -43,7 +43,7 @@ const describe = ({ scenario, consumer, size, isolation, children, byId, ordered
 
 const number = (value) => value.toLocaleString('en');
 const facts = ({ kills, again, twice }) =>
-  `${number(kills)} kills, ${number(again)} tasks begun again, ${number(twice)} results delivered again`;
+  `${number(kills)} kills, ${number(again)} tasks restarted, ${number(twice)} results delivered again`;
 
 const total = { kills: 0, again: 0, twice: 0 };
 let jobs = 0;
@@ -61,7 +61,7 @@ for (; total.kills < kills; jobs++) {
   console.log(`[${progress}] ${scenario} ${round} (${describe(job)}): ${facts(each)}`);
   if (each.violations.length === 0) continue;
   for (const violation of each.violations.slice(0, 20)) console.log(`→ ${violation}`);
-  console.log(`FAILED: --seed ${seed} --only ${scenario} --first ${round}; what it has left: ${each.folder}`);
+  console.log(`FAILED: --seed ${seed} --only ${scenario} --first ${round}; files kept in ${each.folder}`);
   process.exit(1);
 }
 console.log(`passed: ${jobs} jobs, ${facts(total)}`);

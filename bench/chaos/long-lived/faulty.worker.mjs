@@ -23,11 +23,11 @@ const DEFECTS = {
     }
   },
   listed() {
-    throw Object.assign(new Error('broken: with a code'), { code: 'ECORRUPT' });
+    throw Object.assign(new Error('broken: with a code'), { code: 'ERR_CORRUPT' });
   },
   asking(context) {
     context.recycleWorker();
-    throw new Error('broken: and knows it');
+    throw new Error('broken: requested recycling');
   },
 };
 

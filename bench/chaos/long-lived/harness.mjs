@@ -19,7 +19,7 @@ export async function createHarness(kind, random) {
   const shape = { concurrencyPerWorker: random.pick(1, 1, 2) };
   const options = {
     concurrencyPerWorker: shape.concurrencyPerWorker,
-    recycle: { onErrors: ['ECORRUPT'] },
+    recycle: { onErrors: ['ERR_CORRUPT'] },
     execArgv: [],
   };
   const started = await startPool({ kind, folder, options });

@@ -52,7 +52,7 @@ export async function runTasks(harness, { count, mode = 'run', retry, taskAt, on
     const n = task.id - first;
     check(seen[n]++ === 0, `task ${n} has a second outcome`);
     check(status !== 'cancelled', `task ${n} was cancelled: ${textOf(reason)}`);
-    check(mode !== 'ordered' || n === settled, `task ${n} came in place ${settled}`);
+    check(mode !== 'ordered' || n === settled, `task ${n} arrived at position ${settled}`);
     tally[status]++;
     if (status === 'failed') failures.set(n, error);
     else {
@@ -98,11 +98,11 @@ export function expectFailures({ failures }, expected = []) {
   check(succeeded.length === 0, `tasks ${succeeded} have not failed`);
 }
 
-/** Polls `sample` until it reports no problem. */
-export async function eventually(sample) {
+/** Polls `findProblem` until it reports no problem. */
+export async function eventually(findProblem) {
   const until = performance.now() + RECOVERY_TIMEOUT_MS;
   let pauseMs = 10;
-  for (let problem = await sample(); problem; problem = await sample()) {
+  for (let problem = await findProblem(); problem; problem = await findProblem()) {
     check(performance.now() < until, `after ${RECOVERY_TIMEOUT_MS / 1_000} s, ${problem}`);
     await pause(pauseMs);
     pauseMs = Math.min(400, 1.5 * pauseMs);

@@ -104,7 +104,10 @@ const SCENARIOS = {
       runTasks(harness, { count, retry: RETRY, taskAt: (n) => ({ exits: n + 1 === exitAt }) }),
     ]);
     for (const error of results.flatMap(({ failures }) => [...failures.values()]))
-      check(/broken|unreachable|the database is unavailable/.test(textOf(error)), `a task failed of ${textOf(error)}`);
+      check(
+        /broken|unreachable|the database is unavailable/.test(textOf(error)),
+        `a task failed with ${textOf(error)}`,
+      );
     await Promise.all(changes);
     await harness.resize(SIZE);
   },

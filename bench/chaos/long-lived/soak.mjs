@@ -95,6 +95,6 @@ function growthOf(samples) {
   return Object.entries(ALLOWED_GROWTH).flatMap(([name, allowed]) => {
     const change = `${name}: ${number(early[name])} in minute ${number(early.minute)}, ${number(late[name])} at the end`;
     console.log(change);
-    return late[name] - early[name] > allowed ? [`not flat: ${change}`] : [];
+    return late[name] - early[name] > allowed ? [`possible leak: ${change}`] : [];
   });
 }

@@ -42,6 +42,6 @@ function problemsOf({ name, isKilled, mustEnd, said, ended }) {
   const word = said?.complete ? 'complete' : said?.failed;
   if (word !== undefined && !(mustEnd && word.startsWith(mustEnd))) return [`${name} has ended with ${word}`];
   if (isKilled) return [];
-  if (ended && !word) return [`${name} has ended with ${ended}, and said nothing`];
+  if (ended && !word) return [`${name} has ended with ${ended}, without any output`];
   return mustEnd && !ended ? [`${name} has not ended with ${mustEnd}`] : [];
 }

@@ -49,9 +49,9 @@ export async function openNetwork(names) {
     });
     const ip = (holder, ...lines) => run([...enter(holder), 'ip', '-batch', '-'], `${lines.join('\n')}\n`);
     await ip(hub, 'link add name hub up type bridge');
-    const places = names.map((name, at) => ({ name, address: `10.0.0.${at + 1}`, mac: `02:00:00:00:00:${10 + at}` }));
+    const hosts = names.map((name, at) => ({ name, address: `10.0.0.${at + 1}`, mac: `02:00:00:00:00:${10 + at}` }));
     const machines = await Promise.all(
-      places.map(async ({ name, address, mac }) => {
+      hosts.map(async ({ name, address, mac }) => {
         const holder = await hold(...enter(hub), 'unshare', '--net');
         const plug = `link set dev ${name} master hub up`;
         await ip(hub, `link add name ${name} type veth peer name eth0 address ${mac} netns ${holder.pid}`, plug);
@@ -63,7 +63,7 @@ export async function openNetwork(names) {
           'link set dev eth0 up',
           `address add ${address}/24 dev eth0`,
           // Otherwise ARP would fail behind a partition, and tell the sender of it.
-          ...places.map((other) => neighbour(other)),
+          ...hosts.map((other) => neighbour(other)),
         );
         return {
           name,

@@ -5,7 +5,7 @@ try {
   await queue.add(1);
 } catch (error) {
   if (error instanceof ServerVersionError) console.log(`nats-server ${error.version} is too old`);
-  else if (error instanceof ConnectionError) console.log('check the option connection');
+  else if (error instanceof ConnectionError) console.log('check the connection option');
   else throw error;
 } finally {
   await queue.close();

@@ -28,8 +28,8 @@ export const toggle = (help?: string): Flag<boolean> => ({ read: undefined, valu
 const LINE_LENGTH = 79;
 
 /** Returns the lines of the help for these flags. The descriptions begin after `indent` characters. */
-export function helpOf(flags: Readonly<Record<string, Flag<unknown>>>, indent = 20): string {
-  const lines = Object.entries(flags).flatMap(([name, { value, help, short }]) => {
+export function helpOf(definitions: Readonly<Record<string, Flag<unknown>>>, indent = 20): string {
+  const lines = Object.entries(definitions).flatMap(([name, { value, help, short }]) => {
     if (help === undefined) return [];
     const [text, fallback] = help.split(/ (?=\(default[: ])/);
     const line = `  ${short ? `-${short}, ` : ''}--${name} ${value} `.padEnd(indent) + text;
@@ -46,11 +46,11 @@ export function helpOf(flags: Readonly<Record<string, Flag<unknown>>>, indent = 
  */
 export function parseCommandLine<F extends Readonly<Record<string, Flag<unknown>>>>(
   args: readonly string[],
-  flags: F,
+  definitions: F,
   allowPositionals: boolean,
-): { readonly given: FlagValues<F>; readonly others: readonly string[] } {
+): { readonly flags: FlagValues<F>; readonly others: readonly string[] } {
   const options: Record<string, { type: 'string' | 'boolean'; short?: string }> = {};
-  for (const [name, { read, short = name === 'help' ? 'h' : undefined }] of Object.entries(flags))
+  for (const [name, { read, short = name === 'help' ? 'h' : undefined }] of Object.entries(definitions))
     options[name] = { type: read ? 'string' : 'boolean', ...(short && { short }) };
   const config = { args: [...args], options, allowPositionals };
   for (const token of parseArgs({ ...config, allowPositionals: true, strict: false, tokens: true }).tokens) {
@@ -63,10 +63,10 @@ export function parseCommandLine<F extends Readonly<Record<string, Flag<unknown>
   try {
     const { values, positionals } = parseArgs(config);
     for (const [name, text] of Object.entries(values)) {
-      const read = flags[name]?.read;
+      const read = definitions[name]?.read;
       if (read) Object.defineProperty(values, name, { get: () => read(text as string, name) });
     }
-    return { given: values as FlagValues<F>, others: positionals };
+    return { flags: values as FlagValues<F>, others: positionals };
   } catch (error) {
     throw new UsageError(error instanceof Error ? error.message : String(error));
   }

@@ -64,7 +64,7 @@ export interface FileJournalOptions<T = unknown> {
    *
    * A job is also identified by the name of its solver and the path of its worker file, but not by the file's content. The journal
    * may move, alone or with the worker, and so may a package that contains the worker. A bundler's hash in the file name
-   * is ignored. Workers that are given as functions cannot be told apart, so name their jobs here.
+   * is ignored. Workers that are given as functions cannot be distinguished, so name their jobs here.
    */
   readonly job?: string | undefined;
   /**

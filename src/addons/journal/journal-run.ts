@@ -184,7 +184,7 @@ export class JournalRun {
     if (this.journal.lastRow('outcomes') < 0) return;
     if (!canReadJob(this.serializer, previous)) throw this.error(`${OTHER_SERIALIZER}, or a new journal`);
     if (previous.tasks === job.tasks) return;
-    const [was, is] = previous.tasks === 'id' ? ['the option id', 'without it'] : ['no option id', 'with it'];
+    const [was, is] = previous.tasks === 'id' ? ['the id option', 'without it'] : ['no id option', 'with it'];
     throw this.error(`this journal was created with ${was} and cannot be resumed ${is}: its tasks would not be found`);
   }
 

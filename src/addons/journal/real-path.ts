@@ -22,7 +22,7 @@ export function realPath(path: string): string {
   if (exists(real) && !statSync(real).isFile()) {
     throw new JournalError(
       path,
-      `${path} cannot be a journal, because it is a folder or a device: give the path of a file`,
+      `${path} cannot be a journal, because it is a directory or a device: specify a file path`,
     );
   }
   return real;

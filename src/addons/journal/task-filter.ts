@@ -127,13 +127,13 @@ export class TaskFilter {
     try {
       value = id(task);
     } catch (error) {
-      return this.run.error(`the option id threw: ${describeThrown(error)}`, error);
+      return this.run.error(`the id option threw: ${describeThrown(error)}`, error);
     }
     if (typeof value === 'string') {
       this.hasSeenId = true;
       return { kind: 'id', value };
     }
-    const error = this.run.error(`the option id must return a string: it returned ${describeValue(value)}`);
+    const error = this.run.error(`the id option must return a string: it returned ${describeValue(value)}`);
     // One task may lack its field. But after a number or a promise for the first task, all others would fail too.
     if (!this.hasSeenId && value !== undefined && value !== null) throw error;
     return error;

@@ -24,18 +24,18 @@ const DEFAULTS: ConnectionOptions = {
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [
     /does not support 'tls'|'tls' is not available/,
-    'the server offers no TLS; turn it on there, or connect without tls:// and the option tls',
+    'the server does not support TLS; enable it, or connect without tls:// and the tls option',
   ],
   [
     /doesn't exist|ENOENT|EACCES: permission denied, open|EISDIR/,
-    'a file for TLS cannot be read; check tls.caFile, tls.certFile and tls.keyFile',
+    'a TLS file cannot be read; check tls.caFile, tls.certFile and tls.keyFile',
   ],
   [
     /certificate|self[- ]signed|ERR_(O?SSL|TLS)_/i,
-    'TLS has failed; check tls.caFile, tls.certFile, tls.keyFile and the name of the server',
+    'the TLS handshake failed; check tls.caFile, tls.certFile, tls.keyFile and the name of the server',
   ],
   [/Authorization|Authentication/i, 'the server rejected the credentials'],
-  [/InvalidArgument|Invalid URL/, 'the option connection is not valid'],
+  [/InvalidArgument|Invalid URL/, 'the connection option is invalid'],
 ];
 
 /**
@@ -110,7 +110,7 @@ export function warnOfOutages(nc: Pick<NatsConnection, 'flush' | 'getServer'>): 
     if (unanswered > 0) silentConnections.add(nc);
     if (unanswered++ === SILENT_SECONDS)
       warn(
-        `waiting for the NATS server at ${server}, which has not answered for ${SILENT_SECONDS} s: check that it ` +
+        `waiting for the NATS server at ${server}, which has not responded for ${SILENT_SECONDS} s: check that it ` +
           'runs and can be reached. Work resumes when it is back',
       );
     nc.flush().then(answered, () => undefined);

@@ -125,7 +125,7 @@ export class Connection {
     const now = performance.now();
     if (now - startedAt >= WARN_AFTER_MS && this.warnedAt < startedAt && !silentConnections.has(nc)) {
       this.warnedAt = now;
-      const reason = name === 'JetStreamNotEnabled' ? 'JetStream does not answer' : message;
+      const reason = name === 'JetStreamNotEnabled' ? 'JetStream is not responding' : message;
       warn(`waiting to ${action} ${this.label} at ${nc.getServer()}: ${reason}`);
     }
     // A server that is cut off from its cluster still answers pings, so the client would never leave it.

@@ -67,7 +67,7 @@ export class PullSubscription {
       // A server that restarts or loses its leadership forgets the request without answering it.
       let seen = 0;
       const watchdog = setInterval(() => {
-        if (request.received === seen) request.end(new Error('the server does not answer'));
+        if (request.received === seen) request.end(new Error('the server is not responding'));
         seen = request.received;
       }, SILENCE_TIMEOUT_MS);
       const end: PullRequest['end'] = (outcome) => {

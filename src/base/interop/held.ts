@@ -21,17 +21,17 @@ export function isHeld(value: unknown): value is Held {
 }
 
 /** Unwraps a value and releases its ticket, if any, without acknowledging it. */
-export function dropHeld(given: unknown): unknown {
-  if (!isHeld(given)) return given;
-  given.ticket.release(false);
-  return given.value;
+export function dropHeld(value: unknown): unknown {
+  if (!isHeld(value)) return value;
+  value.ticket.release(false);
+  return value.value;
 }
 
 /** Emits a value that may have a ticket. Only downstream stages hold it afterwards. */
-export function emitHeld(given: unknown, outlet: Producer, observer: { next(value: unknown): void }): void {
-  if (!isHeld(given)) return observer.next(given);
-  given.ticket.propagate(outlet, () => observer.next(given.value));
-  given.ticket.release(true);
+export function emitHeld(value: unknown, outlet: Producer, observer: { next(value: unknown): void }): void {
+  if (!isHeld(value)) return observer.next(value);
+  value.ticket.propagate(outlet, () => observer.next(value.value));
+  value.ticket.release(true);
 }
 
 /** An iterator that holds the ticket of its last value until the next one is asked for. */

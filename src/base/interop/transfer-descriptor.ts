@@ -43,14 +43,14 @@ export function toTransfer(list: TransferList | undefined): TransferList | undef
 
 /** Unwraps what `Piscina.move`, `Tinypool.move` or `Transfer` of threads.js has returned. Undefined for any other value. */
 export function unwrapForeignTransfer(
-  given: unknown,
+  value: unknown,
 ): { readonly value: unknown; readonly list: TransferList } | undefined {
-  if (typeof given !== 'object' || given === null) return undefined;
+  if (typeof value !== 'object' || value === null) return undefined;
   try {
     // This runs for every task. Checking one fixed symbol per expression keeps V8's inline caches effective.
-    const pool = PISCINA in given ? 'Piscina' : TINYPOOL in given && 'Tinypool';
-    if (!pool) return 'transferables' in given ? unwrapThreadsJs(given) : undefined;
-    const read = (name: string) => Reflect.get(given, Symbol.for(`${pool}.${name}`));
+    const pool = PISCINA in value ? 'Piscina' : TINYPOOL in value && 'Tinypool';
+    if (!pool) return 'transferables' in value ? unwrapThreadsJs(value) : undefined;
+    const read = (name: string) => Reflect.get(value, Symbol.for(`${pool}.${name}`));
     return { value: read('valueOf'), list: [read('transferable')].flat() };
   } catch {
     // It is a proxy that throws. Cloning it will report that.
@@ -59,9 +59,9 @@ export function unwrapForeignTransfer(
 }
 
 /** The marker symbol of threads.js is private, so it is recognized by its description. */
-function unwrapThreadsJs(given: object): ReturnType<typeof unwrapForeignTransfer> {
-  const { send, transferables } = given as { send: unknown; transferables: TransferList };
-  const isMarked = Object.getOwnPropertySymbols(given).some(({ description }) => description === 'thread.transferable');
+function unwrapThreadsJs(value: object): ReturnType<typeof unwrapForeignTransfer> {
+  const { send, transferables } = value as { send: unknown; transferables: TransferList };
+  const isMarked = Object.getOwnPropertySymbols(value).some(({ description }) => description === 'thread.transferable');
   return isMarked ? { value: send, list: transferables } : undefined;
 }
 

@@ -1,4 +1,4 @@
-// The `#codec` of Node: values are written as bytes, and answers wait in shared memory. See codec-types.ts.
+// The `#codec` of Node: values are written as bytes, and outcomes wait in shared memory. See codec-types.ts.
 
 import { type CompileRecord, ReaderCache } from '../serialization/reader-cache.js';
 import type { Serializer } from '../serialization/serializer.js';

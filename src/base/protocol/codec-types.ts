@@ -15,7 +15,7 @@ export interface PoolCodec<Memory> {
 /** Turns what one worker has put into its outbox into frames. */
 export interface OutboxReader<Memory> {
   receive(message: unknown, hasMore?: boolean): UpFrame[];
-  /** Returns the answers that the worker has not sent yet. Absent if the outbox has no buffer. */
+  /** Returns the frames that the worker has not sent yet. Absent if the outbox has no buffer. */
   collect?(shared: Memory, isGone: boolean): UpFrame[];
 }
 
@@ -39,7 +39,7 @@ export interface OutboxEnv {
 export interface Outbox {
   /** A getter of the value that is being copied may call back. */
   isWriting: boolean;
-  /** Absent if each answer is posted at once. */
+  /** Absent if each outcome is posted immediately. */
   readonly buffer?: OutboxBuffer;
   /**
    * @param isConsecutive - whether the task ran without waiting. Very short tasks may then skip reading the clock, so their

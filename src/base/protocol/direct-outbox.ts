@@ -8,7 +8,7 @@ import type { WorkerInit } from './handshake.js';
 import type { OutcomesFrame, UpFrame } from './worker-frames.js';
 
 /**
- * Creates the outbox of a Web Worker, which posts each answer at once. So a result is cloned when it is returned, fails
+ * Creates the outbox of a Web Worker, which posts each outcome immediately. So a result is cloned when it is returned, fails
  * alone if it cannot be cloned, and never waits for the next task.
  */
 export function createOutbox(init: WorkerInit, env: OutboxEnv, _shared: unknown, serializer?: Serializer): Outbox {

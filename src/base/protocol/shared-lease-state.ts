@@ -3,7 +3,7 @@ import type { SharedMemory } from './shared-memory.js';
 
 /**
  * Shared memory that records a worker's running leases. A lease is the assignment of a task to the worker, and its
- * credit is the number of results that it may stream. Each concurrency slot (place) has six cells: the tag of the
+ * credit is the number of results that it may stream. Each concurrency slot has six cells: the tag of the
  * running lease (0 if none); its start time; the tag of a lease to abort; the running time in ms plus 1 while the lease
  * waits for credit (otherwise 0); and the tag of a lease with its latest credit. The block outlives the worker, so the
  * main thread can tell which tasks were running when it crashed. It also works while the worker's event loop is
@@ -20,7 +20,7 @@ export interface RunningLease {
   readonly waitsAfterMs?: number;
 }
 
-/** Number of cells for each place. The constants below are offsets in them; the tag is at 0. */
+/** Number of cells for each slot. The constants below are offsets in them; the tag is at 0. */
 export const CELLS = 6;
 export const SINCE = 1;
 export const ABORTED = 2;
@@ -45,7 +45,7 @@ export interface LeaseFile extends SharedMemory {
 /** Number of cells in a block. */
 export const lengthOfBlock = (slots: number): number => slots * CELLS;
 
-/** Allocates a block with one place for each task that a worker may run at the same time; undefined if memory cannot be shared. */
+/** Allocates a block with one slot for each task that a worker may run at the same time; undefined if memory cannot be shared. */
 export function createLeaseBlock(slots: number): LeaseBlock | undefined {
   if (typeof SharedArrayBuffer === 'undefined') return undefined;
   return new Int32Array(new SharedArrayBuffer(lengthOfBlock(slots) * Int32Array.BYTES_PER_ELEMENT));

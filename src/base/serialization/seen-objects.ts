@@ -9,7 +9,7 @@ export class SeenObjects {
   private many: Set<object> | undefined;
   private numbers: Map<object, number> | undefined;
 
-  /** Returns the number of an object that was met before. Otherwise the object gets the next number. */
+  /** Returns the number of an object that was visited before. Otherwise the object gets the next number. */
   visit(object: object): number | undefined {
     const { few, count } = this;
     if (count < MAX_LINEAR_SEARCH) {

@@ -63,26 +63,26 @@ function trimViews(objects: Set<object>, transferred: TransferList): Map<unknown
 }
 
 /** Returns what would arrive if a value were sent now. The caller must `discard` the copy, unless a user gets it. */
-export function snapshot(root: CloneRoot, given: unknown, rules: CloneRules, serializer?: Serializer): unknown {
-  return snapshotWithTransfer(root, encodeWith(serializer, given), rules).value;
+export function snapshot(root: CloneRoot, input: unknown, rules: CloneRules, serializer?: Serializer): unknown {
+  return snapshotWithTransfer(root, encodeWith(serializer, input), rules).value;
 }
 
 /** Like `snapshot`, but takes over the `transferred` objects. Returns the copy with the objects to transfer when it is sent. */
 export function snapshotWithTransfer(
   root: CloneRoot,
-  given: unknown,
+  input: unknown,
   rules: CloneRules,
   transferred: TransferList = [],
 ): Wrapped {
   try {
-    if (DEVELOPMENT) rules.cloneWarning?.check(root, given, transferred);
-    const [message, taken] = structuredClone([pack(given, transferred), transferred] as const, {
+    if (DEVELOPMENT) rules.cloneWarning?.check(root, input, transferred);
+    const [message, taken] = structuredClone([pack(input, transferred), transferred] as const, {
       transfer: transferred as never,
     });
     const value = unpack(message);
     return { value, list: [...taken, ...mediaIn(value)] };
   } catch (thrown) {
-    throw cloneError(root, given, thrown);
+    throw cloneError(root, input, thrown);
   }
 }
 

@@ -8,7 +8,7 @@ const WINDOW = 512;
 
 /** Indexed by type tag. */
 const CONSTANTS = [undefined, null, false, true];
-const ENDS_EARLY = 'the message ends too early';
+const ENDS_EARLY = 'the message is truncated';
 
 function createScratch() {
   const bytes = new Uint8Array(format.MAX_STRING_MESSAGE);

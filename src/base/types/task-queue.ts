@@ -55,7 +55,7 @@ export interface TaskQueue {
   /** Puts back tasks that had been taken, because they were not started or are due for a retry. */
   putBack(tasks: readonly Task[]): void;
   /**
-   * Takes up to `count` tasks that need at most `fresh` new places among the results. A task suspected of crashing a
+   * Takes up to `count` tasks that need at most `fresh` new slots in the result buffer. A task suspected of crashing a
    * worker is taken alone.
    */
   take(count: number, fresh: number): Task[];

@@ -10,7 +10,7 @@ export interface ReadyQueue {
 }
 
 /**
- * Keeps each key within its concurrency and its rate. Only the first task of a key is offered, so tasks of one key start
+ * Keeps each key within its concurrency and its rate. Only the first task of a key is ready, so tasks of one key start
  * in order, and a key with many tasks weighs as much as any other.
  */
 export class KeyLimits {
@@ -72,7 +72,7 @@ export class KeyLimits {
   }
 
   /**
-   * Takes an offered task out of its group. It holds its key until `release`. Without a `sendTime`, it does not count
+   * Takes a ready task out of its group. It holds its key until `release`. Without a `sendTime`, it does not count
    * against the rate.
    */
   start(entry: Entry, sendTime: SendTime | undefined): void {

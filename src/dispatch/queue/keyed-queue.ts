@@ -6,8 +6,8 @@ import { byRank, type Entry, entryHeap } from './keyed-entry.js';
 import { ResultSlots } from './ordered-result-slots.js';
 
 /**
- * The queue for tasks that have a `key`. Tasks are grouped by key. The first task of a group is offered when the limits
- * of its key allow it, and offered tasks are taken by rank.
+ * The queue for tasks that have a `key`. Tasks are grouped by key. The first task of a group is ready when the limits
+ * of its key allow it, and ready tasks are taken by rank.
  */
 export class KeyedQueue implements TaskQueue, ReadyQueue {
   size = 0;

@@ -86,7 +86,7 @@ export function startThread(source: WorkerSource, options: ThreadOptions, events
   on('error', (event) => {
     event.preventDefault();
     const isMisconfigured = !loading.signal.aborted && (!event.message || MODULE_ERROR.test(event.message));
-    fail(describeErrorEvent(event) + (isMisconfigured ? `. Bundlers need the form ${FACTORY_FORM}` : ''));
+    fail(describeErrorEvent(event) + (isMisconfigured ? `. With a bundler, use ${FACTORY_FORM}` : ''));
   });
   return {
     post: (data, transfer) => postMessage(worker, data, transfer),
@@ -117,7 +117,6 @@ function sendHello(worker: WebWorker, until: AbortSignal): void {
 
 /** Describes an error that the worker could not report itself. There is no message if the script could not be fetched. */
 function describeErrorEvent({ message, filename, lineno }: WorkerEvent): string {
-  if (!message)
-    return 'the worker file could not be loaded: missing, cross-origin, not JavaScript, or blocked by the CSP';
+  if (!message) return 'the file is missing, cross-origin, not JavaScript, or blocked by the CSP';
   return filename ? `${message} (${filename}:${lineno})` : message;
 }

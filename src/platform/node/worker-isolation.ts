@@ -32,4 +32,4 @@ function requireProcessIsolation(option: string, given: unknown, shared: string)
   throw new OptionError(option, given, reason);
 }
 
-const EXPECTED = "give its URL, such as new URL('./solve.worker.js', import.meta.url)";
+const EXPECTED = "pass its URL, such as new URL('./solve.worker.js', import.meta.url)";

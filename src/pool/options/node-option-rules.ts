@@ -43,7 +43,7 @@ const env: Rule<Record<string, string>> = (input, option) => {
   return Object.fromEntries(variables);
 };
 
-const words = need<readonly string[]>(
+const strings = need<readonly string[]>(
   'an array of strings',
   (input: unknown) => Array.isArray(input) && input.every((each) => typeof each === 'string'),
 );
@@ -53,9 +53,9 @@ const ifSupported =
   <V>(rule: Rule<V>): Rule<V> =>
   (input, option) => {
     const value = rule(input, option);
-    const description = unsupportedReason(option as Parameters<typeof unsupportedReason>[0], value);
+    const reason = unsupportedReason(option as Parameters<typeof unsupportedReason>[0], value);
     // The environment may contain secrets, and an uncaught error is printed with all of its properties.
-    if (description) throw new OptionError(option, option === 'env' ? undefined : input, description);
+    if (reason) throw new OptionError(option, option === 'env' ? undefined : input, reason);
     return value;
   };
 
@@ -75,5 +75,5 @@ export const nodeRules: Rules<CheckedNodeOptions> = {
   ),
   env: or(ifSupported(env)),
   // A copy, so that later workers get the same flags.
-  execArgv: or(ifSupported((input, option) => [...words(input, option)])),
+  execArgv: or(ifSupported((input, option) => [...strings(input, option)])),
 };

@@ -40,7 +40,7 @@ const isSignal = (input: Partial<AbortSignal> | null): boolean =>
 const abortSignal: Rule<AbortSignal> = (input, option) => {
   if (isSignal(input as Partial<AbortSignal> | null)) return input as AbortSignal;
   const { signal } = (input ?? {}) as { signal?: Partial<AbortSignal> | null };
-  const expected = isSignal(signal ?? null) ? 'an AbortSignal (give its "signal")' : 'an AbortSignal';
+  const expected = isSignal(signal ?? null) ? 'an AbortSignal (pass its "signal")' : 'an AbortSignal';
   throw invalidOption(option, input, expected);
 };
 

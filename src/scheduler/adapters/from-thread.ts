@@ -160,7 +160,7 @@ function checkThread(worker: unknown, allowedProtocols: readonly string[]): Chec
  * Adapts a scheduler in a dedicated thread to a source. Requests are forwarded to the thread, and tasks come back in
  * batches.
  *
- * The sink is told when the scheduler has ended or its thread is lost. The thread itself may end later, which `watch`
+ * The sink is notified when the scheduler has ended or its thread is lost. The thread itself may end later, which `watch`
  * reports.
  */
 class ThreadSource<T> implements Source {
@@ -296,7 +296,7 @@ class ThreadSource<T> implements Source {
     this.endDrain();
     const isLost = this.isOpen;
     this.phase = isLost ? 'lost' : 'stopped';
-    if (isLost) this.sink.fail(new SourceError(`the thread of the scheduler ${reason}`, { cause }));
+    if (isLost) this.sink.fail(new SourceError(`the scheduler thread ${reason}`, { cause }));
     this.reportChange();
   }
 

@@ -17,15 +17,15 @@ interface Role<K extends keyof Control> {
   readonly isFromEntry: boolean;
 }
 
-/** The roles offered so far: worker, scheduler or both. Each thread is started in one of them. */
+/** The roles exposed so far: worker, scheduler or both. Each thread is started in one of them. */
 const roles: { [K in keyof Control]?: Role<K> } = {};
 let isExposed = false;
 let hasStarted = false;
 
-/** Throws a `TypeError` if `given` is not a function. It is checked early, while the stack still names the worker file. */
-export function requireFunction(call: string, given: unknown): void {
-  if (typeof given !== 'function')
-    throw new TypeError(`${call}: its first argument must be a function, not ${given === null ? given : typeof given}`);
+/** Throws a `TypeError` if `value` is not a function. It is checked early, while the stack still names the worker file. */
+export function requireFunction(call: string, value: unknown): void {
+  if (typeof value !== 'function')
+    throw new TypeError(`${call}: its first argument must be a function, not ${value === null ? value : typeof value}`);
 }
 
 /**

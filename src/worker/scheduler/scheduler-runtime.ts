@@ -75,8 +75,8 @@ export class SchedulerRuntime {
     }
   }
 
-  private open(given: unknown): TaskPuller {
-    const { isAsync, iterator } = iteratorOf(given);
+  private open(value: unknown): TaskPuller {
+    const { isAsync, iterator } = iteratorOf(value);
     return new TaskPuller(
       iterator,
       isAsync,
@@ -116,16 +116,16 @@ export class SchedulerRuntime {
   }
 }
 
-function iteratorOf(given: unknown): {
+function iteratorOf(value: unknown): {
   isAsync: boolean;
   iterator: Iterator<unknown> | AsyncIterator<unknown>;
 } {
-  if (typeof given === 'object' && given !== null) {
-    if (isAsyncIterable(given)) return { isAsync: true, iterator: asyncIteratorOf(given) };
-    const make = (given as Partial<Iterable<unknown>>)[Symbol.iterator];
-    if (make) return { isAsync: false, iterator: iteratorFrom(make.call(given)) };
+  if (typeof value === 'object' && value !== null) {
+    if (isAsyncIterable(value)) return { isAsync: true, iterator: asyncIteratorOf(value) };
+    const make = (value as Partial<Iterable<unknown>>)[Symbol.iterator];
+    if (make) return { isAsync: false, iterator: iteratorFrom(make.call(value)) };
   }
-  const what = isThenable(given) ? 'a promise: use an async generator' : describeValue(given);
+  const what = isThenable(value) ? 'a promise: use an async generator' : describeValue(value);
   throw new TypeError(
     `the function given to exposeScheduler must return an iterable or an async iterable: it returned ${what}`,
   );

@@ -68,7 +68,10 @@ describe('the arguments of rearguard run', () => {
     ['w --queue q', '--queue needs --nats URL'],
     ['w --until-empty', '--until-empty needs --queue NAME'],
     ['w tasks --nats a --queue q', '--queue takes no FILE: fill it with rearguard queue add'],
-    ['w --nats a --queue q --dead f', '--dead is for files: a queue keeps its tasks and dead letters itself'],
+    [
+      'w --nats a --queue q --dead f',
+      '--dead cannot be used with --queue, which stores its own tasks and dead letters',
+    ],
     ['w --resume', '--resume needs --journal FILE'],
   ])('are rejected: %s', (line, message) => {
     expect(() => read(line)).toThrow(new UsageError(message));

@@ -120,7 +120,7 @@ describe("a file that is not this job's journal is left unchanged:", () => {
 
   it.each([
     ['another job', { journal: { job: 'other' } }, '[a function], not [a function, other]'],
-    ['another identity', { id: String }, 'was created with no option id and cannot be resumed with it'],
+    ['another identity', { id: String }, 'was created with no id option and cannot be resumed with it'],
   ])('%s', async (_, options, message) => {
     const { run, path } = job({ scheduler: numbered(2) });
     await run();
@@ -140,8 +140,8 @@ it('reading a file that is not a journal fails with an explanation', async () =>
 describe('an unusable journal path causes an error with advice:', () => {
   it.each<[string, string, (path: string) => void, string]>([
     ['a folder that does not exist', 'no/such.journal', () => undefined, 'create the folder '],
-    ['a folder', 'here', (path) => mkdirSync(path), 'because it is a folder or a device: give the path of a file'],
-    ['a device', 'full', (path) => symlinkSync('/dev/full', path), 'because it is a folder or a device'],
+    ['a folder', 'here', (path) => mkdirSync(path), 'because it is a directory or a device: specify a file path'],
+    ['a device', 'full', (path) => symlinkSync('/dev/full', path), 'because it is a directory or a device'],
     ['a link to itself', 'loop', (path) => symlinkSync(path, path), 'cannot be found: ELOOP'],
   ])('%s', async (_, name, prepare, message) => {
     const path = join(folder(), name);

@@ -32,7 +32,7 @@ describe('a task without an id', () => {
       const expected = (options.journal?.replay ? good : fresh).map((task) => `${task}!`);
       expect(options.ordered ? results : results.sort()).toEqual(options.ordered ? expected : expected.sort());
       expect(letters.map(({ task }) => task)).toEqual(upTo(count).filter(isBad));
-      expect(letters[0]?.error.message).toMatch(/the option id (threw|must return a string)/);
+      expect(letters[0]?.error.message).toMatch(/the id option (threw|must return a string)/);
       expect(await readJournal(path).summary()).toMatchObject({ done: good.length, failed: 0 });
     }
   });
@@ -61,11 +61,14 @@ describe('a task without an id', () => {
 
   it('ends the stream if failed tasks have no handler', async () => {
     const { error, results } = await job({ id: throwing, scheduler: [1, 3, 4], deadLetters: undefined }).run();
-    expect([String(error), results]).toEqual([expect.stringContaining('the option id threw'), ['1!']]);
+    expect([String(error), results]).toEqual([expect.stringContaining('the id option threw'), ['1!']]);
   });
 });
 
 it('an id option that returns a non-string for the first task is an option error', async () => {
   const { error, letters } = await job({ id: (task) => task as never, scheduler: [1, 2] }).run();
-  expect([String(error), letters]).toEqual([expect.stringContaining('id must return a string: it returned 1'), []]);
+  expect([String(error), letters]).toEqual([
+    expect.stringContaining('id option must return a string: it returned 1'),
+    [],
+  ]);
 });

@@ -322,7 +322,7 @@ it('warns if its stream was deleted, and if its onOutcome was replaced', async (
   await pass(100);
   server.streams.delete('RG_q_TASKS');
   await after(4_000, queue.add(1));
-  expect(warnings).toEqual([expect.stringContaining('was gone'), expect.stringContaining('needs the onOutcome')]);
+  expect(warnings).toEqual([expect.stringContaining('was lost'), expect.stringContaining('needs the onOutcome')]);
 });
 
 it('ends calls and consumers when it is closed, and a call when its signal is aborted', async () => {
@@ -360,7 +360,7 @@ it('rejects a task that JSON would change', async () => {
   const { queue, counts } = await queueOf([{ a: undefined, b: [null, '', false, 0.5], '': {} }] as never);
   for (const value of [Buffer.from('a'), new Date(0), new Map(), 1n, NaN, () => 1, [undefined], { toJSON: () => 1 }])
     for (const task of [value, { in: [value] }])
-      await expect(queue.add(task as never)).rejects.toThrow(/a task is .*, which JSON cannot hold/);
+      await expect(queue.add(task as never)).rejects.toThrow(/a task is .*, which JSON cannot represent/);
   await expect(queue.add(undefined as never)).rejects.toThrow('a task is undefined');
   expect(await counts()).toEqual({ ...EMPTY, waiting: 1 });
 });

@@ -270,7 +270,7 @@ describe('a crashed worker', () => {
     expect(await pool.queue((worker) => worker.add(1, 2))).toBe(3);
     expect(await errors).toMatchObject([
       { message: 'worker 1 of the pool sums exited with code 3', exitCode: 3 },
-      { reason: 'died of an uncaught error (RangeError: nobody asked)', cause: { name: 'RangeError' } },
+      { reason: 'crashed with an uncaught error (RangeError: nobody asked)', cause: { name: 'RangeError' } },
       { reason: 'ran out of memory' },
       { reason: 'was terminated' },
     ]);

@@ -214,11 +214,11 @@ describe.each(variants)('$browser, from $name', (variant) => {
   });
 
   test('a worker that closes itself is replaced', async () => {
-    expect(await run('closes')).toEqual(onceLost(1, [lost('went away')]));
+    expect(await run('closes')).toEqual(onceLost(1, [lost('exited unexpectedly')]));
   });
 
   test('a task that always closes its worker fails after maxCrashes', async () => {
-    expect(await run('closesThrice')).toEqual(onceLost(3, [lost('went away')]));
+    expect(await run('closesThrice')).toEqual(onceLost(3, [lost('exited unexpectedly')]));
   });
 
   test('results from before a worker closed are not lost', async () => {
@@ -242,7 +242,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
   test('a worker that the application terminates is replaced', async () => {
     // Without shared memory, the first crash in a batch cannot be attributed to a task, so one more worker crashes.
     const lostWorkers = variant.isolated ? 1 : expect.toBeOneOf([1, 2]);
-    expect(await run('vanishes')).toEqual({ done: 200, lostWorkers, failures: [lost('went away')] });
+    expect(await run('vanishes')).toEqual({ done: 200, lostWorkers, failures: [lost('exited unexpectedly')] });
   });
 
   const overdue = expect.objectContaining({ name: 'TaskTimeoutError' });
@@ -264,7 +264,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
   test('a file that is missing is a SpawnError', async () => {
     expect(await run('missingFile', /Failed to load|MIME/)).toMatchObject({
       name: 'SpawnError',
-      cause: { message: expect.stringContaining('could not be loaded') },
+      cause: { message: expect.stringContaining('the file is missing') },
     });
   });
 

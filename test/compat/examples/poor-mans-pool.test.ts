@@ -55,8 +55,8 @@ describe("poor man's pool", () => {
   });
 
   test.each([
-    [['--seed', 'x'], '--seed must be an integer from 0: got "x"\n'],
-    [['--workers', '0'], '--workers must be an integer from 1: got "0"\n'],
+    [['--seed', 'x'], '--seed must be an integer of at least 0: got "x"\n'],
+    [['--workers', '0'], '--workers must be an integer of at least 1: got "0"\n'],
   ])('rejects %j in one line', async (args, message) => {
     const { code, stderr, stdout } = await runExample('examples/poor-mans-pool/main.js', ...args);
     expect({ code, stderr, stdout }).toEqual({ code: 2, stderr: message, stdout: '' });

@@ -359,7 +359,7 @@ describe('an invalid stream option is rejected with its name, the expected value
     [
       { signal: new AbortController() },
       'signal',
-      'signal must be an AbortSignal (give its "signal"): got an instance of AbortController',
+      'signal must be an AbortSignal (pass its "signal"): got an instance of AbortController',
     ],
     [{ signal: { aborted: false } }, 'signal', 'signal must be an AbortSignal: got { aborted: false }'],
     [{ maxCrahes: 2 }, 'maxCrahes', 'unknown option "maxCrahes": did you mean "maxCrashes"?'],

@@ -18,7 +18,7 @@ it.each([
   const error = failure?.error as WorkerLostError;
   expect(error).toBeInstanceOf(WorkerLostError);
   expect(error.task).toBe(task);
-  expect(error.reason).toBe('died of an uncaught error (Error: out of the blue)');
+  expect(error.reason).toBe('crashed with an uncaught error (Error: out of the blue)');
   expect(error.cause).toMatchObject({ name: 'Error', message: 'out of the blue' });
   expect(error.exitCode).toBe(1);
   expect(status.lostWorkers).toBe(1);
@@ -38,7 +38,7 @@ describe.each([
     const { failure } = await runPool([{ do: 'dieOf', what, rejected }], { maxCrashes: 1 });
     const error = failure?.error as WorkerLostError;
     expect(error).toBeInstanceOf(WorkerLostError);
-    expect(error.reason).toBe(`died of an uncaught error (${words})`);
+    expect(error.reason).toBe(`crashed with an uncaught error (${words})`);
     if (typeof cause === 'object') expect(error.cause).toMatchObject(cause);
     else expect(error.cause).toBe(cause);
   });

@@ -34,7 +34,7 @@ describe('a frame that is lost', () => {
     await settled();
     link.send(stop);
     await over;
-    expect(heard).toEqual(['ready', 'lost: went away']);
+    expect(heard).toEqual(['ready', 'lost: exited unexpectedly']);
   });
 
   test('is counted in its direction and its worker alone', async () => {

@@ -82,7 +82,7 @@ test('a scheduler whose runtime is not loaded yet gets requests and the end in t
     thread.request(2);
     thread.close();
   });
-  expect(await gone).toBe('went away');
+  expect(await gone).toBe('exited unexpectedly');
   expect(frames[0]).toEqual({ type: 'ready' });
   expect(frames.at(-1)).toEqual({ type: 'released', error: undefined });
   expect(released).toHaveBeenCalledTimes(1);

@@ -4,8 +4,8 @@ import { failureOf, lossOf, startFailure } from '../../../src/workers/link/threa
 it('distinguishes out-of-memory errors from any other thrown value', () => {
   const memory = Object.assign(new Error('limit'), { code: 'ERR_WORKER_OUT_OF_MEMORY' });
   expect(failureOf(memory).what).toBe('ran out of memory');
-  expect(failureOf(new TypeError('no')).what).toBe('died of an uncaught error (TypeError: no)');
-  expect(failureOf(undefined).what).toBe('died of an uncaught error (undefined)');
+  expect(failureOf(new TypeError('no')).what).toBe('crashed with an uncaught error (TypeError: no)');
+  expect(failureOf(undefined).what).toBe('crashed with an uncaught error (undefined)');
 });
 
 it('explains why a thread failed to start', () => {
@@ -27,6 +27,6 @@ describe('the description of a crash', () => {
       forced: false,
     });
     expect(lossOf({ failure: undefined, exitCode: 3, atStart: false }).reason).toBe('exited with code 3');
-    expect(lossOf({ failure: undefined, exitCode: undefined, atStart: false }).reason).toBe('went away');
+    expect(lossOf({ failure: undefined, exitCode: undefined, atStart: false }).reason).toBe('exited unexpectedly');
   });
 });

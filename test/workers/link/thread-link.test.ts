@@ -327,7 +327,7 @@ describe('forced termination of a thread', () => {
     fake.events?.error(new Error('no'));
     void link.terminate();
     fake.exits(1);
-    expect(fake.log).toEqual(['ready', 'lost: died of an uncaught error (Error: no)']);
+    expect(fake.log).toEqual(['ready', 'lost: crashed with an uncaught error (Error: no)']);
   });
 });
 

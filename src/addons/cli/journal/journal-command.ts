@@ -29,14 +29,14 @@ const CHUNK = 64 * 1024;
 /** `rearguard journal`: prints the summary, the results or the failed tasks of a journal. */
 export async function journalCommand(args: readonly string[]): Promise<void> {
   try {
-    const { given, others } = parseCommandLine(args, FLAGS, true);
+    const { flags, others } = parseCommandLine(args, FLAGS, true);
     const [file] = others;
-    const textOf = given.lines ? plainLine : jsonLine;
-    if (given.help) await print([HELP]);
-    else if (file === undefined || others.length > 1) throw new UsageError('one FILE is needed: a journal');
-    else if (given.results && given.failed) throw new UsageError('--results and --failed cannot be used together');
-    else if (given.results) await print(results(readJournal(file), textOf));
-    else if (given.failed) await print(failedTasks(readJournal(file), textOf));
+    const textOf = flags.lines ? plainLine : jsonLine;
+    if (flags.help) await print([HELP]);
+    else if (file === undefined || others.length > 1) throw new UsageError('expected exactly one journal FILE');
+    else if (flags.results && flags.failed) throw new UsageError('--results and --failed cannot be used together');
+    else if (flags.results) await print(results(readJournal(file), textOf));
+    else if (flags.failed) await print(failedTasks(readJournal(file), textOf));
     else await print(await summary(file));
   } catch (error) {
     // The reader has closed the pipe, as `head` does.
@@ -93,13 +93,13 @@ async function summary(file: string): Promise<string[]> {
   const time = (at: number): string => new Date(at).toLocaleString('sv');
   const lines = [
     `${number(done)} done, ${number(failed)} failed, in ${count(runs, { one: 'run', many: 'runs' })}`,
-    `began ${time(startedAt)}${updatedAt === undefined ? '' : `, last outcome ${time(updatedAt)}`}`,
+    `started ${time(startedAt)}${updatedAt === undefined ? '' : `, last outcome ${time(updatedAt)}`}`,
     `job: ${job}`,
   ];
   if (runTime) {
     const { p50, p90, p99, max } = runTime;
     lines.push(
-      `${duration(busyTime)} of work: half of the tasks took up to ${span(p50)}, 90 % ${span(p90)}, 99 % ${span(p99)}, the longest ${span(max)}`,
+      `run time: total ${duration(busyTime)}, p50 ${span(p50)}, p90 ${span(p90)}, p99 ${span(p99)}, max ${span(max)}`,
     );
   }
   if (failed === 0) return lines;

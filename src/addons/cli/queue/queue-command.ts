@@ -68,8 +68,8 @@ const ACTIONS: Readonly<Record<string, Action>> = {
 /** `rearguard queue`: adds tasks to a queue, or inspects it. Sets the exit code of the process. */
 export async function queueCommand(args: readonly string[]): Promise<void> {
   try {
-    const { given, others } = parseCommandLine(args, FLAGS, true);
-    if (given.help) return await print(HELP);
+    const { flags, others } = parseCommandLine(args, FLAGS, true);
+    if (flags.help) return await print(HELP);
     const [verb = '', name, ...files] = others;
     const action = Object.hasOwn(ACTIONS, verb) ? ACTIONS[verb] : undefined;
     if (!action)
@@ -77,7 +77,7 @@ export async function queueCommand(args: readonly string[]): Promise<void> {
     if (name === undefined) throw new UsageError('NAME is missing: the name of the queue');
     if (verb !== 'add' && files.length > 0)
       throw new UsageError(`${verb} takes only a NAME: unexpected argument ${files[0]}`);
-    const { nats = 'nats://127.0.0.1:4222', lines = false, replicas } = given;
+    const { nats = 'nats://127.0.0.1:4222', lines = false, replicas } = flags;
     // The NATS client is optional, so it is loaded only after the arguments are validated.
     const { connectionOptions } = await import('./connection-options.js');
     const { createNatsQueue } = await import('../../nats/queue/create-nats-queue.js');
@@ -86,7 +86,7 @@ export async function queueCommand(args: readonly string[]): Promise<void> {
       encode: (task: unknown) => (lines ? (task as string) : jsonLine(task)),
       decode: (body: Uint8Array) => parseJson(utf8.decode(body)),
     };
-    const queue = createNatsQueue({ connection: connectionOptions(nats, given, process.env), name, replicas, codec });
+    const queue = createNatsQueue({ connection: connectionOptions(nats, flags, process.env), name, replicas, codec });
     // The reader may close the pipe early, as `head` does.
     process.stdout.on('error', () => process.exit(141));
     await action(queue, files, lines).finally(() => queue.close());

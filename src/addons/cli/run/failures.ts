@@ -36,7 +36,7 @@ export class Failures {
     this.terminal = terminal;
     this.listAllHint = args.queue
       ? `rearguard queue dead ${args.queue.name} prints them all`
-      : '--dead FILE keeps them all';
+      : 'use --dead FILE to save them all';
     this.withOutcomes = outcomes;
     this.journal = journal;
     if (dead === undefined) return;

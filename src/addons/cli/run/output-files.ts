@@ -123,7 +123,7 @@ export class ReplayedFile implements OutputFile {
     if (this.isComparing) this.stopComparing();
     const now = statSync(this.path, { throwIfNoEntry: false });
     if (now?.ino === fstatSync(this.fd).ino && now.size === this.offset) return;
-    throw new Error(`${this.path} was changed during the run: --resume writes it again from the journal`);
+    throw new Error(`${this.path} was changed during the run: use --resume to rewrite it from the journal`);
   }
 
   close(): void {
@@ -134,7 +134,7 @@ export class ReplayedFile implements OutputFile {
     this.isComparing = false;
     if (fstatSync(this.fd).size <= this.offset) return;
     ftruncateSync(this.fd, this.offset);
-    this.warn(`${this.path} differed from the journal after ${this.offset} bytes, and is written again from there`);
+    this.warn(`${this.path} differed from the journal after ${this.offset} bytes, and will be rewritten from there`);
   }
 }
 

@@ -19,7 +19,7 @@ export interface PreviousCounts {
 export function printResumeSummary({ journal }: RunArguments, terminal: TerminalOutput): PreviousCounts | undefined {
   if (!journal || !hasContent(journal.file)) return undefined;
   const { done, failed } = countOutcomes(journal.file);
-  const again = journal.retryFailed && failed > 0 ? ': those are solved again' : '';
+  const again = journal.retryFailed && failed > 0 ? ' (will be retried)' : '';
   if (done + failed > 0) {
     terminal.messages.line(`rearguard run: earlier runs: ${number(done)} done, ${number(failed)} failed${again}`);
   }

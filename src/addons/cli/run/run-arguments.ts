@@ -108,15 +108,15 @@ export interface RunArguments {
  * @throws UsageError: an argument is missing, unknown or invalid.
  */
 export function readRunArguments(args: readonly string[]): RunArguments | undefined {
-  const { given, others } = parseCommandLine(args, { ...FLAGS, ...CONNECTION_FLAGS }, true);
-  if (given.help) return undefined;
-  const serve = serveOf(given);
-  const queue = queueOf(given);
-  const worker = workerOf(given, others[0]);
+  const { flags, others } = parseCommandLine(args, { ...FLAGS, ...CONNECTION_FLAGS }, true);
+  if (flags.help) return undefined;
+  const serve = serveOf(flags);
+  const queue = queueOf(flags);
+  const worker = workerOf(flags, others[0]);
   const files = others.slice(1);
   if (queue && files.length > 0) throw new UsageError(`--queue takes no FILE: fill it with rearguard queue add`);
   if (serve && files.length > 0) throw new UsageError('--serve takes no FILE: its tasks come from remote() callers');
-  if (given.lines && (given.key ?? given.priority ?? given.id) !== undefined) {
+  if (flags.lines && (flags.key ?? flags.priority ?? flags.id) !== undefined) {
     throw new UsageError('--key, --priority and --id name fields of JSON tasks: they cannot be used with --lines');
   }
   return {
@@ -124,76 +124,76 @@ export function readRunArguments(args: readonly string[]): RunArguments | undefi
     queue,
     serve,
     files: files.length > 0 || queue ? files : ['-'],
-    lines: given.lines ?? false,
-    outcomes: given.outcomes ?? false,
-    key: given.key,
-    priority: given.priority,
-    id: given.id,
-    journal: journalOf(given),
-    output: given.output,
-    dead: given.dead,
-    progress: given.progress ?? 'auto',
-    report: given.report,
-    trace: given.trace,
-    solver: given.solver,
-    spread: given.spread,
-    options: poolOptions(given),
+    lines: flags.lines ?? false,
+    outcomes: flags.outcomes ?? false,
+    key: flags.key,
+    priority: flags.priority,
+    id: flags.id,
+    journal: journalOf(flags),
+    output: flags.output,
+    dead: flags.dead,
+    progress: flags.progress ?? 'auto',
+    report: flags.report,
+    trace: flags.trace,
+    solver: flags.solver,
+    spread: flags.spread,
+    options: poolOptions(flags),
   };
 }
 
 type RunFlags = FlagValues<typeof FLAGS> & ConnectionFlags;
 
-function addressOf(given: RunFlags, option: string, name: string): NatsAddress {
-  if (given.nats === undefined) throw new UsageError(`--${option} needs --nats URL`);
-  return { servers: given.nats, name, login: given, replicas: given.replicas };
+function addressOf(flags: RunFlags, option: string, name: string): NatsAddress {
+  if (flags.nats === undefined) throw new UsageError(`--${option} needs --nats URL`);
+  return { servers: flags.nats, name, login: flags, replicas: flags.replicas };
 }
 
-function serveOf(given: RunFlags): NatsAddress | undefined {
-  if (given.serve === undefined) return undefined;
-  const unsupported = Object.keys(given).find((option) => !['serve', ...SERVE_FLAGS, ...NATS_FLAGS].includes(option));
+function serveOf(flags: RunFlags): NatsAddress | undefined {
+  if (flags.serve === undefined) return undefined;
+  const unsupported = Object.keys(flags).find((option) => !['serve', ...SERVE_FLAGS, ...NATS_FLAGS].includes(option));
   if (unsupported) {
     throw new UsageError(`--${unsupported} cannot be used with --serve, which accepts --${SERVE_FLAGS.join(', --')}`);
   }
-  return addressOf(given, 'serve', given.serve);
+  return addressOf(flags, 'serve', flags.serve);
 }
 
-function queueOf(given: RunFlags): QueueAddress | undefined {
-  const { queue: name, 'until-empty': untilEmpty = false } = given;
+function queueOf(flags: RunFlags): QueueAddress | undefined {
+  const { queue: name, 'until-empty': untilEmpty = false } = flags;
   if (name === undefined && untilEmpty) throw new UsageError('--until-empty needs --queue NAME');
   if (name === undefined) return undefined;
-  const fileOnlyFlag = ['journal', 'dead'].find((option) => option in given);
+  const fileOnlyFlag = ['journal', 'dead'].find((option) => option in flags);
   if (fileOnlyFlag)
-    throw new UsageError(`--${fileOnlyFlag} is for files: a queue keeps its tasks and dead letters itself`);
-  return { ...addressOf(given, 'queue', name), untilEmpty };
+    throw new UsageError(`--${fileOnlyFlag} cannot be used with --queue, which stores its own tasks and dead letters`);
+  return { ...addressOf(flags, 'queue', name), untilEmpty };
 }
 
-function workerOf(given: FlagValues<typeof FLAGS>, file: string | undefined): URL {
-  const natsOnlyFlag = (given.queue ?? given.serve) === undefined && NATS_FLAGS.find((option) => option in given);
+function workerOf(flags: FlagValues<typeof FLAGS>, file: string | undefined): URL {
+  const natsOnlyFlag = (flags.queue ?? flags.serve) === undefined && NATS_FLAGS.find((option) => option in flags);
   if (natsOnlyFlag) throw new UsageError(`--${natsOnlyFlag} needs --queue NAME or --serve NAME`);
   if (file === undefined) throw new UsageError('WORKER is missing: the file that solves the tasks');
   return fileUrl(file);
 }
 
-function journalOf(given: FlagValues<typeof FLAGS>): RunArguments['journal'] {
-  const { journal: file, resume = false, 'retry-failed': retryFailed = false, 'duplicate-ids': duplicateIds } = given;
-  const job = given.id === undefined ? undefined : `--id ${given.id}`;
+function journalOf(flags: FlagValues<typeof FLAGS>): RunArguments['journal'] {
+  const { journal: file, resume = false, 'retry-failed': retryFailed = false, 'duplicate-ids': duplicateIds } = flags;
+  const job = flags.id === undefined ? undefined : `--id ${flags.id}`;
   if (file !== undefined)
-    return { file, resume: resume || retryFailed, retryFailed, duplicateIds, job, force: given.force };
+    return { file, resume: resume || retryFailed, retryFailed, duplicateIds, job, force: flags.force };
   const natsOnlyFlag = (['resume', 'retry-failed', 'force', 'id', 'duplicate-ids', 'output'] as const).find(
-    (option) => given[option] !== undefined,
+    (option) => flags[option] !== undefined,
   );
   if (natsOnlyFlag) throw new UsageError(`--${natsOnlyFlag} needs --journal FILE`);
   return undefined;
 }
 
-function poolOptions(given: FlagValues<typeof FLAGS>): RunArguments['options'] {
-  const { recycle, retry, ordered, size, isolation, timeout, rate } = given;
+function poolOptions(flags: FlagValues<typeof FLAGS>): RunArguments['options'] {
+  const { recycle, retry, ordered, size, isolation, timeout, rate } = flags;
   return {
     recycle,
     retry,
     ordered,
     size,
-    concurrencyPerWorker: given['concurrency-per-worker'],
+    concurrencyPerWorker: flags['concurrency-per-worker'],
     isolation,
     timeout,
     rate,

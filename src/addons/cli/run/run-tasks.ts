@@ -145,7 +145,7 @@ function hasOldFailures(terminal: TerminalOutput, earlier: PreviousCounts | unde
   const failed = earlier?.failed ?? 0;
   if (failed === 0) return false;
   const tasks = `${failed.toLocaleString('en-US')} ${failed === 1 ? 'task' : 'tasks'}`;
-  terminal.messages.line(`rearguard run: ${tasks} failed in earlier runs: --retry-failed solves them again`);
+  terminal.messages.line(`rearguard run: ${tasks} failed in earlier runs: use --retry-failed to retry them`);
   return true;
 }
 

@@ -44,7 +44,7 @@ export class TerminalOutput {
       take(1),
     );
     return interrupted$.subscribe(() => {
-      this.messages.line('rearguard run: interrupted: finishes the running tasks; a second signal stops at once');
+      this.messages.line('rearguard run: interrupted: waiting for running tasks; interrupt again to stop immediately');
     });
   }
 

@@ -30,7 +30,7 @@ export function findServer(env: NodeJS.ProcessEnv): ServerProgram {
     unusable.push(`${named ? 'NATS_SERVER_BIN=' : ''}${file} ${version ? `is ${version}` : 'does not run'}`);
   }
   const seen = unusable.length > 0 ? ` (${unusable.join(', ')})` : '';
-  const advice = named ? 'name another one, or unset NATS_SERVER_BIN' : howToGetServer(cache);
+  const advice = named ? 'choose another executable, or unset NATS_SERVER_BIN' : howToGetServer(cache);
   throw new RearguardError(`found no nats-server ${MIN_VERSION} or later${seen}: ${advice}`);
 }
 

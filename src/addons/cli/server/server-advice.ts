@@ -6,7 +6,7 @@ const RELEASES = 'https://github.com/nats-io/nats-server/releases';
  * Returns instructions for installing a nats-server into the folder `cache`. `system` is the text of /etc/os-release.
  */
 export function howToGetServer(cache: string, system: string = osRelease()): string {
-  const release = `download the newest archive for this system from ${RELEASES}, and put its program into ${cache}`;
+  const release = `download the newest archive for this system from ${RELEASES}, and put the executable in ${cache}`;
   // The packages of most distributions are too old, so no package manager is advised.
   if (!/^ID=debian$/m.test(system)) return release;
   const folder = `'${cache.replaceAll("'", `'\\''`)}'`;

@@ -28,9 +28,9 @@ Exit code: 0 stopped by a signal, 1 no server or it failed, 2 usage error.`;
 export async function serverCommand(args: readonly string[]): Promise<void> {
   let temporary: string | undefined;
   try {
-    const { given } = parseCommandLine(args, FLAGS, false);
-    if (given.help) return void process.stdout.write(`${HELP}\n`);
-    const at = given.listen ?? { address: '127.0.0.1', port: 4222 };
+    const { flags } = parseCommandLine(args, FLAGS, false);
+    if (flags.help) return void process.stdout.write(`${HELP}\n`);
+    const at = flags.listen ?? { address: '127.0.0.1', port: 4222 };
     if (!LOOPBACK.test(at.address)) {
       throw new UsageError(
         '--listen must be 127.0.0.1, localhost or [::1], because this server has no authentication: got ' +
@@ -38,8 +38,8 @@ export async function serverCommand(args: readonly string[]): Promise<void> {
       );
     }
     const program = findServer(process.env);
-    const folder = given.dir ? resolve(given.dir) : mkdtempSync(join(tmpdir(), 'rearguard-server-'));
-    if (!given.dir) temporary = folder;
+    const folder = flags.dir ? resolve(flags.dir) : mkdtempSync(join(tmpdir(), 'rearguard-server-'));
+    if (!flags.dir) temporary = folder;
     await runServer(program, at, folder, (address) => {
       const kept = temporary ? 'until it stops; --dir FOLDER keeps them longer' : `in ${folder}`;
       process.stdout.write(`nats-server ${program.version} is ready at nats://${address}\nIt keeps queues ${kept}\n`);

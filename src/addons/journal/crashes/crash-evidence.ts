@@ -1,20 +1,20 @@
 /*
- * A process that is killed cannot say by whom. A task that kills it is told from `kill -9` by an experiment, over several
- * runs: the start of the task is moved, and the end of the process must move with it.
+ * A process that crashes cannot record the cause. To distinguish a poison task, which crashes the process, from an
+ * external `kill -9`, consecutive runs delay the start of the task and check whether the crash is delayed with it.
  *
- *   1. A run dies. It has noted nothing, so it cost nothing.
- *   2. The next run notes how many of its first tasks are under way. It dies with some of them.
- *   3. The next run does that many one at a time. It dies with one of them: the suspect.
- *   4. Each further run is a trial. It waits twice as long as the last one lived, and then runs the suspect alone.
+ *   1. A run crashes. Normal runs record nothing, so crash detection adds no overhead to them.
+ *   2. The next run records how many of its first tasks are in flight, and crashes too.
+ *   3. The next run executes that many tasks one at a time. The one that is running at the crash is the suspect.
+ *   4. Each further run is a trial. It waits twice as long as the previous one lasted, then runs the suspect alone.
  *
- * Kills from outside soon hit a wait, however long the task is. Only kills that wait for the task look like its own.
+ * As the waits grow, an external kill soon falls into one of them, which clears the suspect.
  */
 
 /** Interval of the heartbeat that records that the process is alive during a trial, in ms. */
 export const HEARTBEAT_MS = 5;
 const MIN_WAIT_MS = 1_000;
 /**
- * A suspect is guilty once its trials are this unlikely to have been ended by an external kill. Each false alarm
+ * A suspect is confirmed as a poison task once its trials are this unlikely to have been ended by an external kill. Each false alarm
  * tightens the threshold, so that the total error rate stays small for any number of suspects.
  */
 const FALSE_POSITIVE_RATE = 1e-4;
@@ -40,7 +40,7 @@ export interface Suspect {
 export interface Evidence {
   /** The tasks that kill the process, and how often each did. They are kept for runs that retry failed tasks. */
   readonly poisonTasks: Readonly<Record<string, number>>;
-  /** Number of suspects that turned out to be innocent. */
+  /** Number of suspects that were cleared. */
   readonly falseAlarms: number;
   /** Number of upcoming runs that skip crash detection. */
   readonly cooldownRuns: number;

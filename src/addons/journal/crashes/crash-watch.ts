@@ -168,7 +168,7 @@ export class CrashWatch implements DispatchGate {
     this.file.startHeartbeat();
     this.update({ trialAt: heartbeatTime() });
     warn(
-      `${name} ran alone when the process ended. To see whether it was the cause, it runs again after a pause of ${Math.round(waitMs / 1000)} s. To skip this, delete ${this.file.path} before a run`,
+      `${name} was the only running task when the process crashed. To test whether it was the cause, it will run again after ${Math.round(waitMs / 1000)} s. To skip this, delete ${this.file.path} before a run`,
     );
   }
 

@@ -24,8 +24,8 @@ export function unwrapForCallbacks(options: StreamOptions, tracker: DeliveryTrac
     ...options,
     processResult:
       processResult &&
-      ((given, task) => {
-        const receipt = given as Receipt;
+      ((value, task) => {
+        const receipt = value as Receipt;
         if (receipt.isDuplicate) return receipt;
         const processed = processResult(receipt.value, task);
         const withValue = (value: unknown): Receipt => Object.assign(receipt, { value });
@@ -59,11 +59,11 @@ const unwrapForLoop = (loop: Loop, tracker: DeliveryTracker): Loop => ({
     });
   },
   arrived: () => loop.arrived(),
-  skips(given) {
-    const receipt = (isHeld(given) ? given.value : given) as Receipt;
+  skips(value) {
+    const receipt = (isHeld(value) ? value.value : value) as Receipt;
     if (!receipt.isDuplicate) return false;
     tracker.acknowledge(receipt);
-    if (isHeld(given)) given.ticket.release(true);
+    if (isHeld(value)) value.ticket.release(true);
     return true;
   },
 });

@@ -38,12 +38,12 @@ function bound<R>(active: Context, result: SolverResult<R>): SolverResult<R> {
       context.with(active, () => (result as Observable<R>).subscribe(subscriber)),
     );
   }
-  const given = Object(result) as Partial<Iterator<R> & Iterable<R> & AsyncIterable<R>>;
-  if (isAsyncIterable(given)) {
-    return { [Symbol.asyncIterator]: () => steps(active, asyncIteratorOf(given) as AsyncIterator<R>) };
+  const value = Object(result) as Partial<Iterator<R> & Iterable<R> & AsyncIterable<R>>;
+  if (isAsyncIterable(value)) {
+    return { [Symbol.asyncIterator]: () => steps(active, asyncIteratorOf(value) as AsyncIterator<R>) };
   }
-  if (typeof given.next === 'function' && typeof given[Symbol.iterator] === 'function') {
-    const iterator = steps(active, (given as Iterable<R>)[Symbol.iterator]());
+  if (typeof value.next === 'function' && typeof value[Symbol.iterator] === 'function') {
+    const iterator = steps(active, (value as Iterable<R>)[Symbol.iterator]());
     return Object.assign(iterator, { [Symbol.iterator]: () => iterator }) as never;
   }
   return result;

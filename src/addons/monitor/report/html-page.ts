@@ -6,7 +6,7 @@ export const htmlPage = (record: RunRecord, metadata: object): string => `<!doct
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
-<title>rearguard: report of a run</title>
+<title>rearguard: run report</title>
 <style>${style}</style>
 <body>
 <script type="application/json" id="run">${JSON.stringify({ ...metadata, ...record }, rounded).replaceAll('<', '\\u003c')}</script>

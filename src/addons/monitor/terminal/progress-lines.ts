@@ -26,7 +26,7 @@ export function problemsOf(status: PoolStatus): { readonly text: string; readonl
   const all = [
     [status.failed, '✖', 'failed', true],
     [status.lostWorkers, '✖', status.lostWorkers === 1 ? 'worker lost' : 'workers lost', true],
-    [status.retried, '↻', status.retried === 1 ? 'attempt repeated' : 'attempts repeated', false],
+    [status.retried, '↻', status.retried === 1 ? 'retry' : 'retries', false],
     [status.dropped, '✖', 'dropped', true],
     [status.cancelled, '○', 'cancelled', false],
   ] as const;

@@ -40,6 +40,6 @@ export function unmetRequirement(config: ConsumerConfig, subject: string | undef
   if (max_expires && max_expires < MAX_FETCH_MS * NANOS_PER_MS)
     return `have a max_expires of at least ${MAX_FETCH_MS} ms: got ${max_expires / NANOS_PER_MS} ms`;
   if (subject && !matchesAny(filters, subject))
-    return `take the subject ${subject}: it takes only ${filters.join(', ')}. Give the option consumer another name`;
+    return `take the subject ${subject}: it takes only ${filters.join(', ')}. Set the consumer option to another name`;
   return undefined;
 }

@@ -44,7 +44,7 @@ export function parseFailure(from: MsgHdrs | undefined): Pick<QueueDeadLetter<un
     const { error, deliveries } = JSON.parse(from?.get(FAILURE_HEADER) ?? '');
     return { error: { name: String(error.name), message: String(error.message) }, deliveries: Number(deliveries) };
   } catch {
-    return { error: { name: 'Error', message: 'the message left no room for its error' }, deliveries: 0 };
+    return { error: { name: 'Error', message: 'the message was too large to store its error' }, deliveries: 0 };
   }
 }
 

@@ -36,7 +36,7 @@ function unchanged(this: Record<string, unknown>, key: string, value: unknown): 
         (input === undefined && key !== '' && !Array.isArray(this));
   if (isKept) return value;
   const what = `${key ? `the field ${JSON.stringify(key)} of a task` : 'a task'} is ${describeValue(input)}`;
-  throw new TypeError(`${what}, which JSON cannot hold: convert it, or give the queue a codec`);
+  throw new TypeError(`${what}, which JSON cannot represent: convert it, or give the queue a codec`);
 }
 
 const jsonCodec = (utf8 = new TextDecoder('utf-8', { fatal: true })): QueueCodec<unknown> => ({

@@ -19,7 +19,7 @@ const MAX_PREFETCH_BYTES = 8 * 2 ** 20;
 const MAX_PENDING_REQUESTS = 16;
 
 const MISSING_ON_OUTCOME =
-  'tasks of a queue are done but not acknowledged: the pool needs the onOutcome of consume(). If you pass your own, call that of the queue from it';
+  'tasks of a queue are done but not acknowledged: the pool needs the onOutcome of consume(). If you pass your own, call the original from it';
 
 export interface SourceContext {
   readonly store: QueueStore;
@@ -174,7 +174,7 @@ export class QueueSource implements Source, Broker {
     if (!this.consuming.has(delivery)) return;
     if (isDone || !failure) return void this.settle(delivery, isDone ? delivery.ack() : delivery.requeue());
     const consumerFailures = delivery.history.consumerFailures + 1;
-    // A loop that throws cannot be told from one that breaks, so it has to be left at the same task repeatedly.
+    // A loop that throws cannot be distinguished from one that breaks, so it has to be left at the same task repeatedly.
     const isProven = delivery === this.isolated && !isAbortError(failure.error);
     if (isProven || consumerFailures >= this.maxDeliveries) this.reject(delivery, toLetterError(failure.error));
     else this.settle(delivery, delivery.requeue({ consumerFailures }));

@@ -237,7 +237,7 @@ class InlineLink implements Link {
     this.phase = 'gone';
     this.resolveGone();
     if (!failure && (exitRequested || phase === 'stopped')) return this.events.exited();
-    const reason = failure ?? { reason: 'went away', cause: undefined };
+    const reason = failure ?? { reason: 'exited unexpectedly', cause: undefined };
     this.events.lost({ ...reason, exitCode: undefined, atStart: phase === 'starting', forced: false });
   }
 }

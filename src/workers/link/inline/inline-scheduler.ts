@@ -34,7 +34,7 @@ export function inlineScheduler(config: InlineSchedulerConfig, events: Scheduler
     if (isGone) return;
     isGone = true;
     stopTimer?.unsubscribe();
-    events.gone('went away', undefined);
+    events.gone('exited unexpectedly', undefined);
   };
   const inContext = captureContext();
   const runtime = new SchedulerRuntime(tasks, snapshot('data', data, {}), {

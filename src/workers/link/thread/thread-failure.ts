@@ -38,7 +38,7 @@ export function failureOf(error: unknown): Failure {
   if (code === 'ERR_WORKER_OUT_OF_MEMORY') return { what: 'ran out of memory', cause: error };
   if (code === UNREADABLE_FRAME)
     return { what: 'was sent a message that it cannot read', cause: error, isUnreadable: true };
-  return { what: `died of an uncaught error (${describeThrown(error)})`, cause: error };
+  return { what: `crashed with an uncaught error (${describeThrown(error)})`, cause: error };
 }
 
 /** Returns the failure of a thread that could not be started. */
@@ -113,7 +113,7 @@ function startTimeoutHint(progress: Progress, of: ThreadFile): string {
 
 /** Describes the end of a thread or process in words that follow "the worker" or "the thread". */
 export const reasonOf = (failure: Failure | undefined, { exitCode, killed }: Exit): string =>
-  failure?.what ?? killed?.what ?? (exitCode === undefined ? 'went away' : `exited with code ${exitCode}`);
+  failure?.what ?? killed?.what ?? (exitCode === undefined ? 'exited unexpectedly' : `exited with code ${exitCode}`);
 
 /** Builds the loss of a worker from what is known about the end of its thread. */
 export function lossOf(end: Omit<ThreadEnd, 'isExpected' | 'running'>): Loss {

@@ -110,7 +110,7 @@ describe('rearguard run', () => {
     expect(code).toBe(1);
     const lines = stderr.trimEnd().split('\n');
     expect(lines).toHaveLength(11);
-    expect(lines[10]).toBe('rearguard run: 15 more failed; --dead FILE keeps them all');
+    expect(lines[10]).toBe('rearguard run: 15 more failed; use --dead FILE to save them all');
   });
 
   it.each(['thread', 'process'])('keeps the output of a worker %s out of the results', async (isolation) => {
@@ -192,7 +192,7 @@ describe('rearguard run with invalid usage', () => {
 });
 
 describe('rearguard run that has to end early', () => {
-  const INTERRUPTED = 'rearguard run: interrupted: finishes the running tasks; a second signal stops at once\n';
+  const INTERRUPTED = 'rearguard run: interrupted: waiting for running tasks; interrupt again to stop immediately\n';
 
   /** Starts a run of one worker that works on the first task until the gate opens. */
   async function working(...args: string[]) {
@@ -364,7 +364,7 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
 
     const resumed = await runCommand(['run', worker, file, '--id', 'id', ...journal, '--resume']);
     const earlier = 'rearguard run: earlier runs: 1 done, 1 failed';
-    const stderr = `${earlier}\nrearguard run: 1 task failed in earlier runs: --retry-failed solves them again\n`;
+    const stderr = `${earlier}\nrearguard run: 1 task failed in earlier runs: use --retry-failed to retry them\n`;
     expect(resumed).toEqual({ code: 1, stdout: '', stderr });
 
     const failed = await runCommand(['journal', journalIn(folder), '--failed']);
@@ -372,13 +372,13 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
     // It is the same task, because its id is the same.
     writeFileSync(file, ndjson({ id: 7, ...echo('good now') }, { id: 5, ...echo(5) }));
     const retried = await runCommand(['run', worker, file, '--id', 'id', ...journal, '--retry-failed']);
-    expect(retried).toEqual({ code: 0, stdout: ndjson('good now'), stderr: `${earlier}: those are solved again\n` });
+    expect(retried).toEqual({ code: 0, stdout: ndjson('good now'), stderr: `${earlier} (will be retried)\n` });
 
     const all = await runCommand(['journal', journalIn(folder), '--results']);
     expect(parse(all.stdout)).toEqual([5, 'good now']);
     const summary = await runCommand(['journal', journalIn(folder)]);
     expect(summary).toMatchObject({ code: 0, stderr: '' });
-    expect(summary.stdout).toMatch(/^2 done, 0 failed, in 3 runs\nbegan \d{4}-.*\n/);
+    expect(summary.stdout).toMatch(/^2 done, 0 failed, in 3 runs\nstarted \d{4}-.*\n/);
   });
 
   it('does not mix two runs', async () => {

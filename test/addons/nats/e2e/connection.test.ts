@@ -77,10 +77,10 @@ describe('a user with restricted permissions', () => {
   });
 
   it('gets an error if the URL requires TLS and the server has none', () =>
-    expectBothToFail(server().url.replace('nats:', 'tls:'), /the server offers no TLS/));
+    expectBothToFail(server().url.replace('nats:', 'tls:'), /the server does not support TLS/));
 
   it('gets an error if the server has no TLS', () =>
-    expectBothToFail({ ...as('limited'), tls: {} }, /the server offers no TLS/));
+    expectBothToFail({ ...as('limited'), tls: {} }, /the server does not support TLS/));
 });
 
 describe('a server version that is known to lose tasks', () => {

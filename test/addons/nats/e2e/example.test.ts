@@ -34,6 +34,6 @@ test('it leaves nothing behind when it is killed', async () => {
 });
 
 test('it prints instructions if nats-server is missing', async () => {
-  const stderr = expect.stringMatching(/found no nats-server .*: name another one/);
+  const stderr = expect.stringMatching(/found no nats-server .*: choose another executable/);
   expect(await startExample({ NATS_SERVER_BIN: 'missing' }).ended).toEqual({ code: 1, stdout: '', stderr });
 });

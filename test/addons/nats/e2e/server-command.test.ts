@@ -61,7 +61,7 @@ test('skips an old server on the PATH, and uses the cached one', () => {
 test('reports in one line that the specified server is too old', async () => {
   const { code, stderr } = await server([], { NATS_SERVER_BIN: oldServerIn(temporaryFolder()) }).ended;
   expect(stderr).toMatch(
-    /^rearguard server: found no nats-server 2\.10\.27 or later \(.* is 2\.9\.10\): name another one, .*\n$/,
+    /^rearguard server: found no nats-server 2\.10\.27 or later \(.* is 2\.9\.10\): choose another executable, .*\n$/,
   );
   expect(code).toBe(1);
 });

@@ -33,14 +33,14 @@ describe('over TLS with a custom CA', () => {
   it('names a CA file that is missing', async () => {
     const connection = { servers: `localhost:${server().port}`, tls: { caFile: join(folder, 'gone.pem') } };
     const job = echoThroughQueue({ connection, name: 'secret' });
-    await expect(job).rejects.toThrow(/a file for TLS cannot be read; check tls\.caFile.*gone\.pem/);
+    await expect(job).rejects.toThrow(/a TLS file cannot be read; check tls\.caFile.*gone\.pem/);
   });
 
   it('does not trust a server that the CA does not know', async () => {
     const job = echoThroughQueue({ connection: server().url, name: 'secret' });
     await expect(job).rejects.toMatchObject({
       name: 'ConnectionError',
-      message: expect.stringContaining(`127.0.0.1:${server().port}: TLS has failed`),
+      message: expect.stringContaining(`127.0.0.1:${server().port}: the TLS handshake failed`),
     });
   });
 });

@@ -4,7 +4,7 @@ import { Drawing, logTicks, ticksUpTo } from './drawing.mjs';
 const run = JSON.parse(document.getElementById('run').textContent);
 
 const COLORS = { done: 'var(--done)', retried: 'var(--retried)', failed: 'var(--failed)' };
-const OUTCOME_LABELS = { done: 'done', retried: 'failed and was tried again', failed: 'failed' };
+const OUTCOME_LABELS = { done: 'done', retried: 'failed and retried', failed: 'failed' };
 
 const number = (value) => value.toLocaleString('en', { maximumSignificantDigits: value < 100 ? 3 : 21 });
 /** `950`, `1.2M`: for the labels of axes, which have little room. */
@@ -168,7 +168,7 @@ function table(title, note, columns, rows) {
 }
 
 function failure({ task, error, location, attempts, ms }) {
-  const tried = `${counted(attempts, 'attempt', 'attempts')}, ${duration(ms)}`;
+  const details = `${counted(attempts, 'attempt', 'attempts')}, ${duration(ms)}`;
   return element(
     'div',
     'failure',
@@ -178,7 +178,7 @@ function failure({ task, error, location, attempts, ms }) {
       'div',
       'note',
       ...(location ? ['at ', element('code', '', location), ', '] : []),
-      element('span', 'whole', tried),
+      element('span', 'whole', details),
     ),
   );
 }
@@ -198,50 +198,49 @@ function failures() {
 }
 
 const { job, input, earlier } = run;
-const facts = [
+const totals = [
   [number(run.done), run.done === 1 ? 'task done' : 'tasks done', 'done'],
   run.failed > 0 && [number(run.failed), 'failed', 'failed'],
   run.cancelled > 0 && [number(run.cancelled), 'cancelled', ''],
-  run.retried > 0 && [number(run.retried), run.retried === 1 ? 'attempt repeated' : 'attempts repeated', 'retried'],
+  run.retried > 0 && [number(run.retried), run.retried === 1 ? 'retry' : 'retries', 'retried'],
   run.lost > 0 && [number(run.lost), run.lost === 1 ? 'worker lost' : 'workers lost', 'failed'],
   run.reused > 0 && [number(run.reused), run.reused === 1 ? 'result reused' : 'results reused', ''],
   earlier?.done > 0 && [number(earlier.done), 'done in earlier runs', ''],
   earlier?.failed > 0 && [number(earlier.failed), 'failed in earlier runs', 'failed'],
-  [duration(run.ms), 'from start to end', ''],
-  [`${number(round((run.done * 1000) / LENGTH, 3))}/s`, 'tasks done', ''],
+  [duration(run.ms), 'elapsed', ''],
+  [`${number(round((run.done * 1000) / LENGTH, 3))}/s`, 'throughput', ''],
 ].filter(Boolean);
 
 const PHASE_NOTES = { stopped: '', failed: ' The run ended with an error.', running: ' The pool was still open.' };
 
 const sections = [
-  element('h1', '', job || 'Report of a run'),
+  element('h1', '', job || 'Run report'),
   input ? element('p', 'note', `Tasks from ${input}`) : '',
-  element('p', 'note', `Began ${new Date(run.startedAt).toLocaleString()}.${PHASE_NOTES[run.phase] ?? ''}`),
-  element('ul', 'facts', ...facts.map(([value, what, kind]) => element('li', kind, element('b', '', value), what))),
+  element('p', 'note', `Started ${new Date(run.startedAt).toLocaleString()}.${PHASE_NOTES[run.phase] ?? ''}`),
+  element('ul', 'facts', ...totals.map(([value, what, kind]) => element('li', kind, element('b', '', value), what))),
 ];
-if (job) document.title = `${job}: report of a run`;
+if (job) document.title = `${job}: run report`;
 if (run.failures.length > 0) sections.push(failures());
 if (ATTEMPT_COUNT > 0) {
   sections.push(
     chart(
-      'What the workers did',
-      `A bar is an attempt of a task, a cross a lost worker.${run.failed + run.retried > 0 ? ' Red has failed, amber was tried again.' : ''}${ATTEMPT_COUNT > MIN_ATTEMPTS_FOR_CHARTS ? ' Where tasks are too short for bars, the colour is stronger the busier the worker was.' : ''}`,
+      'Worker timeline',
+      `Each bar is a task attempt, and each cross marks a lost worker.${run.failed + run.retried > 0 ? ' Failed attempts are red, or amber if they were retried.' : ''}${ATTEMPT_COUNT > MIN_ATTEMPTS_FOR_CHARTS ? ' Where tasks are too short to draw, the shading shows worker utilization.' : ''}`,
       timeline,
     ),
   );
   if (ATTEMPT_COUNT > MIN_ATTEMPTS_FOR_CHARTS) {
-    const note =
-      run.failed + run.retried > 0 ? 'The red line shows failed attempts.' : 'Tasks that were done over time.';
+    const note = run.failed + run.retried > 0 ? 'The red line shows failed attempts.' : 'Completed tasks over time.';
     sections.push(
       chart('Tasks per second', note, throughput),
-      chart('How long attempts took', 'Number of attempts by their running time, on a logarithmic scale.', histogram),
+      chart('Run time distribution', 'Number of attempts by run time, on a logarithmic scale.', histogram),
     );
   }
   sections.push(
     table(
       'Slowest',
-      'The attempts that took longest.',
-      ['Time', 'Worker', 'Began after', 'Task'],
+      'The attempts with the longest run times.',
+      ['Time', 'Worker', 'Start time', 'Task'],
       run.slowest.map(({ lane, from, to, task }) => [
         duration(to - from),
         `${lane + 1}`,
@@ -252,7 +251,7 @@ if (ATTEMPT_COUNT > 0) {
   );
 }
 if (ATTEMPT_COUNT === 0) {
-  sections.push(element('p', '', run.cancelled + run.lost > 0 ? 'No task has ended.' : 'No task ran.'));
+  sections.push(element('p', '', run.cancelled + run.lost > 0 ? 'No task finished.' : 'No task ran.'));
 }
 const main = element('main', '', ...sections);
 document.body.append(main);
