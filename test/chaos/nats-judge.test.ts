@@ -31,7 +31,7 @@ test('a large value with two swapped chunks is reported as corrupt', () => {
   expect(outcomeOf({ outcome: '40/0', ballast: swapped }, settings)).toBe('40/0-damaged');
 });
 
-const CALM = { faults: [], outcomes: [], until: 0, processes: [], idle: [] };
+const NO_FAULTS = { faults: [], outcomes: [], until: 0, processes: [], idle: [] };
 
 test.each([
   { blocks: false, seconds: [14, 28, 39], gap: undefined },
@@ -43,7 +43,12 @@ test.each([
   { blocks: true, seconds: [21], gap: '19.0' },
 ])('with a fault from 0 to 20 s and outcomes at $seconds, it finds a gap of $gap', ({ blocks, seconds, gap }) => {
   const faults = [{ what: 'the cut', from: 0, to: 20_000, blocks }];
-  const { complaints } = judgeProgress({ ...CALM, faults, outcomes: seconds.map((s) => s * 1_000), until: 40_000 });
+  const { complaints } = judgeProgress({
+    ...NO_FAULTS,
+    faults,
+    outcomes: seconds.map((s) => s * 1_000),
+    until: 40_000,
+  });
   expect(complaints).toEqual(gap ? [`no outcome for ${gap} s after the cut`] : []);
 });
 
@@ -55,10 +60,10 @@ test.each([
   ['p has ended with complete', { said: { complete: true }, ended: 'code 0' }],
   ['p has not ended with complete', { mustEnd: 'complete', said: { complete: true } }],
 ])('it finds that %s, of the process %j', (complaint, process) => {
-  const { complaints } = judgeProgress({ ...CALM, processes: [{ name: 'p', ...process }] });
+  const { complaints } = judgeProgress({ ...NO_FAULTS, processes: [{ name: 'p', ...process }] });
   expect(complaints).toEqual(complaint ? [complaint] : []);
 });
 
 test('it finds a process that stalls while the others work', () => {
-  expect(judgeProgress({ ...CALM, idle: ['p'] }).complaints).toEqual(['p has not worked since the start']);
+  expect(judgeProgress({ ...NO_FAULTS, idle: ['p'] }).complaints).toEqual(['p has not worked since the start']);
 });

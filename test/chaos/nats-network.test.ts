@@ -7,7 +7,7 @@ test('a partitioned machine does not respond, not even to refuse a connection', 
   const { machines, close } = await openNetwork(['here', 'there']);
   onTestFinished(async () => void (await close()));
   const { here, there } = machines;
-  const knock = (seconds: number) => {
+  const tryToConnect = (seconds: number) => {
     const [command, ...args] = [
       ...here.prefix,
       'timeout',
@@ -19,9 +19,9 @@ test('a partitioned machine does not respond, not even to refuse a connection', 
     return promisify(execFile)(command, args).catch(({ code }) => (code === 124 ? 'silence' : 'refused'));
   };
 
-  expect(await knock(60)).toBe('refused');
+  expect(await tryToConnect(60)).toBe('refused');
   await there.cut();
-  expect(await knock(1)).toBe('silence');
+  expect(await tryToConnect(1)).toBe('silence');
   await there.heal();
-  expect(await knock(60)).toBe('refused');
+  expect(await tryToConnect(60)).toBe('refused');
 });

@@ -9,7 +9,7 @@ import { it } from 'vitest';
 
 const JOB = fileURLToPath(new URL('../fixtures/poison-job.mjs', import.meta.url));
 /** A job restarts many times, and the pauses before a suspected task grow with the load on the machine. */
-const TIME_LIMIT = 480_000;
+const TIMEOUT_MS = 480_000;
 
 /** Restarts a job until it succeeds. `kills` lists the delays in ms after which the first runs are killed. */
 async function finish(job: object, kills: readonly number[] = []) {
@@ -44,7 +44,7 @@ it.concurrent.for<[string, object, object]>([
     { size: 4, concurrencyPerWorker: 8, isInline: true },
     { 40: { ...kills, blocksMs: 100 } },
   ],
-])('tasks that kill the process fail, and no others: %s', { timeout: TIME_LIMIT }, async (given, { expect }) => {
+])('tasks that kill the process fail, and no others: %s', { timeout: TIMEOUT_MS }, async (given, { expect }) => {
   const [, options, special] = given;
   const failed = Object.keys(special).map(Number);
   expect(await finish({ count: 2_000, special, ...options })).toEqual({ failed, done: 2_000 - failed.length });
@@ -55,7 +55,7 @@ it.concurrent.for([
   ['on the main thread', true],
 ] as const)(
   'a long task is not blamed for external kills: %s',
-  { timeout: TIME_LIMIT },
+  { timeout: TIMEOUT_MS },
   async ([, isInline], { expect }) => {
     const job = { count: 3, size: 1, isInline, special: { 1: { blocksMs: 5_000 } } };
     expect(await finish(job, Array(7).fill(3_500))).toEqual({ failed: [], done: 3 });

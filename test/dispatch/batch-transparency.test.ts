@@ -3,13 +3,13 @@ import { createPool, type Pool, type PoolOptions, type TaskError } from 'reargua
 import { inlineWorker } from 'rearguard/testing';
 import { tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { carelessSerializer, carelessSolver, SHAPES, WAYS } from '../fixtures/mutating-solver.mjs';
-import { type CarelessTask, Ledger, plainLoop, sharedBy, textOf } from '../support/plain-loop.js';
+import { mutatingSerializer, mutatingSolver, SHAPES, WAYS } from '../fixtures/mutating-solver.mjs';
+import { Ledger, type MutatingTask, plainLoop, sharedBy, textOf } from '../support/plain-loop.js';
 import { all, fixture } from '../support/pools.js';
 import { runs, runsMs } from '../support/property-runs.js';
 import { solveAll, solveOn } from '../support/solve-on.js';
 
-type CarelessPool = Pool<CarelessTask, unknown>;
+type MutatingPool = Pool<MutatingTask, unknown>;
 
 /** Tasks of one kind in a row. The pool packs these more tightly than mixed ones. */
 interface Stretch {
@@ -39,7 +39,7 @@ const AWAITING = ['afterAwait', 'asyncGenerator'];
 /** More than a worker may send without new credit, and more reports than are sent at once. */
 const MANY_STEPS = 80;
 
-function tasksOf({ stretches, slowAt = [], crashAt, isSteady }: Program): CarelessTask[] {
+function tasksOf({ stretches, slowAt = [], crashAt, isSteady }: Program): MutatingTask[] {
   const options = { uses: [] };
   const kinds = stretches.flatMap(({ count, hasOptions, ...kind }) =>
     Array.from({ length: kind.steps === MANY_STEPS ? Math.min(count, 3) : count }, () => ({
@@ -47,20 +47,20 @@ function tasksOf({ stretches, slowAt = [], crashAt, isSteady }: Program): Carele
       ...(hasOptions && { options }),
     })),
   );
-  const mishaps = new Map(slowAt.map((at) => [at % kinds.length, 'slow']));
-  if (crashAt !== undefined) mishaps.set(crashAt % kinds.length, 'crash');
-  return kinds.map((kind, at) => ({ id: `${at}`, mishap: mishaps.get(at) ?? (isSteady ? 'steady' : 'none'), ...kind }));
+  const faults = new Map(slowAt.map((at) => [at % kinds.length, 'slow']));
+  if (crashAt !== undefined) faults.set(crashAt % kinds.length, 'crash');
+  return kinds.map((kind, at) => ({ id: `${at}`, fault: faults.get(at) ?? (isSteady ? 'steady' : 'none'), ...kind }));
 }
 
-async function throughPool(pool: CarelessPool, tasks: CarelessTask[], program: Program, onResult?: () => void) {
+async function throughPool(pool: MutatingPool, tasks: MutatingTask[], program: Program, onResult?: () => void) {
   const { consumer, ordered } = program;
   const ledger = new Ledger();
-  const onProgress = (value: unknown, task: CarelessTask) => ledger.of(task).reports.push(value);
-  const keep = (value: unknown, task: CarelessTask) => {
+  const onProgress = (value: unknown, task: MutatingTask) => ledger.of(task).reports.push(value);
+  const keep = (value: unknown, task: MutatingTask) => {
     ledger.of(task).results.push(value);
     return value;
   };
-  const fail = (error: Error, task: CarelessTask) => ledger.of(task).thrown.push(error.cause);
+  const fail = (error: Error, task: MutatingTask) => ledger.of(task).thrown.push(error.cause);
   if (consumer === 'calls') {
     const calls = tasks.map((task) =>
       pool.run(task, task.way === 'report' ? { onProgress: (value) => onProgress(value, task) } : {}).then(
@@ -82,7 +82,7 @@ async function throughPool(pool: CarelessPool, tasks: CarelessTask[], program: P
   return { ledger, results: await all(results$.pipe(tap(onResult))) };
 }
 
-async function expectSameAsPlainLoop(pool: CarelessPool, program: Program, onResult?: () => void): Promise<void> {
+async function expectSameAsPlainLoop(pool: MutatingPool, program: Program, onResult?: () => void): Promise<void> {
   const tasks = tasksOf(program);
   const expected = await plainLoop(tasks);
   const { ledger, results } = await throughPool(pool, tasks, program, onResult);
@@ -149,27 +149,27 @@ const SETTINGS: [string, string, PoolOptions, readonly string[]][] = [
   ],
 ];
 
-const withSerializer = { serializer: carelessSerializer, env: { ...process.env, WITH_SERIALIZER: 'yes' } };
+const withSerializer = { serializer: mutatingSerializer, env: { ...process.env, WITH_SERIALIZER: 'yes' } };
 
 const POOLS = [
   ...(['thread', 'process'] as const).flatMap((isolation) =>
     SETTINGS.map(([setting, file, options, ways]) => ({
       name: `a ${isolation} pool with ${setting}`,
-      open: (): CarelessPool => createPool(fixture(`${file}.worker.mjs`), { ...options, isolation }),
+      open: (): MutatingPool => createPool(fixture(`${file}.worker.mjs`), { ...options, isolation }),
       ways,
       canCrash: true,
     })),
   ),
   ...SETTINGS.filter(([setting]) => setting !== 'concurrencyPerWorker').map(([setting, file, options, ways]) => ({
     name: `a pool with a serializer, a short queue and otherwise ${setting}`,
-    open: (): CarelessPool =>
+    open: (): MutatingPool =>
       createPool(fixture(`${file}.worker.mjs`), { ...options, ...withSerializer, queueCapacity: 16 }),
     ways,
     canCrash: true,
   })),
   {
     name: 'an inline worker',
-    open: (): CarelessPool => createPool(inlineWorker<CarelessTask, unknown>(carelessSolver(false)), { size: 1 }),
+    open: (): MutatingPool => createPool(inlineWorker<MutatingTask, unknown>(mutatingSolver(false)), { size: 1 }),
     ways: WAYS,
     canCrash: false,
   },
@@ -179,7 +179,7 @@ describe.each(POOLS)(
   '$name produces the same results as a plain loop with structuredClone',
   ({ open, ways, canCrash }) => {
     // All programs share one pool, because batches grow only after many quick tasks.
-    let pool: CarelessPool;
+    let pool: MutatingPool;
     beforeAll(async () => {
       pool = open();
       const quick = { count: 500, way: 'return', shape: 'number', steps: 1, hasOptions: false };
@@ -211,7 +211,7 @@ describe.each(POOLS)(
 it('a stream has the same results with long batches and when a second stream interrupts them', {
   timeout: runsMs(60_000),
 }, async () => {
-  await using pool: CarelessPool = createPool(fixture('mutating.worker.mjs'), { size: 2 });
+  await using pool: MutatingPool = createPool(fixture('mutating.worker.mjs'), { size: 2 });
   // The internal stream for calls would stay open.
   const streams = programs(WAYS, true).filter(({ consumer }) => consumer !== 'calls');
   const lead = { count: 250, way: 'return', shape: 'record', steps: 1, hasOptions: false };

@@ -13,10 +13,10 @@ const HOUR = 3_600_000;
 it('starts none of the tasks that wait in the worker, and continues with other work', async () => {
   useBatchesOf(20);
   const pool = createPool(fixture('rate-limited.worker.mjs'), { size: 1, isolation: isolation() });
-  const resting = expect(solveAll(pool, ['first', HOUR, ...Array(98).fill('behind')])).rejects.toBe('enough');
+  const suspended = expect(solveAll(pool, ['first', HOUR, ...Array(98).fill('behind')])).rejects.toBe('enough');
   await until(pool.status$, ({ waitingRetry, queued }) => waitingRetry === 1 && queued === 98);
   expect(await pool.run('other')).toBe(3);
   await pool.terminate('enough');
-  await resting;
+  await suspended;
   expect(await expectEnd(pool)).toMatchObject({ done: 2, failed: 0, retried: 0, cancelled: 99, lostWorkers: 0 });
 });

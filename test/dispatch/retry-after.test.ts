@@ -52,10 +52,10 @@ describe('RetryAfterError', () => {
       const { begun, solve } = service();
       const pool = open(solve, ofPool);
       const shouldRetry = vi.fn(() => false);
-      const resting = all(solveOn(pool, ['a', 'b!', 'c', 'd'], { ...options, retry: { count: 1, shouldRetry } }));
+      const suspended = all(solveOn(pool, ['a', 'b!', 'c', 'd'], { ...options, retry: { count: 1, shouldRetry } }));
       await pass(100);
       expect(latest(pool.status$)).toMatchObject({ done: 1, waitingRetry: 1, queued: 2, inFlight: 0, retried: 0 });
-      expect(await settled(resting, solveAll(pool, ['x']))).toEqual([['a', 'b!', 'c', 'd'], ['x']]);
+      expect(await settled(suspended, solveAll(pool, ['x']))).toEqual([['a', 'b!', 'c', 'd'], ['x']]);
       expect(begun).toEqual(['a@0', 'b!@0', 'x@0', 'b!@1', 'c@1', 'd@1']);
       expect(shouldRetry).not.toHaveBeenCalled();
     },

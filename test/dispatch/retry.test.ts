@@ -45,13 +45,13 @@ it.each<[string, rx.RetryConfig]>([
   expect(actual).toEqual(expected);
 });
 
-const giveUp = (): never => {
+const stopRetrying = (): never => {
   throw 'gave up';
 };
 
 it.each([
-  ['throws', giveUp, 'gave up'],
-  ['errors later', () => rx.timer(10).pipe(rx.map(giveUp)), 'gave up'],
+  ['throws', stopRetrying, 'gave up'],
+  ['errors later', () => rx.timer(10).pipe(rx.map(stopRetrying)), 'gave up'],
   ['completes', () => rx.EMPTY, 'failure 1'],
   ['completes later', () => rx.timer(10).pipe(rx.ignoreElements()), 'failure 1'],
 ])('a delay that %s fails only its own task', async (_, delay, cause) => {

@@ -34,7 +34,7 @@ it('a task is started or reclaimed, never both and never neither, however two th
   try {
     for (let round = 0; round < rounds; round++) {
       while (Atomics.load(ready, 1) < round - 16)
-        if (performance.now() > until) throw new Error('the worker does not go on');
+        if (performance.now() > until) throw new Error('the worker makes no progress');
       revocable.add(round * size, size);
       Atomics.store(ready, 0, round + 1);
       count(revocable.revoke(1 + (round % 3)));

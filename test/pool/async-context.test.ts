@@ -19,8 +19,8 @@ const FAILS: TestTask = { do: 'no such action' };
 
 /** Opens and uses a pool in other async contexts. */
 async function used() {
-  const pool = context.run('of who opened it', () => open({ size: 1, queueCapacity: 16 }));
-  await context.run('of who used it before', () => pool.run({ do: 'echo', value: 0 }));
+  const pool = context.run('creator', () => open({ size: 1, queueCapacity: 16 }));
+  await context.run('earlier caller', () => pool.run({ do: 'echo', value: 0 }));
   return pool;
 }
 
@@ -83,7 +83,7 @@ describe('the async context of the caller is preserved', () => {
         seen.add(context.getStore());
       });
     });
-    await context.run('of who closes it', () => closed(pool));
+    await context.run('closer', () => closed(pool));
     expect([...phases]).toEqual(['running', 'draining', 'stopped']);
     expect([...seen]).toEqual(['mine']);
   });
@@ -159,8 +159,8 @@ describe('the async context of the caller is preserved', () => {
       ),
     };
     const own = steps();
-    const pool = context.run('of who opened it', () => open({ size: 1, queueCapacity: 2 }));
-    await context.run('of who used it before', () => pool.run({ do: 'echo', value: 0 }));
+    const pool = context.run('creator', () => open({ size: 1, queueCapacity: 2 }));
+    await context.run('earlier caller', () => pool.run({ do: 'echo', value: 0 }));
     for (const [name, scheduler] of Object.entries(schedulers)) {
       for (const begin of [solved, iterated, viaWorkerPool]) {
         if (name === 'web stream' && begin !== solved) continue;
@@ -236,8 +236,8 @@ describe('the async context of the caller is preserved', () => {
       const see = (): void => void seen.add(context.getStore());
       return [pool.quorum$.subscribe(see), pool$.quorum$.subscribe(see), pool$.status$.subscribe(see)];
     });
-    await context.run('of who runs it', () => all(pool$));
-    await context.run('of who closes it', () => closed(pool));
+    await context.run('runner', () => all(pool$));
+    await context.run('closer', () => closed(pool));
     for (const each of look) each.unsubscribe();
     expect([...seen]).toEqual(['mine']);
   });
@@ -259,19 +259,19 @@ describe('the async context of the caller is preserved', () => {
         return value;
       },
     });
-    const hear = (name: string): Promise<void> =>
+    const listener = (name: string): Promise<void> =>
       context.run(name, () => pool$.forEach(() => void seen.add(`${name} next ${context.getStore()}`)));
-    await Promise.all([hear('first'), hear('second')]);
+    await Promise.all([listener('first'), listener('second')]);
     const wanted = ['scheduler first', 'processResult first', 'first next first', 'second next second'];
     expect([...seen].sort()).toEqual(wanted.sort());
   });
 
   it('of createPool, in the factory of each worker or replacement, and on diagnostics channels', async () => {
     const seen = new Set<unknown>();
-    const heard = (): void => void seen.add(`channel ${context.getStore()}`);
+    const observed = (): void => void seen.add(`channel ${context.getStore()}`);
     const names = ['rearguard:task:start', 'rearguard:task:end', 'rearguard:worker:lost', 'rearguard:pool:phase'];
-    for (const name of names) subscribe(name, heard);
-    const pool = context.run('of who opened it', () =>
+    for (const name of names) subscribe(name, observed);
+    const pool = context.run('creator', () =>
       createPool<TestTask, unknown>(
         () => {
           seen.add(`factory ${context.getStore()}`);
@@ -280,12 +280,12 @@ describe('the async context of the caller is preserved', () => {
         { size: 1, recycle: { maxTasks: 1 } },
       ),
     );
-    await context.run('of a caller', async () => {
+    await context.run('caller', async () => {
       for (const task of echoes(2)) await pool.run(task);
     });
-    await context.run('of who closes it', () => closed(pool));
-    for (const name of names) unsubscribe(name, heard);
-    expect([...seen].sort()).toEqual(['channel of who opened it', 'factory of who opened it']);
+    await context.run('closer', () => closed(pool));
+    for (const name of names) unsubscribe(name, observed);
+    expect([...seen].sort()).toEqual(['channel creator', 'factory creator']);
   });
 
   it('of createPool, in a solver that runs on this thread and in its hooks', async () => {
@@ -299,15 +299,15 @@ describe('the async context of the caller is preserved', () => {
       },
       { setup: () => see('setup'), teardown: () => see('teardown'), onBroadcast: () => see('onBroadcast') },
     );
-    const pool = context.run('of who opened it', () => createPool(solver, { size: 2 }));
-    await context.run('of a caller', async () => {
+    const pool = context.run('creator', () => createPool(solver, { size: 2 }));
+    await context.run('caller', async () => {
       await pool.run(1);
       pool.broadcast('news');
       await all(solveOn(pool, [1, 2, 3]).pipe(take(3)));
       await pool.close();
     });
     const hooks = ['onBroadcast', 'setup', 'solver', 'teardown'];
-    expect([...seen].sort()).toEqual(hooks.map((name) => `${name} of who opened it`));
+    expect([...seen].sort()).toEqual(hooks.map((name) => `${name} creator`));
   });
 });
 

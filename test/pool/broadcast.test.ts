@@ -7,10 +7,10 @@ import { closed, expectEnd, open, type TestTask, typedFixture, until, workersIn 
 expectNothingLeftBehind();
 
 /** Returns the broadcasts that each worker has received. */
-async function heardBy(pool: Pool<TestTask, unknown>, workers: number): Promise<unknown[]> {
+async function broadcastsOf(pool: Pool<TestTask, unknown>, workers: number): Promise<unknown[]> {
   const held = gate();
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === workers);
-  const calls = Array.from({ length: workers }, () => pool.run({ do: 'heard', gate: held.cells }));
+  const calls = Array.from({ length: workers }, () => pool.run({ do: 'observed', gate: held.cells }));
   await held.arrived(workers);
   held.open();
   return Promise.all(calls);
@@ -20,12 +20,12 @@ it('reaches every worker once, in order, whether it was ready by then or not', a
   const pool = open();
   pool.broadcast('a');
   pool.broadcast('b');
-  expect(await heardBy(pool, 2)).toEqual([
+  expect(await broadcastsOf(pool, 2)).toEqual([
     ['a', 'b'],
     ['a', 'b'],
   ]);
   pool.broadcast('c');
-  expect(await heardBy(pool, 2)).toEqual([
+  expect(await broadcastsOf(pool, 2)).toEqual([
     ['a', 'b', 'c'],
     ['a', 'b', 'c'],
   ]);
@@ -36,7 +36,7 @@ it('reaches the replacement of a lost worker before its first task', async () =>
   const pool = open({ size: 1 });
   pool.broadcast('a');
   pool.broadcast('b');
-  const turns = [{ do: 'exit', code: 1 }, { do: 'heard' }];
+  const turns = [{ do: 'exit', code: 1 }, { do: 'observed' }];
   expect(await pool.run({ do: 'inTurn', turns })).toEqual(['a', 'b']);
   expect(await closed(pool)).toMatchObject({ lostWorkers: 1 });
 });
@@ -45,7 +45,7 @@ it('reaches workers that an elastic pool starts later', async () => {
   const pool = open({ size: { min: 0, max: 2 } });
   pool.broadcast('a');
   const held = gate();
-  const calls = [1, 2].map(() => pool.run({ do: 'heard', gate: held.cells }));
+  const calls = [1, 2].map(() => pool.run({ do: 'observed', gate: held.cells }));
   await held.arrived(2);
   held.open();
   expect(await Promise.all(calls)).toEqual([['a'], ['a']]);
@@ -55,10 +55,10 @@ it('reaches workers that an elastic pool starts later', async () => {
 it('precedes tasks dispatched later, which wait for an asynchronous hook', async () => {
   const pool = open({ size: 1 });
   const held = gate();
-  expect(await pool.run({ do: 'heard' })).toEqual([]);
+  expect(await pool.run({ do: 'observed' })).toEqual([]);
   pool.broadcast({ opens: held.cells, says: 'slow' });
   pool.broadcast('fast');
-  const call = pool.run({ do: 'heard' });
+  const call = pool.run({ do: 'observed' });
   await held.arrived(1);
   held.open();
   expect(await call).toEqual(['slow', 'fast']);
@@ -70,15 +70,15 @@ it('is captured at the time of the call', async () => {
   const message = { says: 'before' };
   pool.broadcast(message);
   message.says = 'after';
-  expect(await pool.run({ do: 'heard' })).toEqual(['before']);
+  expect(await pool.run({ do: 'observed' })).toEqual(['before']);
   await closed(pool);
 });
 
 it('replaces the worker and replays the message if a hook fails, without failing a task', async () => {
   const pool = open({ size: 1 });
-  expect(await pool.run({ do: 'heard' })).toEqual([]);
+  expect(await pool.run({ do: 'observed' })).toEqual([]);
   pool.broadcast({ fails: sharedCells(1), times: 1, says: 'at the second try' });
-  const call = pool.run({ do: 'heard' });
+  const call = pool.run({ do: 'observed' });
   const context = pool.run({ do: 'context' });
   expect(await call).toEqual(['at the second try']);
   expect(await context).toMatchObject({ attempt: 1, workerId: 2 });
@@ -87,13 +87,13 @@ it('replaces the worker and replays the message if a hook fails, without failing
 
 it('rejects calls if it fails everywhere, with the cause', async () => {
   const pool = open({ size: 1 });
-  expect(await pool.run({ do: 'heard' })).toEqual([]);
+  expect(await pool.run({ do: 'observed' })).toEqual([]);
   pool.broadcast({ fails: sharedCells(1), times: 1_000 });
-  const error = await pool.run({ do: 'heard' }).catch((thrown: unknown) => thrown);
+  const error = await pool.run({ do: 'observed' }).catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(SpawnError);
   expect(error).toMatchObject({
     message: expect.stringContaining('failed in onBroadcast'),
-    cause: { message: 'not to be heard' },
+    cause: { message: 'the broadcast hook failed' },
   });
   await pool.close();
   expect(await expectEnd(pool)).toMatchObject({ phase: 'stopped', cancelled: 1 });
@@ -112,7 +112,7 @@ it('does not keep a pool from closing', async () => {
 it('is rejected at the call if it cannot be cloned, or comes too late', async () => {
   const pool = open({ size: 1 });
   expect(() => pool.broadcast(() => 'a function')).toThrow(OptionError);
-  expect(await pool.run({ do: 'heard' })).toEqual([]);
+  expect(await pool.run({ do: 'observed' })).toEqual([]);
   await closed(pool);
   expect(() => pool.broadcast('late')).toThrow(PoolClosedError);
 });

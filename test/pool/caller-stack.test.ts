@@ -94,12 +94,12 @@ describe.each([
   it('has reached the caller by the time the pool is idle', async () => {
     afterCalls(count);
     const pool = open();
-    let heard: unknown;
+    let observed: unknown;
     pool.run('throw').catch((error) => {
-      heard = error;
+      observed = error;
     });
     await pool.onIdle();
-    expect(heard).toBeInstanceOf(TaskError);
+    expect(observed).toBeInstanceOf(TaskError);
   });
 });
 

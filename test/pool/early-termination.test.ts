@@ -66,7 +66,7 @@ function startPool(
 }
 
 /** A queue with destructive reads, each of which takes `ms`. */
-function forgetful(ms: number) {
+function destructiveQueue(ms: number) {
   const handedOut: number[] = [];
   const pop = (count: number) => {
     const tasks = Array.from({ length: count }, () => handedOut.push(handedOut.length) - 1);
@@ -90,10 +90,12 @@ function forgetful(ms: number) {
 }
 
 describe('a drain', () => {
-  const KINDS = Object.keys(forgetful(0).schedulers) as (keyof ReturnType<typeof forgetful>['schedulers'])[];
+  const KINDS = Object.keys(destructiveQueue(0).schedulers) as (keyof ReturnType<
+    typeof destructiveQueue
+  >['schedulers'])[];
 
   it.each(KINDS)('finishes all tasks that were pulled from %s', async (kind) => {
-    const { handedOut, schedulers } = forgetful(150);
+    const { handedOut, schedulers } = destructiveQueue(150);
     const { pool$, run, dropped } = startPool(schedulers[kind]);
     await vi.advanceTimersByTimeAsync(400);
     pool$.drain();
@@ -105,7 +107,7 @@ describe('a drain', () => {
   it.each(['a generator', 'an Observable'] as const)(
     'reports and counts the tasks that %s produces too late',
     async (kind) => {
-      const { handedOut, schedulers } = forgetful(150);
+      const { handedOut, schedulers } = destructiveQueue(150);
       const { pool$, run, dropped } = startPool(schedulers[kind], { stopTimeout: 20 });
       await vi.advanceTimersByTimeAsync(400);
       pool$.drain();
@@ -117,7 +119,7 @@ describe('a drain', () => {
   );
 
   it('finishes the tasks that a scheduler thread pulls while it starts', async () => {
-    const { handedOut, schedulers } = forgetful(150);
+    const { handedOut, schedulers } = destructiveQueue(150);
     const { pool$, run, dropped } = startPool(schedulers.fromThread);
     pool$.drain();
     await settle();
@@ -237,11 +239,11 @@ describe('a scheduler function', () => {
   });
 
   it('of fromThread that takes no signal keeps its defaults, and is named in a warning', async () => {
-    async function* deaf(_: unknown, first: unknown = 7) {
+    async function* ignoresSignal(_: unknown, first: unknown = 7) {
       yield first as number;
       await new Promise(() => undefined);
     }
-    const { pool$, run } = startPool(fromThread(exposeScheduler(deaf)));
+    const { pool$, run } = startPool(fromThread(exposeScheduler(ignoresSignal)));
     await settle();
     pool$.drain();
     await settle();

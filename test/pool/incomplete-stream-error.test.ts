@@ -13,7 +13,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { asyncScheduler, concat, NEVER, type Observable, of, range, Subject } from 'rxjs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { drainOnSignals } from '../../src/pool/api/drain-on-signals.js';
-import { withoutStall } from '../support/frozen-clock.js';
+import { withFrozenClock } from '../support/frozen-clock.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { iterateOn, outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 
@@ -134,7 +134,7 @@ describe('a pool that is closed while a stream is active', () => {
       yield 1;
       throw new Error('broken');
     }
-    const ended = withoutStall(() => taken(solveOn(own, broken())));
+    const ended = withFrozenClock(() => taken(solveOn(own, broken())));
     await own.close();
     expect((await ended).error).toMatchObject({ name: 'SourceError' });
   });
@@ -148,7 +148,7 @@ describe('a scheduler that is exhausted when the pool is closed', () => {
   const close = async (scheduler: Scheduler<number>): Promise<Report> => {
     const own = pool({ size: 1, queueCapacity: 1, stopTimeout: 50 });
     own.pause();
-    const ended = withoutStall(() => taken(solveOn(own, scheduler, FAIL_IF_INTERRUPTED)));
+    const ended = withFrozenClock(() => taken(solveOn(own, scheduler, FAIL_IF_INTERRUPTED)));
     await own.close();
     return ended;
   };
@@ -272,8 +272,8 @@ describe('a pool that a signal ends', () => {
         'SIGUSR2 ended the pool before all tasks of this stream were done: of 3 tasks pulled, 1 done, 0 failed, 2 cancelled',
       cancelledTasks: [2, 3],
     });
-    const told = (results as Outcome<number, number>[]).map(({ status, task }) => `${status} ${task}`);
-    expect(told.sort()).toEqual(['cancelled 2', 'cancelled 3', 'done 1']);
+    const notified = (results as Outcome<number, number>[]).map(({ status, task }) => `${status} ${task}`);
+    expect(notified.sort()).toEqual(['cancelled 2', 'cancelled 3', 'done 1']);
     expect(await call).toMatchObject({ message: 'SIGUSR2 ended the pool before this task started' });
     await own.close();
     expect(begun).toEqual([1]);

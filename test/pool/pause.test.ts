@@ -4,7 +4,7 @@ import type { Solve } from 'rearguard/worker';
 import { NEVER } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { settled } from '../scheduler/settled.js';
-import { withoutStall } from '../support/frozen-clock.js';
+import { withFrozenClock } from '../support/frozen-clock.js';
 import { all, expectConservation, latest, until } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
@@ -24,13 +24,13 @@ function held(options = {}) {
   const pool = createPool(inlineWorker(solve), { size: 1, ...options });
   pools.push(pool);
   /** Releases the running tasks repeatedly. */
-  const letGo = async (): Promise<void> => {
+  const releaseTasks = async (): Promise<void> => {
     for (let turn = 0; turn < 5; turn++) {
       for (const go of waiting.splice(0)) go();
       await settled();
     }
   };
-  return { pool, begun, letGo };
+  return { pool, begun, releaseTasks };
 }
 
 afterEach(async () => {
@@ -39,7 +39,7 @@ afterEach(async () => {
 
 describe('pause()', () => {
   test('finishes and delivers running tasks, and starts no others until resume()', async () => {
-    const { pool, begun, letGo } = held();
+    const { pool, begun, releaseTasks } = held();
     const results: number[] = [];
     const over = new Promise<void>((complete) => {
       solveOn(pool, [1, 2, 3]).subscribe({ next: (n) => results.push(n), complete });
@@ -47,10 +47,10 @@ describe('pause()', () => {
     await settled();
     pool.pause();
     pool.pause();
-    await letGo();
+    await releaseTasks();
     expect({ begun, results, paused: latest(pool.status$).paused }).toEqual({ begun: [1], results: [1], paused: true });
     pool.resume();
-    await letGo();
+    await releaseTasks();
     await over;
     expect(results).toEqual([1, 2, 3]);
     expect(latest(pool.status$).paused).toBe(false);
@@ -58,25 +58,25 @@ describe('pause()', () => {
 
   test('is reported by status$', async () => {
     const { pool } = held();
-    const told = until(pool.status$, ({ paused }) => paused);
+    const notified = until(pool.status$, ({ paused }) => paused);
     pool.pause();
-    expect(await told).toMatchObject({ phase: 'running', paused: true });
+    expect(await notified).toMatchObject({ phase: 'running', paused: true });
   });
 
   test('pulls until the queue is full, and accepts calls', async () => {
-    const { pool, begun, letGo } = held({ queueCapacity: 3 });
+    const { pool, begun, releaseTasks } = held({ queueCapacity: 3 });
     pool.pause();
     let pulled = 0;
     const endless$ = solveOn(pool, function* () {
       for (;;) yield pulled++;
     });
-    const endless = withoutStall(() => endless$.subscribe());
+    const endless = withFrozenClock(() => endless$.subscribe());
     const call = pool.run(77);
     await settled();
     expect({ pulled, begun }).toEqual({ pulled: 4, begun: [] });
     endless.unsubscribe();
     pool.resume();
-    await letGo();
+    await releaseTasks();
     expect(await call).toBe(77);
   });
 
@@ -94,26 +94,26 @@ describe('pause()', () => {
   });
 
   test('is ended by close(), which finishes what was accepted, and has no effect after it', async () => {
-    const { pool, letGo } = held();
+    const { pool, releaseTasks } = held();
     pool.pause();
     const call = pool.run(1);
     const closed = pool.close();
     pool.pause();
-    await letGo();
+    await releaseTasks();
     expect(await call).toBe(1);
     await closed;
     expectConservation(latest(pool.status$));
   });
 
   test('starts no workers for paused tasks', async () => {
-    const { pool, letGo } = held({ size: { min: 0, max: 3 } });
+    const { pool, releaseTasks } = held({ size: { min: 0, max: 3 } });
     pool.pause();
     const calls = [1, 2].map((n) => pool.run(n));
     await settled();
     expect(latest(pool.status$).workers).toEqual([]);
     pool.resume();
     expect(latest(pool.status$).workers).toHaveLength(2);
-    await letGo();
+    await releaseTasks();
     expect(await Promise.all(calls)).toEqual([1, 2]);
   });
 });

@@ -87,8 +87,8 @@ it.each(Object.keys(places).flatMap((place) => Object.keys(ends).map((end) => [e
       );
     });
     // A cancelled task may have crashed its worker during shutdown.
-    const farewell = await pool.close().catch((error: unknown) => error);
-    if (farewell) expect(farewell).toBeInstanceOf(TeardownError);
+    const closeResult = await pool.close().catch((error: unknown) => error);
+    if (closeResult) expect(closeResult).toBeInstanceOf(TeardownError);
     const { pulled, done, failed, cancelled } = await expectEnd(pool);
     expect(calls).toBeGreaterThanOrEqual(2);
     expect(done + failed + cancelled).toBe(pulled);

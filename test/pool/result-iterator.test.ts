@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { ResultIterator } from '../../src/pool/streams/result-iterator.js';
 import type { Ending } from '../../src/pool/streams/stream.js';
 import { PullBuffer } from '../../src/results/result-buffer.js';
-import { Heard } from '../results/sink-recorder.js';
+import { SinkRecorder } from '../results/sink-recorder.js';
 import { settled } from '../scheduler/settled.js';
 
 /** A stream that the test controls. */
-class Stream extends Heard {
+class Stream extends SinkRecorder {
   readonly log: string[] = [];
   begun = 0;
   buffer: PullBuffer | undefined;

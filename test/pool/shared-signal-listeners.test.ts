@@ -76,15 +76,15 @@ it('twenty pools on one signal share one listener, which is removed after the la
 
 it('a signal can be reused after its last listener is removed', () => {
   const controller = new AbortController();
-  const heard: string[] = [];
-  onAbort(controller.signal, () => heard.push('first'))();
-  const leave = onAbort(controller.signal, () => heard.push('second'));
-  onAbort(controller.signal, () => heard.push('third'));
+  const observed: string[] = [];
+  onAbort(controller.signal, () => observed.push('first'))();
+  const leave = onAbort(controller.signal, () => observed.push('second'));
+  onAbort(controller.signal, () => observed.push('third'));
   leave();
   leave();
   expect(listenersOf(controller.signal)).toBe(1);
   controller.abort();
-  expect(heard).toEqual(['third']);
+  expect(observed).toEqual(['third']);
 });
 
 it('notifies all remaining listeners of a signal, even if one throws', () => {
@@ -96,16 +96,16 @@ it('notifies all remaining listeners of a signal, even if one throws', () => {
     },
     removeEventListener: () => undefined,
   } as unknown as AbortSignal;
-  const heard: string[] = [];
+  const observed: string[] = [];
   onAbort(signal, () => {
-    heard.push('first');
+    observed.push('first');
     leave();
     throw new Error('of the first');
   });
-  const leave = onAbort(signal, () => heard.push('second'));
-  onAbort(signal, () => heard.push('third'));
+  const leave = onAbort(signal, () => observed.push('second'));
+  onAbort(signal, () => observed.push('third'));
   expect(() => tell?.()).toThrow('of the first');
-  expect(heard).toEqual(['first', 'third']);
+  expect(observed).toEqual(['first', 'third']);
 });
 
 it('twenty pools that are drained on signals have one listener for each signal, which is removed with the last of them', async () => {
@@ -147,16 +147,16 @@ it('a workerPool that was never subscribed to listens to nothing', () => {
   expect(listenersOf(signal)).toBe(0);
 });
 
-it('a pool adds no subscribers to a diagnostics channel', async () => {
+it('a diagnostics channel notifies a listener only while it is subscribed', async () => {
   const phases: unknown[] = [];
-  const heard = (message: unknown): void => void phases.push((message as { phase: string }).phase);
-  subscribe('rearguard:pool:phase', heard);
+  const observed = (message: unknown): void => void phases.push((message as { phase: string }).phase);
+  subscribe('rearguard:pool:phase', observed);
   const pool = createPool(
     inlineWorker((task: number) => task),
     { size: 1 },
   );
   await pool.close();
-  expect(unsubscribe('rearguard:pool:phase', heard)).toBe(true);
+  expect(unsubscribe('rearguard:pool:phase', observed)).toBe(true);
   await createPool(
     inlineWorker((task: number) => task),
     { size: 1 },

@@ -16,12 +16,12 @@ function watched() {
     measuring$: NEVER,
     status: () => status,
   };
-  const told: [number, Phase, number][] = [];
+  const notified: [number, Phase, number][] = [];
   const subscription = statusStream(core, clock).subscribe(({ phase, cancelled }) =>
-    told.push([clock.frame, phase, cancelled]),
+    notified.push([clock.frame, phase, cancelled]),
   );
   return {
-    told,
+    notified,
     clock,
     subscription,
     change(to: Partial<PoolStatus>): void {
@@ -46,7 +46,7 @@ it('emits the status on subscription, and samples it while it changes', () => {
   pool.pass(250);
   pool.change({ cancelled: 3 });
   pool.pass(100);
-  expect(pool.told).toEqual([
+  expect(pool.notified).toEqual([
     [0, 'running', 0],
     [100, 'running', 2],
     [400, 'running', 3],
@@ -59,7 +59,7 @@ it('emits a phase change immediately, replacing the pending sample', () => {
   pool.pass(50);
   pool.change({ phase: 'draining', cancelled: 2 });
   pool.pass(500);
-  expect(pool.told).toEqual([
+  expect(pool.notified).toEqual([
     [0, 'running', 0],
     [50, 'draining', 2],
   ]);
@@ -74,7 +74,7 @@ it('keeps emitting after a run fails, until the status is final', () => {
   pool.pass(1_000);
   pool.change({ cancelled: 9 });
   pool.pass(1_000);
-  expect(pool.told).toEqual([
+  expect(pool.notified).toEqual([
     [0, 'running', 0],
     [0, 'failed', 0],
     [100, 'failed', 8],
@@ -95,5 +95,5 @@ it('leaves no timer after the last unsubscription', () => {
   pool.change({ cancelled: 1 });
   pool.subscription.unsubscribe();
   pool.pass(1_000);
-  expect(pool.told).toEqual([[0, 'running', 0]]);
+  expect(pool.notified).toEqual([[0, 'running', 0]]);
 });

@@ -10,7 +10,7 @@ import { createPool } from '../../src/pool/api/create-pool.js';
 import type { Pool } from '../../src/pool/api/pool.js';
 import { solveWith } from '../../src/pool/api/solve-with.js';
 import { workerPool } from '../../src/pool/api/worker-pool.js';
-import { type Behind, browserObservable, draftObservable, oldRxObservable } from '../support/interop-fakes.js';
+import { browserObservable, draftObservable, type Ending, oldRxObservable } from '../support/interop-fakes.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 
@@ -21,18 +21,18 @@ interface Thing {
   left(): unknown;
 }
 
-type Make = (values: readonly unknown[], behind: Behind) => Thing;
+type Make = (values: readonly unknown[], ending: Ending) => Thing;
 
 const broken = new Error('broken');
 
-function rx(values: readonly unknown[], behind: Behind) {
+function rx(values: readonly unknown[], ending: Ending) {
   let open = 0;
   const observable$ = new Observable((subscriber: Subscriber<unknown>) => {
     open++;
     subscriber.add(() => open--);
     for (const value of values) subscriber.next(value);
-    if (behind === 'ends') subscriber.complete();
-    if (behind === 'fails') subscriber.error(broken);
+    if (ending === 'ends') subscriber.complete();
+    if (ending === 'fails') subscriber.error(broken);
   });
   return { observable$, left: () => open };
 }
@@ -44,7 +44,7 @@ function counted(make: () => object & { readonly open: number }): Thing {
 
 const never = new Promise<never>(() => undefined);
 
-function asyncIterator(values: readonly unknown[], behind: Behind, count: (change: number) => void) {
+function asyncIterator(values: readonly unknown[], ending: Ending, count: (change: number) => void) {
   return (): AsyncIterator<unknown> => {
     count(1);
     const left = [...values];
@@ -57,9 +57,9 @@ function asyncIterator(values: readonly unknown[], behind: Behind, count: (chang
     return {
       async next() {
         if (left.length > 0) return { done: false, value: left.shift() };
-        if (behind === 'stays') return never;
+        if (ending === 'stays') return never;
         close();
-        if (behind === 'fails') throw broken;
+        if (ending === 'fails') throw broken;
         return { done: true, value: undefined };
       },
       return: async () => close(),
@@ -70,15 +70,15 @@ function asyncIterator(values: readonly unknown[], behind: Behind, count: (chang
 const THINGS: [string, Make][] = [
   [
     'an Observable',
-    (values, behind) => {
-      const { observable$, left } = rx(values, behind);
+    (values, ending) => {
+      const { observable$, left } = rx(values, ending);
       return { scheduler: observable$, left };
     },
   ],
   [
     'the Observable of fromDemand',
-    (values, behind) => {
-      const { observable$, left } = rx(values, behind);
+    (values, ending) => {
+      const { observable$, left } = rx(values, ending);
       let demanded = 0;
       const scheduler = fromDemand((demand$) => {
         demanded++;
@@ -90,15 +90,15 @@ const THINGS: [string, Make][] = [
       return { scheduler, left: () => left() + demanded };
     },
   ],
-  ["the browser's Observable", (values, behind) => counted(() => browserObservable(values, behind))],
-  ['a TC39 draft Observable', (values, behind) => counted(() => draftObservable(values, behind))],
-  ['an Observable of RxJS 6', (values, behind) => counted(() => oldRxObservable(values, behind))],
+  ["the browser's Observable", (values, ending) => counted(() => browserObservable(values, ending))],
+  ['a TC39 draft Observable', (values, ending) => counted(() => draftObservable(values, ending))],
+  ['an Observable of RxJS 6', (values, ending) => counted(() => oldRxObservable(values, ending))],
   [
     'a Node stream',
-    (values, behind) => {
+    (values, ending) => {
       // The custom iterator adds no listeners. Node's own iterator leaves its listeners on a stream that it destroys.
       const stream = Object.assign(new Readable({ objectMode: true, read: () => undefined }), {
-        [Symbol.asyncIterator]: asyncIterator(values, behind, () => undefined),
+        [Symbol.asyncIterator]: asyncIterator(values, ending, () => undefined),
       });
       const left = () => stream.eventNames().map((name) => [name, stream.listenerCount(name)]);
       return { scheduler: stream as AsyncIterable<unknown>, left };
@@ -106,14 +106,14 @@ const THINGS: [string, Make][] = [
   ],
   [
     'a web stream',
-    (values, behind) => {
+    (values, ending) => {
       const stream = new ReadableStream<unknown>({
         start(controller) {
           for (const value of values) controller.enqueue(value);
-          if (behind === 'ends') controller.close();
+          if (ending === 'ends') controller.close();
         },
         pull(controller) {
-          if (behind === 'fails') controller.error(broken);
+          if (ending === 'fails') controller.error(broken);
         },
       });
       return { scheduler: stream, left: () => stream.locked };
@@ -121,17 +121,17 @@ const THINGS: [string, Make][] = [
   ],
   [
     'an async iterable',
-    (values, behind) => {
+    (values, ending) => {
       let open = 0;
       const count = (change: number) => {
         open += change;
       };
-      return { scheduler: { [Symbol.asyncIterator]: asyncIterator(values, behind, count) }, left: () => open };
+      return { scheduler: { [Symbol.asyncIterator]: asyncIterator(values, ending, count) }, left: () => open };
     },
   ],
   [
     'an iterable',
-    (values, behind) => {
+    (values, ending) => {
       let open = 0;
       const scheduler: Iterable<unknown> = {
         *[Symbol.iterator]() {
@@ -139,8 +139,8 @@ const THINGS: [string, Make][] = [
           try {
             yield* values;
             // More tasks than the pool has room for, but not endless: the scheduler must end when the pool is closed.
-            if (behind === 'stays') for (let more = 0; more < 100; more++) yield more;
-            if (behind === 'fails') throw broken;
+            if (ending === 'stays') for (let more = 0; more < 100; more++) yield more;
+            if (ending === 'fails') throw broken;
           } finally {
             open--;
           }
@@ -158,7 +158,7 @@ interface Scene {
   readonly signal: AbortSignal;
   /** Every object that the test made. */
   readonly things: Thing[];
-  scheduler(values: readonly unknown[], behind?: Behind): Scheduler<unknown>;
+  scheduler(values: readonly unknown[], ending?: Ending): Scheduler<unknown>;
 }
 
 const over = (made$: Observable<unknown>): Promise<void> =>
@@ -443,8 +443,8 @@ function scene(make: Make): Scene {
     signal: controller.signal,
     things,
     pool: createPool(solver, { size: 1, stopTimeout: 50, queueCapacity: 4 }),
-    scheduler(values, behind = 'ends') {
-      const thing = make(values, behind);
+    scheduler(values, ending = 'ends') {
+      const thing = make(values, ending);
       things.push(thing);
       return thing.scheduler;
     },

@@ -23,18 +23,18 @@ function start(options: Partial<WorkerPoolOptions<TestTask, unknown>> = {}) {
   const scheduler = () => endless();
   const all = { scheduler, worker: anyWorker, size: 2, isolation: isolation(), queueCapacity: 8, ...options };
   const pool$: PoolObservable<unknown> = workerPool<TestTask, unknown>(all);
-  const heard: unknown[] = [];
+  const observed: unknown[] = [];
   const subscription = pool$.subscribe({
-    next: (value) => heard.push(value),
-    error: (error) => heard.push(error),
-    complete: () => heard.push('complete'),
+    next: (value) => observed.push(value),
+    error: (error) => observed.push(error),
+    complete: () => observed.push('complete'),
   });
   /** Unsubscribes and checks that no more notifications come. */
   const leave = async (phases = ['stopped']) => {
-    const before = heard.length;
+    const before = observed.length;
     subscription.unsubscribe();
     const status = await expectEnd(pool$);
-    expect(heard).toHaveLength(before);
+    expect(observed).toHaveLength(before);
     expect(phases).toContain(status.phase);
     return status;
   };

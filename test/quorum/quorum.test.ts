@@ -41,11 +41,11 @@ it('completes only after every thread has exited and observers were notified', a
 
 it.each(ENDS)('never reports allStopped between a worker that %s and its replacement', async (_, options, task) => {
   const pool = open({ size: 1, ...options });
-  const said = new Set<boolean>();
-  pool.quorum$.subscribe(({ allStopped }) => said.add(allStopped));
+  const logged = new Set<boolean>();
+  pool.quorum$.subscribe(({ allStopped }) => logged.add(allStopped));
   await all(outcomesOn(pool, [task], ONCE));
   await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').includes(2));
-  expect([...said]).toEqual([false]);
+  expect([...logged]).toEqual([false]);
   await closed(pool);
 });
 

@@ -146,7 +146,7 @@ describe('onOutcome', () => {
       await fc.assert(
         fc.asyncProperty(script, async ({ tasks, way, saves, delays, end, at, ...options }) => {
           const specs = tasks.map((task, n) => ({ ...task, n, results: saves ? task.results : 1 }));
-          const [taken, told, saved] = [[] as number[], [] as Outcome<{ n: number }, number>[], [] as number[]];
+          const [taken, notified, saved] = [[] as number[], [] as Outcome<{ n: number }, number>[], [] as number[]];
           const problems: string[] = [];
           let [calls, open] = [0, 0];
           const pause = () => {
@@ -192,7 +192,7 @@ describe('onOutcome', () => {
             }),
             onOutcome(outcome) {
               const { n } = outcome.task;
-              told.push(outcome);
+              notified.push(outcome);
               if (outcome.status === 'cancelled') return pause();
               const { fails, results } = specs[n] as (typeof specs)[number];
               const due = !saves || (fails && results === 1) ? 0 : results;
@@ -204,9 +204,9 @@ describe('onOutcome', () => {
               return paused?.then(() => open--);
             },
           });
-          let toldAtEnd: number | undefined;
+          let notifiedAtEnd: number | undefined;
           const ended = () => {
-            toldAtEnd = told.length;
+            notifiedAtEnd = notified.length;
           };
           const subscription = pool$.subscribe({ error: ended, complete: ended });
           const ends: Partial<Record<typeof end, () => unknown>> = {
@@ -221,9 +221,9 @@ describe('onOutcome', () => {
           await settle(Promise.resolve(ends[end]?.()));
 
           expect(problems).toEqual([]);
-          expect(told.map(({ task }) => task.n).sort((a, b) => a - b)).toEqual(taken);
-          if (end !== 'leave') expect(toldAtEnd).toBe(told.length);
-          const settled = told.filter(({ status }) => status !== 'cancelled');
+          expect(notified.map(({ task }) => task.n).sort((a, b) => a - b)).toEqual(taken);
+          if (end !== 'leave') expect(notifiedAtEnd).toBe(notified.length);
+          const settled = notified.filter(({ status }) => status !== 'cancelled');
           for (const { status, task } of settled) expect(status).toBe(specs[task.n]?.fails ? 'failed' : 'done');
           if (end === 'none' || end === 'drain') expect(settled).toHaveLength(taken.length);
           // An offset can be committed at each call.
@@ -278,7 +278,7 @@ describe('onOutcome', () => {
   it.each(['directly', 'after an operator'])(
     'loses no value that pullFrom has read when the pool closes: %s',
     async (where) => {
-      const [taken, heard] = [[] as number[], [] as number[]];
+      const [taken, observed] = [[] as number[], [] as number[]];
       async function* popped() {
         for (;;) yield await wait(10).then(() => taken.push(taken.length) - 1);
       }
@@ -286,11 +286,11 @@ describe('onOutcome', () => {
       const source$ =
         where === 'directly'
           ? pullFrom(popped)
-          : pullFrom(popped, { onDropped: (n) => heard.push(n) }).pipe(map(Number));
-      collect(source$.pipe(solveWith(pool, { onOutcome: ({ task }) => heard.push(task) })));
+          : pullFrom(popped, { onDropped: (n) => observed.push(n) }).pipe(map(Number));
+      collect(source$.pipe(solveWith(pool, { onOutcome: ({ task }) => observed.push(task) })));
       await vi.advanceTimersByTimeAsync(55);
       await settle(pool.close());
-      expect(heard).toEqual(taken);
+      expect(observed).toEqual(taken);
     },
   );
 

@@ -5,13 +5,13 @@ import { Outlet } from '../../src/pipeline/outlet.js';
 import { type ProcessingOptions, ProcessingSink } from '../../src/results/processing-sink.js';
 import { PushBuffer } from '../../src/results/result-buffer.js';
 import { runs } from '../support/property-runs.js';
-import { failed, give, Heard, NO, tasks } from './sink-recorder.js';
+import { failed, NO, pushResults, SinkRecorder, tasks } from './sink-recorder.js';
 
 /** Calls of `processResult` that the test settles. */
-class Desk {
+class ManualProcessor {
   readonly begun: string[] = [];
   readonly emitted: unknown[] = [];
-  readonly heard = new Heard();
+  readonly observed = new SinkRecorder();
   private readonly ends = new Map<unknown, { resolve(value: unknown): void; reject(error: unknown): void }>();
   private readonly processing: ProcessingOptions;
 
@@ -33,9 +33,9 @@ class Desk {
     const buffer = new PushBuffer(
       { closed: false, outlet: new Outlet(), next: (value) => this.emitted.push(value) },
       (work) => work(),
-      this.heard,
+      this.observed,
     );
-    const sink = new ProcessingSink(this.processing, buffer, this.heard);
+    const sink = new ProcessingSink(this.processing, buffer, this.observed);
     Object.defineProperty(this, 'sink', { value: sink });
     return sink;
   }
@@ -53,81 +53,81 @@ class Desk {
 
 describe('processResult', () => {
   test('processes one result at a time by default', async () => {
-    const desk = new Desk();
-    expect(give(desk.sink, [0, 1, 2])).toBe(0);
-    expect(desk.begun).toEqual(['r0']);
-    await desk.end('r0');
-    expect(desk.begun).toEqual(['r0', 'r1']);
-    expect(desk.emitted).toEqual(['r0!']);
-    expect(desk.heard.taken).toBe(1);
+    const processor = new ManualProcessor();
+    expect(pushResults(processor.sink, [0, 1, 2])).toBe(0);
+    expect(processor.begun).toEqual(['r0']);
+    await processor.end('r0');
+    expect(processor.begun).toEqual(['r0', 'r1']);
+    expect(processor.emitted).toEqual(['r0!']);
+    expect(processor.observed.taken).toBe(1);
   });
 
   test('processes up to processConcurrency results at a time, in arrival order', async () => {
-    const desk = new Desk({ processConcurrency: 2 });
-    give(desk.sink, [0, 1, 2, 3]);
-    expect(desk.begun).toEqual(['r0', 'r1']);
-    await desk.end('r1');
-    expect(desk.begun).toEqual(['r0', 'r1', 'r2']);
-    give(desk.sink, [4]);
-    expect(desk.begun).toHaveLength(3);
+    const processor = new ManualProcessor({ processConcurrency: 2 });
+    pushResults(processor.sink, [0, 1, 2, 3]);
+    expect(processor.begun).toEqual(['r0', 'r1']);
+    await processor.end('r1');
+    expect(processor.begun).toEqual(['r0', 'r1', 'r2']);
+    pushResults(processor.sink, [4]);
+    expect(processor.begun).toHaveLength(3);
   });
 
   test('emits its values in completion order', async () => {
-    const desk = new Desk({ processConcurrency: 2 });
-    give(desk.sink, [0, 1]);
-    await desk.end('r1');
-    await desk.end('r0');
-    expect(desk.emitted).toEqual(['r1!', 'r0!']);
-    expect(desk.heard.taken).toBe(2);
+    const processor = new ManualProcessor({ processConcurrency: 2 });
+    pushResults(processor.sink, [0, 1]);
+    await processor.end('r1');
+    await processor.end('r0');
+    expect(processor.emitted).toEqual(['r1!', 'r0!']);
+    expect(processor.observed.taken).toBe(2);
   });
 
   test('emits in order with ordered, and counts waiting values as buffered', async () => {
-    const desk = new Desk({ processConcurrency: 2, ordered: true });
-    give(desk.sink, [0, 1, 2]);
-    await desk.end('r1');
-    expect(desk.emitted).toEqual([]);
-    expect(desk.heard.taken).toBe(0);
-    expect(desk.begun).toEqual(['r0', 'r1', 'r2']);
-    await desk.end('r0');
-    expect(desk.emitted).toEqual(['r0!', 'r1!']);
-    expect(desk.heard.taken).toBe(2);
+    const processor = new ManualProcessor({ processConcurrency: 2, ordered: true });
+    pushResults(processor.sink, [0, 1, 2]);
+    await processor.end('r1');
+    expect(processor.emitted).toEqual([]);
+    expect(processor.observed.taken).toBe(0);
+    expect(processor.begun).toEqual(['r0', 'r1', 'r2']);
+    await processor.end('r0');
+    expect(processor.emitted).toEqual(['r0!', 'r1!']);
+    expect(processor.observed.taken).toBe(2);
   });
 
   test('keeps a synchronous value in order behind a pending one', async () => {
     let end: (value: string) => void = () => undefined;
     const process = (result: unknown) => (result === 'r0' ? new Promise((resolve) => (end = resolve)) : `${result}!`);
-    const desk = new Desk({ processResult: process, processConcurrency: 2, ordered: true });
-    expect(give(desk.sink, [0, 1])).toBe(0);
+    const processor = new ManualProcessor({ processResult: process, processConcurrency: 2, ordered: true });
+    expect(pushResults(processor.sink, [0, 1])).toBe(0);
     end('r0!');
     await Promise.resolve().then(() => undefined);
-    expect(desk.emitted).toEqual(['r0!', 'r1!']);
-    expect(desk.heard.taken).toBe(2);
+    expect(processor.emitted).toEqual(['r0!', 'r1!']);
+    expect(processor.observed.taken).toBe(2);
   });
 
   test('emits synchronously if it is synchronous', () => {
-    const desk = new Desk({ processResult: (result) => `${result}!` });
-    expect(give(desk.sink, [0, 1])).toBe(2);
-    expect(desk.emitted).toEqual(['r0!', 'r1!']);
+    const processor = new ManualProcessor({ processResult: (result) => `${result}!` });
+    expect(pushResults(processor.sink, [0, 1])).toBe(2);
+    expect(processor.emitted).toEqual(['r0!', 'r1!']);
   });
 
   test('is not called reentrantly for results that arrive while it runs', () => {
     const log: string[] = [];
-    const desk: Desk = new Desk({
+    const processor: ManualProcessor = new ManualProcessor({
       processResult: (result) => {
         log.push(`begin ${result}`);
-        if (result === 'r0') expect(give(desk.sink, [1])).toBe(0);
+        if (result === 'r0') expect(pushResults(processor.sink, [1])).toBe(0);
         log.push(`end ${result}`);
         return result;
       },
     });
-    expect(give(desk.sink, [0])).toBe(2);
+    expect(pushResults(processor.sink, [0])).toBe(2);
     expect(log).toEqual(['begin r0', 'end r0', 'begin r1', 'end r1']);
   });
 
   test.each([true, false])(
     'lets the stream end although results still waited when it threw (awaited: %s)',
     async (awaited) => {
-      const desk = new Desk(
+      const processor = new ManualProcessor(
         awaited
           ? {}
           : {
@@ -136,67 +136,67 @@ describe('processResult', () => {
               },
             },
       );
-      give(desk.sink, [0, 1, 2]);
-      await desk.breakOff('r0');
-      expect(desk.heard.errors).toEqual([NO]);
-      desk.sink.mute(NO);
-      desk.sink.finish(desk.heard.drained);
-      expect(desk.heard.isDrained).toBe(true);
+      pushResults(processor.sink, [0, 1, 2]);
+      await processor.breakOff('r0');
+      expect(processor.observed.errors).toEqual([NO]);
+      processor.sink.mute(NO);
+      processor.sink.finish(processor.observed.drained);
+      expect(processor.observed.isDrained).toBe(true);
     },
   );
 
   test('is awaited before the stream completes', async () => {
-    const desk = new Desk({ processConcurrency: 2 });
-    give(desk.sink, [0, 1, 2]);
-    desk.sink.finish(desk.heard.drained);
-    await desk.end('r1');
-    await desk.end('r0');
-    expect(desk.heard.isDrained).toBe(false);
-    await desk.end('r2');
-    expect(desk.heard.isDrained).toBe(true);
+    const processor = new ManualProcessor({ processConcurrency: 2 });
+    pushResults(processor.sink, [0, 1, 2]);
+    processor.sink.finish(processor.observed.drained);
+    await processor.end('r1');
+    await processor.end('r0');
+    expect(processor.observed.isDrained).toBe(false);
+    await processor.end('r2');
+    expect(processor.observed.isDrained).toBe(true);
   });
 
   test('emits nothing after unsubscription', async () => {
-    const desk = new Desk();
-    give(desk.sink, [0, 1]);
-    desk.sink.mute(NO);
-    await desk.end('r0');
-    desk.sink.finish(desk.heard.drained);
-    expect(desk.emitted).toEqual([]);
-    expect(desk.begun).toEqual(['r0']);
-    expect(desk.heard.isDrained).toBe(true);
+    const processor = new ManualProcessor();
+    pushResults(processor.sink, [0, 1]);
+    processor.sink.mute(NO);
+    await processor.end('r0');
+    processor.sink.finish(processor.observed.drained);
+    expect(processor.emitted).toEqual([]);
+    expect(processor.begun).toEqual(['r0']);
+    expect(processor.observed.isDrained).toBe(true);
   });
 
   test.each(['before', 'after'])(
     'is not awaited after unsubscription (%s every task has its outcome)',
     async (when) => {
-      const desk = new Desk({ processConcurrency: 2 });
-      give(desk.sink, [0, 1, 2]);
-      if (when === 'before') desk.sink.mute(NO);
-      desk.sink.finish(desk.heard.drained);
-      if (when === 'after') desk.sink.mute(NO);
+      const processor = new ManualProcessor({ processConcurrency: 2 });
+      pushResults(processor.sink, [0, 1, 2]);
+      if (when === 'before') processor.sink.mute(NO);
+      processor.sink.finish(processor.observed.drained);
+      if (when === 'after') processor.sink.mute(NO);
       await Promise.resolve();
-      expect(desk.heard.isDrained).toBe(true);
-      await desk.end('r0');
-      expect(desk.begun).toEqual(['r0', 'r1']);
-      expect(desk.emitted).toEqual([]);
+      expect(processor.observed.isDrained).toBe(true);
+      await processor.end('r0');
+      expect(processor.begun).toEqual(['r0', 'r1']);
+      expect(processor.emitted).toEqual([]);
     },
   );
 
   test('buffers no results after unsubscription', () => {
-    const desk = new Desk();
-    desk.sink.mute(NO);
-    expect(give(desk.sink, [0, 1])).toBe(2);
-    expect(desk.sink.parts(1, tasks(2)[0] as Task, ['a', 'b', 'c'])).toBe(3);
-    desk.sink.finish(desk.heard.drained);
-    expect([desk.begun, desk.heard.isDrained]).toEqual([[], true]);
+    const processor = new ManualProcessor();
+    processor.sink.mute(NO);
+    expect(pushResults(processor.sink, [0, 1])).toBe(2);
+    expect(processor.sink.parts(1, tasks(2)[0] as Task, ['a', 'b', 'c'])).toBe(3);
+    processor.sink.finish(processor.observed.drained);
+    expect([processor.begun, processor.observed.isDrained]).toEqual([[], true]);
   });
 
   test('is not called for failed or cancelled tasks', () => {
-    const desk = new Desk();
-    desk.sink.fail(tasks(0)[0] as never, failed());
-    desk.sink.cancel(tasks(1), 'why');
-    expect([desk.begun, desk.heard.errors]).toEqual([[], [NO]]);
+    const processor = new ManualProcessor();
+    processor.sink.fail(tasks(0)[0] as never, failed());
+    processor.sink.cancel(tasks(1), 'why');
+    expect([processor.begun, processor.observed.errors]).toEqual([[], [NO]]);
   });
 
   test('never exceeds processConcurrency, and emits every value once', async () => {
@@ -212,7 +212,7 @@ describe('processResult', () => {
         const pick = () => picks.next().value as number;
         const process = (result: unknown) =>
           pick() % 3 === 0 ? result : new Promise((resolve) => running.push(() => resolve(result)));
-        const desk = new Desk({ processResult: process, processConcurrency: concurrency, ordered });
+        const processor = new ManualProcessor({ processResult: process, processConcurrency: concurrency, ordered });
         let taken = 0;
         let next = 0;
         const endOne = async () => {
@@ -220,20 +220,20 @@ describe('processResult', () => {
           await Promise.resolve().then(() => undefined);
         };
         for (const size of sizes) {
-          taken += give(
-            desk.sink,
+          taken += pushResults(
+            processor.sink,
             Array.from({ length: size }, () => next++),
           );
           expect(running.length).toBeLessThanOrEqual(concurrency);
           if (running.length > 0 && pick() % 2 === 0) await endOne();
-          expect(taken + desk.heard.taken).toBe(desk.emitted.length);
+          expect(taken + processor.observed.taken).toBe(processor.emitted.length);
         }
-        desk.sink.finish(desk.heard.drained);
+        processor.sink.finish(processor.observed.drained);
         while (running.length > 0) await endOne();
         const all = Array.from({ length: next }, (_, seq) => `r${seq}`);
-        expect(ordered ? desk.emitted : new Set(desk.emitted)).toEqual(ordered ? all : new Set(all));
-        expect(taken + desk.heard.taken).toBe(next);
-        expect(desk.heard.isDrained).toBe(true);
+        expect(ordered ? processor.emitted : new Set(processor.emitted)).toEqual(ordered ? all : new Set(all));
+        expect(taken + processor.observed.taken).toBe(next);
+        expect(processor.observed.isDrained).toBe(true);
       }),
       runs(150),
     );

@@ -4,7 +4,7 @@ import type { ResultSink, SinkEvents } from '../../src/results/result-sink.js';
 import { taskOf } from '../dispatch/queue/make-task.js';
 
 /** Records what a sink reports to the pool, and counts the consumed results. */
-export class Heard implements SinkEvents {
+export class SinkRecorder implements SinkEvents {
   taken = 0;
   untold = 0;
   readonly errors: unknown[] = [];
@@ -38,7 +38,7 @@ export const failed = (): FailedAttempt => ({ attempt: 1, error: NO, workerId: 1
 export const tasks = (...seqs: number[]): Task[] => seqs.map((seq) => taskOf({ id: seq }));
 
 /** Gives a sink the results of these tasks. Each result is named after its task. */
-export const give = (sink: ResultSink, seqs: readonly number[], worker = 1): number =>
+export const pushResults = (sink: ResultSink, seqs: readonly number[], worker = 1): number =>
   sink.deliver(
     worker,
     tasks(...seqs),

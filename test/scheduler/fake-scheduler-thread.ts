@@ -5,7 +5,7 @@ import type { SchedulerThreadEvents } from '../../src/workers/link/scheduler-lin
 
 /** A fake thread that the test controls. It records the frames it gets. */
 export class FakeThread {
-  readonly heard: (number | 'close')[] = [];
+  readonly observed: (number | 'close')[] = [];
   readonly states: MemberState[] = [];
   started: Parameters<StartScheduler> | undefined;
   events: SchedulerThreadEvents | undefined;
@@ -13,7 +13,7 @@ export class FakeThread {
   readonly start: StartScheduler = (...started) => {
     this.started = started;
     this.events = started[3];
-    return { request: (count) => void this.heard.push(count), close: () => void this.heard.push('close') };
+    return { request: (count) => void this.observed.push(count), close: () => void this.observed.push('close') };
   };
 
   ready(): void {

@@ -105,7 +105,7 @@ describe('fromAsyncIterable', () => {
     expect(facts.mostPending).toBe(1);
   });
 
-  it('refuses to read an iterator a second time', () => {
+  it('rejects a second read of an iterator', () => {
     const generator = (async function* () {})();
     record(fromAsyncIterable(generator));
     const second = record(fromAsyncIterable(generator));

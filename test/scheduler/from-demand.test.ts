@@ -23,24 +23,24 @@ import { settled } from './settled.js';
 watchRecordings();
 
 /** Produces as many numbers as are requested, counting up, and records the requests. */
-function obedient() {
-  const told: number[] = [];
+function exactProducer() {
+  const notified: number[] = [];
   let next = 0;
   const scheduler = fromDemand((demand$) =>
     demand$.pipe(
       mergeMap((count) => {
-        told.push(count);
+        notified.push(count);
         return range(0, count).pipe(map(() => next++));
       }),
     ),
   );
-  return { scheduler, told };
+  return { scheduler, notified };
 }
 
 describe('fromDemand', () => {
   it('subscribes immediately and requests nothing without a credit', () => {
     const subscribed = vi.fn();
-    const { scheduler, told } = obedient();
+    const { scheduler, notified } = exactProducer();
     record(
       openDemand(
         fromDemand((demand$) =>
@@ -53,26 +53,26 @@ describe('fromDemand', () => {
       ),
     );
     expect(subscribed).toHaveBeenCalledTimes(1);
-    expect(told).toEqual([]);
+    expect(notified).toEqual([]);
   });
 
   it('emits increments, not totals', () => {
-    const { scheduler, told } = obedient();
+    const { scheduler, notified } = exactProducer();
     const run = record(openDemand(scheduler, undefined));
     run.request(3);
     run.request(2);
-    expect(told).toEqual([3, 2]);
+    expect(notified).toEqual([3, 2]);
     expect(run.values).toEqual([0, 1, 2, 3, 4]);
   });
 
   it('defers demand from inside next, without growing the stack', () => {
-    const { scheduler, told } = obedient();
+    const { scheduler, notified } = exactProducer();
     const run = record(openDemand(scheduler, undefined), {
       next: (_, self) => self.requested < 20_000 && self.request(1),
     });
     run.request(2);
     expect(run.delivered).toBe(20_000);
-    expect(told.slice(0, 3)).toEqual([2, 2, 2]);
+    expect(notified.slice(0, 3)).toEqual([2, 2, 2]);
   });
 
   it('ends when the Observable completes, after the buffered values', () => {
@@ -96,7 +96,7 @@ describe('fromDemand', () => {
 
   it('keeps demand for an Observable that subscribes to it later', () => {
     const ready = new Subject<void>();
-    const { scheduler, told } = obedient();
+    const { scheduler, notified } = exactProducer();
     const run = record(
       openDemand(
         fromDemand((demand$) => ready.pipe(concatMap(() => scheduler.fromDemand(demand$)))),
@@ -106,19 +106,19 @@ describe('fromDemand', () => {
     run.request(2);
     run.request(3);
     ready.next();
-    expect(told).toEqual([5]);
+    expect(notified).toEqual([5]);
     expect(run.delivered).toBe(5);
   });
 
   it('repeats unmet demand to a subscriber that replaces a failed one', () => {
     let attempts = 0;
-    const told: number[] = [];
+    const notified: number[] = [];
     const flaky = fromDemand((demand$) =>
       defer(() => {
         attempts += 1;
         return demand$.pipe(
           concatMap((count) => {
-            told.push(count);
+            notified.push(count);
             return attempts === 1 ? from([1, 2]).pipe(concatMap((n) => (n === 2 ? failing : of(n)))) : range(10, count);
           }),
         );
@@ -127,7 +127,7 @@ describe('fromDemand', () => {
     const failing = new Observable<number>((subscriber) => subscriber.error(new Error('flaky')));
     const run = record(openDemand(flaky, undefined));
     run.request(4);
-    expect(told).toEqual([4, 3]);
+    expect(notified).toEqual([4, 3]);
     expect(run.values).toEqual([1, 10, 11, 12]);
   });
 
@@ -147,11 +147,11 @@ describe('fromDemand', () => {
   });
 
   it('does not request values that are already buffered', () => {
-    const told: number[] = [];
+    const notified: number[] = [];
     const eager = fromDemand((demand$) =>
       demand$.pipe(
         concatMap((count) => {
-          told.push(count);
+          notified.push(count);
           return range(0, count + 2);
         }),
       ),
@@ -160,17 +160,17 @@ describe('fromDemand', () => {
     run.request(3);
     run.request(1);
     run.request(3);
-    expect(told).toEqual([3, 2]);
+    expect(notified).toEqual([3, 2]);
     expect(run.delivered).toBe(7);
   });
 
   it('does not request values from inside next that arrived during that call', () => {
-    const told: number[] = [];
+    const notified: number[] = [];
     const made = new Subject<number>();
     const run = record(
       openDemand(
         fromDemand((demand$) => {
-          demand$.subscribe((count) => told.push(count));
+          demand$.subscribe((count) => notified.push(count));
           return made;
         }),
         undefined,
@@ -185,7 +185,7 @@ describe('fromDemand', () => {
     );
     run.request(1);
     made.next(0);
-    expect(told).toEqual([1]);
+    expect(notified).toEqual([1]);
     expect(run.values).toEqual([0, 1]);
   });
 
@@ -300,7 +300,7 @@ describe('closing', () => {
   });
 
   it('from inside next requests nothing more', () => {
-    const { scheduler, told } = obedient();
+    const { scheduler, notified } = exactProducer();
     const run = record(openDemand(scheduler, undefined), {
       next(_, self) {
         self.request(5);
@@ -308,7 +308,7 @@ describe('closing', () => {
       },
     });
     run.request(1);
-    expect(told).toEqual([1]);
+    expect(notified).toEqual([1]);
     expect(run.values).toEqual([0]);
   });
 

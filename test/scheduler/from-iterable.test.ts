@@ -121,7 +121,7 @@ describe('fromIterable', () => {
     }
   });
 
-  it('refuses to read an iterator a second time, whoever opens it', () => {
+  it('rejects a second read of an iterator', () => {
     const iterator = [1, 2][Symbol.iterator]();
     const first = record(fromIterable(iterator, new ManualEnv()));
     const second = record(fromIterable(iterator, new ManualEnv()));

@@ -86,7 +86,7 @@ describe('fromNodeReadable', () => {
     expect(run.error).toMatchObject({ code: 'ERR_STREAM_PREMATURE_CLOSE' });
   });
 
-  it('refuses to read a stream a second time', async () => {
+  it('rejects a second read of a stream', async () => {
     const stream = Readable.from([1]);
     const run = record(fromNodeReadable(stream));
     run.request(5);

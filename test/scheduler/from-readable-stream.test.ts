@@ -86,7 +86,7 @@ describe('fromReadableStream', () => {
     expect(again.values).toEqual([0]);
   });
 
-  it('refuses to read a stream a second time', async () => {
+  it('rejects a second read of a stream', async () => {
     const { stream } = counting(1);
     const open = fromReadableStream<unknown>(stream);
     const run = record(open);

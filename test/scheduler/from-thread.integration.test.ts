@@ -24,7 +24,7 @@ import {
   until,
 } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
-import { withoutExtensions } from '../support/start-timeout.js';
+import { normalizeStartTimeout } from '../support/start-timeout.js';
 import { waitFor } from '../support/wait-for.js';
 
 expectNothingLeftBehind();
@@ -311,7 +311,7 @@ describe('the failure of a scheduler in a thread', () => {
     const { failure } = await runPool(fromThread<TestTask>(fixture('exposes-nothing.worker.mjs')), {
       startTimeout: 400,
     });
-    expect(withoutExtensions(failure?.error)).toContain('was not ready within 400 ms (startTimeout)');
+    expect(normalizeStartTimeout(failure?.error)).toContain('was not ready within 400 ms (startTimeout)');
   });
 
   it('by running out of memory is reported as such', async () => {

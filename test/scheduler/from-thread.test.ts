@@ -32,7 +32,7 @@ describe('fromThread', () => {
       { file: 'a' },
       { startTimeout: 30_000, stopTimeout: 5_000 },
     ]);
-    expect(thread.heard).toEqual([]);
+    expect(thread.observed).toEqual([]);
   });
 
   it('sends credits as requests, and receives tasks', () => {
@@ -42,7 +42,7 @@ describe('fromThread', () => {
     thread.tasks(1, 2);
     run.request(2);
     thread.tasks(3);
-    expect(thread.heard).toEqual([3, 2]);
+    expect(thread.observed).toEqual([3, 2]);
     expect(run.arrays).toEqual([[1, 2], [3]]);
     run.close();
   });
@@ -75,7 +75,7 @@ describe('fromThread', () => {
     expect(run.ending).toEqual({ kind: 'end' });
     run.close();
     run.request(1);
-    expect(thread.heard).toEqual([1]);
+    expect(thread.observed).toEqual([1]);
     thread.gone();
     expect(thread.states.at(-1)).toBe('stopped');
   });
@@ -100,7 +100,7 @@ describe('fromThread', () => {
     expect(run.error).toMatchObject({ message: 'the scheduler thread exited with code 3', cause });
     expect(thread.states.at(-1)).toBe('lost');
     run.request(1);
-    expect(thread.heard).toEqual([2]);
+    expect(thread.observed).toEqual([2]);
   });
 });
 
@@ -115,7 +115,7 @@ describe('closing a scheduler in a thread', () => {
     thread.tasks(1, 2);
     thread.says('released');
     thread.gone();
-    expect(thread.heard).toEqual([5, 'close']);
+    expect(thread.observed).toEqual([5, 'close']);
     expect(run.values).toEqual([]);
     expect(run.ending).toBeUndefined();
     expect(thread.states).toEqual(['starting', 'busy', 'stopping', 'stopped']);

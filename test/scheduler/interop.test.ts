@@ -10,9 +10,9 @@ import { pullFrom } from '../../src/pool/api/pull-from.js';
 import { workerPool } from '../../src/pool/api/worker-pool.js';
 import { sourceOf } from '../../src/scheduler/open-scheduler.js';
 import {
-  type Behind,
   browserObservable,
   draftObservable,
+  type Ending,
   OldController,
   oldRxObservable,
 } from '../support/interop-fakes.js';
@@ -21,7 +21,7 @@ import { record, watchRecordings } from './recording-sink.js';
 
 watchRecordings();
 
-const OBSERVABLES: [string, (values: Iterable<unknown>, behind?: Behind) => object & { readonly open: number }][] = [
+const OBSERVABLES: [string, (values: Iterable<unknown>, ending?: Ending) => object & { readonly open: number }][] = [
   ['of the browser', browserObservable],
   ['of the TC39 draft', draftObservable],
   ['of RxJS 6', oldRxObservable],

@@ -7,7 +7,7 @@ import { type Recording, record, watchRecordings } from './recording-sink.js';
 
 watchRecordings();
 
-type Ending = 'finishes' | 'throws' | 'goes on';
+type Ending = 'finishes' | 'throws' | 'continues';
 type Action = { kind: 'request'; count: number } | { kind: 'close' } | { kind: 'nothing' };
 
 const action = (closes: number): fc.Arbitrary<Action> =>
@@ -22,7 +22,7 @@ const action = (closes: number): fc.Arbitrary<Action> =>
 
 const scenario = fc.record({
   length: fc.nat(40),
-  ending: fc.constantFrom<Ending>('finishes', 'throws', 'goes on'),
+  ending: fc.constantFrom<Ending>('finishes', 'throws', 'continues'),
   /** Duration of each next() in ms, repeated in a cycle. */
   ms: fc.array(fc.constantFrom(0, 0, 0.3, 2, 9), { minLength: 1, maxLength: 5 }),
   outside: fc.array(fc.oneof(action(1), fc.constant({ kind: 'turn' as const })), { maxLength: 30 }),
@@ -54,7 +54,7 @@ function play(
       env.time += ms[facts.asked % ms.length] ?? 0;
       act(held.run, inside.shift());
       facts.running = false;
-      if (facts.given < length || ending === 'goes on') return { done: false, value: facts.given++ };
+      if (facts.given < length || ending === 'continues') return { done: false, value: facts.given++ };
       facts.over = true;
       // An error thrown after a close would be reported as unhandled. Other tests cover that.
       if (ending === 'throws' && held.run?.closed === false) throw undefined;
@@ -86,7 +86,7 @@ it('any call sequence preserves order and credits, with one release and nothing 
       expect([...run.breaches, ...facts.breaches]).toEqual([]);
       expect(run.values).toEqual(run.values.map((_, n) => n));
       expect(env.waiting).toBe(0);
-      const limit = given.ending === 'goes on' ? Number.POSITIVE_INFINITY : given.length;
+      const limit = given.ending === 'continues' ? Number.POSITIVE_INFINITY : given.length;
       if (!run.closed) {
         expect(run.delivered).toBe(Math.min(run.requested, limit));
         expect(facts.given).toBe(run.delivered);

@@ -5,7 +5,7 @@ import { record, watchRecordings } from './recording-sink.js';
 watchRecordings();
 
 /** Creates a gate whose producer keeps pushing after it was told to stop. */
-function rude() {
+function overflowingGate() {
   const held: { gate?: OverflowBuffer<number> } = {};
   const run = record<number>((sink) => {
     const stop = (): void => {
@@ -20,7 +20,7 @@ function rude() {
 }
 
 it('ignores values that are pushed after an overflow', () => {
-  const { run, gate } = rude();
+  const { run, gate } = overflowingGate();
   gate.push(1);
   gate.push(2);
   gate.push(3);
@@ -30,7 +30,7 @@ it('ignores values that are pushed after an overflow', () => {
 });
 
 it('ignores values that are pushed after completion', () => {
-  const { run, gate } = rude();
+  const { run, gate } = overflowingGate();
   gate.push(1);
   gate.end();
   gate.push(2);
@@ -41,7 +41,7 @@ it('ignores values that are pushed after completion', () => {
 });
 
 it('ignores values that are pushed after closing', () => {
-  const { run, gate } = rude();
+  const { run, gate } = overflowingGate();
   run.request(2);
   run.close();
   gate.push(1);

@@ -109,7 +109,7 @@ describe('fromDemand', () => {
         fc.array(fc.nat(3), { maxLength: 10 }),
         fc.boolean(),
         (steps, nested, atOnce) => {
-          let told = 0;
+          let notified = 0;
           let made = 0;
           let listen: () => void = () => undefined;
           let produce: (count: number) => void = () => undefined;
@@ -117,14 +117,14 @@ describe('fromDemand', () => {
             (demand$) =>
               new Observable<number>((subscriber) => {
                 produce = (count) => {
-                  for (let n = 0; n < count && made < told; n++) subscriber.next(made++);
+                  for (let n = 0; n < count && made < notified; n++) subscriber.next(made++);
                 };
                 listen = () => {
                   listen = () => undefined;
                   subscriber.add(
                     demand$.subscribe((count) => {
                       expect(Number.isSafeInteger(count) && count > 0).toBe(true);
-                      told += count;
+                      notified += count;
                       if (atOnce) produce(count);
                     }),
                   );
@@ -142,18 +142,18 @@ describe('fromDemand', () => {
             if (kind === 'request') run.request(count);
             if (kind === 'listen') listen();
             if (kind === 'produce') produce(count);
-            expect(told).toBeLessThanOrEqual(run.requested);
+            expect(notified).toBeLessThanOrEqual(run.requested);
           }
           listen();
           vi.runAllTimers();
-          expect(told).toBe(run.requested);
-          produce(told);
+          expect(notified).toBe(run.requested);
+          produce(notified);
           listen();
-          produce(told);
+          produce(notified);
           expect(run.breaches).toEqual([]);
           expect(run.ending).toBeUndefined();
           expect(run.values).toEqual(run.values.map((_, n) => n));
-          for (vi.runAllTimers(); made < told; vi.runAllTimers()) produce(told);
+          for (vi.runAllTimers(); made < notified; vi.runAllTimers()) produce(notified);
           expect(run.delivered).toBe(run.requested);
         },
       ),

@@ -7,21 +7,21 @@ interface Sink {
 }
 
 /** What an Observable does after its values. */
-export type Behind = 'ends' | 'stays' | 'fails';
+export type Ending = 'ends' | 'stays' | 'fails';
 
 /** Counts open subscriptions. */
 export interface Counted {
   readonly open: number;
 }
 
-function emit(sink: Required<Pick<Sink, 'next' | 'error' | 'complete'>>, values: Iterable<unknown>, behind: Behind) {
+function emit(sink: Required<Pick<Sink, 'next' | 'error' | 'complete'>>, values: Iterable<unknown>, ending: Ending) {
   for (const value of values) sink.next(value);
-  if (behind === 'ends') sink.complete();
-  if (behind === 'fails') sink.error(new Error('broken'));
+  if (ending === 'ends') sink.complete();
+  if (ending === 'fails') sink.error(new Error('broken'));
 }
 
 /** The `Observable` of browsers: `subscribe(observer, { signal })` returns nothing, and its callbacks are called without `this`. */
-export function browserObservable(values: Iterable<unknown>, behind: Behind = 'ends'): object & Counted {
+export function browserObservable(values: Iterable<unknown>, ending: Ending = 'ends'): object & Counted {
   let open = 0;
   class Observable {
     get open() {
@@ -59,7 +59,7 @@ export function browserObservable(values: Iterable<unknown>, behind: Behind = 'e
           complete: () => over(complete && (() => complete.call(undefined))),
         },
         given(),
-        behind,
+        ending,
       );
     }
   }
@@ -67,7 +67,7 @@ export function browserObservable(values: Iterable<unknown>, behind: Behind = 'e
 }
 
 /** An Observable as in the draft of ECMAScript, zen-observable, most and core-js. It is recognised by `Symbol.observable` and stopped through the object that `start` receives. */
-export function draftObservable(values: Iterable<unknown>, behind: Behind = 'ends'): object & Counted {
+export function draftObservable(values: Iterable<unknown>, ending: Ending = 'ends'): object & Counted {
   let open = 0;
   const observable = {
     get open() {
@@ -111,7 +111,7 @@ export function draftObservable(values: Iterable<unknown>, behind: Behind = 'end
           },
         },
         given(),
-        behind,
+        ending,
       );
       return subscription;
     },
@@ -120,7 +120,7 @@ export function draftObservable(values: Iterable<unknown>, behind: Behind = 'end
 }
 
 /** An Observable of RxJS 5 and 6. It is recognised by `lift`. It calls the observer's functions on an object derived from the observer, which has its own `unsubscribe`. */
-export function oldRxObservable(values: Iterable<unknown>, behind: Behind = 'ends'): object & Counted {
+export function oldRxObservable(values: Iterable<unknown>, ending: Ending = 'ends'): object & Counted {
   let open = 0;
   const observable = {
     get open() {
@@ -158,7 +158,7 @@ export function oldRxObservable(values: Iterable<unknown>, behind: Behind = 'end
           },
         },
         given(),
-        behind,
+        ending,
       );
       return { unsubscribe };
     },

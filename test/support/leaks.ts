@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect } from 'vitest';
 const SIGNALS = ['SIGINT', 'SIGTERM', 'uncaughtException', 'unhandledRejection', 'exit'];
 
 /** Counts what a pool could leave behind in a process. */
-function footprint(): Record<string, number> {
+function countResources(): Record<string, number> {
   const resources: Record<string, number> = {};
   for (const name of process.getActiveResourcesInfo()) resources[name] = (resources[name] ?? 0) + 1;
   return {
@@ -24,7 +24,7 @@ const pause = (): Promise<void> => new Promise((resolve) => realSetTimeout(resol
 
 /** Returns what has increased since `before`. Decreases are ignored, because the test runner's own timers come and go. */
 function surplus(before: Record<string, number>): Record<string, number> {
-  return Object.fromEntries(Object.entries(footprint()).filter(([name, count]) => count > (before[name] ?? 0)));
+  return Object.fromEntries(Object.entries(countResources()).filter(([name, count]) => count > (before[name] ?? 0)));
 }
 
 /** A joined thread stays visible in `/proc` until the kernel removes it, which takes a while on a busy machine. */
@@ -38,7 +38,7 @@ export function expectNothingLeftBehind(): void {
   let before: Record<string, number>;
   beforeEach(async () => {
     await turn();
-    before = footprint();
+    before = countResources();
   });
   afterEach(async () => {
     const until = realNow() + TIMEOUT_MS;

@@ -1,37 +1,37 @@
 import { inspect } from 'node:util';
 import { isObservable } from 'rxjs';
-import { carelessSolver } from '../fixtures/mutating-solver.mjs';
+import { mutatingSolver } from '../fixtures/mutating-solver.mjs';
 
 /** A task for `fixtures/mutating-solver.mjs`. */
-export interface CarelessTask {
+export interface MutatingTask {
   readonly id: string;
   readonly way: string;
   readonly shape: string;
   /** Number of partial results, child tasks or reports. */
   readonly steps: number;
-  readonly mishap: string;
+  readonly fault: string;
   /** The solver changes them. */
   readonly options?: { readonly uses: string[] };
 }
 
 /** Everything that one task has emitted. */
-export interface HandedOver {
+export interface TaskOutput {
   readonly results: unknown[];
   readonly reports: unknown[];
   readonly thrown: unknown[];
 }
 
 /** The output of each task, by id. */
-export class Ledger extends Map<string, HandedOver> {
-  of({ id }: CarelessTask): HandedOver {
+export class Ledger extends Map<string, TaskOutput> {
+  of({ id }: MutatingTask): TaskOutput {
     if (!this.has(id)) this.set(id, { results: [], reports: [], thrown: [] });
-    return this.get(id) as HandedOver;
+    return this.get(id) as TaskOutput;
   }
 }
 
 /** Solves tasks sequentially without a pool, and clones each value when it is emitted. */
-export async function plainLoop(tasks: readonly CarelessTask[]): Promise<Ledger> {
-  const solve = carelessSolver(false);
+export async function plainLoop(tasks: readonly MutatingTask[]): Promise<Ledger> {
+  const solve = mutatingSolver(false);
   const ledger = new Ledger();
   const queue = [...tasks];
   for (const task of queue) {

@@ -39,17 +39,17 @@ export function start(
     env: { ...env, ...settings },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  const said = { stdout: '', stderr: '' };
+  const logged = { stdout: '', stderr: '' };
   const waiting = new Set<() => void>();
   for (const stream of ['stdout', 'stderr'] as const) {
     child[stream].setEncoding('utf8').on('data', (text: string) => {
-      said[stream] += text;
+      logged[stream] += text;
       for (const look of [...waiting]) look();
     });
   }
   const ended = new Promise<Ending>((resolve, reject) => {
     child.on('error', reject);
-    child.on('close', (code) => resolve({ code, ...said }));
+    child.on('close', (code) => resolve({ code, ...logged }));
   });
   onTestFinished(async () => {
     child.kill('SIGKILL');
@@ -61,14 +61,14 @@ export function start(
     until: (stream, pattern) =>
       new Promise((resolve, reject) => {
         const look = (): void => {
-          const match = said[stream].match(pattern);
+          const match = logged[stream].match(pattern);
           if (!match) return;
           waiting.delete(look);
           resolve(match);
         };
         waiting.add(look);
         look();
-        void ended.then(() => reject(new Error(`ended before ${pattern}:\n${said.stdout}\n${said.stderr}`)));
+        void ended.then(() => reject(new Error(`ended before ${pattern}:\n${logged.stdout}\n${logged.stderr}`)));
       }),
   };
 }

@@ -4,16 +4,16 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { freePorts, mortally, tie } from './nats/nats-server.mjs';
+import { dieWithParentPrefix, freePorts, killOnExit } from './nats/nats-server.mjs';
 
 export async function startRedis() {
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-redis-'));
   const [port] = await freePorts(1);
   const settings = { bind: '127.0.0.1', port, dir: folder, appendonly: 'yes', appendfsync: 'everysec', save: '' };
   const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, `${value}`]);
-  const [command, ...args] = [...mortally(), 'redis-server', ...flags];
+  const [command, ...args] = [...dieWithParentPrefix(), 'redis-server', ...flags];
   const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'ignore'] });
-  tie(child);
+  killOnExit(child);
   const gone = new Promise((resolve) => child.once('close', resolve));
   await new Promise((resolve, reject) => {
     child.once('error', reject);

@@ -28,7 +28,7 @@ describe('tasks', () => {
     expect(backlog.first).toBeUndefined();
   });
 
-  test('wait where they are, and in frames that will come', () => {
+  test('count as waiting both in the backlog and in delayed frames', () => {
     const backlog = new Backlog();
     backlog.add(tasks(0, 'a', 'b'));
     const held = [tasks(2, 'c')];

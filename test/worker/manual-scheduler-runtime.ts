@@ -5,18 +5,18 @@ import type { TaskFactory } from '../../src/base/types/thread-scheduler.js';
 import { SchedulerRuntime } from '../../src/worker/scheduler/scheduler-runtime.js';
 
 /** A scheduler's thread whose clock and event loop the test controls. */
-export class SchedulerByHand {
+export class ManualSchedulerRuntime {
   now = 0;
   /** Calls of `leave` and `exit`, in order. */
   readonly ends: string[] = [];
   /** What the thread sent: `ready`, its tasks as arrays, and each end with its error. */
-  readonly said: unknown[] = [];
+  readonly transcript: unknown[] = [];
   private readonly turns: (() => void)[] = [];
   private readonly runtime: SchedulerRuntime;
 
   constructor(tasks: TaskFactory<unknown, never>, data?: unknown) {
     this.runtime = new SchedulerRuntime(tasks, data, {
-      post: (message, transfer) => void this.said.push(inShort(readSchedulerFrame(detach(message, transfer)))),
+      post: (message, transfer) => void this.transcript.push(inShort(readSchedulerFrame(detach(message, transfer)))),
       now: () => this.now,
       later: (work) => void this.turns.push(work),
       leave: () => void this.ends.push('leave'),

@@ -24,11 +24,11 @@ interface Given {
 }
 
 /** A worker whose clock and event loop the test controls. */
-export class WorkerByHand {
+export class ManualSolverRuntime {
   now = 0;
   /** Calls of `leave` and `exit`, in order. */
   readonly ends: string[] = [];
-  readonly said: UpFrame[] = [];
+  readonly transcript: UpFrame[] = [];
   /** Objects that were transferred with the frames. */
   readonly moved: object[] = [];
   readonly block: ReturnType<typeof createLeaseBlock>;
@@ -54,7 +54,7 @@ export class WorkerByHand {
       {
         post: (message, transfer = []) => {
           const copy = structuredClone(message);
-          this.said.push(...(isPacked(copy) ? this.reader.receive(copy) : [copy]));
+          this.transcript.push(...(isPacked(copy) ? this.reader.receive(copy) : [copy]));
           this.moved.push(...transfer);
         },
         gate: given.gate,
@@ -89,7 +89,7 @@ export class WorkerByHand {
 
   /** Sent frames in short: `ready`, `3=result`, `4!`, `5+0:first second`, `5.` (results came before), `stopped` … */
   get words(): string[] {
-    return this.said.flatMap((frame) => {
+    return this.transcript.flatMap((frame) => {
       if (frame.type === 'outcomes') return answers(frame);
       if (frame.type === 'parts')
         return frame.runs.map(([lease, from, values]) => `${lease}+${from}:${values.join(' ')}`);
@@ -98,7 +98,7 @@ export class WorkerByHand {
   }
 
   get outcomes(): OutcomesFrame[] {
-    return this.said.filter((frame) => frame.type === 'outcomes');
+    return this.transcript.filter((frame) => frame.type === 'outcomes');
   }
 }
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { runs } from '../support/property-runs.js';
-import { SchedulerByHand } from './manual-scheduler-runtime.js';
+import { ManualSchedulerRuntime } from './manual-scheduler-runtime.js';
 import { settled } from './manual-solver-runtime.js';
 
 /** Events of a scheduler's thread, in any order. `tick` is the time that the next tasks take. */
@@ -22,7 +22,7 @@ const world = fc.record({
 it('never sends more than was requested, in order, and is released exactly once, for any sequence of events', () =>
   fc.assert(
     fc.asyncProperty(world, async ({ steps, length, isAsync, throws, closes }) => {
-      const held: { thread?: SchedulerByHand } = {};
+      const held: { thread?: ManualSchedulerRuntime } = {};
       let [asked, ended, each] = [0, 0, 0];
       function* tasks(): Generator<number> {
         try {
@@ -38,10 +38,10 @@ it('never sends more than was requested, in order, and is released exactly once,
       async function* asyncTasks(): AsyncGenerator<number> {
         yield* tasks();
       }
-      const thread = new SchedulerByHand(isAsync ? asyncTasks : tasks);
+      const thread = new ManualSchedulerRuntime(isAsync ? asyncTasks : tasks);
       held.thread = thread;
       let requested = 0;
-      const sent = (): number[] => thread.said.filter((said) => isTasks(said)).flat() as number[];
+      const sent = (): number[] => thread.transcript.filter((transcript) => isTasks(transcript)).flat() as number[];
       for (const one of steps) {
         if (one.do === 'request') {
           requested += one.count;
@@ -55,16 +55,17 @@ it('never sends more than was requested, in order, and is released exactly once,
       if (closes) thread.close();
       do await settled();
       while (thread.turn());
-      const isThrough = requested > length;
+      const isFinished = requested > length;
       if (!closes) expect(sent()).toHaveLength(Math.min(requested, length));
-      if (!closes && !isThrough) thread.close();
+      if (!closes && !isFinished) thread.close();
       await settled();
       expect(ended).toBe(requested > 0 ? 1 : 0);
       expect(thread.ends).toEqual(['leave']);
-      expect(['ended', 'released']).toContain(nameOf(thread.said.at(-1)));
+      expect(['ended', 'released']).toContain(nameOf(thread.transcript.at(-1)));
     }),
     runs(300),
   ));
 
-const isTasks = (said: unknown): said is number[] => Array.isArray(said) && typeof said[0] === 'number';
-const nameOf = (said: unknown): unknown => (Array.isArray(said) ? said[0] : said);
+const isTasks = (transcript: unknown): transcript is number[] =>
+  Array.isArray(transcript) && typeof transcript[0] === 'number';
+const nameOf = (transcript: unknown): unknown => (Array.isArray(transcript) ? transcript[0] : transcript);

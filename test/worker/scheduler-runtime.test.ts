@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { transfer } from '../../src/worker/transfer.js';
-import { SchedulerByHand } from './manual-scheduler-runtime.js';
+import { ManualSchedulerRuntime } from './manual-scheduler-runtime.js';
 import { gate, settled } from './manual-solver-runtime.js';
 
 /** Creates a scheduler that counts up and records the calls it gets. `each` runs before each task. */
@@ -27,57 +27,57 @@ const kinds = ['tasks', 'asyncTasks'] as const;
 describe.each(kinds)('a scheduler of %s', (kind) => {
   it('is ready before it receives any demand', async () => {
     const { facts, [kind]: tasks } = counting(3);
-    const { said } = new SchedulerByHand(tasks);
+    const { transcript } = new ManualSchedulerRuntime(tasks);
     await settled();
-    expect(said).toEqual(['ready']);
+    expect(transcript).toEqual(['ready']);
     expect(facts.asked).toBe(0);
   });
 
   it('pulls the requested number of tasks and sends them as a batch', async () => {
     const { facts, [kind]: tasks } = counting(10);
-    const thread = new SchedulerByHand(tasks);
+    const thread = new ManualSchedulerRuntime(tasks);
     thread.request(2);
     thread.request(1);
     await settled();
     thread.turn();
     await settled();
-    expect(thread.said.slice(1).flat()).toEqual([0, 1, 2]);
+    expect(thread.transcript.slice(1).flat()).toEqual([0, 1, 2]);
     expect(facts.asked).toBe(3);
     thread.request(4);
     await settled();
-    expect(thread.said.at(-1)).toEqual([3, 4, 5, 6]);
+    expect(thread.transcript.at(-1)).toEqual([3, 4, 5, 6]);
     expect(facts.asked).toBe(7);
   });
 
   it('completes after its last task, then exits', async () => {
     const { facts, [kind]: tasks } = counting(2);
-    const thread = new SchedulerByHand(tasks);
+    const thread = new ManualSchedulerRuntime(tasks);
     thread.request(5);
     await settled();
-    expect(thread.said).toEqual(['ready', [0, 1], 'ended']);
+    expect(thread.transcript).toEqual(['ready', [0, 1], 'ended']);
     expect(thread.ends).toEqual(['leave']);
     thread.close();
     thread.request(1);
     await settled();
     expect(facts.returned).toBe(1);
-    expect(thread.said).toHaveLength(3);
+    expect(thread.transcript).toHaveLength(3);
   });
 
   it('flushes its tasks and yields to the event loop after about 4 ms of work', async () => {
-    const held: { thread?: SchedulerByHand } = {};
+    const held: { thread?: ManualSchedulerRuntime } = {};
     const { facts, [kind]: tasks } = counting(1_000, () => {
       if (held.thread) held.thread.now += 2;
     });
-    const thread = new SchedulerByHand(tasks);
+    const thread = new ManualSchedulerRuntime(tasks);
     held.thread = thread;
     thread.request(1_000);
     await settled();
     expect(facts.asked).toBeLessThan(5);
-    expect(thread.said).toEqual(['ready']);
+    expect(thread.transcript).toEqual(['ready']);
     const { asked } = facts;
     thread.turn();
     await settled();
-    expect(thread.said[1]).toHaveLength(asked);
+    expect(thread.transcript[1]).toHaveLength(asked);
     expect(facts.asked).toBeGreaterThan(asked);
     thread.close();
     await settled();
@@ -85,7 +85,7 @@ describe.each(kinds)('a scheduler of %s', (kind) => {
     const { asked: askedAtTheEnd } = facts;
     while (thread.turn()) await settled();
     expect(facts.asked).toBe(askedAtTheEnd);
-    expect(thread.said.at(-1)).toBe('released');
+    expect(thread.transcript.at(-1)).toBe('released');
   });
 
   it('sends the tasks that it produced before it threw', async () => {
@@ -93,16 +93,16 @@ describe.each(kinds)('a scheduler of %s', (kind) => {
     const { [kind]: tasks } = counting(5, (n) => {
       if (n === 2) throw error;
     });
-    const thread = new SchedulerByHand(tasks);
+    const thread = new ManualSchedulerRuntime(tasks);
     thread.request(5);
     await settled();
-    expect(thread.said).toEqual(['ready', [0, 1], ['ended', error]]);
+    expect(thread.transcript).toEqual(['ready', [0, 1], ['ended', error]]);
     expect(thread.ends).toEqual(['leave']);
   });
 
   it('is released once when it is closed, then exits', async () => {
     const { facts, [kind]: tasks } = counting(5);
-    const thread = new SchedulerByHand(tasks);
+    const thread = new ManualSchedulerRuntime(tasks);
     thread.request(1);
     await settled();
     thread.turn();
@@ -110,13 +110,13 @@ describe.each(kinds)('a scheduler of %s', (kind) => {
     thread.close();
     await settled();
     expect(facts).toEqual({ asked: 1, returned: 1 });
-    expect(thread.said.slice(1)).toEqual([[0], 'released']);
+    expect(thread.transcript.slice(1)).toEqual([[0], 'released']);
     expect(thread.ends).toEqual(['leave']);
   });
 
   it('exits immediately on request', () => {
     const { facts, [kind]: tasks } = counting(5);
-    const thread = new SchedulerByHand(tasks);
+    const thread = new ManualSchedulerRuntime(tasks);
     thread.exit();
     expect(thread.ends).toEqual(['exit']);
     expect(facts.returned).toBe(0);
@@ -126,24 +126,24 @@ describe.each(kinds)('a scheduler of %s', (kind) => {
 describe('a scheduler that waits', () => {
   it('sends its buffered tasks in the meantime', async () => {
     const waiting = gate();
-    const thread = new SchedulerByHand(async function* () {
+    const thread = new ManualSchedulerRuntime(async function* () {
       yield 1;
       await waiting.promise;
       yield 2;
     });
     thread.request(10);
     await settled();
-    expect(thread.said).toEqual(['ready']);
+    expect(thread.transcript).toEqual(['ready']);
     thread.turn();
-    expect(thread.said).toEqual(['ready', [1]]);
+    expect(thread.transcript).toEqual(['ready', [1]]);
     waiting.open();
     await settled();
-    expect(thread.said).toEqual(['ready', [1], [2], 'ended']);
+    expect(thread.transcript).toEqual(['ready', [1], [2], 'ended']);
   });
 
   it('is released when its await settles, and exits after its finally block', async () => {
     const [waiting, cleaning] = [gate(), gate()];
-    const thread = new SchedulerByHand(async function* () {
+    const thread = new ManualSchedulerRuntime(async function* () {
       try {
         await waiting.promise;
         yield 1;
@@ -159,13 +159,13 @@ describe('a scheduler that waits', () => {
     expect(thread.ends).toEqual([]);
     cleaning.open();
     await settled();
-    expect(thread.said).toEqual(['ready', [1], 'released']);
+    expect(thread.transcript).toEqual(['ready', [1], 'released']);
     expect(thread.ends).toEqual(['leave']);
   });
 
   it('reports an error from its finally block', async () => {
     const error = new Error('while releasing');
-    const thread = new SchedulerByHand(() => ({
+    const thread = new ManualSchedulerRuntime(() => ({
       [Symbol.asyncIterator]: () => ({
         next: async () => ({ value: 1 }),
         return: () => Promise.reject(error),
@@ -174,29 +174,29 @@ describe('a scheduler that waits', () => {
     thread.request(1);
     thread.close();
     await settled();
-    expect(thread.said).toEqual(['ready', [1], ['released', error]]);
+    expect(thread.transcript).toEqual(['ready', [1], ['released', error]]);
   });
 });
 
 describe('the tasks of a scheduler', () => {
   it('may be any value', () => {
     const values = [undefined, 0, '', false, null];
-    const thread = new SchedulerByHand(() => values);
+    const thread = new ManualSchedulerRuntime(() => values);
     thread.request(10);
-    expect(thread.said).toEqual(['ready', values, 'ended']);
+    expect(thread.transcript).toEqual(['ready', values, 'ended']);
   });
 
   it('are transferred on request', () => {
     const buffer = new ArrayBuffer(2 ** 17);
-    const thread = new SchedulerByHand(() => [1, transfer({ buffer }, [buffer]), transfer(undefined, [])]);
+    const thread = new ManualSchedulerRuntime(() => [1, transfer({ buffer }, [buffer]), transfer(undefined, [])]);
     thread.request(3);
-    expect(thread.said.slice(1).flat()).toMatchObject([1, { buffer: { byteLength: 2 ** 17 } }, undefined]);
+    expect(thread.transcript.slice(1).flat()).toMatchObject([1, { buffer: { byteLength: 2 ** 17 } }, undefined]);
     expect(buffer.byteLength).toBe(0);
   });
 
   it('that cannot be cloned fail and release the scheduler, after the earlier tasks', async () => {
     let returned = 0;
-    const thread = new SchedulerByHand(function* () {
+    const thread = new ManualSchedulerRuntime(function* () {
       try {
         yield 1;
         yield () => 2;
@@ -207,14 +207,14 @@ describe('the tasks of a scheduler', () => {
     });
     thread.request(10);
     await settled();
-    expect(thread.said).toEqual(['ready', [1], ['ended', expect.objectContaining({ name: 'DataCloneError' })]]);
+    expect(thread.transcript).toEqual(['ready', [1], ['ended', expect.objectContaining({ name: 'DataCloneError' })]]);
     expect(returned).toBe(1);
   });
 
   it('come from its data', () => {
-    const thread = new SchedulerByHand((count: number) => new Array(count).fill('task'), 2);
+    const thread = new ManualSchedulerRuntime((count: number) => new Array(count).fill('task'), 2);
     thread.request(9);
-    expect(thread.said[1]).toEqual(['task', 'task']);
+    expect(thread.transcript[1]).toEqual(['task', 'task']);
   });
 
   it.each<[string, () => unknown, string]>([
@@ -229,8 +229,10 @@ describe('the tasks of a scheduler', () => {
     ['returns a string', () => 'abc', 'it returned "abc"'],
     ['returns nothing', () => undefined, 'it returned undefined'],
   ])('do not come from a function that %s', (_, tasks, message) => {
-    const thread = new SchedulerByHand(tasks as () => []);
-    expect(thread.said).toEqual([['ended', expect.objectContaining({ message: expect.stringContaining(message) })]]);
+    const thread = new ManualSchedulerRuntime(tasks as () => []);
+    expect(thread.transcript).toEqual([
+      ['ended', expect.objectContaining({ message: expect.stringContaining(message) })],
+    ]);
     expect(thread.ends).toEqual(['leave']);
   });
 });

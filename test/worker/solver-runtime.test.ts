@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { decodeError } from '../../src/base/protocol/decode-error.js';
 import { runningLeases } from '../../src/base/protocol/shared-lease-state.js';
-import { abort, broadcast, gate, settled, stop, stopNow, tasks, WorkerByHand } from './manual-solver-runtime.js';
+import { abort, broadcast, gate, ManualSolverRuntime, settled, stop, stopNow, tasks } from './manual-solver-runtime.js';
 
 /** Creates a worker that records the messages it gets. The test decides when messages in `slow` are received. */
 function listening(...slow: string[]) {
   const log: string[] = [];
   const gates = new Map(slow.map((message) => [message, gate()]));
-  const worker = new WorkerByHand(
+  const worker = new ManualSolverRuntime(
     (task: string) => {
       log.push(task);
       return task.toUpperCase();
@@ -53,7 +53,7 @@ describe('broadcasts', () => {
   test('that arrive before setup has finished wait for it, as tasks do', async () => {
     const set = gate();
     const log: string[] = [];
-    const worker = new WorkerByHand((task: string) => void log.push(task), {
+    const worker = new ManualSolverRuntime((task: string) => void log.push(task), {
       hooks: { setup: () => set.promise, onBroadcast: (message) => void log.push(`«${message}`) },
     }).start();
     worker.receive(broadcast('1'), tasks(0, 'a'));
@@ -69,7 +69,7 @@ describe('broadcasts', () => {
     const { worker, log, open } = listening('1');
     worker.start();
     const first = gate();
-    const slow = new WorkerByHand((task: string) => (task === 'a' ? first.promise : task), {
+    const slow = new ManualSolverRuntime((task: string) => (task === 'a' ? first.promise : task), {
       hooks: { onBroadcast: () => gate().promise },
     }).start();
     slow.receive(tasks(0, 'a', 'b'), broadcast('1'));
@@ -82,21 +82,21 @@ describe('broadcasts', () => {
   });
 
   test('are ignored without a hook', () => {
-    const worker = new WorkerByHand((task: string) => task).start();
+    const worker = new ManualSolverRuntime((task: string) => task).start();
     worker.receive(broadcast('1'), tasks(0, 'a'));
     expect(worker.words).toEqual(['ready', '0=a']);
   });
 
   test('can queue up in thousands behind a pending one', async () => {
-    let heard = 0;
+    let observed = 0;
     const first = gate();
-    const worker = new WorkerByHand((task: string) => task, {
-      hooks: { onBroadcast: (message) => (++heard === 1 ? first.promise : message) },
+    const worker = new ManualSolverRuntime((task: string) => task, {
+      hooks: { onBroadcast: (message) => (++observed === 1 ? first.promise : message) },
     }).start();
     for (let i = 0; i < 5_000; i++) worker.receive(broadcast(i));
     first.open();
     await settled();
-    expect(heard).toBe(5_000);
+    expect(observed).toBe(5_000);
   });
 });
 
@@ -162,7 +162,7 @@ describe('a broadcast that fails', () => {
   ])('%s ends the worker with the reason, and nothing follows', async (_, isAsync) => {
     const failure = gate();
     const log: string[] = [];
-    const worker = new WorkerByHand((task: string) => void log.push(task), {
+    const worker = new ManualSolverRuntime((task: string) => void log.push(task), {
       hooks: {
         onBroadcast: () => {
           if (isAsync) return failure.promise;
@@ -177,7 +177,7 @@ describe('a broadcast that fails', () => {
     await settled();
     worker.receive(broadcast('2'), tasks(1, 'b'), stop, { type: 'exit' });
     expect(worker.words).toEqual(['ready', 'failed']);
-    const failed = worker.said[1];
+    const failed = worker.transcript[1];
     expect(failed?.type === 'failed' && decodeError(failed.error)).toMatchObject({
       name: 'RangeError',
       message: 'no such mode',
@@ -188,7 +188,7 @@ describe('a broadcast that fails', () => {
   test('sends finished results, starts no queued task, and does not report tasks that finish later', async () => {
     const gates = [gate(), gate()];
     const begun: number[] = [];
-    const worker = new WorkerByHand(
+    const worker = new ManualSolverRuntime(
       (at: number) => {
         begun.push(at);
         return at === 0 ? 'done' : gates[at - 1]?.promise;
@@ -218,7 +218,7 @@ describe('a broadcast that fails', () => {
 describe('worker shutdown', () => {
   test('after a failed setup sends the reason and nothing else', async () => {
     const torn: string[] = [];
-    const worker = new WorkerByHand((task: string) => task, {
+    const worker = new ManualSolverRuntime((task: string) => task, {
       hooks: { setup: () => Promise.reject(new Error('no database')), teardown: () => void torn.push('teardown') },
     }).start();
     worker.receive(tasks(0, 'a'), stop);
@@ -229,7 +229,9 @@ describe('worker shutdown', () => {
   test('by an exit is immediate and skips teardown, even during a task', async () => {
     const first = gate();
     const torn: string[] = [];
-    const worker = new WorkerByHand(() => first.promise, { hooks: { teardown: () => torn.push('teardown') } }).start();
+    const worker = new ManualSolverRuntime(() => first.promise, {
+      hooks: { teardown: () => torn.push('teardown') },
+    }).start();
     worker.receive(tasks(0, 'a'), { type: 'exit' });
     first.open();
     await settled();
@@ -239,8 +241,8 @@ describe('worker shutdown', () => {
 
   test('by an exit is also immediate during setup or teardown', async () => {
     const slow = gate();
-    const starting = new WorkerByHand(() => 1, { hooks: { setup: () => slow.promise } }).start();
-    const stopping = new WorkerByHand(() => 1, { hooks: { teardown: () => slow.promise } }).start();
+    const starting = new ManualSolverRuntime(() => 1, { hooks: { setup: () => slow.promise } }).start();
+    const stopping = new ManualSolverRuntime(() => 1, { hooks: { teardown: () => slow.promise } }).start();
     starting.receive({ type: 'exit' });
     stopping.receive(stop, { type: 'exit' });
     slow.open();
@@ -251,7 +253,7 @@ describe('worker shutdown', () => {
 
   test('by a stop sends `stopped` last, after every outcome', async () => {
     const first = gate();
-    const worker = new WorkerByHand((task: string) => (task === 'a' ? first.promise : task)).start();
+    const worker = new ManualSolverRuntime((task: string) => (task === 'a' ? first.promise : task)).start();
     worker.receive(tasks(0, 'a', 'b'), stop);
     first.open('A');
     await settled();
@@ -266,7 +268,7 @@ describe('a worker that its own code closes', () => {
     const first = gate();
     const begun: string[] = [];
     let finish = (): number[] => [];
-    const worker = new WorkerByHand(
+    const worker = new ManualSolverRuntime(
       (task: string) => {
         begun.push(task);
         if (task === 'waits') return new Promise(() => undefined);
@@ -290,7 +292,7 @@ describe('a worker that its own code closes', () => {
     const setup = (): void => {
       finish = worker.close();
     };
-    const worker = new WorkerByHand((task) => task, { hooks: { setup } });
+    const worker = new ManualSolverRuntime((task) => task, { hooks: { setup } });
     worker.start();
     expect(finish()).toEqual([]);
     expect(worker.words).toEqual([]);

@@ -7,20 +7,20 @@ import { describe, expect, it, vi } from 'vitest';
 import { decodeError } from '../../src/base/protocol/decode-error.js';
 import { runningLeases } from '../../src/base/protocol/shared-lease-state.js';
 import { transfer } from '../../src/worker/transfer.js';
-import { abort, credit, settled, stopNow, task, tasks, WorkerByHand } from './manual-solver-runtime.js';
+import { abort, credit, ManualSolverRuntime, settled, stopNow, task, tasks } from './manual-solver-runtime.js';
 
 /** Returns what the worker has sent since `ready`. */
-const said = (worker: WorkerByHand): string[] => worker.words.slice(1);
+const transcript = (worker: ManualSolverRuntime): string[] => worker.words.slice(1);
 
 /** Runs the worker until nothing is left that can happen by itself. */
-async function play(worker: WorkerByHand): Promise<void> {
+async function play(worker: ManualSolverRuntime): Promise<void> {
   for (let i = 0; i < 5; i++) {
     worker.turn();
     await settled();
   }
 }
 
-function failure(worker: WorkerByHand): Error {
+function failure(worker: ManualSolverRuntime): Error {
   const frame = worker.outcomes.find(({ failed }) => failed);
   return decodeError(frame?.values[frame.failed?.[0] as number] as never) as Error;
 }
@@ -69,10 +69,12 @@ describe('a source of streaming results', () => {
     ['an async iterable', () => ({ [Symbol.asyncIterator]: () => new Log().later(3) })],
     ['a readable stream', () => ReadableStream.from([0, 1, 2])],
   ])('may be %s: its results are sent in order, followed by completion', async (_, make) => {
-    const worker = new WorkerByHand(make).start();
+    const worker = new ManualSolverRuntime(make).start();
     worker.receive(task(0, 'a'));
     await play(worker);
-    expect(said(worker).join()).toMatch(/^(0\+0:0 1 2|0\+0:0,0\+1:1,0\+2:2|0\+0:0 1,0\+2:2|0\+0:0,0\+1:1 2),0\.$/);
+    expect(transcript(worker).join()).toMatch(
+      /^(0\+0:0 1 2|0\+0:0,0\+1:1,0\+2:2|0\+0:0 1,0\+2:2|0\+0:0,0\+1:1 2),0\.$/,
+    );
   });
 
   it.each<[string, unknown]>([
@@ -85,33 +87,33 @@ describe('a source of streaming results', () => {
     ['nothing', undefined],
     ['null', null],
   ])('is not %s: that is one result', async (_, result) => {
-    const worker = new WorkerByHand(() => result).start();
+    const worker = new ManualSolverRuntime(() => result).start();
     worker.receive(task(0, 'a'));
     expect(worker.outcomes[0]).toMatchObject({ values: [result] });
     expect(worker.outcomes[0]?.ended).toBeUndefined();
   });
 
   it('may have no result at all', async () => {
-    const worker = new WorkerByHand((what: string) => (what === 'a' ? new Log().numbers(0) : EMPTY)).start();
+    const worker = new ManualSolverRuntime((what: string) => (what === 'a' ? new Log().numbers(0) : EMPTY)).start();
     worker.receive(task(0, 'a'), task(1, 'b'));
     await play(worker);
-    expect(said(worker)).toEqual(['0.', '1.']);
+    expect(transcript(worker)).toEqual(['0.', '1.']);
   });
 
   it.each([selection, asyncSelection])('is closed through its iterator, not its own methods: %#', async (make) => {
     const result = make();
-    const worker = new WorkerByHand(() => result).start();
+    const worker = new ManualSolverRuntime(() => result).start();
     worker.receive(task(0, 'a', 0));
     await play(worker);
-    expect([said(worker), result.isReturned]).toEqual([['0!'], false]);
+    expect([transcript(worker), result.isReturned]).toEqual([['0!'], false]);
   });
 
   it('is rejected and closed without starting if a single result is expected', async () => {
     const log = new Log();
-    const worker = new WorkerByHand(() => log.numbers()).start();
+    const worker = new ManualSolverRuntime(() => log.numbers()).start();
     worker.receive(task(0, 'a', 0));
     await play(worker);
-    expect(said(worker)).toEqual(['0!']);
+    expect(transcript(worker)).toEqual(['0!']);
     expect(failure(worker).message).toBe(
       'the solver returned a Generator, which streams results, but this task can have only one: return an array instead. Streaming results are not supported with remote(), with a journal plus withPayload or onOutcome, or with onOutcome but no processResult. In place of run() on a local pool, use solveWith()',
     );
@@ -138,10 +140,10 @@ describe('a stream', () => {
   ])('%s, is rejected by its name, and closed', async (_, make, credit, words) => {
     const stream = make();
     const closed = isWeb(stream) ? isClosed(stream) : once(stream as Readable, 'close');
-    const worker = new WorkerByHand(() => stream).start();
+    const worker = new ManualSolverRuntime(() => stream).start();
     worker.receive(task(0, 'a', credit));
     await play(worker);
-    expect(said(worker)).toEqual(['0!']);
+    expect(transcript(worker)).toEqual(['0!']);
     expect(failure(worker).message).toContain(`the solver returned ${words}`);
     await closed;
   });
@@ -151,14 +153,14 @@ describe('a stream', () => {
     ['of the web', () => Readable.toWeb(Readable.from(['a', 'b']))],
     ['of lines, which can be written to', () => createInterface({ input: Readable.from(['a\nb\n']) })],
   ])('%s emits its chunks', async (_, make) => {
-    const worker = new WorkerByHand(() => make()).start();
+    const worker = new ManualSolverRuntime(() => make()).start();
     worker.receive(task(0, 'a', 9));
-    while (!said(worker).includes('0.')) {
+    while (!transcript(worker).includes('0.')) {
       await new Promise((resolve) => setImmediate(resolve));
       await play(worker);
     }
-    expect(said(worker).filter((word) => !word.startsWith('0+'))).toEqual(['0.']);
-    expect(said(worker).join().match(/[ab]/g)).toEqual(['a', 'b']);
+    expect(transcript(worker).filter((word) => !word.startsWith('0+'))).toEqual(['0.']);
+    expect(transcript(worker).join().match(/[ab]/g)).toEqual(['a', 'b']);
   });
 });
 
@@ -176,7 +178,7 @@ describe('credit', () => {
     ['async generator', (log: Log) => log.later()],
   ])('a %s is not pulled beyond its credit', async (_, make) => {
     const log = new Log();
-    const worker = new WorkerByHand(() => make(log)).start();
+    const worker = new ManualSolverRuntime(() => make(log)).start();
     worker.receive(task(0, 'a', 2));
     await play(worker);
     expect(log.lines).toEqual(['0', '1']);
@@ -187,18 +189,20 @@ describe('credit', () => {
   });
 
   it('is not needed for the values of an Observable, but for its end', async () => {
-    const worker = new WorkerByHand(() => range(0, 5)).start();
+    const worker = new ManualSolverRuntime(() => range(0, 5)).start();
     worker.receive(task(0, 'a', 2));
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0 1 2 3 4']);
+    expect(transcript(worker)).toEqual(['0+0:0 1 2 3 4']);
     worker.receive(credit(0, 9));
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0 1 2 3 4', '0.']);
+    expect(transcript(worker)).toEqual(['0+0:0 1 2 3 4', '0.']);
   });
 
   it('buffers a million numbers from an Observable', async () => {
     let isComplete = false;
-    const worker = new WorkerByHand(() => range(0, 1e6).pipe(tap({ complete: () => (isComplete = true) }))).start();
+    const worker = new ManualSolverRuntime(() =>
+      range(0, 1e6).pipe(tap({ complete: () => (isComplete = true) })),
+    ).start();
     worker.receive(task(0, 'a', 2));
     await play(worker);
     expect([isComplete, worker.outcomes]).toEqual([true, []]);
@@ -206,7 +210,7 @@ describe('credit', () => {
 
   it('frees buffer capacity as results are sent', async () => {
     const source$ = new Subject<string>();
-    const worker = new WorkerByHand(() => source$).start();
+    const worker = new ManualSolverRuntime(() => source$).start();
     worker.receive(task(0, 'a', 1));
     const text = 'x'.repeat(2 ** 20);
     let emitted = 0;
@@ -225,11 +229,11 @@ describe('credit', () => {
     const endless$ = new Observable((subscriber) => {
       while (!subscriber.closed) subscriber.next(emitted++ < 16 ? 0 : wrap(new Uint8Array(2 ** 20)));
     });
-    const worker = new WorkerByHand(() => endless$).start();
+    const worker = new ManualSolverRuntime(() => endless$).start();
     worker.receive(task(0, 'a', 16));
     await play(worker);
     expect(emitted).toBe(256 + 16 + 1);
-    const sentBytes = worker.said.reduce((sum, frame) => sum + (frame.type === 'parts' ? frame.bytes : 0), 0);
+    const sentBytes = worker.transcript.reduce((sum, frame) => sum + (frame.type === 'parts' ? frame.bytes : 0), 0);
     expect(sentBytes / 2 ** 20).toBeCloseTo(16);
     expect(failure(worker).message).toContain('256 MiB of results ahead');
   });
@@ -238,7 +242,7 @@ describe('credit', () => {
     'keeps results intact if a getter of one makes the Observable of task %i emit and end',
     async (at) => {
       const sources = [new Subject<unknown>(), new Subject<unknown>()];
-      const worker = new WorkerByHand((index: number) => sources[index], { concurrency: 2 }).start();
+      const worker = new ManualSolverRuntime((index: number) => sources[index], { concurrency: 2 }).start();
       worker.receive(task(0, 0), task(1, 1));
       await play(worker);
       const inner = ['inner'];
@@ -250,17 +254,17 @@ describe('credit', () => {
       };
       sources[0]?.next(Object.defineProperty({}, 'late', { get, enumerable: true }));
       await play(worker);
-      const sent = worker.said.flatMap((frame) =>
+      const sent = worker.transcript.flatMap((frame) =>
         frame.type === 'parts' ? frame.runs.flatMap(([, , all]) => all) : [],
       );
       expect(sent).toEqual([{ late: 'outer' }, ['inner']]);
-      expect(said(worker).at(-1)).toBe(`${at}.`);
+      expect(transcript(worker).at(-1)).toBe(`${at}.`);
     },
   );
 
   it('lets an Observable be a little ahead forever', async () => {
     const source$ = new Subject<number>();
-    const worker = new WorkerByHand(() => source$).start();
+    const worker = new ManualSolverRuntime(() => source$).start();
     worker.receive(task(0, 'a', 1));
     source$.next(0);
     for (let n = 1; n < 5_000; n++) {
@@ -269,36 +273,38 @@ describe('credit', () => {
       worker.receive(credit(0, 2 * n + 1));
     }
     await play(worker);
-    const sent = worker.said.flatMap((frame) => (frame.type === 'parts' ? frame.runs.flatMap(([, , all]) => all) : []));
+    const sent = worker.transcript.flatMap((frame) =>
+      frame.type === 'parts' ? frame.runs.flatMap(([, , all]) => all) : [],
+    );
     expect(sent).toEqual([0, ...[...Array(4_999).keys()].flatMap((n) => [n + 1, -n - 1])]);
   });
 
   it('is per task, so other slots continue', async () => {
-    const worker = new WorkerByHand((what: string) => (what === 'a' ? new Log().numbers() : what), {
+    const worker = new ManualSolverRuntime((what: string) => (what === 'a' ? new Log().numbers() : what), {
       concurrency: 2,
     }).start();
     worker.receive(task(0, 'a', 1), tasks(1, 'b', 'c'));
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0', '1=b', '2=c']);
+    expect(transcript(worker)).toEqual(['0+0:0', '1=b', '2=c']);
   });
 
   it('is not needed for results that were delivered before', async () => {
     const log = new Log();
-    const worker = new WorkerByHand(() => log.numbers()).start();
+    const worker = new ManualSolverRuntime(() => log.numbers()).start();
     worker.receive(task(0, 'a', 2, 3));
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:3 4']);
+    expect(transcript(worker)).toEqual(['0+0:3 4']);
     expect(log.lines).toEqual(['0', '1', '2', '3', '4']);
   });
 
   it('skips the single result of a task whose earlier attempt streamed results', async () => {
-    const worker = new WorkerByHand((what) => what).start();
+    const worker = new ManualSolverRuntime((what) => what).start();
     worker.receive(task(0, 'a', 1, 3));
-    expect(said(worker)).toEqual(['0.']);
+    expect(transcript(worker)).toEqual(['0.']);
   });
 
   it('counts none of many waits that are shorter than a millisecond', async () => {
-    const worker = new WorkerByHand(() => new Log().numbers(100)).start();
+    const worker = new ManualSolverRuntime(() => new Log().numbers(100)).start();
     worker.now = 10;
     worker.receive(task(0, 'a', 1));
     await play(worker);
@@ -311,7 +317,7 @@ describe('credit', () => {
   });
 
   it('pauses the task clock while the task waits for it', async () => {
-    const worker = new WorkerByHand(() => new Log().numbers(2)).start();
+    const worker = new ManualSolverRuntime(() => new Log().numbers(2)).start();
     worker.now = 10;
     worker.receive(task(0, 'a', 1));
     await play(worker);
@@ -322,35 +328,35 @@ describe('credit', () => {
     worker.receive(credit(0, 3));
     expect(runningLeases(worker.block)).toEqual([]);
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0', '0+1:1', '0.']);
+    expect(transcript(worker)).toEqual(['0+0:0', '0+1:1', '0.']);
   });
 });
 
 describe('time slicing', () => {
   it('a long-running generator yields to the event loop and flushes its results', async () => {
-    const worker: WorkerByHand = new WorkerByHand(function* () {
+    const worker: ManualSolverRuntime = new ManualSolverRuntime(function* () {
       for (let n = 0; n < 6; n++) {
         worker.now += 2;
         yield n;
       }
     }).start();
     worker.receive(task(0, 'a'));
-    expect(said(worker)).toEqual(['0+0:0 1']);
+    expect(transcript(worker)).toEqual(['0+0:0 1']);
     worker.turn();
-    expect(said(worker)).toEqual(['0+0:0 1', '0+2:2 3']);
+    expect(transcript(worker)).toEqual(['0+0:0 1', '0+2:2 3']);
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0 1', '0+2:2 3', '0+4:4 5', '0.']);
+    expect(transcript(worker)).toEqual(['0+0:0 1', '0+2:2 3', '0+4:4 5', '0.']);
   });
 
   it('continues with the next task after a task that ended by itself', async () => {
-    const worker = new WorkerByHand((what: string) => (what === 'b' ? 'one' : new Log().later(1))).start();
+    const worker = new ManualSolverRuntime((what: string) => (what === 'b' ? 'one' : new Log().later(1))).start();
     worker.receive({ ...tasks(0, 'a', 'b', 'c'), credit: 9 });
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0', '0.', '1=one', '2+0:0', '2.']);
+    expect(transcript(worker)).toEqual(['0+0:0', '0.', '1=one', '2+0:0', '2.']);
   });
 
   it('child tasks are sent with the outcome', async () => {
-    const worker = new WorkerByHand(function* (_, { enqueue }) {
+    const worker = new ManualSolverRuntime(function* (_, { enqueue }) {
       enqueue('x' as never);
       yield 1;
       enqueue('y' as never);
@@ -386,10 +392,10 @@ describe('failure', () => {
         ),
     ],
   ])('of %s comes after its results', async (_, make) => {
-    const worker = new WorkerByHand(make).start();
+    const worker = new ManualSolverRuntime(make).start();
     worker.receive(task(0, 'a'));
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0', '0!']);
+    expect(transcript(worker)).toEqual(['0+0:0', '0!']);
     expect(failure(worker)).toMatchObject({ name: 'RangeError', message: 'no more' });
   });
 
@@ -414,16 +420,16 @@ describe('failure', () => {
       }),
     ],
   ])('of %s fails the task', async (_, make) => {
-    const worker = new WorkerByHand(make).start();
+    const worker = new ManualSolverRuntime(make).start();
     worker.receive(task(0, 'a'));
     await play(worker);
-    expect(said(worker)).toEqual(['0!']);
+    expect(transcript(worker)).toEqual(['0!']);
     expect(failure(worker).message).toBe('no');
   });
 
   it.each([true, false])('to clone a result fails its task (it has ended: %s)', async (ended) => {
     const close = vi.fn();
-    const worker = new WorkerByHand(function* (what: string) {
+    const worker = new ManualSolverRuntime(function* (what: string) {
       try {
         yield `${what}1`;
         yield () => what;
@@ -435,7 +441,7 @@ describe('failure', () => {
     }).start();
     worker.receive(task(0, 'a', 5));
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:a1', '0!']);
+    expect(transcript(worker)).toEqual(['0+0:a1', '0!']);
     expect(close).toHaveBeenCalledOnce();
   });
 });
@@ -446,7 +452,7 @@ describe('cancellation', () => {
     ['async generator', (log: Log) => log.later()],
   ])('closes a %s once', async (_, make) => {
     const log = new Log();
-    const worker = new WorkerByHand(() => make(log)).start();
+    const worker = new ManualSolverRuntime(() => make(log)).start();
     worker.receive(task(0, 'a', 2));
     await play(worker);
     worker.receive(abort(0), abort(0));
@@ -454,13 +460,13 @@ describe('cancellation', () => {
     worker.receive(credit(0, 9));
     await play(worker);
     expect(log.lines).toEqual(['0', '1', 'closed']);
-    expect(said(worker)).toEqual([expect.any(String), '0!']);
+    expect(transcript(worker)).toEqual([expect.any(String), '0!']);
     expect(failure(worker)).toBe('given up');
   });
 
   it('closes a generator in the middle of its work', async () => {
     const log = new Log();
-    const worker: WorkerByHand = new WorkerByHand(function* () {
+    const worker: ManualSolverRuntime = new ManualSolverRuntime(function* () {
       for (const each of log.numbers()) {
         worker.now += 5;
         yield each;
@@ -470,12 +476,12 @@ describe('cancellation', () => {
     worker.receive(abort(0));
     await play(worker);
     expect(log.lines).toEqual(['0', 'closed']);
-    expect(said(worker)).toEqual(['0+0:0', '0!']);
+    expect(transcript(worker)).toEqual(['0+0:0', '0!']);
   });
 
   it('holds the slot until an async generator has finished closing', async () => {
     let release: (value?: unknown) => void = () => undefined;
-    const worker = new WorkerByHand(async function* () {
+    const worker = new ManualSolverRuntime(async function* () {
       yield 0;
       await new Promise((resolve) => {
         release = resolve;
@@ -486,16 +492,18 @@ describe('cancellation', () => {
     await play(worker);
     worker.receive(abort(0));
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0']);
+    expect(transcript(worker)).toEqual(['0+0:0']);
     release();
     await play(worker);
-    expect(said(worker)).toEqual(['0+0:0', '0!']);
+    expect(transcript(worker)).toEqual(['0+0:0', '0!']);
   });
 
   it('unsubscribes from an Observable once, and from its sources', async () => {
     const closed = vi.fn();
     const source$ = new Subject<number>();
-    const worker = new WorkerByHand(() => new Observable<number>((to) => source$.subscribe(to).add(closed))).start();
+    const worker = new ManualSolverRuntime(
+      () => new Observable<number>((to) => source$.subscribe(to).add(closed)),
+    ).start();
     worker.receive(task(0, 'a', 1));
     source$.next(1);
     source$.next(2);
@@ -504,7 +512,7 @@ describe('cancellation', () => {
     await play(worker);
     expect(closed).toHaveBeenCalledOnce();
     expect(source$.observed).toBe(false);
-    expect(said(worker)).toEqual(['0+0:1 2', '0!']);
+    expect(transcript(worker)).toEqual(['0+0:1 2', '0!']);
   });
 
   it.each([
@@ -512,7 +520,7 @@ describe('cancellation', () => {
     ['Observable with a timer', () => interval(5)],
     ['promise of a generator', () => settled().then(() => new Log().numbers())],
   ])('of all tasks lets the worker exit: %s', async (_, make) => {
-    const worker = new WorkerByHand(make).start();
+    const worker = new ManualSolverRuntime(make).start();
     worker.receive(task(0, 'a'));
     worker.receive(stopNow);
     await play(worker);
@@ -521,7 +529,7 @@ describe('cancellation', () => {
 
   it('runs the finalizers of an Observable', async () => {
     const closed = vi.fn();
-    const worker = new WorkerByHand(() => EMPTY.pipe(finalize(closed))).start();
+    const worker = new ManualSolverRuntime(() => EMPTY.pipe(finalize(closed))).start();
     worker.receive(task(0, 'a'));
     await play(worker);
     expect(closed).toHaveBeenCalledOnce();
@@ -530,14 +538,14 @@ describe('cancellation', () => {
 
 it('transfers the listed buffers of a result if they are large', async () => {
   const bytes = new Uint8Array(2 ** 17);
-  const worker = new WorkerByHand(function* () {
+  const worker = new ManualSolverRuntime(function* () {
     yield transfer(0, [new ArrayBuffer(4)]);
     yield transfer(bytes, [bytes.buffer]);
     yield 2;
   }).start();
   worker.receive(task(0, 'a'));
   await play(worker);
-  expect(said(worker)).toEqual(['0+0:0', `0+1:${bytes}`, '0+2:2', '0.']);
+  expect(transcript(worker)).toEqual(['0+0:0', `0+1:${bytes}`, '0+2:2', '0.']);
   expect(worker.moved.map((each) => each === bytes.buffer)).toEqual([true]);
 });
 
@@ -550,9 +558,9 @@ function subscribeByHand(to: { next(n: number): void; complete(): void }): { uns
 
 it('sends each result immediately if no memory is shared', () => {
   const source$ = new Subject<number>();
-  const worker = new WorkerByHand(() => source$, { workerInit: { shared: undefined } }).start();
+  const worker = new ManualSolverRuntime(() => source$, { workerInit: { shared: undefined } }).start();
   worker.receive(task(0, 'a', 1));
   source$.next(1);
   source$.next(2);
-  expect(said(worker)).toEqual(['0+0:1', '0+1:2']);
+  expect(transcript(worker)).toEqual(['0+0:1', '0+1:2']);
 });

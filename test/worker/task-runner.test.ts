@@ -6,12 +6,12 @@ import { RevocableTasks } from '../../src/base/protocol/task-claims.js';
 import type { TasksFrame } from '../../src/base/protocol/worker-frames.js';
 import type { Solve, TaskContext } from '../../src/base/types/solver.js';
 import { MicrotaskGate } from '../../src/worker/microtask-gate.js';
-import { abort, gate, settled, stopNow, tasks, WorkerByHand } from './manual-solver-runtime.js';
+import { abort, gate, ManualSolverRuntime, settled, stopNow, tasks } from './manual-solver-runtime.js';
 
 describe('the lease block', () => {
   test("records when each task began, by the pool's clock", () => {
     const seen: unknown[] = [];
-    const worker = new WorkerByHand(
+    const worker = new ManualSolverRuntime(
       () => {
         seen.push(runningLeases(worker.block));
         worker.now += 4;
@@ -24,7 +24,7 @@ describe('the lease block', () => {
   });
 
   test('does not attribute the synchronous part of an async task to the next task', () => {
-    const worker = new WorkerByHand(
+    const worker = new ManualSolverRuntime(
       () => {
         worker.now += 4;
         return gate().promise;
@@ -36,7 +36,7 @@ describe('the lease block', () => {
   });
 
   test('is empty once the tasks have ended, failed ones too', async () => {
-    const worker = new WorkerByHand((task: string) => {
+    const worker = new ManualSolverRuntime((task: string) => {
       if (task === 'bad') throw new Error('no');
       return Promise.resolve(task);
     }).start();
@@ -50,7 +50,7 @@ describe('the lease block', () => {
 describe('context.aborted', () => {
   test('becomes true inside a blocking loop, through shared memory alone', () => {
     let rounds = 0;
-    const worker = new WorkerByHand((_: string, context: TaskContext) => {
+    const worker = new ManualSolverRuntime((_: string, context: TaskContext) => {
       while (!context.aborted) if (++rounds === 3) markAborted(worker.block, [0]);
       return `after ${rounds}`;
     }).start();
@@ -60,7 +60,7 @@ describe('context.aborted', () => {
 
   test('stays false for the task that follows a cancelled one in the same slot', () => {
     const seen: boolean[] = [];
-    const worker = new WorkerByHand((_: string, context: TaskContext) => {
+    const worker = new ManualSolverRuntime((_: string, context: TaskContext) => {
       seen.push(context.aborted);
       markAborted(worker.block, [0]);
       seen.push(context.aborted);
@@ -71,7 +71,7 @@ describe('context.aborted', () => {
 
   test('is set with the signal by a frame if there is no shared memory', async () => {
     const contexts: TaskContext[] = [];
-    const worker = new WorkerByHand(
+    const worker = new ManualSolverRuntime(
       (_: string, context: TaskContext) => {
         contexts.push(context);
         return new Promise((_, reject) => {
@@ -93,7 +93,7 @@ describe('a cancelled lease', () => {
   const async = () => {
     const gates = Array.from({ length: 6 }, gate);
     const begun: number[] = [];
-    const worker = new WorkerByHand((at: number) => {
+    const worker = new ManualSolverRuntime((at: number) => {
       begun.push(at);
       return gates[at]?.promise;
     }).start();
@@ -151,7 +151,7 @@ describe('a cancelled lease', () => {
 describe('the heap', () => {
   const measured = (reportsMemory: boolean) => {
     let asked = 0;
-    const worker = new WorkerByHand(() => undefined, {
+    const worker = new ManualSolverRuntime(() => undefined, {
       workerInit: { reportsMemory },
       memory: () => ({ heapMb: 40 + asked++ }),
     }).start();
@@ -159,19 +159,19 @@ describe('the heap', () => {
       worker.now = now;
       worker.receive(tasks(at, at));
     });
-    return { asked, told: worker.outcomes.map(({ memory }) => memory?.heapMb) };
+    return { asked, notified: worker.outcomes.map(({ memory }) => memory?.heapMb) };
   };
 
   test('is measured at the start, then reported with outcomes at most every 100 ms', () => {
-    expect(measured(true)).toEqual({ asked: 4, told: [41, undefined, undefined, 42, undefined, 43] });
+    expect(measured(true)).toEqual({ asked: 4, notified: [41, undefined, undefined, 42, undefined, 43] });
   });
 
   test('is not measured unless requested', () => {
-    expect(measured(false)).toEqual({ asked: 0, told: new Array(6).fill(undefined) });
+    expect(measured(false)).toEqual({ asked: 0, notified: new Array(6).fill(undefined) });
   });
 
   test('is reported even if a result cannot be cloned', () => {
-    const worker = new WorkerByHand((task: string) => (task === 'bad' ? () => undefined : task), {
+    const worker = new ManualSolverRuntime((task: string) => (task === 'bad' ? () => undefined : task), {
       workerInit: { reportsMemory: true },
       memory: () => ({ heapMb: 40 }),
     }).start();
@@ -182,7 +182,7 @@ describe('the heap', () => {
 });
 
 /** Returns the number of remembered aborts. A leaked entry has no other visible effect until there are millions. */
-function abortedIn(worker: WorkerByHand): number {
+function abortedIn(worker: ManualSolverRuntime): number {
   const { runtime } = worker as unknown as { runtime: { runner: { aborted: Map<number, unknown> } } };
   return runtime.runner.aborted.size;
 }
@@ -192,7 +192,7 @@ function sharing(solve: Solve<never, unknown>) {
   const shared = createSharedBuffer() as SharedArrayBuffer;
   const memory = new ThreadMemory(shared);
   const revocable = new RevocableTasks(memory);
-  const worker = new WorkerByHand(solve, { workerInit: { shared } }).start();
+  const worker = new ManualSolverRuntime(solve, { workerInit: { shared } }).start();
   const send = (...frames: TasksFrame[]): void => {
     for (const { first, values, isTransferred } of frames) if (!isTransferred) revocable.add(first, values.length);
     worker.receive(...frames);
@@ -248,7 +248,7 @@ test.each([
 ])(
   'frames are read every 5 ms, and outcomes are delayed by up to 20 ms if the pool allows it (%#)',
   (workerInit, sizes) => {
-    const worker: WorkerByHand = new WorkerByHand(() => worker.now++, { workerInit }).start();
+    const worker: ManualSolverRuntime = new ManualSolverRuntime(() => worker.now++, { workerInit }).start();
     worker.receive(tasks(0, ...Array(30).keys()));
     const turns = [worker.now];
     while (worker.now < 30) {
@@ -262,7 +262,7 @@ test.each([
 
 test('a task that could not be sent fails in order, and is not started', async () => {
   const first = gate();
-  const worker = new WorkerByHand(() => first.promise).start();
+  const worker = new ManualSolverRuntime(() => first.promise).start();
   worker.receive(tasks(0, 'a'), { ...tasks(1, undefined), sendError: encodeError(new Error('no clone')) });
   first.open('A');
   await settled();
@@ -274,7 +274,7 @@ describe('the microtask gate', () => {
   test('starts no task before the result of an async task is recorded', async () => {
     const reused = [''];
     const solve = async (task: string) => reused.fill(task);
-    const worker = new WorkerByHand(solve, { concurrency: 3, gate: new MicrotaskGate(setImmediate) }).start();
+    const worker = new ManualSolverRuntime(solve, { concurrency: 3, gate: new MicrotaskGate(setImmediate) }).start();
     worker.receive(tasks(0, 'a', 'b', 'c'));
     for (let turn = 0; turn < 3; turn++) await settled();
     expect(worker.words.slice(1)).toEqual(['0=a', '1=b', '2=c']);

@@ -201,26 +201,26 @@ describe('a healthy worker', () => {
 
 describe('a corrupt worker', () => {
   /** Task 10 corrupts its worker, on which every later task fails. */
-  function spoiledBy(spoil: (context: Parameters<Solver>[1]) => unknown): Solver {
-    const spoiled = new Set<number>();
+  function corruptedBy(corrupt: (context: Parameters<Solver>[1]) => unknown): Solver {
+    const corrupted = new Set<number>();
     return async (task, context) => {
       await sleep(5);
-      if (spoiled.has(context.workerId)) fail();
+      if (corrupted.has(context.workerId)) fail();
       if (task !== 10) return task;
-      spoiled.add(context.workerId);
-      return spoil(context);
+      corrupted.add(context.workerId);
+      return corrupt(context);
     };
   }
   const trap = () => fail(new WebAssembly.RuntimeError('unreachable'));
 
   it.each(SHAPES)('fails only the task that has trapped: %s', async (_, ofPool, ofStream, batchSize) => {
     if (batchSize) useBatchesOf(batchSize);
-    const { failed } = await solveAll(open(spoiledBy(trap), { size: 1, ...ofPool }), 30, ofStream);
+    const { failed } = await solveAll(open(corruptedBy(trap), { size: 1, ...ofPool }), 30, ofStream);
     expect([failed, started, warnings]).toEqual([[10], 2, []]);
   });
 
   it('fails only the generator that has trapped, and no result is duplicated', async () => {
-    const solve = spoiledBy(trap);
+    const solve = corruptedBy(trap);
     const pool = open(
       async function* (task, context) {
         yield `${task}a`;
@@ -240,7 +240,7 @@ describe('a corrupt worker', () => {
   it.each(['in a step', 'as it is closed'])(
     'results from a generator that traps after its timeout, %s',
     async (when) => {
-      const solve = spoiledBy(trap);
+      const solve = corruptedBy(trap);
       const pool = open(
         async function* (task, context) {
           try {
@@ -257,22 +257,22 @@ describe('a corrupt worker', () => {
   );
 
   it('does not rerun a concurrent task that must not run twice', async () => {
-    const pool = open(spoiledBy(trap), { size: 1, concurrencyPerWorker: 2 });
+    const pool = open(corruptedBy(trap), { size: 1, concurrencyPerWorker: 2 });
     expect((await solveAll(pool, 14, { maxCrashes: 1 })).failed).toEqual([10, 11]);
   });
 
   class LibraryError extends Error {}
   class RuntimeError extends Error {}
-  it.each<[string, Parameters<typeof spoiledBy>[0], number[]]>([
+  it.each<[string, Parameters<typeof corruptedBy>[0], number[]]>([
     ['recycleWorker', ({ recycleWorker }) => recycleWorker(), []],
     ['recycleWorker and an error', ({ recycleWorker }) => fail(recycleWorker()), [10]],
     ['a trap as a cause', () => fail(new Error('wrapped', { cause: new WebAssembly.RuntimeError() })), [10]],
     ['a base class', () => fail(new (class Special extends LibraryError {})()), [10]],
     ['a code', () => fail(Object.assign(new Error(), { code: 'E_BROKEN' })), [10]],
     ['not another class with the name of a trap', () => fail(new RuntimeError()), [10, 11, 12]],
-  ])('results from %s', async (_, spoil, failed) => {
+  ])('results from %s', async (_, corrupt, failed) => {
     useBatchesOf(8);
-    const pool = open(spoiledBy(spoil), { size: 1, recycle: { onErrors: ['LibraryError', 'E_BROKEN'] } });
+    const pool = open(corruptedBy(corrupt), { size: 1, recycle: { onErrors: ['LibraryError', 'E_BROKEN'] } });
     expect((await solveAll(pool, 13)).failed).toEqual(failed);
   });
 

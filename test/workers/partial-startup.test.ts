@@ -9,7 +9,7 @@ import { outcomesOn, solveOn } from '../support/solve-on.js';
 expectNothingLeftBehind();
 
 /** Opens a pool of two whose first worker starts normally and whose other workers do not. */
-function lame(file: URL, options = {}) {
+function openPartlyBroken(file: URL, options = {}) {
   let started = 0;
   const create = () => new Worker(started++ === 0 ? anyWorker : file);
   return createPool(create, { size: 2, ...options });
@@ -19,7 +19,7 @@ it.each([
   ['is missing', 'no-such.worker.mjs'],
   ['exits at the top level', 'exits-at-start.worker.mjs'],
 ])('continues with one worker when the file of the other %s', async (_, file) => {
-  const pool = lame(fixture(file));
+  const pool = openPartlyBroken(fixture(file));
   await until(pool.status$, ({ lostWorkers }) => lostWorkers >= 3);
   const outcomes = await all(outcomesOn(pool, echoes(60)));
   for (const outcome of outcomes) expect(outcome).toMatchObject({ status: 'done', workerId: 1, attempts: 1 });
@@ -51,7 +51,7 @@ it('reaches full size if some workers start only on the second or third attempt'
 });
 
 it('errors with the real cause once the last worker is lost and no other can be started', async () => {
-  const pool = lame(fixture('throws-at-start.worker.mjs'));
+  const pool = openPartlyBroken(fixture('throws-at-start.worker.mjs'));
   await until(pool.status$, ({ lostWorkers }) => lostWorkers >= 3);
   const error = await pool.run({ do: 'exit', code: 1 }).catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(SpawnError);

@@ -11,15 +11,15 @@ expectNothingLeftBehind();
 
 let folder: string;
 let warnings: string[];
-const heard = (warning: Error): void => void (warning.name === 'RearguardWarning' && warnings.push(warning.message));
+const observed = (warning: Error): void => void (warning.name === 'RearguardWarning' && warnings.push(warning.message));
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'lock-'));
   warnings = [];
-  process.on('warning', heard);
+  process.on('warning', observed);
 });
 afterEach(() => {
-  process.off('warning', heard);
+  process.off('warning', observed);
   rmSync(folder, { recursive: true });
 });
 

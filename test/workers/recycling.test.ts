@@ -8,14 +8,14 @@ import { outcomesOn, solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
-const atWork = (quorum: Quorum): number[] => workersIn(quorum, 'idle', 'busy');
-const isRenewed = (quorum: Quorum): boolean => atWork(quorum).filter((id) => id > 2).length === 2;
+const activeWorkers = (quorum: Quorum): number[] => workersIn(quorum, 'idle', 'busy');
+const isRenewed = (quorum: Quorum): boolean => activeWorkers(quorum).filter((id) => id > 2).length === 2;
 const log = () => sharedCells(2);
 
 it('recycles by task count, with teardown and without affecting tasks', async () => {
   const cells = log();
   const pool = open({ size: 2, queueCapacity: 1, recycle: { maxTasks: 10 }, workerData: { log: cells } });
-  await until(pool.quorum$, (quorum) => atWork(quorum).length === 2);
+  await until(pool.quorum$, (quorum) => activeWorkers(quorum).length === 2);
   let given = 0;
   // Tasks are not distributed evenly, so the scheduler continues until both workers have done enough.
   function* actions(): Generator<TestTask> {
@@ -32,7 +32,7 @@ it('recycles by task count, with teardown and without affecting tasks', async ()
 it('recycles by age while the pool is idle', async () => {
   const cells = log();
   const pool = open({ size: 2, recycle: { maxAge: 60 }, workerData: { log: cells } });
-  await until(pool.quorum$, (quorum) => atWork(quorum).length === 2);
+  await until(pool.quorum$, (quorum) => activeWorkers(quorum).length === 2);
   await until(pool.quorum$, (quorum) => Math.min(...quorum.members.map(({ id }) => Number(id.slice(7)))) > 4);
   expect(await closed(pool)).toMatchObject({ lostWorkers: 0 });
   expect(read(cells, 1)).toBe(read(cells, 0));
@@ -41,9 +41,9 @@ it('recycles by age while the pool is idle', async () => {
 it('recycles by heap size as soon as a result reports it', async () => {
   const pool = open({ size: 1, recycle: { maxHeapMb: 60 } });
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
-  await until(pool.quorum$, (quorum) => atWork(quorum).length === 1);
+  await until(pool.quorum$, (quorum) => activeWorkers(quorum).length === 1);
   // The worker checks its heap only now and then, so the loop keeps giving it tasks.
-  for (let rounds = 0; atWork(latest(pool.quorum$)).includes(1); rounds++) {
+  for (let rounds = 0; activeWorkers(latest(pool.quorum$)).includes(1); rounds++) {
     await pool.run(rounds === 0 ? { do: 'hoard', mb: 80 } : { do: 'busy', ms: 10 });
   }
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 2 });

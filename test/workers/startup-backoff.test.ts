@@ -32,11 +32,11 @@ const recycle = { maxTasks: 1 };
 
 describe('when workers fail to start', () => {
   const pools: { terminate(): Promise<void> }[] = [];
-  let told: ReturnType<typeof warnings>;
+  let notified: ReturnType<typeof warnings>;
 
   beforeEach(() => {
     vi.useFakeTimers({ now: 0, toFake: ['Date', 'setTimeout', 'setInterval', 'clearInterval'] });
-    told = warnings();
+    notified = warnings();
   });
   afterEach(async () => {
     try {
@@ -82,7 +82,7 @@ describe('when workers fail to start', () => {
       await pass(5_100);
       expect(workerCount(pool)).toBe(size === 3 ? 3 : 0);
       expect(await settle('a call', [pool.run(4, { key: 'a' })])).toMatchObject([{ value: 8 }]);
-      expect(told).toEqual([[expect.stringMatching(/short of workers.*no database/), expect.anything()]]);
+      expect(notified).toEqual([[expect.stringMatching(/short of workers.*no database/), expect.anything()]]);
       expectConservation(latest(pool.status$));
     },
   );
@@ -122,13 +122,13 @@ describe('when workers fail to start', () => {
     const db = Object.assign(database(), { room: 1 });
     const pool = open(db);
     await settle('ready', [pool.waitUntilReady()]);
-    expect([workerCount(pool), told.length]).toEqual([1, 1]);
+    expect([workerCount(pool), notified.length]).toEqual([1, 1]);
     db.room = 2;
     await pass(11_000);
     expect(workerCount(pool)).toBe(3);
     pool.resize(4);
     await pass(7_000);
-    expect([workerCount(pool), told.length]).toEqual([3, 2]);
+    expect([workerCount(pool), notified.length]).toEqual([3, 2]);
   });
 
   it('streams and waitUntilReady() survive a short outage, and fail after a long one', async () => {
@@ -188,7 +188,7 @@ describe('when workers fail to start', () => {
     const db = database(false);
     const run$ = workerPool({ scheduler: [1], worker: inlineWorker((n: number) => n, { setup: db.setup }), size: 1 });
     expect(await settle('the run', [all(run$)])).toMatchObject([refused]);
-    expect([db.tries.length, told.length]).toEqual([3, 0]);
+    expect([db.tries.length, notified.length]).toEqual([3, 0]);
   });
 
   it.each([false, true])(

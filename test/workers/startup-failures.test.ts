@@ -3,7 +3,7 @@ import { createPool, fromThread, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { anyWorker, fixture, runPool, type TestTask, typedFixture } from '../support/pools.js';
-import { withoutExtensions } from '../support/start-timeout.js';
+import { normalizeStartTimeout } from '../support/start-timeout.js';
 
 expectNothingLeftBehind();
 
@@ -63,7 +63,7 @@ it.each([
 ])('fails after startTimeout when %s', async (_, options, why) => {
   const { failure } = await runPool(tasks, { size: 1, startTimeout: 150, ...options });
   expect(failure?.error).toBeInstanceOf(SpawnError);
-  expect(withoutExtensions(failure?.error)).toContain(`was not ready within 150 ms (startTimeout)${why}`);
+  expect(normalizeStartTimeout(failure?.error)).toContain(`was not ready within 150 ms (startTimeout)${why}`);
 });
 
 it('ends with what the factory threw', async () => {

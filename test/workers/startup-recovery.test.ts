@@ -14,10 +14,10 @@ it('rejects waitUntilReady() immediately and permanently if the worker file is m
 });
 
 it('warns once of a limit below the size of a fresh worker', async () => {
-  const told = warnings();
+  const notified = warnings();
   const pool = open({ recycle: { maxHeapMb: 0.5 } });
   await pool.waitUntilReady();
-  expect(told.map(([message]) => message)).toEqual([
+  expect(notified.map(([message]) => message)).toEqual([
     expect.stringMatching(/maxHeapMb is 0.5, but a fresh worker uses \d+ MiB/),
   ]);
   await closed(pool);

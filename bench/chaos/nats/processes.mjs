@@ -2,7 +2,7 @@
 import { fork } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
-import { mortally, tie } from '../../../test/support/nats/nats-server.mjs';
+import { dieWithParentPrefix, killOnExit } from '../../../test/support/nats/nats-server.mjs';
 
 /** A program on a machine. Each `start` adds an entry to `processes`. */
 export function restartable(file, machine, getSettings) {
@@ -21,7 +21,7 @@ export function restartable(file, machine, getSettings) {
 /** A process sends `'ready'`, and `{ complete }` or `{ failed }` before it ends by itself: that is what it has `said`. */
 function startProcess(file, machine, settings) {
   const { name, folder } = settings;
-  const [execPath, ...execArgv] = [...machine.prefix, ...mortally(), process.execPath];
+  const [execPath, ...execArgv] = [...machine.prefix, ...dieWithParentPrefix(), process.execPath];
   const output = openSync(join(folder, `${name}.log`), 'a');
   const child = fork(new URL(file, import.meta.url), [JSON.stringify(settings)], {
     execPath,
@@ -29,7 +29,7 @@ function startProcess(file, machine, settings) {
     stdio: ['ignore', output, output, 'ipc'],
   });
   closeSync(output);
-  tie(child);
+  killOnExit(child);
   const self = { name, isKilled: false, said: undefined, ended: undefined };
   const gone = new Promise((resolve) =>
     child.once('close', (code, signal) => {

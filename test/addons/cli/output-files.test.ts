@@ -69,11 +69,11 @@ describe('the --output file', () => {
     ['one\ntoo\n', 1],
     ['two\n', 1],
     [`${WHOLE}more`, 1],
-  ])('contains each record once if its initial content was %j', (old, told) => {
+  ])('contains each record once if its initial content was %j', (old, messageCount) => {
     const { path, file, messages } = opened(old);
     file.write(Buffer.from('two\n'));
     file.finish();
-    expect({ text: readFileSync(path, 'utf8'), told: messages.length }).toEqual({ text: WHOLE, told });
+    expect({ text: readFileSync(path, 'utf8'), messageCount: messages.length }).toEqual({ text: WHOLE, messageCount });
   });
 
   it('loses nothing in a run that ends early', () => {

@@ -133,7 +133,7 @@ describe('metrics', () => {
     await Promise.all(['make', 'make', 'make'].map((task) => pool.run(task)));
     await expect(pool.run('throw', { retry: 2 })).rejects.toThrow();
     await provider.forceFlush();
-    const told = Object.fromEntries(
+    const notified = Object.fromEntries(
       (metricExporter.getMetrics().at(-1)?.scopeMetrics[0]?.metrics ?? []).map(({ descriptor, dataPoints }) => [
         `${descriptor.name} ${descriptor.unit}`,
         dataPoints.map(({ value, attributes }) => {
@@ -145,7 +145,7 @@ describe('metrics', () => {
     );
     await provider.shutdown();
     await pool.close();
-    expect(told).toEqual({
+    expect(notified).toEqual({
       'rearguard.task.outcomes {task}': [
         [3, 'done'],
         [1, 'failed', 'TaskError'],

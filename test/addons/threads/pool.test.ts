@@ -293,9 +293,9 @@ describe('a crashed worker', () => {
     await using opened = open(1);
     const { pool, workers } = opened;
     const task = pool.queue(async (echo) => {
-      const [heard, unheard] = [errorOf(echo('never')), echo('never')];
+      const [observed, unhandled] = [errorOf(echo('never')), echo('never')];
       workers[0]?.crash();
-      const errors = [await heard, await errorOf(unheard), await errorOf(echo('later'))];
+      const errors = [await observed, await errorOf(unhandled), await errorOf(echo('later'))];
       return [...errors, await pool.queue((other) => other('again'))];
     });
     const lost = expect.any(WorkerLostError);

@@ -37,12 +37,12 @@ describe('no class is restored for', () => {
   );
 
   test('the name of a class whose constructor requires arguments', () => {
-    class NeedyError extends Error {
+    class ErrorWithArguments extends Error {
       constructor(options: { deep: { text: string } }) {
         super(options.deep.text);
       }
     }
-    vi.stubGlobal('NeedyError', NeedyError);
-    expect(builtIn('NeedyError')).toBeUndefined();
+    vi.stubGlobal('ErrorWithArguments', ErrorWithArguments);
+    expect(builtIn('ErrorWithArguments')).toBeUndefined();
   });
 });

@@ -456,7 +456,7 @@ describe('any thrown value', () => {
     AggregateError: () => new AggregateError(['a', new Error('b')], 'm'),
   };
 
-  const recipe = fc.letrec<{ any: Recipe; error: Recipe }>((tie) => ({
+  const recipe = fc.letrec<{ any: Recipe; error: Recipe }>((killOnExit) => ({
     any: fc.oneof(
       { depthSize: 'small', withCrossShrink: true },
       fc.record({
@@ -467,7 +467,7 @@ describe('any thrown value', () => {
         ),
       }),
       fc.record({ make: fc.constant('revoked') }),
-      tie('error'),
+      killOnExit('error'),
     ) as fc.Arbitrary<Recipe>,
     error: fc.record({
       make: fc.constant('error'),
@@ -488,7 +488,7 @@ describe('any thrown value', () => {
             ),
             fc.string(),
           ),
-          value: tie('any'),
+          value: killOnExit('any'),
           enumerable: fc.boolean(),
           throws: fc.boolean(),
         }),

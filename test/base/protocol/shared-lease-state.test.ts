@@ -9,7 +9,7 @@ import {
 } from '../../../src/base/protocol/shared-lease-state.js';
 import { isAborted, markEnded, markStarted, pauseTimer, resumeTimer } from '../../../src/worker/lease-state-writer.js';
 
-const MOST = 2 ** 31 - 1;
+const MAX_INT32 = 2 ** 31 - 1;
 
 function shared(places: number): LeaseBlock {
   const block = createLeaseBlock(places);
@@ -64,11 +64,11 @@ describe('the list of running leases', () => {
 });
 
 describe('a tag', () => {
-  test.each([0, 1, MOST - 1, MOST, MOST + 1, 2 ** 32 - 1, 2 ** 32, 2 ** 40, Number.MAX_SAFE_INTEGER])(
+  test.each([0, 1, MAX_INT32 - 1, MAX_INT32, MAX_INT32 + 1, 2 ** 32 - 1, 2 ** 32, 2 ** 40, Number.MAX_SAFE_INTEGER])(
     'of lease %d fits in a cell and is never zero',
     (lease) => {
       expect(tagOf(lease)).toBeGreaterThan(0);
-      expect(tagOf(lease)).toBeLessThanOrEqual(MOST);
+      expect(tagOf(lease)).toBeLessThanOrEqual(MAX_INT32);
       const block = shared(1);
       markStarted(block, 0, lease, 0);
       expect(runningLeases(block)).toEqual([{ tag: tagOf(lease), since: 0 }]);
@@ -76,18 +76,18 @@ describe('a tag', () => {
   );
 
   test('wraps around after two billion leases, keeping adjacent tags distinct', () => {
-    expect(tagOf(MOST - 1)).toBe(MOST);
-    expect(tagOf(MOST)).toBe(1);
-    const around = Array.from({ length: 2_000 }, (_, i) => tagOf(MOST - 1_000 + i));
+    expect(tagOf(MAX_INT32 - 1)).toBe(MAX_INT32);
+    expect(tagOf(MAX_INT32)).toBe(1);
+    const around = Array.from({ length: 2_000 }, (_, i) => tagOf(MAX_INT32 - 1_000 + i));
     expect(new Set(around).size).toBe(around.length);
   });
 
   test('can be cancelled across the wraparound', () => {
     const block = shared(2);
-    markStarted(block, 0, MOST - 1, 0);
-    markStarted(block, 1, MOST, 0);
-    markAborted(block, [MOST]);
-    expect([isAborted(block, 0, MOST - 1), isAborted(block, 1, MOST)]).toEqual([false, true]);
+    markStarted(block, 0, MAX_INT32 - 1, 0);
+    markStarted(block, 1, MAX_INT32, 0);
+    markAborted(block, [MAX_INT32]);
+    expect([isAborted(block, 0, MAX_INT32 - 1), isAborted(block, 1, MAX_INT32)]).toEqual([false, true]);
   });
 });
 
@@ -95,7 +95,7 @@ describe('elapsed time', () => {
   test.each([
     ['a short interval', 10, 35.5, 25],
     ['less than a millisecond', 10.2, 10.9, 0],
-    ['across the signed 32-bit overflow', MOST - 5, MOST + 20, 25],
+    ['across the signed 32-bit overflow', MAX_INT32 - 5, MAX_INT32 + 20, 25],
     ['across the wraparound to zero', 2 ** 32 - 5, 2 ** 32 + 20, 25],
     ['by a clock that counts from 1970', 1_795_550_000_000, 1_795_550_000_250, 250],
     ['of a worker whose clock is a little ahead', 100, 98, 0],

@@ -64,7 +64,7 @@ describe.each(['thread', 'process', 'inline'] as const)('a serializer, by %s', (
   it('preserves class instances in workerData and broadcasts', async () => {
     expect(() => pool.broadcast(new Fuse(0))).toThrow('the fuse has blown');
     pool.broadcast(order(2));
-    expect(((await pool.run({ way: 'heard' })) as unknown[]).map(centsOf)).toEqual([1, 2]);
+    expect(((await pool.run({ way: 'observed' })) as unknown[]).map(centsOf)).toEqual([1, 2]);
   });
 
   it('produces independent buffers that are copied or transferred', async () => {

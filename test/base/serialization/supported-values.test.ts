@@ -1,10 +1,10 @@
 import { createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
-import { whatTravels } from '../../compat/browser/app/supported-values.js';
+import { probeSupportedValues } from '../../compat/browser/app/supported-values.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { open } from '../../support/pools.js';
-import { travelColumn } from '../../support/supported-values-table.js';
+import { supportedValuesColumn } from '../../support/supported-values-table.js';
 
 expectNothingLeftBehind();
 
@@ -15,12 +15,12 @@ const WAYS = {
 
 it.each(Object.entries(WAYS))('the table in the guide is accurate for %s', async (column, openWay) => {
   await using pool = await openWay();
-  expect(await whatTravels((value) => pool.run({ do: 'echo', value }))).toEqual(travelColumn(column));
+  expect(await probeSupportedValues((value) => pool.run({ do: 'echo', value }))).toEqual(supportedValuesColumn(column));
 });
 
 it('inline workers receive the same values as threads', async () => {
   await using pool = createPool(inlineWorker(({ value }: { value: unknown }) => value));
-  expect(await whatTravels((value) => pool.run({ value }))).toEqual(travelColumn('threads'));
+  expect(await probeSupportedValues((value) => pool.run({ value }))).toEqual(supportedValuesColumn('threads'));
 });
 
 it('a result that a process cannot serialize fails its task once, with its path', async () => {

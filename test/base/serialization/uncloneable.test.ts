@@ -7,7 +7,7 @@ import { useBatchesOf } from '../../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
-const bystanders = echoes(60);
+const otherTasks = echoes(60);
 
 it.each([
   ['task', { do: 'echo', value: () => 'a function' }, 'task.value is a function'],
@@ -15,7 +15,7 @@ it.each([
 ])('fails only the task whose %s cannot be cloned', async (_, task, why) => {
   useBatchesOf(16);
   const letters: { error: Error; task: unknown }[] = [];
-  const { results, failure } = await runPool([...bystanders, task, ...bystanders], {
+  const { results, failure } = await runPool([...otherTasks, task, ...otherTasks], {
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(failure).toBeUndefined();
@@ -35,7 +35,7 @@ it('accepts every value that can be cloned in some form', async () => {
 });
 
 it('forwards an error without its uncloneable property', async () => {
-  const { failure, status } = await runPool([{ do: 'throwUncloneable', message: 'call me back' }, ...bystanders]);
+  const { failure, status } = await runPool([{ do: 'throwUncloneable', message: 'call me back' }, ...otherTasks]);
   const cause = (failure?.error as TaskError | undefined)?.cause;
   expect(cause).toBeInstanceOf(TypeError);
   expect(cause).toMatchObject({ message: 'call me back', code: 'E_BACK' });
@@ -46,7 +46,7 @@ it('forwards an error without its uncloneable property', async () => {
 it('does not retry an uncloneable task, regardless of the retry option', async () => {
   const asked: unknown[] = [];
   const pool = open();
-  const tasks = [{ do: 'echo', value: Symbol('of nothing') }, ...bystanders];
+  const tasks = [{ do: 'echo', value: Symbol('of nothing') }, ...otherTasks];
   const outcomes = await all(
     outcomesOn(pool, tasks, { retry: { count: 4, shouldRetry: (error) => asked.push(error) > 0 } }),
   );
@@ -79,7 +79,7 @@ it('fails a task whose child cannot be cloned, and no other', async () => {
   useBatchesOf(16);
   const letters: unknown[] = [];
   const parent = { do: 'uncloneableChild' };
-  const { results, status } = await runPool([...bystanders, parent, ...bystanders], {
+  const { results, status } = await runPool([...otherTasks, parent, ...otherTasks], {
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(results).toHaveLength(120);

@@ -7,7 +7,7 @@ import { temporaryFolder } from '../../support/programs.js';
 
 const PROGRAM = fileURLToPath(new URL('./stop-worker.mjs', import.meta.url));
 
-async function giveUp(addon: string, how: 'time-out' | 'close', isolation = 'thread'): Promise<unknown> {
+async function stopWorker(addon: string, how: 'time-out' | 'close', isolation = 'thread'): Promise<unknown> {
   // The databases leave hundreds of megabytes there.
   const env = { ...process.env, TMPDIR: temporaryFolder() };
   const { stdout } = await promisify(execFile)(process.execPath, [PROGRAM, addon, how, isolation], { env });
@@ -30,7 +30,7 @@ const FOR_PROCESSES = ['lmdb', 'zeromq'];
 
 describe.each(FOR_THREADS)('during a native call to %s', (addon) => {
   it('its worker is replaced after a timeout', async () => {
-    expect(await giveUp(addon, 'time-out')).toMatchObject({
+    expect(await stopWorker(addon, 'time-out')).toMatchObject({
       error: 'TaskTimeoutError',
       next: 'answers',
       lostWorkers: 1,
@@ -39,11 +39,11 @@ describe.each(FOR_THREADS)('during a native call to %s', (addon) => {
   });
 
   it('the pool can close', async () => {
-    expect(await giveUp(addon, 'close')).toMatchObject({ lostWorkers: 0 });
+    expect(await stopWorker(addon, 'close')).toMatchObject({ lostWorkers: 0 });
   });
 });
 
 it.each(FOR_PROCESSES)('during a native call to %s, a worker process can be terminated', async (addon) => {
   const expected = { error: 'TaskTimeoutError', next: 'answers', lostWorkers: 1 };
-  expect(await giveUp(addon, 'time-out', 'process')).toMatchObject(expected);
+  expect(await stopWorker(addon, 'time-out', 'process')).toMatchObject(expected);
 });

@@ -13,7 +13,7 @@ export const wordsOf = (id: number): number => 1 + (id % 5);
 export const bodyOf = (id: number): string => JSON.stringify({ id, text: 'word '.repeat(wordsOf(id)).trim() });
 
 /** A project with the files in the guide and their packages. */
-export function projectOfGuide(): string {
+export function createGuideProject(): string {
   const home = newProject(join(ROOT, 'build/docs/snippets/queues'));
   symlinkSync(join(ROOT, 'node_modules/rxjs'), join(home, 'node_modules/rxjs'));
   for (const name of ['amqplib', 'ioredis', 'pg', 'pg-cursor']) {
@@ -36,7 +36,7 @@ export interface Consumer extends Running {
 
 /** Consumers that share a store of results and a log of executions. */
 export class Consumers {
-  readonly home = projectOfGuide();
+  readonly home = createGuideProject();
   /** The number of words, by id. */
   readonly saved = new Map<number, number>();
   private started = 0;

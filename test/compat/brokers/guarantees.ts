@@ -9,7 +9,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFailed, o
 import { start } from '../../support/programs.js';
 import { waitFor } from '../../support/wait-for.js';
 import { type Broker, type Inspector, LONG_LEASE_MS } from './brokers.js';
-import { bodyOf, type Consumer, Consumers, ids, projectOfGuide, wordsOf } from './consumers.js';
+import { bodyOf, type Consumer, Consumers, createGuideProject, ids, wordsOf } from './consumers.js';
 import type { Server } from './servers.js';
 
 const MESSAGES = 10_000;
@@ -60,7 +60,7 @@ async function proxyTo(port: number): Promise<{ port: number; cut(): void }> {
 }
 
 /** Registers the tests. Returns what further tests of the same file need. */
-export function keepsThePromises(broker: Broker): { url(): string; queue(): Inspector } {
+export function testGuarantees(broker: Broker): { url(): string; queue(): Inspector } {
   let server: Server;
   let queue: Inspector;
   const url = () => broker.url(server.port);
@@ -147,7 +147,7 @@ export function keepsThePromises(broker: Broker): { url(): string; queue(): Insp
   });
 
   it('the worker and save function in the guide dead-letter failed messages, and the run continues', async () => {
-    const home = projectOfGuide();
+    const home = createGuideProject();
     const bad = ['no JSON', '{"id":9}'];
     await queue.publish([...bad, bodyOf(1)]);
     const consumer = start('node', [broker.program], home, settings());

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { postgreSql } from './brokers.js';
 import { bodyOf, Consumers, ids } from './consumers.js';
-import { keepsThePromises } from './guarantees.js';
+import { testGuarantees } from './guarantees.js';
 
-const { url, queue } = keepsThePromises(postgreSql);
+const { url, queue } = testGuarantees(postgreSql);
 
 it('with an offset: a run after kill -9 continues at the first row that is not saved', async () => {
   const consumers = new Consumers();

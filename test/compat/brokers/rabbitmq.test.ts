@@ -1,4 +1,4 @@
 import { rabbitMq } from './brokers.js';
-import { keepsThePromises } from './guarantees.js';
+import { testGuarantees } from './guarantees.js';
 
-keepsThePromises(rabbitMq);
+testGuarantees(rabbitMq);

@@ -1,4 +1,4 @@
 import { redis } from './brokers.js';
-import { keepsThePromises } from './guarantees.js';
+import { testGuarantees } from './guarantees.js';
 
-keepsThePromises(redis);
+testGuarantees(redis);

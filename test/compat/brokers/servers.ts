@@ -4,7 +4,7 @@ import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts, mortally, tie } from '../../support/nats/nats-server.mjs';
+import { dieWithParentPrefix, freePorts, killOnExit } from '../../support/nats/nats-server.mjs';
 import { findPostgreSql, findRabbitMq } from './installed.mjs';
 
 export interface Server {
@@ -14,21 +14,21 @@ export interface Server {
 
 /** Starts a program and waits until it prints `ready`. Returns a function that ends it. */
 async function serve(line: string[], options: SpawnOptions, ready: string, stopSignal: NodeJS.Signals = 'SIGKILL') {
-  const [command, ...args] = [...mortally(), ...line];
+  const [command, ...args] = [...dieWithParentPrefix(), ...line];
   const child = spawn(command as string, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
-  tie(child);
+  killOnExit(child);
   // Its own children hold the pipes, so this waits for them too.
   const gone = new Promise((resolve) => child.once('close', resolve));
-  let said = '';
+  let logged = '';
   await new Promise<void>((resolve, reject) => {
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (text) => {
-        if (!said.includes(ready)) said += text;
-        if (said.includes(ready)) resolve();
+        if (!logged.includes(ready)) logged += text;
+        if (logged.includes(ready)) resolve();
       });
     }
     child.once('error', reject);
-    void gone.then(() => reject(new Error(`${line[0]} ended at its start:\n${said}`)));
+    void gone.then(() => reject(new Error(`${line[0]} ended at its start:\n${logged}`)));
   });
   return async (): Promise<void> => {
     child.kill(stopSignal);

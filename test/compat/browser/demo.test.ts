@@ -161,8 +161,8 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     await page.keyboard.press('p');
     // Pause about halfway, unless the machine is too fast, so that nothing moves during the screenshot.
     await page.waitForFunction(() => {
-      const said = (id: string): string => document.getElementById(id)?.textContent ?? '';
-      return said('log').includes('failed after') && /^[4-9]\d %$|complete/.test(said('progress'));
+      const logged = (id: string): string => document.getElementById(id)?.textContent ?? '';
+      return logged('log').includes('failed after') && /^[4-9]\d %$|complete/.test(logged('progress'));
     });
     await page.keyboard.press('h');
     await expect.poll(() => count('inFlight')).toBe(0);

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { BrowserName } from '../../support/browsers.mjs';
-import { travelColumn } from '../../support/supported-values-table.js';
+import { supportedValuesColumn } from '../../support/supported-values-table.js';
 import type { Scenarios } from './app/main.js';
 import { buildApp, bundlesOf, installApp, type Serving, serveDev, servePreview } from './support/app.js';
 import { BROWSER, INSECURE_HOST } from './support/browsers.js';
@@ -133,7 +133,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
   }
 
   test('memory is shared where the page is isolated, and nowhere else', async () => {
-    expect(await run('surroundings')).toEqual([variant.isolated, isSecure, variant.isolated]);
+    expect(await run('environment')).toEqual([variant.isolated, isSecure, variant.isolated]);
   });
 
   test('twenty thousand tiny tasks each complete once', async () => {
@@ -157,7 +157,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
   });
 
   test('streaming results of one task arrive in order', async () => {
-    expect(await run('several')).toEqual({ count: 500, inOrder: true });
+    expect(await run('streamingResults')).toEqual({ count: 500, inOrder: true });
   });
 
   test('a scheduler runs in a dedicated worker', async () => {
@@ -169,8 +169,8 @@ describe.each(variants)('$browser, from $name', (variant) => {
   });
 
   test('the table of supported values is accurate', async () => {
-    const cells = await run('travels', /WebAssembly|Content.Security/);
-    expect(travelColumn('browsers')).toMatchObject(cells);
+    const cells = await run('supportedValues', /WebAssembly|Content.Security/);
+    expect(supportedValuesColumn('browsers')).toMatchObject(cells);
     // A page has no Buffer, and may lack shared memory, keys and WebAssembly.
     expect(Object.keys(cells).length).toBeGreaterThanOrEqual(9);
   });

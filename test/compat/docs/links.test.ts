@@ -21,7 +21,7 @@ function anchorsOf(text: string): Set<string> {
 }
 
 /** Returns the problem with a link, or undefined if the link is valid. */
-function complaint(page: string, link: string): string | undefined {
+function problemWith(page: string, link: string): string | undefined {
   if (/^[a-z][a-z0-9+.-]*:/i.test(link)) return undefined;
   const [path = '', anchor] = link.split('#');
   const file = path === '' ? page : posix.join(dirname(page), decodeURI(path));
@@ -34,7 +34,7 @@ function complaint(page: string, link: string): string | undefined {
 
 describe.each(PAGES)('%s', (page) => {
   it('has no broken links', () => {
-    const complaints = linksOf(read(page)).map((link) => complaint(page, link));
+    const complaints = linksOf(read(page)).map((link) => problemWith(page, link));
     expect(complaints.filter((one) => one !== undefined)).toEqual([]);
   });
 });

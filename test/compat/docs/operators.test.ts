@@ -36,8 +36,8 @@ it('covers every operator and creation function of RxJS', () => {
 });
 
 it('runs each pipe to its end, so none is bounded only because it stalls', () => {
-  const isThrough = ({ made, ending }: Measure): boolean => made >= VALUES && ending === 'complete';
-  expect([...measures].filter(([, { sudden, paced }]) => !isThrough(sudden) || !isThrough(paced))).toEqual([]);
+  const isFinished = ({ made, ending }: Measure): boolean => made >= VALUES && ending === 'complete';
+  expect([...measures].filter(([, { sudden, paced }]) => !isFinished(sudden) || !isFinished(paced))).toEqual([]);
 });
 
 it('recommends a bounded alternative for every unbounded pipeline', () => {

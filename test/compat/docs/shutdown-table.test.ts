@@ -113,13 +113,13 @@ async function cell(placeOf: (hang: Hang) => Place, ending: Ending, isInside: bo
   const run = start(placeOf(hang), ending);
   if (!isInside) setTimeout(end, 1000);
   await vi.advanceTimersByTimeAsync(20_000);
-  const [ms, said] = [tookMs, warnings.mock.calls.join('\n')];
+  const [ms, logged] = [tookMs, warnings.mock.calls.join('\n')];
   const warned = warnings.mock.calls.length;
   await settle(run?.terminate());
   warnings.mockRestore();
   if (!run) return '–';
   expect(vi.getTimerCount()).toBe(0);
-  expect.soft(warned, `${ending}: ${said}`).toBeLessThanOrEqual(1);
+  expect.soft(warned, `${ending}: ${logged}`).toBeLessThanOrEqual(1);
   if (ms === undefined) {
     expect([ending, warned]).toEqual([expect.stringMatching(/close|drain/), 1]);
     return '**hangs**, warns';

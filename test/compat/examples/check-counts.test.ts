@@ -27,24 +27,24 @@ const CLOSED: PoolStatus = {
   workers: [],
   utilization: 0,
 };
-const WITNESS = { scheduled: 1_234, results: 1_230, deadLetters: 4 };
+const OBSERVED = { scheduled: 1_234, results: 1_230, deadLetters: 4 };
 
 describe('checkCounts', () => {
   test("passes when the pool's counts match the received results", () => {
-    expect(checkCounts(CLOSED, WITNESS)).toEqual({ equation: 'pulled 1,234 = done 1,230 + failed 4', broken: [] });
+    expect(checkCounts(CLOSED, OBSERVED)).toEqual({ equation: 'pulled 1,234 = done 1,230 + failed 4', broken: [] });
   });
 
   test('counts cancelled tasks', () => {
     const { equation, broken } = checkCounts(
       { ...CLOSED, done: 1_000, cancelled: 230 },
-      { ...WITNESS, scheduled: undefined, results: 1_000 },
+      { ...OBSERVED, scheduled: undefined, results: 1_000 },
     );
     expect(equation).toBe('pulled 1,234 = done 1,000 + failed 4 + cancelled 230');
     expect(broken).toEqual([]);
   });
 
   test('reports the results that a stopped run has not emitted', () => {
-    expect(checkCounts(CLOSED, { ...WITNESS, scheduled: undefined, results: 1_200 })).toEqual({
+    expect(checkCounts(CLOSED, { ...OBSERVED, scheduled: undefined, results: 1_200 })).toEqual({
       equation: 'pulled 1,234 = done 1,230 + failed 4; 30 not passed on',
       broken: [],
     });
@@ -58,6 +58,6 @@ describe('checkCounts', () => {
     [{}, { deadLetters: 5 }, ['4 tasks failed, but 5 dead letters received']],
     [{}, { scheduled: 1_240 }, ['1234 tasks pulled, but 1240 files found']],
   ])('fails for %j and %j', (status, witness, broken) => {
-    expect(checkCounts({ ...CLOSED, ...status }, { ...WITNESS, ...witness }).broken).toEqual(broken);
+    expect(checkCounts({ ...CLOSED, ...status }, { ...OBSERVED, ...witness }).broken).toEqual(broken);
   });
 });

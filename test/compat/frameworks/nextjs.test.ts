@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { start } from '../../support/programs.js';
 import { buildApp } from './build-app.js';
-import { ask } from './requests.js';
+import { sendRequest } from './requests.js';
 
 test('Next.js route handlers respond and stream in production, cancel tasks on disconnect, and exit on SIGTERM', async () => {
   const folder = await buildApp('nextjs', 'next', 'build');
@@ -10,7 +10,7 @@ test('Next.js route handlers respond and stream in production, cancel tasks on d
   });
   const [, url = ''] = await app.until('stdout', /Local: +(http:\S+)/);
 
-  const answers = [10, 100, 1_000].map((limit) => ask(`${url}/primes/${limit}`).answer);
+  const answers = [10, 100, 1_000].map((limit) => sendRequest(`${url}/primes/${limit}`).answer);
   expect(await Promise.all(answers)).toEqual(
     [4, 25, 168].map((primes) => ({ status: 200, body: `{"primes":${primes}}` })),
   );
@@ -22,7 +22,7 @@ test('Next.js route handlers respond and stream in production, cancel tasks on d
     value: expect.stringMatching(/^168 primes below 1000\n/),
   });
   await lines?.cancel();
-  const status = async () => JSON.parse((await ask(`${url}/primes/status`).answer).body);
+  const status = async () => JSON.parse((await sendRequest(`${url}/primes/status`).answer).body);
   await expect.poll(status).toMatchObject({ phase: 'running', queued: 0, inFlight: 0 });
 
   app.signal('SIGTERM');

@@ -13,7 +13,7 @@ export interface Request {
 }
 
 /** Sends a request on a dedicated connection, which closes after the response. */
-export function ask(url: string): Request {
+export function sendRequest(url: string): Request {
   const request = get(url, { agent: false });
   return {
     sent: new Promise((resolve) => request.once('finish', resolve)),

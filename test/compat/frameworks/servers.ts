@@ -5,7 +5,7 @@ import { freePorts } from '../../support/nats/nats-server.mjs';
 import { type Running, start, temporaryFolder } from '../../support/programs.js';
 import { prepareApp } from './app-copies.mjs';
 import { NODE } from './node-for-servers.js';
-import { ask } from './requests.js';
+import { sendRequest } from './requests.js';
 
 /** How the server of a framework is built and run. Commands are files in `node_modules` with arguments. */
 export interface ServerApp {
@@ -69,7 +69,7 @@ const run = (folder: string, [file = '', ...args]: readonly string[], settings?:
   });
 
 const primes = async (port: number | undefined): Promise<Record<string, number>> =>
-  JSON.parse((await ask(`http://localhost:${port}/primes/100`).answer).body);
+  JSON.parse((await sendRequest(`http://localhost:${port}/primes/100`).answer).body);
 
 /** Also waits for the processes that it has started. */
 async function stop(server: Running): Promise<void> {

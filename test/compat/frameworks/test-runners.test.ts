@@ -12,7 +12,7 @@ test.each([
   const { code, stdout, stderr } = await start(`${folder}/node_modules/.bin/${program}`, args, folder, {
     NO_COLOR: '1',
   }).ended;
-  const said = `${stdout}${stderr}`;
-  expect(code, said).toBe(0);
-  expect(said).toMatch(/Tests:? +2 passed/);
+  const logged = `${stdout}${stderr}`;
+  expect(code, logged).toBe(0);
+  expect(logged).toMatch(/Tests:? +2 passed/);
 });

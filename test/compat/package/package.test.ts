@@ -291,7 +291,7 @@ describe.concurrent('a TypeScript consumer that checks its libraries', () => {
     },
     bundler: { options: { module: 'esnext', moduleResolution: 'bundler' }, files: ['main.ts', 'solve.worker.ts'] },
   };
-  const surroundings = {
+  const libraryOptions = {
     'node without lib.dom': { lib: ['ES2022'], types: ['node'] },
     'lib.dom without node': { lib: ['ES2022', 'DOM', 'DOM.Iterable'], types: [] },
     'node and lib.dom': { lib: ['ES2022', 'DOM', 'DOM.Iterable'], types: ['node'] },
@@ -311,14 +311,14 @@ describe.concurrent('a TypeScript consumer that checks its libraries', () => {
   }
 
   for (const [resolution, { options, files }] of Object.entries(resolutions)) {
-    test.each(Object.entries(surroundings))(`compiles under ${resolution} with %s`, async (name, libraries) => {
+    test.each(Object.entries(libraryOptions))(`compiles under ${resolution} with %s`, async (name, libraries) => {
       const compiled = compile(`${resolution} ${name}`, { ...options, ...libraries, noEmit: true }, files);
       await expect(compiled).resolves.toBe('');
     });
   }
 
   test('runs once compiled', async () => {
-    const output = { ...resolutions.nodenext.options, ...surroundings['node without lib.dom'], outDir: 'out' };
+    const output = { ...resolutions.nodenext.options, ...libraryOptions['node without lib.dom'], outDir: 'out' };
     await compile('run', output, resolutions.nodenext.files);
     expect(await node('out/main.js')).toBe('1 4 9 16');
     expect(await node('out/commonjs.cjs')).toBe('1, 2 × 4, 2 × 9');

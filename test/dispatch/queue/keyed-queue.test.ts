@@ -183,7 +183,7 @@ describe('a keyed queue with ordered results', () => {
           running.push(...queue.take(2, room));
           const choice = choices.next().value as number;
           const [task] = running.splice(choice % running.length, 1);
-          if (!task) throw new Error('nobody runs, and not everything is done');
+          if (!task) throw new Error('no task can run, although some are unfinished');
           if (choice % 4 === 0) {
             queue.putBack([task]);
             continue;

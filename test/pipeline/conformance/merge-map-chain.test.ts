@@ -1,8 +1,8 @@
 import { mergeMap, of, repeat, retry, share, switchMap, take, takeUntil } from 'rxjs';
 import { describe, it } from 'vitest';
-import { error, marbles, noX, project, upper, WAYS } from './variants.js';
+import { error, marbles, noX, project, upper, VARIANTS } from './variants.js';
 
-describe.each(WAYS)('%s in a chain', (_, solve) => {
+describe.each(VARIANTS)('%s in a chain', (_, solve) => {
   it(
     'propagates unsubscription through pass-through operators',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {

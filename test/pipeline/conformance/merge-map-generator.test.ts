@@ -1,7 +1,7 @@
 import { inlineWorker } from 'rearguard/testing';
 import { take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { error, marbles, WAYS } from './variants.js';
+import { error, marbles, VARIANTS } from './variants.js';
 
 /** Creates a solver that yields `count` numbers and logs what happens to its generators. */
 function counting(count: number, log: string[], end: () => void = () => undefined) {
@@ -16,7 +16,7 @@ function counting(count: number, log: string[], end: () => void = () => undefine
 }
 const VALUES = { a: 'a0', b: 'a1', c: 'a2', x: 'b0', y: 'b1', z: 'b2' };
 
-describe.each(WAYS)('a generator as the solver of %s', (_, solve) => {
+describe.each(VARIANTS)('a generator as the solver of %s', (_, solve) => {
   it('emits its results in order in the frame of its task, and ignores its return value', () => {
     const log: string[] = [];
     marbles(({ hot, expectObservable, expectSubscriptions }) => {

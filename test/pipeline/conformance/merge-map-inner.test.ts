@@ -1,8 +1,8 @@
 import { concat, EMPTY, map, of, Subject, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { error, marbles, noX, project, WAYS } from './variants.js';
+import { error, marbles, noX, project, VARIANTS } from './variants.js';
 
-describe.each(WAYS)('the results of the tasks of %s', (_, solve) => {
+describe.each(VARIANTS)('the results of the tasks of %s', (_, solve) => {
   it(
     'are merged from all running tasks as they are produced',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {

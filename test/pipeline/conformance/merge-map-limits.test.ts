@@ -2,33 +2,21 @@ import type { PoolOptions } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { error, marbles, project, WAYS } from './variants.js';
+import { error, marbles, project, VARIANTS } from './variants.js';
 
-describe.each(WAYS)('the slots of %s', (_, solve) => {
+describe.each(VARIANTS)('the slots of %s', (_, solve) => {
   it.each<[string, PoolOptions, string, string, string]>([
     [
-      'used sequentially if there is one',
+      'sequential with one worker',
       { size: 1 },
-      '                 --i---j------k-|',
+      '                       --i---j------k-|',
       '-----^----!',
       '----------^----!',
     ],
-    ['used concurrently with two workers', { size: 2 }, '            -ji-----k-|', '^----!', '-----^----!'],
-    [
-      'used concurrently with two in one worker',
-      { size: 1, concurrencyPerWorker: 2 },
-      ' -ji-----k-|',
-      '^----!',
-      '-----^----!',
-    ],
-    ['all used at once if there are three', { size: 3 }, '                       -jik-|', '^----!', '^----!'],
-    [
-      'used by all tasks at once if there are more slots than tasks',
-      { size: 4 },
-      '             -jik-|',
-      '^----!',
-      '^----!',
-    ],
+    ['concurrent with two workers', { size: 2 }, '                      -ji-----k-|', '^----!', '-----^----!'],
+    ['concurrent in one worker', { size: 1, concurrencyPerWorker: 2 }, '-ji-----k-|', '^----!', '-----^----!'],
+    ['all busy with three workers', { size: 3 }, '                      -jik-|', '^----!', '^----!'],
+    ['partly idle with four workers', { size: 4 }, '                    -jik-|', '^----!', '^----!'],
   ])('are %s', (_places, poolOptions, expected, bSubscribed, cSubscribed) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('(abc|)');
@@ -69,7 +57,7 @@ const long = inlineWorker((task: string, { attempt }) => {
 const retry = { count: 1, delay: (length: unknown) => length as number };
 const TASKS = { a: 'a6', b: 'b1', c: 'c3', x: 'x2' };
 
-describe.each(WAYS)('the result order of %s', (_, solve) => {
+describe.each(VARIANTS)('the result order of %s', (_, solve) => {
   it.each([
     ['of completion', false, 'abc|', '--b--c(a|)'],
     ['of the tasks, so early results wait', true, 'abc|', '------(abc|)'],

@@ -4,7 +4,7 @@ import { ignoreElements, map, type Observable, of, take, tap, timer } from 'rxjs
 import { describe, expect, it } from 'vitest';
 import type { Overflow } from '../../../src/base/types/source.js';
 import { solveOn } from '../../support/solve-on.js';
-import { error, marbles, WAYS } from './variants.js';
+import { error, marbles, VARIANTS } from './variants.js';
 
 /** Takes three milliseconds for each task. */
 const slow = inlineWorker((task: string) => timer(3).pipe(map(() => task)));
@@ -19,20 +19,15 @@ const aborting = (make: (signal: AbortSignal) => Observable<string>): Observable
   return make(controller.signal).pipe(tap(() => controller.abort('enough')));
 };
 
-describe.each(WAYS)('overflow in %s', (_, solve) => {
+describe.each(VARIANTS)('overflow in %s', (_, solve) => {
   it.each<[string, Overflow | undefined, string, string]>([
-    ['is buffered without a limit by default', undefined, '         ---a--b--c--d--(e|)', '^------!'],
-    [
-      'is buffered if the limit is disabled',
-      { strategy: 'buffer' },
-      '                 ---a--b--c--d--(e|)',
-      '^------!',
-    ],
-    ['errors after the accepted tasks', { strategy: 'error', limit: 1 }, '    ---a--b--(c#)', '(^!)'],
-    ['errors with a limit of 0', { strategy: 'error', limit: 0 }, '        ---a--(b#)', '(^!)'],
-    ['drops the newest values', { strategy: 'drop-newest', limit: 1 }, '                 ---a--b|', '^------!'],
-    ['drops all excess values', { strategy: 'drop-newest', limit: 0 }, '      ---a---|', '^------!'],
-    ['replaces the oldest value', { strategy: 'drop-oldest', limit: 1 }, '---a--e|', '^------!'],
+    ['is buffered without a limit by default', undefined, '                    ---a--b--c--d--(e|)', '^------!'],
+    ['is buffered if the limit is disabled', { strategy: 'buffer' }, '         ---a--b--c--d--(e|)', '^------!'],
+    ['errors after the accepted tasks', { strategy: 'error', limit: 1 }, '     ---a--b--(c#)', '(^!)'],
+    ['errors with a limit of 0', { strategy: 'error', limit: 0 }, '            ---a--(b#)', '(^!)'],
+    ['drops the newest values', { strategy: 'drop-newest', limit: 1 }, '       ---a--b|', '^------!'],
+    ['drops all excess values', { strategy: 'drop-newest', limit: 0 }, '       ---a---|', '^------!'],
+    ['replaces the oldest value', { strategy: 'drop-oldest', limit: 1 }, '     ---a--e|', '^------!'],
     ['replaces the oldest two values', { strategy: 'drop-oldest', limit: 2 }, '---a--d--(e|)', '^------!'],
   ])('%s', (_what, overflow, expected, subscribed) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {

@@ -1,11 +1,11 @@
 import { concatMap, type Observable, Subject, tap } from 'rxjs';
 import { describe, it } from 'vitest';
-import { error, marbles, noX, project, upper, WAYS } from './variants.js';
+import { error, marbles, noX, project, upper, VARIANTS } from './variants.js';
 
 /** Calls a handler for each result. The handler acts on the source of the stream. */
 const answering = (answers: Readonly<Record<string, () => void>>) => tap((result: string) => answers[result]?.());
 
-describe.each(WAYS)('%s with feedback into its own source', (_, solve) => {
+describe.each(VARIANTS)('%s with feedback into its own source', (_, solve) => {
   it(
     'solves a task that is pushed from within next',
     marbles(({ cold, expectObservable }) => {

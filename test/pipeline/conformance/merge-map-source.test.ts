@@ -1,7 +1,7 @@
 import { describe, it } from 'vitest';
-import { error, marbles, project, upper, WAYS } from './variants.js';
+import { error, marbles, project, upper, VARIANTS } from './variants.js';
 
-describe.each(WAYS)('the source of %s', (_, solve) => {
+describe.each(VARIANTS)('the source of %s', (_, solve) => {
   it(
     'is empty: completes immediately',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {

@@ -2,7 +2,7 @@ import type { SolveOptions } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { catchError, of, Subject, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { error, marbles, project, WAYS } from './variants.js';
+import { error, marbles, project, VARIANTS } from './variants.js';
 
 type Options = SolveOptions<string, string>;
 
@@ -24,7 +24,7 @@ const CALLED_AFTER_FAILURE: [string, Options][] = [
   ['deadLetters.next', { deadLetters: { next: ({ task }) => unlessX(task, undefined) } }],
 ];
 
-describe.each(WAYS)('a callback of %s', (_, solve) => {
+describe.each(VARIANTS)('a callback of %s', (_, solve) => {
   it.each(CALLED)(
     'throws: %s. The output errors in that frame, and unsubscribes from the source and tasks',
     (_option, options) => {

@@ -1,7 +1,7 @@
 import { inlineWorker } from 'rearguard/testing';
 import { type Observable, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { error, marbles, noX, project, upper, WAYS } from './variants.js';
+import { error, marbles, noX, project, upper, VARIANTS } from './variants.js';
 
 /** Solves the first attempt of each task with `first` and the next one with `second`. */
 const attempts = (
@@ -9,7 +9,7 @@ const attempts = (
   second: Readonly<Record<string, Observable<string>>>,
 ) => inlineWorker((task: string, { attempt }) => (attempt === 1 ? first : second)[task] as Observable<string>);
 
-describe.each(WAYS)('a retry in %s', (_, solve) => {
+describe.each(VARIANTS)('a retry in %s', (_, solve) => {
   it('comes after the delay, and skips the results that were delivered', () => {
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot<string>('-a---|');
@@ -92,7 +92,7 @@ describe.each(WAYS)('a retry in %s', (_, solve) => {
 
 const hanging = inlineWorker((task: string) => (task === 'h' ? new Promise<string>(() => {}) : task));
 
-describe.each(WAYS)('the timeout of %s', (_, solve) => {
+describe.each(VARIANTS)('the timeout of %s', (_, solve) => {
   it(
     'errors, and releases everything in that frame',
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {

@@ -7,7 +7,7 @@ import { solveOn } from '../../support/solve-on.js';
 
 type Helpers = Parameters<Parameters<TestScheduler['run']>[0]>[0];
 type Worker = ReturnType<typeof inlineWorker<string, string>>;
-type Way = (
+type Variant = (
   source$: Observable<string>,
   worker: Worker,
   poolOptions: PoolOptions,
@@ -19,7 +19,7 @@ export const marbles = (test: (helpers: Helpers) => void) => (): void =>
   new TestScheduler((actual, expected) => expect(actual).toEqual(expected)).run(test);
 
 /** All ways to solve the values of an Observable. */
-export const WAYS: [string, Way][] = [
+export const VARIANTS: [string, Variant][] = [
   [
     'solveWith(pool)',
     (source$, worker, poolOptions, options) => source$.pipe(solveWith(createPool(worker, poolOptions), options)),

@@ -35,10 +35,10 @@ describe('the inspector port of a worker process', () => {
   });
 
   it('is chosen by the system under VS Code, which opens the program without a flag', () => {
-    const surroundings = { flags: [], env: { VSCODE_INSPECTOR_OPTIONS: '{}' } };
-    expect(takeDebugPort(surroundings)).toBeUndefined();
+    const environment = { flags: [], env: { VSCODE_INSPECTOR_OPTIONS: '{}' } };
+    expect(takeDebugPort(environment)).toBeUndefined();
     vi.spyOn(inspector, 'url').mockReturnValue('ws://127.0.0.1:40000/');
-    const taken = takeDebugPort(surroundings);
+    const taken = takeDebugPort(environment);
     taken?.release();
     expect(taken).toMatchObject({ port: 0, waits: false });
   });

@@ -14,17 +14,17 @@ afterEach(() => {
 });
 
 /** Returns a list that collects the messages of a channel from now on. */
-function told(name: string): Message[] {
+function notified(name: string): Message[] {
   const messages: Message[] = [];
-  const hear = (message: unknown): number => messages.push(message as Message);
-  subscribe(`rearguard:${name}`, hear);
-  leaves.push(() => unsubscribe(`rearguard:${name}`, hear));
+  const listener = (message: unknown): number => messages.push(message as Message);
+  subscribe(`rearguard:${name}`, listener);
+  leaves.push(() => unsubscribe(`rearguard:${name}`, listener));
   return messages;
 }
 
 it('report the start and the end of every task, with its running time', async () => {
-  const starts = told('task:start');
-  const ends = told('task:end');
+  const starts = notified('task:start');
+  const ends = notified('task:end');
   await runPool(echoes(50));
   expect(starts.map(({ index }) => index).sort((a, b) => Number(a) - Number(b))).toEqual([...Array(50).keys()]);
   expect(ends).toHaveLength(50);
@@ -37,7 +37,7 @@ it('report the start and the end of every task, with its running time', async ()
 });
 
 it('report failed attempts and failed tasks', async () => {
-  const [retries, failures, ends] = [told('task:retry'), told('task:failed'), told('task:end')];
+  const [retries, failures, ends] = [notified('task:retry'), notified('task:failed'), notified('task:end')];
   const pool = open({ size: 1 });
   await expect(pool.run({ do: 'no such action' }, { retry: 2 })).rejects.toThrow();
   await closed(pool);
@@ -50,7 +50,7 @@ it('report failed attempts and failed tasks', async () => {
 });
 
 it('report tasks that are cancelled', async () => {
-  const cancelled = told('task:cancelled');
+  const cancelled = notified('task:cancelled');
   const pool = open({ size: 1 });
   pool.pause();
   const controller = new AbortController();
@@ -63,10 +63,10 @@ it('report tasks that are cancelled', async () => {
 
 it('report worker starts, crashes and stops, and the phases of the pool', async () => {
   const [ready, lost, stopped, phases] = [
-    told('worker:ready'),
-    told('worker:lost'),
-    told('worker:stopped'),
-    told('pool:phase'),
+    notified('worker:ready'),
+    notified('worker:lost'),
+    notified('worker:stopped'),
+    notified('pool:phase'),
   ];
   const pool = open({ size: 1 });
   await expect(all(solveOn(pool, [{ do: 'exit', code: 3 }], { maxCrashes: 1 }))).rejects.toThrow();

@@ -9,9 +9,9 @@ function scene({ others = false } = {}) {
   let exit: (() => void) | undefined;
   let later: (() => void) | undefined;
   const expectUncaught = expectedUncaughtErrors({
-    listen(heard) {
-      listeners.push(heard);
-      return () => void listeners.splice(listeners.indexOf(heard), 1);
+    listen(observed) {
+      listeners.push(observed);
+      return () => void listeners.splice(listeners.indexOf(observed), 1);
     },
     hasOthers: () => others,
     rethrow: (error) => rethrown.push(error),

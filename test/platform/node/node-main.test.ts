@@ -14,25 +14,25 @@ describe('the clock of this thread', () => {
       parentPort.postMessage({ now: performance.now(), origin: Number(process.hrtime.bigint()) / 1e6 - performance.now() });`;
     const before = now();
     const [there] = await once(new Worker(tell, { eval: true }), 'message');
-    const told = there.now + (there.origin - clockOrigin());
-    expect(told).toBeGreaterThan(before - 1);
-    expect(told).toBeLessThan(now() + 1);
+    const notified = there.now + (there.origin - clockOrigin());
+    expect(notified).toBeGreaterThan(before - 1);
+    expect(notified).toBeLessThan(now() + 1);
   });
 
   it('can be derived from the worker clock', () => {
     const before = now();
-    const told = workerClock.now() + (workerClock.clockOrigin() - clockOrigin());
-    expect(told).toBeGreaterThan(before - 1);
-    expect(told).toBeLessThan(now() + 1);
+    const notified = workerClock.now() + (workerClock.clockOrigin() - clockOrigin());
+    expect(notified).toBeGreaterThan(before - 1);
+    expect(notified).toBeLessThan(now() + 1);
   });
 });
 
 describe('a timer in the background', () => {
   it('keeps no process alive', () => {
     const before = timers();
-    const callOff = background(() => undefined, 60_000);
+    const cancel = background(() => undefined, 60_000);
     expect(timers()).toBe(before);
-    callOff();
+    cancel();
   });
 
   it('fires, unless it is cancelled', async () => {

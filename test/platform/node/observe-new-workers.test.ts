@@ -6,14 +6,14 @@ it('in a page, reports a worker once when a function listens to it, and restores
   Object.assign(globalThis, { Worker });
   onTestFinished(() => void Reflect.deleteProperty(globalThis, 'Worker'));
   const [worker, other] = [new Worker(), new Worker()];
-  const heard: unknown[] = [];
+  const observed: unknown[] = [];
   const listenAndThrow = (): never => {
-    for (const name of ['first', 'second']) worker.addEventListener('message', () => heard.push(name));
+    for (const name of ['first', 'second']) worker.addEventListener('message', () => observed.push(name));
     throw new Error('no');
   };
-  expect(() => observeNewWorkers((each) => heard.push(each === worker)).during(listenAndThrow)).toThrow('no');
+  expect(() => observeNewWorkers((each) => observed.push(each === worker)).during(listenAndThrow)).toThrow('no');
   other.addEventListener('message', () => undefined);
   worker.dispatchEvent(new Event('message'));
-  expect(heard).toEqual([true, 'first', 'second']);
+  expect(observed).toEqual([true, 'first', 'second']);
   expect(Object.hasOwn(Worker.prototype, 'addEventListener')).toBe(false);
 });

@@ -41,13 +41,13 @@ it('keeps the order of messages, and runs the microtasks between them', async ()
 it.each([0, 1, 2, 3])(
   'reports that another message with native objects is pending, after %i other messages',
   async (count) => {
-    const told: boolean[] = [];
-    const { exit, remote } = open((_message, hasMore = false) => told.push(hasMore));
+    const notified: boolean[] = [];
+    const { exit, remote } = open((_message, hasMore = false) => notified.push(hasMore));
     const messages = [...Array(count).fill(0), [], [], [], 0, []];
     for (const message of messages) remote.postMessage(message);
-    while (told.length < messages.length) await nextTurn();
+    while (notified.length < messages.length) await nextTurn();
     exit();
-    expect(told).toEqual([...Array(count).fill(false), true, true, false, false, false]);
+    expect(notified).toEqual([...Array(count).fill(false), true, true, false, false, false]);
   },
 );
 

@@ -104,10 +104,10 @@ describe.each(['thread', 'process', 'factory'] as const)('a threads.js worker, b
       const call = run('reply', 'hello', Transfer(port2));
       if (way === 'process') expect(await causeOf(call)).toMatchObject({ name: 'DataCloneError' });
       else {
-        const heard: unknown[] = [];
-        port1.on('message', (text) => heard.push(text));
+        const observed: unknown[] = [];
+        port1.on('message', (text) => observed.push(text));
         ((await call) as { port: MessagePort }).port.postMessage('again');
-        await waitFor(() => expect(heard).toEqual(['hello', 'again']));
+        await waitFor(() => expect(observed).toEqual(['hello', 'again']));
       }
       port1.close();
     });

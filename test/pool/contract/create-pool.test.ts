@@ -105,10 +105,10 @@ describeContract((createHarness) => {
   it('broadcasts once to each worker, also to one that starts later', async () => {
     const pool = createHarness({ concurrencyPerWorker: 2 }).open();
     pool.broadcast('a');
-    expect(await pool.run({ n: 0, answer: 'heard' })).toEqual(['a']);
+    expect(await pool.run({ n: 0, answer: 'observed' })).toEqual(['a']);
     pool.broadcast('b');
-    expect(await pool.run({ n: 1, answer: 'heard' })).toEqual(['a', 'b']);
-    expect(await pool.run({ n: 2, answer: 'heard', fault: 'exit', times: 1 })).toEqual(['a', 'b']);
+    expect(await pool.run({ n: 1, answer: 'observed' })).toEqual(['a', 'b']);
+    expect(await pool.run({ n: 2, answer: 'observed', fault: 'exit', times: 1 })).toEqual(['a', 'b']);
   });
 
   it('finishes what it has accepted on close, and rejects the rest', async () => {

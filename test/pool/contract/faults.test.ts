@@ -2,7 +2,7 @@ import { OptionError, OverflowError, pullFrom, TaskError, WorkerLostError } from
 import { config, from } from 'rxjs';
 import { expect, it } from 'vitest';
 import { describeContract, type Job } from '../../support/contract/constructors.js';
-import { endlessJobs, jobs, letterBox, range, sorted } from '../../support/contract/jobs.js';
+import { deadLetterCollector, endlessJobs, jobs, range, sorted } from '../../support/contract/jobs.js';
 import { all, report } from '../../support/pools.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 
@@ -18,7 +18,7 @@ describeContract((createHarness) => {
   });
 
   it('fails only the task that rejects with undefined, or that cannot be cloned either way', async () => {
-    const deadLetters = letterBox();
+    const deadLetters = deadLetterCollector();
     const bad: Job[] = [
       { n: 50, fault: 'rejectUndefined' },
       { n: 51, value: () => 0 },
@@ -35,7 +35,7 @@ describeContract((createHarness) => {
 
   it('fails a task after maxCrashes crashes, but not the concurrent tasks', async () => {
     const harness = createHarness({ concurrencyPerWorker: 2 });
-    const deadLetters = letterBox();
+    const deadLetters = deadLetterCollector();
     const tasks: Job[] = [
       { n: 0, fault: 'exit', gate: 1 },
       { n: 1, fault: 'hang', times: 1 },

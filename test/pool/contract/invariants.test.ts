@@ -2,14 +2,14 @@ import { firstValueFrom, Subject, take } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RevocableTasks } from '../../../src/base/protocol/task-claims.js';
 import { describeContract, type Job } from '../../support/contract/constructors.js';
-import { endlessJobs, jobs, letterBox, range, sorted } from '../../support/contract/jobs.js';
+import { deadLetterCollector, endlessJobs, jobs, range, sorted } from '../../support/contract/jobs.js';
 import { all, expectEnd, latest, report, until } from '../../support/pools.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 
 describeContract((createHarness) => {
   it('gives each task exactly one outcome', async () => {
     const harness = createHarness({ size: 2 });
-    const deadLetters = letterBox();
+    const deadLetters = deadLetterCollector();
     const tasks = jobs(1_500).map((job): Job => (job.n % 100 === 0 ? { ...job, fault: 'throw' } : job));
     const { results, status } = await report(harness.poolOf(tasks, { deadLetters }));
     expect(sorted([...results, ...deadLetters.letters.map(({ index }) => index)])).toEqual(range(1_500));

@@ -450,8 +450,8 @@ describe('a class instance as the options', () => {
         return 5;
       }
     }
-    class Heir extends Getter {}
-    for (const options of [new Fields(), new Getter(), new Heir()]) expect(task(options).timeout).toBe(5);
+    class Subclass extends Getter {}
+    for (const options of [new Fields(), new Getter(), new Subclass()]) expect(task(options).timeout).toBe(5);
   });
 
   test('is distinguished from cross-realm and null-prototype objects', () => {

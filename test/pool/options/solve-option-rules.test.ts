@@ -43,13 +43,13 @@ describe('flow control options', () => {
       }
     };
     const poolOptions = { scheduler: [1], worker: new URL('file:///solve.worker.js'), ordered: true, priority };
-    const refusals = [
+    const rejections = [
       thrown(() => checkSolveOptions({ ordered: true, priority })),
       thrown(() => checkWorkerPoolOptions(poolOptions, { size: 1 }, ['file:'])),
     ];
-    for (const refusal of refusals) {
-      expect(refusal).toBeInstanceOf(OptionError);
-      expect(refusal).toEqual(wanted);
+    for (const rejection of rejections) {
+      expect(rejection).toBeInstanceOf(OptionError);
+      expect(rejection).toEqual(wanted);
     }
     expect(checkSolveOptions({ ordered: false, priority }).ordered).toBe(false);
   });

@@ -1,7 +1,7 @@
 import type { CreatePoolOptions, Pool, PoolObservable, PoolOptions, Scheduler, SolveOptions } from 'rearguard';
 import { createPool, namedSolver, workerPool } from 'rearguard';
 import { afterEach, describe } from 'vitest';
-import { entries, note, numbersOf, once, openLedger } from '../../fixtures/contract-ledger.mjs';
+import { entries, logEvent, numbersOf, once, openLedger } from '../../fixtures/contract-ledger.mjs';
 import { expectNothingLeftBehind } from '../leaks.js';
 import { expectConservation, expectEnd, fixture } from '../pools.js';
 
@@ -14,7 +14,7 @@ export interface Job {
   /** Number of attempts with the fault. Default: all. */
   readonly times?: number;
   /** Default: `n`. */
-  readonly answer?: 'value' | 'context' | 'heard' | 'function';
+  readonly answer?: 'value' | 'context' | 'observed' | 'function';
   readonly value?: unknown;
   /** The number of results that a generator yields. */
   readonly values?: number;
@@ -56,7 +56,7 @@ function createHarness(options: Partial<HarnessOptions> = {}) {
         }),
       ),
     open: (options?: CallsOptions) => audited(createPool<Job, unknown>(worker, { ...poolOptions, ...options })),
-    openGate: (gate: number): void => note(ledger, 'open', gate),
+    openGate: (gate: number): void => logEvent(ledger, 'open', gate),
     /** Returns the tasks for which this event was logged, in order. */
     all,
     seen: (event: Event, count = 1): Promise<void> => once(ledger, () => all(event).length >= count),

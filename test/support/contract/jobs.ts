@@ -21,7 +21,7 @@ export function endlessJobs(details: Partial<Job> = {}) {
 }
 
 /** An observer that collects dead letters. */
-export function letterBox() {
+export function deadLetterCollector() {
   const letters: DeadLetter<Job>[] = [];
   return { letters, next: (letter: DeadLetter<Job>) => void letters.push(letter) };
 }

@@ -21,7 +21,7 @@ export async function inFakeTime<R>(work: () => Promise<R>): Promise<R> {
     result.then(end, end);
     for (let idle = 0; !isOver; await turn()) {
       idle = vi.getTimerCount() > 0 ? 0 : idle + 1;
-      if (idle > IDLE_TURNS || Date.now() > MAX_DELAY_MS) throw new Error('it stands still');
+      if (idle > IDLE_TURNS || Date.now() > MAX_DELAY_MS) throw new Error('the test is deadlocked in virtual time');
       vi.advanceTimersToNextTimer();
     }
     return await result;

@@ -1,7 +1,7 @@
 import { type ChildProcess, fork, type Serializable } from 'node:child_process';
 import { EventEmitter } from 'node:events';
 import { afterEach } from 'vitest';
-import { mortally, tie } from './nats-server.mjs';
+import { dieWithParentPrefix, killOnExit } from './nats-server.mjs';
 
 /** A Node process that a test starts, such as a queue consumer. It may be killed at any moment. */
 export interface NatsChild {
@@ -34,7 +34,7 @@ const living = new Set<NatsChild>();
 
 /** Starts a file with IPC. `expectNoChildLeft` kills the process after the test if it still runs. */
 export function natsChild(file: URL, { args = [], env = {} }: NatsChildOptions = {}): NatsChild {
-  const [execPath = process.execPath, ...execArgv] = [...mortally(), process.execPath];
+  const [execPath = process.execPath, ...execArgv] = [...dieWithParentPrefix(), process.execPath];
   const child = fork(file, [...args], {
     execPath,
     execArgv,
@@ -42,7 +42,7 @@ export function natsChild(file: URL, { args = [], env = {} }: NatsChildOptions =
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     serialization: 'advanced',
   });
-  tie(child);
+  killOnExit(child);
   return watched(child);
 }
 

@@ -34,7 +34,7 @@ const EVERY_MS = 50;
 export function natsCluster(config = ''): () => NatsCluster {
   let cluster: NatsCluster | undefined;
   beforeAll(async () => {
-    cluster = await startComplete(() => launch(config));
+    cluster = await startHealthyCluster(() => launch(config));
   });
   afterAll(() => cluster?.close());
   return () => {
@@ -47,7 +47,7 @@ export function natsCluster(config = ''): () => NatsCluster {
  * If three servers start at once on a busy machine, one may be left out permanently: its answers never reach the leader. The leader then counts two servers and
  * rejects three replicas, although all report that they are healthy (seen with nats-server 2.10.27). No test can use such a cluster.
  */
-export async function startComplete<S extends Servers>(start: () => Promise<S>): Promise<S> {
+export async function startHealthyCluster<S extends Servers>(start: () => Promise<S>): Promise<S> {
   for (;;) {
     const cluster = await start();
     if (await soon(JOIN_MS, () => isComplete(cluster.nodes))) return cluster;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { ROOT } from '../programs.js';
-import { findNatsServer, freePorts, mortally, tie } from './nats-server.mjs';
+import { dieWithParentPrefix, findNatsServer, freePorts, killOnExit } from './nats-server.mjs';
 
 export const GUIDE_FILES: string = join(ROOT, 'docs/snippets/servers');
 
@@ -35,9 +35,9 @@ export async function startAsInGuide(file: string, count = 1, more: Readonly<Rec
         .replace(/\/var\/lib\/nats|\/etc\/nats/g, home);
       writeFileSync(join(home, name), here);
     }
-    const [command, ...args] = [...mortally(), findNatsServer().bin ?? 'nats-server', '--config', file];
+    const [command, ...args] = [...dieWithParentPrefix(), findNatsServer().bin ?? 'nats-server', '--config', file];
     const child = spawn(command as string, args, { cwd: home, stdio: ['ignore', 'ignore', 'pipe'] });
-    tie(child);
+    killOnExit(child);
     const log: string[] = [];
     const closed = once(child, 'close');
     const ready = new Promise<void>((resolve, reject) => {

@@ -79,7 +79,7 @@ export async function freePorts(count) {
  * Returns the command prefix that makes a child die with this process, even if no exit handler runs. It is empty if the system has no `setpriv`.
  * @returns {string[]}
  */
-export function mortally() {
+export function dieWithParentPrefix() {
   const bound = process.platform === 'linux' && existsSync('/usr/bin/setpriv');
   return bound ? ['/usr/bin/setpriv', '--pdeathsig', 'KILL', '--'] : [];
 }
@@ -88,7 +88,7 @@ const children = new Set();
 let listens = false;
 
 /** Kills a child when this process ends. */
-export function tie(child) {
+export function killOnExit(child) {
   children.add(child);
   child.once('exit', () => children.delete(child));
   if (listens) return;
@@ -138,9 +138,9 @@ export async function startNatsServer({
         `host: ${host}\nport: ${server.port}\nhttp: "${host}:${server.monitorPort}"\n` +
           `jetstream { store_dir: ${JSON.stringify(join(folder, 'store'))}\n  ${jetstream}\n}\n${config}\n`,
       );
-      const [command, ...args] = [...prefix, ...mortally(), binary, '--config', file];
+      const [command, ...args] = [...prefix, ...dieWithParentPrefix(), binary, '--config', file];
       const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'pipe'] });
-      tie(child);
+      killOnExit(child);
       server.child = child;
       child.once('exit', () => {
         if (server.child === child) server.child = undefined;
@@ -175,10 +175,10 @@ export async function startNatsServer({
 /** Resolves when the server is ready for clients, and reads the ports that it has chosen from its log. */
 function ready(child, server) {
   return new Promise((resolve, reject) => {
-    const said = [];
+    const logged = [];
     const fail = (why) => {
       child.kill('SIGKILL');
-      reject(new Error(`nats-server ${why}:\n${said.slice(-10).join('\n')}`));
+      reject(new Error(`nats-server ${why}:\n${logged.slice(-10).join('\n')}`));
     };
     const timer = setTimeout(fail, START_MS, `was not ready within ${START_MS / 1000} s`);
     child.once('error', (error) => fail(error.message));
@@ -187,7 +187,7 @@ function ready(child, server) {
       fail(`ended with ${signal ?? code} at its start`);
     });
     createInterface({ input: child.stderr }).on('line', (line) => {
-      said.push(line);
+      logged.push(line);
       server.log.push(line);
       const [, client] = /client connections on [\d.]+:(\d+)/.exec(line) ?? [];
       if (client) server.port = Number(client);

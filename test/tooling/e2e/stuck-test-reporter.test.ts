@@ -31,7 +31,7 @@ it('a test that never returns to the event loop fails the run, and its file is n
 it('a slow file may continue as long as its own tests end', () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  using said = vi.spyOn(console, 'error').mockImplementation(() => undefined);
+  using logged = vi.spyOn(console, 'error').mockImplementation(() => undefined);
   const reporter = new StuckTestReporter({ limitMs: 1_000 });
   const [slow, stuck] = ['slow', 'stuck'].map((id) => ({ id, relativeModuleId: id }));
   const endThreeTests = () => {
@@ -43,9 +43,9 @@ it('a slow file may continue as long as its own tests end', () => {
 
   reporter.onTestModuleQueued(slow);
   endThreeTests();
-  expect(said).not.toHaveBeenCalled();
+  expect(logged).not.toHaveBeenCalled();
 
   reporter.onTestModuleQueued(stuck);
   endThreeTests();
-  expect(said.mock.calls).toEqual([[expect.stringContaining('No test of stuck has ended')]]);
+  expect(logged.mock.calls).toEqual([[expect.stringContaining('No test of stuck has ended')]]);
 });

@@ -4,7 +4,7 @@ import { read } from '../../fixtures/shared-cells.mjs';
 import { type Gate, gate, sharedCells } from '../../support/gate.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { closed, echoes, expectEnd, open, runPool, until } from '../../support/pools.js';
-import { withoutExtensions } from '../../support/start-timeout.js';
+import { normalizeStartTimeout } from '../../support/start-timeout.js';
 
 expectNothingLeftBehind();
 
@@ -68,7 +68,7 @@ it('exit handlers run when a worker times out during startup', async () => {
     workerData: { onExit: onExit.cells, holdsThread: true, hangSetup: true },
   });
   expect(failure?.error).toBeInstanceOf(SpawnError);
-  expect(withoutExtensions(failure?.error)).toContain(
+  expect(normalizeStartTimeout(failure?.error)).toContain(
     'was not ready within 4000 ms (startTimeout): its setup has not finished',
   );
   expect(exits(onExit)).toBe(3);

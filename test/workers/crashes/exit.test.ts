@@ -10,11 +10,11 @@ import { useBatchesOf } from '../../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
-const bystanders = echoes(60);
+const otherTasks = echoes(60);
 
 it.each([0, 3])('names the task and the reason when its worker exits with code %i', async (code) => {
   const task = { do: 'exit', code };
-  const { failure, status } = await runPool([task, ...bystanders], { size: 1, maxCrashes: 1 });
+  const { failure, status } = await runPool([task, ...otherTasks], { size: 1, maxCrashes: 1 });
   expect(failure?.error).toBeInstanceOf(WorkerLostError);
   expect(failure?.error).toBeInstanceOf(TaskError);
   expect(failure?.error).toMatchObject({
@@ -30,13 +30,13 @@ it.each([0, 3])('names the task and the reason when its worker exits with code %
 it('runs the task again in another worker, maxCrashes times, and finishes all other tasks', async () => {
   const letters: unknown[] = [];
   const { results, failure, status } = await runPool(
-    [...bystanders.slice(0, 30), { do: 'exit', code: 3 }, ...bystanders.slice(30)],
+    [...otherTasks.slice(0, 30), { do: 'exit', code: 3 }, ...otherTasks.slice(30)],
     {
       deadLetters: { next: (letter) => letters.push(letter) },
     },
   );
   expect(failure).toBeUndefined();
-  expect(results.sort((a, b) => Number(a) - Number(b))).toEqual([...bystanders.keys()]);
+  expect(results.sort((a, b) => Number(a) - Number(b))).toEqual([...otherTasks.keys()]);
   expect(status).toMatchObject({ done: 60, failed: 1, lostWorkers: 3 });
   expect(letters).toMatchObject([
     {
@@ -54,7 +54,7 @@ it('reruns the task in another worker without affecting other tasks', async () =
     { do: 'echo', value: 'done again' },
   ];
   const pool = open();
-  const outcomes = await all(outcomesOn(pool, [...bystanders, { do: 'inTurn', turns }, ...bystanders]));
+  const outcomes = await all(outcomesOn(pool, [...otherTasks, { do: 'inTurn', turns }, ...otherTasks]));
   const [hit, ...others] = outcomes.sort((a, b) => b.attempts - a.attempts);
   expect(hit).toMatchObject({ status: 'done', value: 'done again', index: 60, attempts: 2 });
   expect(others).toHaveLength(120);

@@ -7,14 +7,14 @@ import { useBatchesOf } from '../../support/stream-tuning.js';
 
 expectNothingLeftBehind();
 
-const bystanders = echoes(60);
+const otherTasks = echoes(60);
 
 it.each([
   ['throws an uncaught error', 'uncaught'],
   ['leaves a rejection unhandled', 'unhandled'],
 ])('names the task and the cause when it %s', async (_, action) => {
   const task = { do: action, message: 'out of the blue' };
-  const { failure, status } = await runPool([task, ...bystanders], { size: 1, maxCrashes: 1 });
+  const { failure, status } = await runPool([task, ...otherTasks], { size: 1, maxCrashes: 1 });
   const error = failure?.error as WorkerLostError;
   expect(error).toBeInstanceOf(WorkerLostError);
   expect(error.task).toBe(task);
@@ -55,7 +55,7 @@ it.each(['uncaught', 'unhandled'])('reruns only the task that left an error %s',
     { do: 'echo', value: 'done again' },
   ];
   const pool = open({ size: 1 });
-  const outcomes = await all(outcomesOn(pool, [...bystanders, { do: 'inTurn', turns }, ...bystanders]));
+  const outcomes = await all(outcomesOn(pool, [...otherTasks, { do: 'inTurn', turns }, ...otherTasks]));
   expect(outcomes).toHaveLength(121);
   expect(outcomes.filter(({ attempts }) => attempts > 1)).toMatchObject([{ value: 'done again', attempts: 2 }]);
   expect(await closed(pool)).toMatchObject({ done: 121, retried: 1, lostWorkers: 1 });
@@ -65,7 +65,7 @@ it('blames no task for a rejection that follows the result', async () => {
   useBatchesOf(1);
   const next = { do: 'unhandled', message: 'too late' };
   const pool = open({ size: 1 });
-  const tasks = bystanders.slice(0, 3).map((first) => ({ do: 'resultThenAtOnce', first, next }));
+  const tasks = otherTasks.slice(0, 3).map((first) => ({ do: 'resultThenAtOnce', first, next }));
   const outcomes = await all(outcomesOn(pool, tasks));
   expect(outcomes.map(({ index }) => index).sort()).toEqual([...tasks.keys()]);
   for (const outcome of outcomes) expect(outcome).toMatchObject({ status: 'done', attempts: 1 });

@@ -11,30 +11,30 @@ const CRASHED = 'lost: crashed (injected fault)';
 
 describe('a frame that is lost', () => {
   test('on its way to the worker never arrives, and the next one does', async () => {
-    const { link, heard } = watch(echo, { faults: [fault('to-worker', 1, 'lose')] });
+    const { link, observed } = watch(echo, { faults: [fault('to-worker', 1, 'lose')] });
     await settled();
     link.send(tasks(0, 'a'));
     link.send(tasks(1, 'b'));
     await settled();
-    expect(heard).toEqual(['ready', 'outcomes 1']);
+    expect(observed).toEqual(['ready', 'outcomes 1']);
   });
 
   test('on its way from the worker never arrives, and the next one does', async () => {
-    const { link, heard } = watch(echo, { faults: [fault('from-worker', 2, 'lose')] });
+    const { link, observed } = watch(echo, { faults: [fault('from-worker', 2, 'lose')] });
     await settled();
     link.send(tasks(0, 'a'));
     await settled();
     link.send(tasks(1, 'b'));
     await settled();
-    expect(heard).toEqual(['ready', 'outcomes 1']);
+    expect(observed).toEqual(['ready', 'outcomes 1']);
   });
 
   test('looks like an unexpected exit if it was the final frame', async () => {
-    const { link, heard, over } = watch(echo, { faults: [fault('from-worker', 2, 'lose')] });
+    const { link, observed, over } = watch(echo, { faults: [fault('from-worker', 2, 'lose')] });
     await settled();
     link.send(stop);
     await over;
-    expect(heard).toEqual(['ready', 'lost: exited unexpectedly']);
+    expect(observed).toEqual(['ready', 'lost: exited unexpectedly']);
   });
 
   test('is counted in its direction and its worker alone', async () => {
@@ -47,28 +47,28 @@ describe('a frame that is lost', () => {
       link.send(tasks(1, 'b'));
     }
     await settled();
-    expect(first.heard.filter((word) => word.startsWith('outcomes'))).toEqual(['outcomes 0', 'outcomes 1']);
-    expect(second.heard.filter((word) => word.startsWith('outcomes'))).toEqual(['outcomes 0']);
+    expect(first.observed.filter((word) => word.startsWith('outcomes'))).toEqual(['outcomes 0', 'outcomes 1']);
+    expect(second.observed.filter((word) => word.startsWith('outcomes'))).toEqual(['outcomes 0']);
   });
 });
 
 describe('a duplicated frame', () => {
   test('on its way to the worker arrives twice, each time as a copy of its own', async () => {
-    const heard: unknown[] = [];
+    const observed: unknown[] = [];
     const { link } = watch(echo, {
-      hooks: { onBroadcast: (message) => heard.push(message) },
+      hooks: { onBroadcast: (message) => observed.push(message) },
       faults: [fault('to-worker', 1, 'duplicate')],
     });
     await settled();
     link.send(broadcast({ name: 'a' }));
     await settled();
-    expect(heard).toEqual([{ name: 'a' }, { name: 'a' }]);
-    expect(heard[0]).not.toBe(heard[1]);
+    expect(observed).toEqual([{ name: 'a' }, { name: 'a' }]);
+    expect(observed[0]).not.toBe(observed[1]);
   });
 
   test('on its way to the worker starts no task twice, and no task of another frame instead', async () => {
     const seen: unknown[] = [];
-    const { link, heard } = watch(
+    const { link, observed } = watch(
       (task: unknown) => {
         seen.push(task);
         return task;
@@ -80,25 +80,25 @@ describe('a duplicated frame', () => {
     await settled();
     expect(seen).toEqual([...Array(40).keys()]);
     // Results may or may not be batched, depending on timing, but none is sent twice.
-    expect(new Set(heard).size).toBe(heard.length);
+    expect(new Set(observed).size).toBe(observed.length);
   });
 
   test('on its way from the worker arrives twice', async () => {
-    const { link, heard } = watch(echo, { faults: [fault('from-worker', 2, 'duplicate')] });
+    const { link, observed } = watch(echo, { faults: [fault('from-worker', 2, 'duplicate')] });
     await settled();
     link.send(tasks(0, 'a'));
     await settled();
-    expect(heard).toEqual(['ready', 'outcomes 0', 'outcomes 0']);
+    expect(observed).toEqual(['ready', 'outcomes 0', 'outcomes 0']);
   });
 
   test('arrives once if it contains a transfer-only value', async () => {
     const { port1, port2 } = new MessageChannel();
-    const { link, heard } = watch(() => 1, { faults: [fault('to-worker', 1, 'duplicate')] });
+    const { link, observed } = watch(() => 1, { faults: [fault('to-worker', 1, 'duplicate')] });
     await settled();
     link.send(tasks(0, port2), [port2]);
     await settled();
     port1.close();
-    expect(heard).toEqual(['ready', 'outcomes 0']);
+    expect(observed).toEqual(['ready', 'outcomes 0']);
   });
 });
 
@@ -117,7 +117,7 @@ describe('a crash', () => {
     watched.link.send(tasks(0, 'a', 'b'));
     watched.link.send(tasks(2, 'c'));
     await watched.over;
-    expect(watched.heard).toEqual(['ready', CRASHED]);
+    expect(watched.observed).toEqual(['ready', CRASHED]);
     expect(watched.losses).toEqual([
       {
         reason: 'crashed (injected fault)',
@@ -133,7 +133,7 @@ describe('a crash', () => {
     // The promise of the solver has continued, which no thread could do after a crash. It has no effect any more.
     expect(seen).toEqual(['a']);
     expect(watched.link.running()).toMatchObject([{ tag: tagOf(0) }]);
-    expect(watched.heard).toHaveLength(2);
+    expect(watched.observed).toHaveLength(2);
   });
 
   test('at a frame from the worker drops that frame, but not earlier ones', async () => {
@@ -143,7 +143,7 @@ describe('a crash', () => {
     watched.link.send(tasks(0, 'a'));
     watched.link.send(tasks(1, 'b', 'c'));
     await watched.over;
-    expect(watched.heard).toEqual(['ready', 'outcomes 0', CRASHED]);
+    expect(watched.observed).toEqual(['ready', 'outcomes 0', CRASHED]);
     expect([watched.running, seen]).toEqual([[], ['a', 'b', 'c']]);
   });
 
@@ -152,7 +152,7 @@ describe('a crash', () => {
     await settled();
     watched.link.send(tasks(0, 'a'));
     await watched.over;
-    expect(watched.heard).toEqual(['ready', CRASHED]);
+    expect(watched.observed).toEqual(['ready', CRASHED]);
     expect(watched.running).toMatchObject([{ tag: tagOf(0) }]);
   });
 
@@ -188,14 +188,14 @@ describe('a crash', () => {
     await Promise.resolve();
     void ended.link.terminate();
     await ended.over;
-    expect(stopping.heard).toEqual(['ready', CRASHED]);
-    expect(ended.heard).toEqual(['ready', CRASHED]);
+    expect(stopping.observed).toEqual(['ready', CRASHED]);
+    expect(ended.observed).toEqual(['ready', CRASHED]);
   });
 });
 
 describe('a delayed frame in virtual time', () => {
   test('arrives after its delay, and is not overtaken by later frames', () => {
-    const { heard } = virtually((clock, at) => {
+    const { observed } = virtually((clock, at) => {
       const watched = watch(echo, { clock, faults: [fault('to-worker', 2, 'delay', { duration: 30 })] });
       at(5, () => {
         watched.link.send(tasks(0, 'a'));
@@ -206,7 +206,7 @@ describe('a delayed frame in virtual time', () => {
       at(40, () => watched.link.send(tasks(4, 'e')));
       return watched;
     });
-    expect(heard).toEqual([
+    expect(observed).toEqual([
       '0 ready',
       '5 outcomes 0',
       '35 outcomes 1',
@@ -233,7 +233,7 @@ describe('a delayed frame in virtual time', () => {
   });
 
   test('is delayed from the time it was sent, even behind another delayed frame', () => {
-    const { heard } = virtually((clock, at) => {
+    const { observed } = virtually((clock, at) => {
       const faults = [
         fault('from-worker', 1, 'delay', { duration: 10 }),
         fault('from-worker', 2, 'delay', { duration: 30 }),
@@ -242,7 +242,7 @@ describe('a delayed frame in virtual time', () => {
       at(4, () => watched.link.send(tasks(0, 'a')));
       return watched;
     });
-    expect(heard).toEqual(['10 ready', '34 outcomes 0']);
+    expect(observed).toEqual(['10 ready', '34 outcomes 0']);
   });
 
   test('also delays the report of a crash, but not a forced termination', () => {
@@ -258,13 +258,13 @@ describe('a delayed frame in virtual time', () => {
       at(2, () => void ended.link.terminate());
       return { crashing, ended };
     });
-    expect(crashing.heard).toEqual(['0 ready', '31 outcomes 0', `31 ${CRASHED}`]);
-    expect(ended.heard).toEqual(['0 ready', '2 exited']);
+    expect(crashing.observed).toEqual(['0 ready', '31 outcomes 0', `31 ${CRASHED}`]);
+    expect(ended.observed).toEqual(['0 ready', '2 exited']);
   });
 
   test('that is also duplicated arrives twice after its delay', () => {
     const faults = [fault('from-worker', 1, 'delay', { duration: 10 }), fault('from-worker', 1, 'duplicate')];
-    expect(virtually((clock) => watch(echo, { clock, faults })).heard).toEqual(['10 ready', '10 ready']);
+    expect(virtually((clock) => watch(echo, { clock, faults })).observed).toEqual(['10 ready', '10 ready']);
   });
 });
 

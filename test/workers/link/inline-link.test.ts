@@ -8,14 +8,14 @@ const echo = (task: unknown) => task;
 
 describe('an inline worker', () => {
   test('reports nothing before its link is returned, then follows the normal lifecycle', async () => {
-    const { link, heard, over } = watch(echo);
-    expect(heard).toEqual([]);
+    const { link, observed, over } = watch(echo);
+    expect(observed).toEqual([]);
     await settled();
     link.send(tasks(0, 'a'));
     await settled();
     link.send(stop);
     await over;
-    expect(heard).toEqual(['ready', 'outcomes 0', 'stopped', 'exited']);
+    expect(observed).toEqual(['ready', 'outcomes 0', 'stopped', 'exited']);
   });
 
   test("reports its running tasks and their start times on the pool's clock", async () => {
@@ -41,12 +41,12 @@ describe('an inline worker', () => {
   });
 
   test('rejects an uncloneable value in `send`, and receives nothing', async () => {
-    const { link, heard } = watch(echo);
+    const { link, observed } = watch(echo);
     await settled();
     expect(() => link.send(tasks(0, () => 1))).toThrow();
     link.send(tasks(0, 'a'));
     await settled();
-    expect(heard).toEqual(['ready', 'outcomes 0']);
+    expect(observed).toEqual(['ready', 'outcomes 0']);
   });
 
   test('reports no heap usage, because it shares the heap', async () => {
@@ -113,12 +113,12 @@ describe('broadcasts to an inline worker', () => {
 
   test('that fail are reported as a crash with the cause, after earlier messages', async () => {
     const error = new RangeError('no such mode');
-    const { link, heard, losses, over } = watch(echo, { hooks: { onBroadcast: () => Promise.reject(error) } });
+    const { link, observed, losses, over } = watch(echo, { hooks: { onBroadcast: () => Promise.reject(error) } });
     await settled();
     link.send(tasks(0, 'a'));
     link.send(broadcast('1'));
     await over;
-    expect(heard).toEqual(['ready', 'outcomes 0', 'lost: failed in onBroadcast']);
+    expect(observed).toEqual(['ready', 'outcomes 0', 'lost: failed in onBroadcast']);
     expect(losses).toEqual([
       {
         reason: 'failed in onBroadcast',
@@ -133,29 +133,31 @@ describe('broadcasts to an inline worker', () => {
 
 describe('the end of an inline worker', () => {
   test('by a failing setup is a startup failure', async () => {
-    const { losses, heard, over } = watch(echo, { hooks: { setup: () => Promise.reject(new Error('no database')) } });
+    const { losses, observed, over } = watch(echo, {
+      hooks: { setup: () => Promise.reject(new Error('no database')) },
+    });
     await over;
-    expect(heard).toEqual(['lost: failed in setup']);
+    expect(observed).toEqual(['lost: failed in setup']);
     expect(losses).toMatchObject([{ cause: { message: 'no database' }, atStart: true, forced: false }]);
   });
 
   test('by termination follows its pending messages, and resolves when it is reported', async () => {
-    const { link, heard } = watch((task: string) => (task === 'a' ? 'A' : gate().promise));
+    const { link, observed } = watch((task: string) => (task === 'a' ? 'A' : gate().promise));
     await settled();
     link.send(tasks(0, 'a', 'b'));
     await settled();
     await Promise.all([link.terminate(), link.terminate()]);
-    expect(heard).toEqual(['ready', 'outcomes 0', 'exited']);
+    expect(observed).toEqual(['ready', 'outcomes 0', 'exited']);
     expect(link.running()).toEqual([{ tag: tagOf(1), since: expect.any(Number) }]);
     await link.terminate();
     link.send(tasks(2, 'c'));
-    expect(heard).toHaveLength(3);
+    expect(observed).toHaveLength(3);
   });
 
   test('by termination starts no task, calls no hook, and keeps the list of running tasks', async () => {
     const hold = gate();
     const log: unknown[] = [];
-    const { link, heard } = watch(
+    const { link, observed } = watch(
       (task: string) => {
         log.push(task);
         return hold.promise;
@@ -171,25 +173,25 @@ describe('the end of an inline worker', () => {
     hold.open();
     await settled();
     expect(log).toEqual(['a']);
-    expect(heard).toEqual(['ready', 'exited']);
+    expect(observed).toEqual(['ready', 'exited']);
     expect(link.running()).toMatchObject([{ tag: tagOf(0) }]);
   });
 
   test('by a requested exit is not a crash, and skips teardown', async () => {
     const log: unknown[] = [];
-    const { link, heard, over } = watch(echo, { hooks: { teardown: () => log.push('teardown') } });
+    const { link, observed, over } = watch(echo, { hooks: { teardown: () => log.push('teardown') } });
     await settled();
     link.send({ type: 'exit' });
     await over;
-    expect([heard, log]).toEqual([['ready', 'exited'], []]);
+    expect([observed, log]).toEqual([['ready', 'exited'], []]);
   });
 
   test('before it has started is reported normally', async () => {
     const log: unknown[] = [];
-    const { link, heard } = watch(echo, { hooks: { setup: () => log.push('setup') } });
+    const { link, observed } = watch(echo, { hooks: { setup: () => log.push('setup') } });
     await link.terminate();
     await settled();
-    expect([heard, log]).toEqual([['exited'], []]);
+    expect([observed, log]).toEqual([['exited'], []]);
   });
 });
 

@@ -19,7 +19,7 @@ test('the browser replacement for the inline runtime has the same interface', ()
 describe('an inline worker whose runtime is not loaded yet', () => {
   test('receives messages in order, and follows the normal lifecycle', async () => {
     const seen: unknown[] = [];
-    const { link, heard, over } = watch((task) => seen.push(task), {
+    const { link, observed, over } = watch((task) => seen.push(task), {
       links,
       hooks: { setup: () => seen.push('setup'), onBroadcast: (message) => seen.push(message) },
     });
@@ -27,26 +27,26 @@ describe('an inline worker whose runtime is not loaded yet', () => {
     link.send(tasks(0, 'a'));
     link.send(stop);
     expect(link.running()).toEqual([]);
-    expect(heard).toEqual([]);
+    expect(observed).toEqual([]);
     await over;
     expect(seen).toEqual(['setup', 'all', 'a']);
-    expect(heard).toEqual(['ready', 'outcomes 0', 'stopped', 'exited']);
+    expect(observed).toEqual(['ready', 'outcomes 0', 'stopped', 'exited']);
   });
 
   test('starts no task after it was terminated', async () => {
     const setup = vi.fn();
-    const { link, heard } = watch(echo, { links, hooks: { setup } });
+    const { link, observed } = watch(echo, { links, hooks: { setup } });
     link.send(tasks(0, 'a'));
     link.keepProcessAlive(false);
     await Promise.all([link.terminate(), link.terminate()]);
-    expect(heard).toEqual(['exited']);
+    expect(observed).toEqual(['exited']);
     expect(setup).not.toHaveBeenCalled();
   });
 
   test('applies the configured faults', async () => {
-    const { heard, over } = watch(echo, { links, faults: [fault('from-worker', 1, 'crash')] });
+    const { observed, over } = watch(echo, { links, faults: [fault('from-worker', 1, 'crash')] });
     await over;
-    expect(heard).toEqual(['lost: crashed (injected fault)']);
+    expect(observed).toEqual(['lost: crashed (injected fault)']);
   });
 });
 

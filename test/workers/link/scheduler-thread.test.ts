@@ -20,7 +20,7 @@ class FakeThread {
   data: unknown;
   terminations = 0;
   /** The error that `schedule` throws in the thread. */
-  refusal: Error | undefined;
+  rejection: Error | undefined;
   events: ThreadEvents | undefined;
   receive: (frame: SchedulerUpFrame) => void = () => undefined;
 
@@ -59,7 +59,9 @@ vi.mock('../../../src/workers/link/thread/threads-js-thread.js', () => ({
       post(frame: SchedulerDownFrame | Extract<StartFrame, { type: 'schedule' }>) {
         if (frame.type !== 'schedule') return void current.posted.push(frame);
         current.data = frame.data;
-        notify(current.refusal ? { type: 'start-failed', error: encodeError(current.refusal) } : { type: 'started' });
+        notify(
+          current.rejection ? { type: 'start-failed', error: encodeError(current.rejection) } : { type: 'started' },
+        );
       },
       keepProcessAlive: () => undefined,
       terminate: async () => void current.terminations++,
@@ -113,7 +115,7 @@ describe('the thread of a scheduler', () => {
 
   it('that is not a scheduler is terminated, with the reason', async () => {
     const thread = new FakeThread();
-    thread.refusal = new Error('its file calls exposeSolver');
+    thread.rejection = new Error('its file calls exposeSolver');
     thread.start();
     for (let i = 0; i < 10; i++) await undefined;
     thread.pass(250);

@@ -15,7 +15,7 @@ interface Given extends Partial<InlineLinkConfig> {
 export interface Watched {
   readonly link: Link;
   /** `ready`, `busy`, `outcomes 0`, `lost: reason`, `exited` …, each with the time if `clock` is given. */
-  readonly heard: string[];
+  readonly observed: string[];
   readonly frames: UpFrame[];
   readonly losses: Loss[];
   /** The tasks that were running when the loss was reported. */
@@ -28,11 +28,11 @@ export function watch(
   solve: Solve<never, unknown>,
   { hooks = {}, worker = 1, links = inlineLinks, ...config }: Given = {},
 ): Watched {
-  const heard: string[] = [];
+  const observed: string[] = [];
   const frames: UpFrame[] = [];
   const losses: Loss[] = [];
   const { clock } = config;
-  const hear = (what: string) => heard.push(clock ? `${clock.now()} ${what}` : what);
+  const listener = (what: string) => observed.push(clock ? `${clock.now()} ${what}` : what);
   let resolve = () => {};
   const over = new Promise<void>((done) => {
     resolve = done;
@@ -41,20 +41,20 @@ export function watch(
   const link = links({ module, concurrency: 1, workerData: undefined, ...config })(worker, {
     frame: (frame) => {
       frames.push(frame);
-      hear(frame.type === 'outcomes' ? `outcomes ${frame.leases}` : frame.type);
+      listener(frame.type === 'outcomes' ? `outcomes ${frame.leases}` : frame.type);
     },
     lost: (loss) => {
       losses.push(loss);
       watched.running = link.running();
-      hear(`lost: ${loss.reason}`);
+      listener(`lost: ${loss.reason}`);
       resolve();
     },
     exited: () => {
-      hear('exited');
+      listener('exited');
       resolve();
     },
   });
-  const watched: Watched = { link, heard, frames, losses, running: undefined, over };
+  const watched: Watched = { link, observed, frames, losses, running: undefined, over };
   return watched;
 }
 

@@ -5,7 +5,7 @@ import { outcomesOn } from '../../support/solve-on.js';
 
 expectNothingLeftBehind();
 
-const bystanders = echoes(40);
+const otherTasks = echoes(40);
 
 const lost = (reason: string | RegExp, how: { signal?: string; exitCode?: number }) => ({
   name: 'WorkerLostError',
@@ -28,7 +28,7 @@ it.each([
 ])('%s counts only against the running task', async (_, action, error) => {
   const pool = open({ size: 1, resourceLimits: { maxOldGenerationSizeMb: 60 } });
   const turns = [action, { do: 'echo', value: 'again' }];
-  const outcomes = await all(outcomesOn(pool, [...bystanders, { do: 'inTurn', turns }, ...bystanders]));
+  const outcomes = await all(outcomesOn(pool, [...otherTasks, { do: 'inTurn', turns }, ...otherTasks]));
   const [hit, ...others] = outcomes.sort((a, b) => b.attempts - a.attempts);
   expect(hit).toMatchObject({ status: 'done', value: 'again', index: 40, attempts: 2 });
   expect(others).toHaveLength(80);

@@ -11,7 +11,7 @@ expectNothingLeftBehind();
 
 it('a worker process has its own environment and flags', async () => {
   const pool = open({ size: 1, env: { COLOUR: 'green' }, execArgv: ['--stack-trace-limit=3'] });
-  const there = await pool.run({ do: 'surroundings' });
+  const there = await pool.run({ do: 'environment' });
   expect(there).toMatchObject({ env: 'green' });
   expect(there).toMatchObject({ flags: expect.arrayContaining(['--stack-trace-limit=3']) });
   expect(there).not.toMatchObject({ pid: process.pid });
@@ -20,9 +20,9 @@ it('a worker process has its own environment and flags', async () => {
 
 it('is replaced when it uses more memory than recycle.maxRssMb', async () => {
   const pool = open({ size: 1, recycle: { maxRssMb: 1 } });
-  const first = (await pool.run({ do: 'surroundings' })) as { pid: number };
+  const first = (await pool.run({ do: 'environment' })) as { pid: number };
   let next = first;
-  while (next.pid === first.pid) next = (await pool.run({ do: 'surroundings' })) as { pid: number };
+  while (next.pid === first.pid) next = (await pool.run({ do: 'environment' })) as { pid: number };
   expect(await closed(pool)).toMatchObject({ lostWorkers: 0 });
 });
 

@@ -123,16 +123,21 @@ describe('rearguard run', () => {
   });
 
   it('runs tasks with the same key one after the other', async () => {
-    const door = gate('process');
+    const taskGate = gate('process');
     const child = startCommand(['run', worker, '--key', 'user.name', '--size', '2']);
     const of = (name: string, task: TestTask): object => ({ ...task, user: { name } });
     child.stdin.end(
-      ndjson(of('a', { do: 'gate', gate: door.cells, value: 1 }), of('a', echo(2)), of('b', echo(3)), of('b', echo(4))),
+      ndjson(
+        of('a', { do: 'gate', gate: taskGate.cells, value: 1 }),
+        of('a', echo(2)),
+        of('b', echo(3)),
+        of('b', echo(4)),
+      ),
     );
     const results = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
     const next = async (): Promise<unknown> => (await results.next()).value;
     expect([await next(), await next()]).toEqual(['3', '4']);
-    door.open();
+    taskGate.open();
     expect([await next(), await next()]).toEqual(['1', '2']);
   });
 });
@@ -196,14 +201,14 @@ describe('rearguard run that has to end early', () => {
 
   /** Starts a run of one worker that works on the first task until the gate opens. */
   async function working(...args: string[]) {
-    const door = gate('process');
+    const taskGate = gate('process');
     const child = startCommand(['run', worker, '--size', '1', ...args]);
     const ending = endOf(child);
-    const heard = new Promise((resolve) => child.stderr.once('data', resolve));
+    const observed = new Promise((resolve) => child.stderr.once('data', resolve));
     // The input stays open.
-    child.stdin.write(ndjson({ do: 'gate', gate: door.cells }, { ...echo(2), isLong: true }, echo(3)));
-    await door.arrived(1);
-    return { door, child, heard, ending };
+    child.stdin.write(ndjson({ do: 'gate', gate: taskGate.cells }, { ...echo(2), isLong: true }, echo(3)));
+    await taskGate.arrived(1);
+    return { taskGate, child, observed, ending };
   }
 
   it.each([
@@ -212,10 +217,10 @@ describe('rearguard run that has to end early', () => {
     ['SIGHUP', 129],
   ] as const)('finishes running tasks on %s, and saves the remaining tasks', async (signal, expected) => {
     const dead = join(temporaryFolder(), 'dead.ndjson');
-    const { door, child, heard, ending } = await working('--dead', dead);
+    const { taskGate, child, observed, ending } = await working('--dead', dead);
     child.kill(signal);
-    await heard;
-    door.open();
+    await observed;
+    taskGate.open();
     const { code, stdout, stderr } = await ending;
     expect(code).toBe(expected);
     const solved = parse(stdout).length;
@@ -225,9 +230,9 @@ describe('rearguard run that has to end early', () => {
   });
 
   it('stops immediately on a second signal', async () => {
-    const { child, heard, ending } = await working();
+    const { child, observed, ending } = await working();
     child.kill('SIGINT');
-    await heard;
+    await observed;
     child.kill('SIGTERM');
     const { code, stdout, stderr } = await ending;
     expect({ code, stdout }).toEqual({ code: 130, stdout: '' });
@@ -317,18 +322,18 @@ describe('rearguard run with a journal', { timeout: 60_000 }, () => {
 
   it('resumes after a kill, regardless of task order', async () => {
     const folder = temporaryFolder();
-    const door = gate('process');
+    const taskGate = gate('process');
     // Equal tasks are different tasks.
     const tasks = ['a', 'b', 'b', 'c', 'b'].map(echo);
-    const held = { do: 'gate', gate: door.cells, value: 'held' };
+    const held = { do: 'gate', gate: taskGate.cells, value: 'held' };
     const child = startCommand(['run', worker, '--journal', journalIn(folder), '--size', '1', '--ordered']);
     const ending = endOf(child);
     child.stdin.end(ndjson(...tasks.slice(0, 3), held, ...tasks.slice(3)));
-    await door.arrived(1);
+    await taskGate.arrived(1);
     child.kill('SIGKILL');
     const first = await ending;
 
-    door.open();
+    taskGate.open();
     const again = ['--journal', journalIn(folder), '--resume'];
     const second = await solve(shuffled([...tasks, held]), ...again);
     expect(second.code).toBe(0);

@@ -97,22 +97,22 @@ describe('the results of a run with a journal', () => {
 
   it('are in --output once and in order after a kill, as the failures are in --dead', async () => {
     const folder = temporaryFolder();
-    const door = gate('process');
+    const taskGate = gate('process');
     const large = 'x'.repeat(2 ** 20);
     const input = lines([
       { do: 'echo', value: large },
       { do: 'throw', message: 'no' },
-      { do: 'gate', gate: door.cells, value: 2 },
+      { do: 'gate', gate: taskGate.cells, value: 2 },
       { do: 'echo', value: 3 },
     ]);
     const args = ['run', ANY, ...'--size 2 --ordered --journal j --resume --output out --dead dead'.split(' ')];
     const child = startCommand(args, folder);
     const ending = endOf(child);
     child.stdin.end(input);
-    await Promise.all([once(child.stderr, 'readable'), door.arrived(1)]);
+    await Promise.all([once(child.stderr, 'readable'), taskGate.arrived(1)]);
     child.kill('SIGKILL');
     await ending;
-    door.open();
+    taskGate.open();
     const { code, stdout, stderr } = await runCommand(args, input, folder);
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
     expect(stderr).not.toContain('differed');

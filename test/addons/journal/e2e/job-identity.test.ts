@@ -23,9 +23,9 @@ it('the command rejects a different --id, continues with --force, and describes 
     runCommand(['run', 'w.mjs', '--size', '1', '--journal', 'j', '--resume', ...flags], '{"a":1,"b":2}\n', home);
   await run('--id', 'a');
   cpSync(join(home, 'j'), join(home, 'copy'));
-  const [refused, told] = await Promise.all([run('--id', 'b'), runCommand(['journal', 'copy'], '', home)]);
+  const [refused, description] = await Promise.all([run('--id', 'b'), runCommand(['journal', 'copy'], '', home)]);
   expect(refused).toMatchObject({ code: 1, stdout: '' });
   expect(refused.stderr).toContain('[w.mjs, --id a], not [w.mjs, --id b]');
-  expect(told.stdout).toContain('\njob: w.mjs, --id a\n');
+  expect(description.stdout).toContain('\njob: w.mjs, --id a\n');
   expect(await run('--id', 'b', '--force')).toMatchObject({ code: 0, stdout: '"done"\n' });
 });

@@ -4,14 +4,14 @@ import { createServer } from 'node:net';
 import { ConnectionError, type NatsQueueOptions, ServerVersionError } from 'rearguard/nats';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { expectNothingLeftBehind } from '../../../support/leaks.js';
-import { findNatsServer, freePorts, tie } from '../../../support/nats/nats-server.mjs';
+import { findNatsServer, freePorts, killOnExit } from '../../../support/nats/nats-server.mjs';
 import { echoThroughQueue } from '../../../support/nats/queue-job.js';
 import { natsServer } from '../../../support/nats/server.js';
 
 expectNothingLeftBehind();
 
 /** Starts a fake server that reports this version and answers pings. */
-async function pretender(version: string): Promise<string> {
+async function startFakeServer(version: string): Promise<string> {
   const info = {
     server_id: 'X',
     server_name: 'X',
@@ -50,7 +50,7 @@ describe('a server without JetStream', () => {
     [port] = await freePorts(1);
     const { bin = 'nats-server' } = findNatsServer();
     const child = spawn(bin, ['--addr', '127.0.0.1', '--port', `${port}`], { stdio: 'ignore' });
-    tie(child);
+    killOnExit(child);
     return () => child.kill('SIGKILL') && once(child, 'exit');
   });
 
@@ -85,7 +85,7 @@ describe('a user with restricted permissions', () => {
 
 describe('a server version that is known to lose tasks', () => {
   it('is rejected by a publisher, with its version and the required one', async () => {
-    const connection = await pretender('2.9.10');
+    const connection = await startFakeServer('2.9.10');
     const job = echoThroughQueue({ connection, name: 'old' }, [1]);
     const error = await job.catch((error: unknown) => error);
     expect(error).toBeInstanceOf(ServerVersionError);
@@ -96,7 +96,7 @@ describe('a server version that is known to lose tasks', () => {
   });
 
   it('is rejected by a consumer', async () => {
-    const job = echoThroughQueue({ connection: await pretender('2.10.26'), name: 'old' });
+    const job = echoThroughQueue({ connection: await startFakeServer('2.10.26'), name: 'old' });
     await expect(job).rejects.toThrow('nats-server 2.10.26');
   });
 });

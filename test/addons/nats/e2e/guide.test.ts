@@ -5,18 +5,18 @@ import { text } from 'node:stream/consumers';
 import { connect } from '@nats-io/transport-node';
 import { generate } from 'selfsigned';
 import { expect, it, onTestFinished } from 'vitest';
-import { startComplete } from '../../../support/nats/cluster.js';
+import { startHealthyCluster } from '../../../support/nats/cluster.js';
 import { GUIDE_FILES, type GuideServers, startAsInGuide } from '../../../support/nats/guide-servers.js';
 import { echoThroughQueue } from '../../../support/nats/queue-job.js';
 import { ROOT } from '../../../support/programs.js';
 
 async function started(...args: Parameters<typeof startAsInGuide>): Promise<GuideServers> {
-  const site = await startComplete(() => startAsInGuide(...args));
+  const site = await startHealthyCluster(() => startAsInGuide(...args));
   onTestFinished(site.close);
   return site;
 }
 
-async function expectClosedToStrangers({ servers, nodes }: GuideServers, more = {}): Promise<void> {
+async function expectAuthenticationRequired({ servers, nodes }: GuideServers, more = {}): Promise<void> {
   for (const server of servers) await expect(connect({ servers: server, ...more })).rejects.toThrow(/Authorization/);
   for (const { log } of nodes) expect(log.join('\n')).toContain('http monitor on 127.0.0.1:');
 }
@@ -37,7 +37,7 @@ it('the guides show only server configurations that these tests start', () => {
 
 it('a single server runs a job with credentials in its URL, and rejects unauthenticated clients', async () => {
   const site = await started('nats-server.conf');
-  await expectClosedToStrangers(site);
+  await expectAuthenticationRequired(site);
   const connection = `nats://admin:${site.as('admin').pass}@${site.servers[0]}`;
   expect(await echoThroughQueue({ connection, name: 'numbers' }, [42])).toEqual([42]);
 });
@@ -49,14 +49,14 @@ it('a TLS server runs a job, and rejects unauthenticated clients', async () => {
     extensions: [{ name: 'subjectAltName', altNames: [{ type: 2, value: 'localhost' }] }],
   });
   const site = await started('tls.conf', 1, { 'cert.pem': cert, 'key.pem': key });
-  await expectClosedToStrangers(site, { tls: { ca: cert } });
+  await expectAuthenticationRequired(site, { tls: { ca: cert } });
   await expectToRunAJob(site, { tls: { ca: cert } });
 });
 
 it('a cluster runs a job with three replicas, and rejects unauthenticated clients and routes', async () => {
   const site = await started('nats-1.conf', 3);
   await expectToRunAJob(site, {}, 3);
-  await expectClosedToStrangers(site);
+  await expectAuthenticationRequired(site);
   for (const { routePort } of site.nodes) {
     const socket = createConnection(routePort, '127.0.0.1');
     socket.write('CONNECT {}\r\n');

@@ -37,8 +37,8 @@ async function expectNoPublish(user: string, subject: string): Promise<void> {
 
 async function expectNoSubscribe(user: string, subject: string): Promise<void> {
   const nc = await login(user);
-  const heard = new Promise((resolve) => nc.subscribe(subject, { callback: resolve }));
-  expect(await heard).toMatchObject({ message: expect.stringContaining('Permissions Violation for Subscription') });
+  const observed = new Promise((resolve) => nc.subscribe(subject, { callback: resolve }));
+  expect(await observed).toMatchObject({ message: expect.stringContaining('Permissions Violation for Subscription') });
 }
 
 describe('remote with the permissions in the guide', () => {

@@ -87,7 +87,9 @@ describe('a test subprocess', () => {
     const child = natsChild(file, { args: ['a', 'b'], env: { WORD: 'word' } });
     expect(await child.message(() => true)).toEqual({ args: ['a', 'b'], word: 'word' });
     child.send({ n: 1 });
-    expect(await child.message((message: { heard?: unknown }) => 'heard' in message)).toEqual({ heard: { n: 1 } });
+    expect(await child.message((message: { observed?: unknown }) => 'observed' in message)).toEqual({
+      observed: { n: 1 },
+    });
   });
 
   it('can be suspended, resumed and killed', async () => {
@@ -97,7 +99,7 @@ describe('a test subprocess', () => {
     await waitUntil(() => stateOf(child.pid) === 'T');
     child.send('late');
     child.thaw();
-    await child.message((message: { heard?: unknown }) => message.heard === 'late');
+    await child.message((message: { observed?: unknown }) => message.observed === 'late');
     await child.kill();
     expect(await child.exited).toEqual({ code: null, signal: 'SIGKILL' });
     await expect(child.message(() => false)).rejects.toThrow('ended with SIGKILL');

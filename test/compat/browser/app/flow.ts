@@ -2,7 +2,7 @@ import { createPool, fromThread, pullFrom, type Quorum, solveWith, workerPool } 
 import { lastValueFrom, toArray } from 'rxjs';
 import { anyWorker, echo, echoes, numbers, type Task } from './workers.js';
 
-export const surroundings = async () => [crossOriginIsolated, isSecureContext, 'SharedArrayBuffer' in globalThis];
+export const environment = async () => [crossOriginIsolated, isSecureContext, 'SharedArrayBuffer' in globalThis];
 
 export async function tiny() {
   let sum = 0;
@@ -48,7 +48,7 @@ export async function childTasks() {
   return (await lastValueFrom(pool$.pipe(toArray()))).length;
 }
 
-export async function several() {
+export async function streamingResults() {
   const pool$ = workerPool<Task, number>({ scheduler: [{ do: 'count', to: 500 }], worker: anyWorker, size: 1 });
   const results = await lastValueFrom(pool$.pipe(toArray()));
   return { count: results.length, inOrder: results.every((n, at) => n === at + 1) };
@@ -89,7 +89,7 @@ export async function transferred() {
 
 export async function quorum() {
   const home = new BroadcastChannel('teardown');
-  const bothAreHome = new Promise<void>((resolve) => {
+  const bothReturned = new Promise<void>((resolve) => {
     home.onmessage = () => {
       home.onmessage = () => resolve();
     };
@@ -99,7 +99,7 @@ export async function quorum() {
   const watching = pool$.quorum$.subscribe((roll) => rolls.push(roll));
   await pool$.forEach(() => {});
   watching.unsubscribe();
-  await bothAreHome;
+  await bothReturned;
   home.close();
   const states = (id: string) =>
     rolls

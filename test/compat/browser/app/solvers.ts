@@ -1,6 +1,6 @@
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
-import { whatTravels } from './supported-values.js';
+import { probeSupportedValues } from './supported-values.js';
 
 const namedWorker: WorkerOf<typeof import('./workers/named.worker.js')> = () =>
   new Worker(new URL('./workers/named.worker.ts', import.meta.url), { type: 'module' });
@@ -16,9 +16,9 @@ const anyWorker: WorkerOf<typeof import('./workers/any.worker.js')> = () =>
   new Worker(new URL('./workers/any.worker.ts', import.meta.url), { type: 'module' });
 const openAny = (size: number) => createPool(anyWorker, { size });
 
-export async function travels(): Promise<Record<string, string>> {
+export async function supportedValues(): Promise<Record<string, string>> {
   const pool = openAny(1);
-  return whatTravels((value) => pool.run({ do: 'echo', value })).finally(() => pool.close());
+  return probeSupportedValues((value) => pool.run({ do: 'echo', value })).finally(() => pool.close());
 }
 
 /** Counts the results that belong to the wrong task. */

@@ -4,21 +4,21 @@ export type Echo = (value: unknown) => Promise<unknown>;
 /**
  * Creates a value and a function that describes the received copy. Throws if this platform does not support the value.
  */
-type Traveller = () => Promise<[sent: unknown, describe: (arrived: never) => string | false]>;
+type Probe = () => Promise<[sent: unknown, describe: (arrived: never) => string | false]>;
 
 const IS_PAGE = 'document' in globalThis;
 /** WebKit does not clone the cause of an error. */
 const CAUSE = IS_PAGE ? structuredClone(new Error('', { cause: 1 })).cause : 1;
 
 const classOf = (value: unknown): string => Object.getPrototypeOf(value).constructor.name;
-const keepsClass = async (sent: unknown): ReturnType<Traveller> => [
+const keepsClass = async (sent: unknown): ReturnType<Probe> => [
   sent,
   (arrived) => classOf(arrived) === classOf(sent) && 'yes',
 ];
 const globalOf = (name: string) => Reflect.get(globalThis, name);
 
 /** The rows of the table "Passing data to and from workers" in docs/guides/workers.md. */
-const TRAVELLERS: Record<string, Traveller> = {
+const PROBES: Record<string, Probe> = {
   async 'primitives, arrays, plain objects, `Map`, `Set`, `Date`, `RegExp`, cycles'() {
     const list: unknown[] = [2n ** 70n, 'ü€\ud800'.repeat(20), new Map([[1, new Set([new Date(5)])]]), /a/g];
     list.push(list);
@@ -67,17 +67,17 @@ const TRAVELLERS: Record<string, Traveller> = {
 };
 
 /** In a page, the error is the browser's own, and has no path. */
-const REFUSAL = IS_PAGE ? /DataCloneError/ : /DataCloneError: task\.value is /;
+const CLONE_ERROR = IS_PAGE ? /DataCloneError/ : /DataCloneError: task\.value is /;
 
 /** Returns the cell of each row whose value this platform has. */
-export async function whatTravels(echo: Echo): Promise<Record<string, string>> {
+export async function probeSupportedValues(echo: Echo): Promise<Record<string, string>> {
   const cells: Record<string, string> = {};
-  for (const [row, make] of Object.entries(TRAVELLERS)) {
+  for (const [row, make] of Object.entries(PROBES)) {
     const [sent, describe] = await (async () => make())().catch(() => []);
     if (!describe) continue;
     cells[row] = await echo(sent).then(
       (arrived) => describe(arrived as never) || 'changed',
-      ({ message }: Error) => (REFUSAL.test(message) ? 'rejected' : message),
+      ({ message }: Error) => (CLONE_ERROR.test(message) ? 'rejected' : message),
     );
   }
   return cells;

@@ -26,7 +26,7 @@ export const pulled = (text: string, seen: (symbol: string) => void): (() => Gen
 export type Script = Readonly<Record<string, number>>;
 
 /** Records the events of a pool of inline workers frame by frame, using fake timers. */
-export class Film {
+export class MarbleRecorder {
   private readonly rows: Row[] = [];
   private readonly begin = Date.now();
 

@@ -8,7 +8,7 @@ import { concat, delay, type Observable, throwError } from 'rxjs';
 import { onTestFinished } from 'vitest';
 import { fileJournal } from '../../../../src/addons/journal/file-journal.js';
 import { folder } from '../../../support/journaled.js';
-import { type Film, FRAME_MS, letters, pulled } from './recorder.js';
+import { FRAME_MS, letters, type MarbleRecorder, pulled } from './recorder.js';
 
 const ONE = { size: 1 };
 
@@ -18,8 +18,8 @@ const at = (frame: number, act: () => unknown): void => void setTimeout(act, fra
 const watch = (stream$: Observable<unknown>) => stream$.subscribe({ error: () => undefined });
 
 /** Adds a row of bars, and returns a solver that takes the given number of frames. */
-function solverIn(film: Film, label: string, frames: number) {
-  const row = film.bars(label);
+function solverIn(recorder: MarbleRecorder, label: string, frames: number) {
+  const row = recorder.bars(label);
   return (task: string, context?: { readonly signal: AbortSignal }): Promise<string> => {
     row(task);
     return new Promise((resolve) => {
@@ -36,24 +36,24 @@ function solverIn(film: Film, label: string, frames: number) {
   };
 }
 
-function withHooks(film: Film, title: string, afterTeardown: () => void): Promise<string> {
-  const scheduler = film.show('scheduler', letters('ab', 2));
-  const setup = solverIn(film, 'setup', 3);
-  const solve = solverIn(film, 'solve', 3);
-  const teardown = solverIn(film, 'teardown', 3);
+function withHooks(recorder: MarbleRecorder, title: string, afterTeardown: () => void): Promise<string> {
+  const scheduler = recorder.show('scheduler', letters('ab', 2));
+  const setup = solverIn(recorder, 'setup', 3);
+  const solve = solverIn(recorder, 'solve', 3);
+  const teardown = solverIn(recorder, 'teardown', 3);
   const worker = inlineWorker(solve, { setup: () => setup('s'), teardown: () => teardown('t').then(afterTeardown) });
-  watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE })));
-  return film.develop(title, 24);
+  watch(recorder.show('pool$', workerPool({ scheduler, worker, ...ONE })));
+  return recorder.develop(title, 24);
 }
 
 /** The second frame of a worker is its first response. */
-function withCrash(film: Film, title: string, only: number | undefined): Promise<string> {
-  const scheduler = film.show('scheduler', letters('a', 1));
+function withCrash(recorder: MarbleRecorder, title: string, only: number | undefined): Promise<string> {
+  const scheduler = recorder.show('scheduler', letters('a', 1));
   const faults = [{ worker: only, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
   let attempts = 0;
-  const worker = film.workers(2, { a: 5 }, () => only === undefined || ++attempts === 1, { faults });
-  watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE, maxCrashes: 2 })));
-  return film.develop(title, 40);
+  const worker = recorder.workers(2, { a: 5 }, () => only === undefined || ++attempts === 1, { faults });
+  watch(recorder.show('pool$', workerPool({ scheduler, worker, ...ONE, maxCrashes: 2 })));
+  return recorder.develop(title, 40);
 }
 
 /** A stub for a thread, which could not run in virtual time. It only reports that it has started. */
@@ -64,19 +64,19 @@ function workerOfThreadsJs(): Worker {
   return worker as unknown as Worker;
 }
 
-export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> = {
-  'solve-with': (film) => {
-    const source$ = film.show('source$', letters('abcd', 2));
-    const worker = film.workers(2, { a: 5, b: 2, c: 4, d: 4 });
-    watch(film.show('solveWith', source$.pipe(solveWith(worker, { size: 2 }))));
-    return film.develop('solveWith: each value is solved by a worker', 16);
+export const referenceDiagrams: Record<string, (recorder: MarbleRecorder) => Promise<string>> = {
+  'solve-with': (recorder) => {
+    const source$ = recorder.show('source$', letters('abcd', 2));
+    const worker = recorder.workers(2, { a: 5, b: 2, c: 4, d: 4 });
+    watch(recorder.show('solveWith', source$.pipe(solveWith(worker, { size: 2 }))));
+    return recorder.develop('solveWith: each value is solved by a worker', 16);
   },
 
-  'open-pool': (film) => {
-    const run = film.marbles('run()');
-    const close = film.marbles('close()');
-    const pool = createPool(film.workers(2, { a: 5, b: 2, c: 4 }), { size: 2 });
-    const result = film.marbles('results');
+  'open-pool': (recorder) => {
+    const run = recorder.marbles('run()');
+    const close = recorder.marbles('close()');
+    const pool = createPool(recorder.workers(2, { a: 5, b: 2, c: 4 }), { size: 2 });
+    const result = recorder.marbles('results');
     for (const [task, frame] of Object.entries({ a: 0, b: 1, c: 10 })) {
       at(frame, () => {
         run(task);
@@ -87,41 +87,41 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
       close('!');
       return pool.close().then(() => result('|'));
     });
-    return film.develop('The workers stay until close()', 20);
+    return recorder.develop('The workers stay until close()', 20);
   },
 
-  'threads-pool': (film) => {
-    const queued = film.marbles('queue()');
-    const rows = [solverIn(film, 'worker 1', 6), solverIn(film, 'worker 2', 3)];
+  'threads-pool': (recorder) => {
+    const queued = recorder.marbles('queue()');
+    const rows = [solverIn(recorder, 'worker 1', 6), solverIn(recorder, 'worker 2', 3)];
     const solvers = new Map<unknown, (typeof rows)[number] | undefined>();
     const pool = Pool(async () => {
       const thread = await spawn(workerOfThreadsJs());
       solvers.set(thread, rows[solvers.size]);
       return thread;
     }, 2);
-    const result = film.marbles('results');
+    const result = recorder.marbles('results');
     for (const [frame, task] of [...'abcd'].entries()) {
       at(1 + frame, () => {
         queued(task);
         return pool.queue((thread) => solvers.get(thread)?.(task).then(result));
       });
     }
-    return film.develop('Each function keeps one worker', 20);
+    return recorder.develop('Each function keeps one worker', 20);
   },
 
-  hooks: (film) => withHooks(film, 'Worker lifecycle', () => undefined),
+  hooks: (recorder) => withHooks(recorder, 'Worker lifecycle', () => undefined),
 
-  'teardown-error': (film) =>
-    withHooks(film, 'teardown throws, after all results', () => {
+  'teardown-error': (recorder) =>
+    withHooks(recorder, 'teardown throws, after all results', () => {
       throw new Error('no teardown');
     }),
 
-  solvers: (film) => {
-    const hashes = film.marbles('hash jobs');
-    const counts = film.marbles('count jobs');
-    const solve = solverIn(film, 'worker 1', 3);
+  solvers: (recorder) => {
+    const hashes = recorder.marbles('hash jobs');
+    const counts = recorder.marbles('count jobs');
+    const solve = solverIn(recorder, 'worker 1', 3);
     const pool = createPool(inlineWorker({ hash: solve, count: solve }), ONE);
-    const result = film.marbles('results');
+    const result = recorder.marbles('results');
     for (const [frame, task] of [...'abcxy'].entries()) {
       at(frame, () => {
         (task < 'x' ? hashes : counts)(task);
@@ -131,21 +131,21 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
           .then(result);
       });
     }
-    return film.develop('Two solvers take turns in one worker', 20);
+    return recorder.develop('Two solvers take turns in one worker', 20);
   },
 
-  'from-thread': (film) => {
-    const scheduler = fromThread(exposeScheduler(pulled('abcde', film.marbles('its thread'))));
-    const worker = film.workers(1, { a: 3, b: 3, c: 3, d: 3, e: 3 });
-    watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE, queueCapacity: 1 })));
-    return film.develop('The thread produces tasks on demand', 24);
+  'from-thread': (recorder) => {
+    const scheduler = fromThread(exposeScheduler(pulled('abcde', recorder.marbles('its thread'))));
+    const worker = recorder.workers(1, { a: 3, b: 3, c: 3, d: 3, e: 3 });
+    watch(recorder.show('pool$', workerPool({ scheduler, worker, ...ONE, queueCapacity: 1 })));
+    return recorder.develop('The thread produces tasks on demand', 24);
   },
 
-  signal: (film) => {
-    const scheduler = pulled('abcdefgh', film.marbles('scheduler'));
-    const signal = film.marbles('signal');
-    const worker = film.workers(1, { a: 4, b: 6 });
-    const cancelledTasks = film.marbles('cancelledTasks');
+  signal: (recorder) => {
+    const scheduler = pulled('abcdefgh', recorder.marbles('scheduler'));
+    const signal = recorder.marbles('signal');
+    const worker = recorder.workers(1, { a: 4, b: 6 });
+    const cancelledTasks = recorder.marbles('cancelledTasks');
     const pool$ = workerPool({
       scheduler,
       worker,
@@ -158,17 +158,17 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
     onTestFinished(() => {
       process.exitCode = undefined;
     });
-    film.show('pool$', pool$).subscribe();
+    recorder.show('pool$', pool$).subscribe();
     at(6, () => {
       signal('!');
       process.emit('SIGHUP', 'SIGHUP');
     });
-    return film.develop('A signal: b finishes, c is cancelled', 20);
+    return recorder.develop('A signal: b finishes, c is cancelled', 20);
   },
 
-  'retry-after': (film) => {
-    const scheduler = film.show('scheduler', letters('ab', 4));
-    const row = film.bars('worker 1');
+  'retry-after': (recorder) => {
+    const scheduler = recorder.show('scheduler', letters('ab', 4));
+    const row = recorder.bars('worker 1');
     let calls = 0;
     const worker = inlineWorker(async (task: string) => {
       row(task);
@@ -177,62 +177,62 @@ export const referenceDiagrams: Record<string, (film: Film) => Promise<string>> 
       if (calls === 1) throw new RetryAfterError(6 * FRAME_MS);
       return task.toUpperCase();
     });
-    watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE })));
-    return film.develop('a backs off for 6 frames, and b waits too', 20);
+    watch(recorder.show('pool$', workerPool({ scheduler, worker, ...ONE })));
+    return recorder.develop('a backs off for 6 frames, and b waits too', 20);
   },
 
-  journal: (film) => {
+  journal: (recorder) => {
     const path = join(folder(), 'job.journal');
     const journal = fileJournal(path, { id: String });
-    const worker = film.workers(1, { a: 3, b: 3, c: 3, d: 3 });
+    const worker = recorder.workers(1, { a: 3, b: 3, c: 3, d: 3 });
     const job$ = () => workerPool({ scheduler: [...'abcd'], worker, ...ONE, journal });
-    const first = watch(film.show('first run', job$()));
-    const second$ = film.show('second run', job$());
+    const first = watch(recorder.show('first run', job$()));
+    const second$ = recorder.show('second run', job$());
     at(8, () => first.unsubscribe());
     at(11, () => watch(second$));
-    return film.develop('The second run resumes the first', 24);
+    return recorder.develop('The second run resumes the first', 24);
   },
 
-  'crash-fault': (film) => withCrash(film, 'faults: worker 1 crashes, and a runs again', 1),
+  'crash-fault': (recorder) => withCrash(recorder, 'faults: worker 1 crashes, and a runs again', 1),
 
-  'worker-lost': (film) => withCrash(film, 'maxCrashes 2: a crashes two workers', undefined),
+  'worker-lost': (recorder) => withCrash(recorder, 'maxCrashes 2: a crashes two workers', undefined),
 
-  'task-error': (film) => {
-    const scheduler = film.show('scheduler', letters('abc', 3));
-    const worker = film.workers(2, { a: 2, b: 6, c: 9 }, (task) => task === 'b');
-    watch(film.show('pool$', workerPool({ scheduler, worker, size: 2 })));
-    return film.develop('b throws: the stream ends, and c is aborted', 20);
+  'task-error': (recorder) => {
+    const scheduler = recorder.show('scheduler', letters('abc', 3));
+    const worker = recorder.workers(2, { a: 2, b: 6, c: 9 }, (task) => task === 'b');
+    watch(recorder.show('pool$', workerPool({ scheduler, worker, size: 2 })));
+    return recorder.develop('b throws: the stream ends, and c is aborted', 20);
   },
 
-  'source-error': (film) => {
+  'source-error': (recorder) => {
     const failing$ = concat(
       letters('ab', 2).pipe(delay(0)),
       throwError(() => new Error('no more')),
     );
-    const scheduler = film.show('scheduler', failing$);
-    const worker = film.workers(1, { a: 4, b: 4 });
-    watch(film.show('pool$', workerPool({ scheduler, worker, ...ONE })));
-    return film.develop('The error comes after the results', 20);
+    const scheduler = recorder.show('scheduler', failing$);
+    const worker = recorder.workers(1, { a: 4, b: 4 });
+    watch(recorder.show('pool$', workerPool({ scheduler, worker, ...ONE })));
+    return recorder.develop('The error comes after the results', 20);
   },
 
-  'overflow-error': (film) => {
-    const scheduler = film.show('scheduler', letters('abcdef', 1));
-    const worker = film.workers(1, { a: 5, b: 5, c: 5 });
+  'overflow-error': (recorder) => {
+    const scheduler = recorder.show('scheduler', letters('abcdef', 1));
+    const worker = recorder.workers(1, { a: 5, b: 5, c: 5 });
     watch(
-      film.show(
+      recorder.show(
         'pool$',
         workerPool({ scheduler: pullFrom(scheduler, { overflow: { limit: 1 } }), worker, ...ONE, queueCapacity: 1 }),
       ),
     );
-    return film.develop('overflow: limit 1, and d is one too many', 24);
+    return recorder.develop('overflow: limit 1, and d is one too many', 24);
   },
 
-  'queue-full': (film) => {
-    const tasks$ = film.show('run()', letters('abcd', 2));
-    const pool = createPool(film.workers(1, { a: 5, b: 4, d: 4 }), { ...ONE, maxQueue: 1 });
-    const rejected = film.marbles('rejected');
-    const result = film.marbles('results');
+  'queue-full': (recorder) => {
+    const tasks$ = recorder.show('run()', letters('abcd', 2));
+    const pool = createPool(recorder.workers(1, { a: 5, b: 4, d: 4 }), { ...ONE, maxQueue: 1 });
+    const rejected = recorder.marbles('rejected');
+    const result = recorder.marbles('results');
     tasks$.subscribe((task) => void pool.run(task).then(result, () => rejected(task)));
-    return film.develop('maxQueue 1: c is rejected', 20);
+    return recorder.develop('maxQueue 1: c is rejected', 20);
   },
 };

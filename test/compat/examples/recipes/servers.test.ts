@@ -21,7 +21,7 @@ describe.each(['express', 'fastify'])('the %s server', (framework) => {
   const post = (url: string, below: unknown, signal: AbortSignal | null = null) =>
     fetch(url, { method: 'POST', headers, body: JSON.stringify({ below }), signal });
 
-  async function ask(url: string, below: unknown) {
+  async function sendRequest(url: string, below: unknown) {
     const response = await post(url, below);
     return { status: response.status, body: await response.json() };
   }
@@ -35,7 +35,7 @@ describe.each(['express', 'fastify'])('the %s server', (framework) => {
 
   test('responds with the result, 400 for invalid input, or 504 after the timeout', async () => {
     const { url } = await startServer();
-    expect(await Promise.all([100, 'many', ENDLESS].map((below) => ask(url, below)))).toMatchObject([
+    expect(await Promise.all([100, 'many', ENDLESS].map((below) => sendRequest(url, below)))).toMatchObject([
       { status: 200, body: { primes: 25 } },
       { status: 400 },
       { status: 504 },
@@ -66,7 +66,7 @@ describe.each(['express', 'fastify'])('the %s server', (framework) => {
     await Promise.any(requests);
     clients.abort();
     await until('stdout', /(client disconnected\n){50}/);
-    expect(await ask(url, 100)).toEqual({ status: 200, body: { primes: 25 } });
+    expect(await sendRequest(url, 100)).toEqual({ status: 200, body: { primes: 25 } });
   });
 
   test('cancels the task when the client disconnects', async () => {
@@ -74,10 +74,10 @@ describe.each(['express', 'fastify'])('the %s server', (framework) => {
     const upload = await beginPost(url);
     upload.on('error', () => undefined).end(JSON.stringify({ below: ENDLESS }));
     // The task has reached the pool by the time that a later request is answered.
-    await ask(url, 'many');
+    await sendRequest(url, 'many');
     upload.destroy();
     await until('stdout', /client disconnected\n/);
-    expect(await ask(url, 100)).toEqual({ status: 200, body: { primes: 25 } });
+    expect(await sendRequest(url, 100)).toEqual({ status: 200, body: { primes: 25 } });
   });
 });
 

@@ -19,7 +19,7 @@ async function endOf(process: Running): Promise<{ code: number | null; lines: st
 
 const BEGIN = ['handlers 0 0', 'handlers 1 1', 'working'];
 
-const GIVEN_UP = 'PoolClosedError SIGTERM ended the pool before';
+const INTERRUPTED_MESSAGE = 'PoolClosedError SIGTERM ended the pool before';
 
 describe('a process that receives a termination signal', () => {
   it.each([
@@ -50,7 +50,7 @@ describe('a process that receives a termination signal', () => {
     const { code, lines, stderr } = await endOf(process);
     expect(lines.slice(0, 4)).toEqual([...BEGIN, 'draining']);
     expect(lines.slice(4).sort()).toEqual([
-      `${GIVEN_UP} this task started`,
+      `${INTERRUPTED_MESSAGE} this task started`,
       'answered 1',
       'handlers 0 0',
       'settled done',
@@ -63,12 +63,12 @@ describe('a process that receives a termination signal', () => {
     child.signal('SIGTERM');
     const { lines } = await endOf(child);
     expect(lines).toContain(
-      `${GIVEN_UP} the scheduler of this stream had finished: of 5 tasks pulled, 5 done, 0 failed, 0 cancelled`,
+      `${INTERRUPTED_MESSAGE} the scheduler of this stream had finished: of 5 tasks pulled, 5 done, 0 failed, 0 cancelled`,
     );
     const pool = await working('pool', 'polite', '60000', 'finish');
     pool.signal('SIGTERM');
-    const { code, lines: said } = await endOf(pool);
-    expect(said.slice(4).sort()).toEqual(['answered 5', 'handlers 0 0', 'settled done']);
+    const { code, lines: logged } = await endOf(pool);
+    expect(logged.slice(4).sort()).toEqual(['answered 5', 'handlers 0 0', 'settled done']);
     expect(code).toBe(143);
   });
 
@@ -117,7 +117,7 @@ describe('a process that receives a termination signal', () => {
 
 describe('unhandled errors of a pool that a signal has stopped', () => {
   const file = fileURLToPath(fixture('no-error-handler.mjs'));
-  const unheard = async (...args: string[]): Promise<Running> => {
+  const unhandled = async (...args: string[]): Promise<Running> => {
     const process = start('node', [file, ...args]);
     await process.until('stdout', /^working$/m);
     return process;
@@ -126,7 +126,7 @@ describe('unhandled errors of a pool that a signal has stopped', () => {
   it.each(['workerPool', 'solve', 'iterate', 'run'])(
     'are printed, and the exit code matches the signal: %s',
     async (kind) => {
-      const process = await unheard(kind);
+      const process = await unhandled(kind);
       process.signal('SIGINT');
       const { code, stdout, stderr } = await process.ended;
       expect({ code, stdout }).toEqual({ code: 130, stdout: 'working\n' });
@@ -139,7 +139,7 @@ describe('unhandled errors of a pool that a signal has stopped', () => {
   );
 
   it('are treated the same after the timeout', async () => {
-    const process = await unheard('solve', '50');
+    const process = await unhandled('solve', '50');
     process.signal('SIGINT');
     const { code, stderr } = await process.ended;
     expect(code).toBe(130);
@@ -148,7 +148,7 @@ describe('unhandled errors of a pool that a signal has stopped', () => {
   });
 
   it('do not stop other errors from ending the process', async () => {
-    const process = await unheard('throws');
+    const process = await unhandled('throws');
     process.signal('SIGINT');
     const { code, stderr } = await process.ended;
     expect(code).toBe(1);

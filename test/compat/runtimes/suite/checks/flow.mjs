@@ -56,10 +56,10 @@ export const checks = {
   'with rate, no more attempts start in any period than the limit': () =>
     withPool({ size: 2, rate: { limit: 2, interval: 50 } }, async (pool) => {
       const starts = [];
-      const heard = () => starts.push(performance.now());
-      subscribe('rearguard:task:start', heard);
+      const onStart = () => starts.push(performance.now());
+      subscribe('rearguard:task:start', onStart);
       assert.equal((await all(pullFrom([1, 2, 3, 4, 5].map(echo)).pipe(solveWith(pool)))).length, 5);
-      unsubscribe('rearguard:task:start', heard);
+      unsubscribe('rearguard:task:start', onStart);
       assert.equal(starts.length, 5);
       for (const [i, at] of starts.slice(2).entries()) assert.ok(at - starts[i] >= 49.9, `${at - starts[i]} ms`);
     }),

@@ -38,10 +38,10 @@ export const checks = {
 
   'the signal of a task is aborted at its timeout, with the reason': () =>
     withSharedPool(async (pool) => {
-      const heard = gate();
-      const task = { do: 'waitForAbort', heard: heard.cells };
+      const observed = gate();
+      const task = { do: 'waitForAbort', observed: observed.cells };
       assert.ok((await errorOf(pool.run(task, { timeout: 20 }))) instanceof TaskTimeoutError);
-      await heard.arrived(1);
+      await observed.arrived(1);
     }),
 
   'the timeout applies to each attempt': () =>
@@ -54,14 +54,14 @@ export const checks = {
 
   'an aborted call rejects with the reason of its signal, and the solver is notified': () =>
     withSharedPool(async (pool) => {
-      const [running, heard, call] = [gate(), gate(), new AbortController()];
-      const task = { do: 'waitForAbort', gate: running.cells, heard: heard.cells };
+      const [running, observed, call] = [gate(), gate(), new AbortController()];
+      const task = { do: 'waitForAbort', gate: running.cells, observed: observed.cells };
       const result = errorOf(pool.run(task, { signal: call.signal }));
       await running.arrived(1);
       const reason = new Error('not needed');
       call.abort(reason);
       assert.equal(await result, reason);
-      await heard.arrived(1);
+      await observed.arrived(1);
     }),
 
   'a loop that never returns to the event loop sees immediately that it is aborted': () =>
@@ -96,12 +96,12 @@ export const checks = {
 
   'unsubscribing aborts the tasks of this stream, and the workers keep running': () =>
     withPool({}, async (pool) => {
-      const [running, heard] = [gate(), gate()];
-      const task = { do: 'waitForAbort', gate: running.cells, heard: heard.cells };
+      const [running, observed] = [gate(), gate()];
+      const task = { do: 'waitForAbort', gate: running.cells, observed: observed.cells };
       const stream = pullFrom([task, task]).pipe(solveWith(pool)).subscribe();
       await running.arrived(1);
       stream.unsubscribe();
-      await heard.arrived(1);
+      await observed.arrived(1);
       assert.equal(await pool.run(echo(1)), 1);
       const { cancelled, lostWorkers } = await status(pool);
       assert.deepEqual([cancelled, lostWorkers], [2, 0]);

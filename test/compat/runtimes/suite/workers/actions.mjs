@@ -35,11 +35,11 @@ const actions = {
     arrive(gate);
     while (!context.aborted);
   },
-  waitForAbort({ gate, heard }, { signal }) {
+  waitForAbort({ gate, observed }, { signal }) {
     arrive(gate);
     return new Promise((_, reject) => {
       signal.addEventListener('abort', () => {
-        arrive(heard);
+        arrive(observed);
         reject(signal.reason);
       });
     });
