@@ -11,7 +11,7 @@ import { liftHeapFlags } from './inspector/heap-flags.js';
 import { backstopMb, watchHeap } from './inspector/heap-limit.js';
 import { type InspectorConnection, shareInspector } from './inspector/worker-inspector.js';
 import { loadIsolated } from './load-isolated.js';
-import { findLoader, loadRequest, warnOfUnknownKind } from './loader/find-loader.js';
+import { findLoader, loadRequest, warnOfMissingSolver } from './loader/find-loader.js';
 import { LOAD_REQUEST } from './loader/loader-mark.js';
 import { MARK, newMark, sign } from './pool-thread-mark.js';
 import { warnOnce } from './process-warnings.js';
@@ -50,7 +50,7 @@ export function startThread(source: WorkerSource, given: ThreadOptions, events: 
   worker.on('message', (data) => {
     const notice = noticeOf(data);
     if (notice?.type === 'died') reported = { error: decodeError(notice.error), isFatal: notice.isFatal ?? false };
-    else if (notice?.type === 'no-solver') warnOfUnknownKind(notice.file, notice.reason);
+    else if (notice?.type === 'no-solver') warnOfMissingSolver(notice.file, notice.reason);
     else events.message(data);
   });
   worker.on('messageerror', events.unreadable);

@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { type ForeignModule, foreignSolver } from '../../../src/base/interop/plain-function-solver.js';
 import { unwrapTransfer } from '../../../src/base/interop/transfer-descriptor.js';
 import type { TaskContext } from '../../../src/base/types/solver.js';
-import { findKind, type KindSearch } from '../../../src/platform/node/loader/find-kind.js';
+import { detectSolver, type SolverSearch } from '../../../src/platform/node/loader/detect-solver.js';
 import { isOwnCall } from '../../../src/platform/node/loader/own-call.js';
 import { plainModule } from '../../../src/platform/node/loader/plain-module.js';
 
@@ -81,7 +81,7 @@ it('attributes a call to the worker file, unless it comes from the top level of 
   expect([from(fileURLToPath(file)), from(process.execPath), isOwnCall(file)]).toEqual([true, false, true]);
 });
 
-describe('the kind of a file', () => {
+describe('solver detection', () => {
   const begin = (): void => undefined;
   const watched: ForeignModule = { named: new Map() };
 
@@ -98,7 +98,7 @@ describe('the kind of a file', () => {
     const waits = new Promise<() => void>((resolve) => {
       waiting = resolve;
     });
-    const parts: KindSearch = {
+    const parts: SolverSearch = {
       canExpose: () => canExpose,
       hasMainGuard: () => false,
       isOwnCall: () => true,
@@ -118,30 +118,33 @@ describe('the kind of a file', () => {
       later: waiting,
       warn: file.warn,
     };
-    return { file, waits, kind: findKind(parts) };
+    return { file, waits, solver: detectSolver(parts) };
   }
 
-  it('is that of an imported worker file, unless it has a default function', async () => {
-    expect(await search({ double }, { offers: true }).kind).toBe(begin);
-    const { file, waits, kind } = search({ default: double }, { offers: true });
+  it('uses the solver of an imported worker file, unless there is a default export', async () => {
+    expect(await search({ double }, { offers: true }).solver).toBe(begin);
+    const { file, waits, solver } = search({ default: double }, { offers: true });
     await waits;
     file.idle();
-    expect(await kind).toHaveProperty('main', expect.any(Function));
+    expect(await solver).toHaveProperty('main', expect.any(Function));
   });
 
-  it('is plain with exports, unless a late call comes first', async () => {
+  it('uses the exports, unless a callback calls exposeSolver first', async () => {
     const [plain, late] = [search({ double }), search({ default: double })];
     await Promise.all([plain.waits, late.waits]);
     plain.file.idle();
     late.file.offer(begin, true);
-    expect([await plain.kind, await late.kind]).toEqual([expect.objectContaining({ named: expect.any(Map) }), begin]);
+    expect([await plain.solver, await late.solver]).toEqual([
+      expect.objectContaining({ named: expect.any(Map) }),
+      begin,
+    ]);
   });
 
-  it('is waited for longer if it has imported expose', async () => {
-    const { file, waits, kind } = search({ default: double }, { canExpose: true });
+  it('waits longer if the file has imported expose', async () => {
+    const { file, waits, solver } = search({ default: double }, { canExpose: true });
     await waits;
     file.found(watched);
-    expect([await kind, file.timeout]).toEqual([watched, 5_000]);
+    expect([await solver, file.timeout]).toEqual([watched, 5_000]);
   });
 
   it.each([
@@ -149,23 +152,23 @@ describe('the kind of a file', () => {
     { canExpose: true, isIdle: true, warnings: [] },
     { canExpose: false, isIdle: false, warnings: [] },
   ])('warns only after the long wait: %j', async ({ canExpose, isIdle, warnings }) => {
-    const { file, waits, kind } = search({ double }, { canExpose });
+    const { file, waits, solver } = search({ double }, { canExpose });
     await waits;
     file.idle(isIdle);
-    await kind;
+    await solver;
     expect(file.warn.mock.calls).toEqual(warnings);
   });
 
-  it('cannot change once its exports are in use', async () => {
-    const { file, waits, kind } = search({ double });
+  it('rejects a solver that is exposed once the exports are in use', async () => {
+    const { file, waits, solver } = search({ double });
     await waits;
     file.idle();
-    await kind;
+    await solver;
     expect(() => file.found(watched)).toThrow('too late');
     expect(() => file.offer(begin, true)).toThrow('too late');
   });
 
-  it('gives a warning only while it is unknown', async () => {
+  it('warns only while no solver has been found', async () => {
     const { file, waits } = search({});
     const check = await waits;
     check();

@@ -43,7 +43,7 @@ function open<T>(worker: WorkerSource<T, unknown>, options: PoolOptions = {}) {
 describe.each(['thread', 'process'] as const)('a plain module in a %s', (isolation) => {
   const cells = () => gate(isolation === 'process' ? isolation : undefined);
 
-  it('gets one argument, offers its names, and is ended when its task is aborted', async () => {
+  it('receives one argument, provides named solvers, and is terminated when its task is aborted', async () => {
     const pool = open(plain, { isolation, concurrencyPerWorker: 2 });
     expect(await pool.run([1, 2])).toEqual([[1, 2]]);
     await expect(pool.solver('spun').run(1)).rejects.toThrow('one of fill, spin, waitOnce: got "spun"');
@@ -69,14 +69,16 @@ describe.each(['thread', 'process'] as const)('a plain module in a %s', (isolati
     await expect(open(worker, { isolation }).run(4)).rejects.toThrow('a top-level await never settled');
   });
 
-  it('gives a warning if it offers nothing and has something pending', async () => {
+  it('gives a warning if it provides no solver and keeps the event loop alive', async () => {
     const worker = file('idle.mjs', 'setInterval(() => {}, 1000);');
-    const heard: Error[] = [];
-    const hear = (warning: Error): number => heard.push(warning);
-    process.on('warning', hear);
-    onTestFinished(() => void process.off('warning', hear));
+    const warnings: Error[] = [];
+    const onWarning = (warning: Error): number => warnings.push(warning);
+    process.on('warning', onWarning);
+    onTestFinished(() => void process.off('warning', onWarning));
     open(worker, { isolation, stopTimeout: 1 });
-    await waitFor(() => expect(heard.map(String).join()).toContain(`${worker} has loaded, but it exports no function`));
+    await waitFor(() =>
+      expect(warnings.map(String).join()).toContain(`${worker} has loaded, but it exports no function`),
+    );
   });
 });
 
@@ -118,7 +120,7 @@ it('accepts Piscina.move: a call transfers the value, and a stream copies it', a
 });
 
 it.each([
-  ['is no main module', 'a.cjs', 'module.exports = (n) => n + 1; if (require.main === module) process.exit(9);'],
+  ['is also a command', 'a.cjs', 'module.exports = (n) => n + 1; if (require.main === module) process.exit(9);'],
   ['imports a worker file', 'a.mjs', `import one from '${own}'; export default async (n) => one.solve(n / 2) * 2 - 1;`],
   [
     'calls exposeSolver late',
@@ -132,7 +134,7 @@ it.each([
 it.each([
   ['at once', 'a.mjs', "import { serve } from './serve.mjs'; export default serve((n) => n);"],
   ['late', 'a.mjs', "import { serve } from './serve.mjs'; export default () => 0; setTimeout(serve, 300, (n) => n);"],
-])('prefers to the default function a solver that a helper exposes %s', async (_, name, text) => {
+])('ignores the default export if a helper calls exposeSolver %s', async (_, name, text) => {
   const worker = file(name, text);
   const serve = 'export const serve = (solve) => (exposeSolver((n) => solve(n) + 1), solve);';
   writeFileSync(new URL('serve.mjs', worker), `import { exposeSolver } from '${RUNTIME}';\n${serve}`);
@@ -151,7 +153,7 @@ it('transfers nothing to a worker that is about to be terminated', async () => {
   expect(await pool.solver('fill').run(bytes, { transferList: [bytes.buffer] })).toHaveLength(2 ** 18);
 });
 
-it('keeps the listeners of a file from the end that never comes', async () => {
+it('does not call the beforeExit listeners of a file during startup', async () => {
   const text = 'let ends = 0; process.on("beforeExit", () => ends++); export const count = () => ends;';
   expect(
     await open(new URL(`data:text/javascript,${text}`))
@@ -160,7 +162,7 @@ it('keeps the listeners of a file from the end that never comes', async () => {
   ).toBe(0);
 });
 
-it('fails with the reason of a promise of a handler', async () => {
+it('fails to start if the default export is a promise that rejects', async () => {
   const pool = open(file('a.mjs', 'export default Promise.reject(new Error("no model"));'));
   await expect(pool.run(1)).rejects.toMatchObject({ name: 'SpawnError', cause: { message: 'no model' } });
 });

@@ -42,6 +42,6 @@ const WARNINGS: Record<NoSolverReason, string> = {
 };
 
 /** Warns, once for each file, that it has not exposed a solver so far. */
-export function warnOfUnknownKind(file: string, reason: NoSolverReason): void {
+export function warnOfMissingSolver(file: string, reason: NoSolverReason): void {
   warnOnce('REARGUARD_NO_SOLVER', () => `the worker file ${file.slice(0, 200)} ${WARNINGS[reason]}`, file);
 }

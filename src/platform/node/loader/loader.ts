@@ -8,7 +8,7 @@ import type { Solve } from '../../../base/types/solver.js';
 import type { Envelope, NoSolverReason } from '../../thread-notices.js';
 import { toBytes } from '../process/framing.js';
 import { UP } from '../process/pipe-descriptors.js';
-import { findKind } from './find-kind.js';
+import { detectSolver } from './detect-solver.js';
 import { importFile } from './import-file.js';
 import { LOAD_REQUEST, LOADER, type Loader, type LoadRequest } from './loader-mark.js';
 import { hasMainGuard, rerunAsMain } from './main-module.js';
@@ -97,7 +97,7 @@ async function start(): Promise<void> {
   // A worker is about to exit during the search only if its file has neither exposed nor exported anything.
   let isSearching = true;
   process.once('beforeExit', () => isSearching && rerunAsMain(url));
-  const kind = await findKind({
+  const solver = await detectSolver({
     watch: watchExpose((parentPort as ParentPort | null) ?? portInProcess(url), () => process.exit(1)),
     load,
     functionsOf: plainModule,
@@ -109,9 +109,9 @@ async function start(): Promise<void> {
     warn,
   });
   isSearching = false;
-  if (typeof kind === 'function') return kind();
+  if (typeof solver === 'function') return solver();
   const { exposeSolver } = await loadRuntime();
-  const module = foreignSolver(kind);
+  const module = foreignSolver(solver);
   const ignore = loader.offer;
   loader.offer = (begin) => begin();
   // The worker begins later, with the object that this call returns.

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { type ThreadsJsCalls, threadsJsCalls } from '../../../base/interop/threads-js-calls.js';
 import { isExposeMessage, type ThreadsJsMessage } from '../../../base/interop/threads-js-messages.js';
 import type { TransferList } from '../../../base/types/transfer-list.js';
-import type { Watcher } from './find-kind.js';
+import type { Watcher } from './detect-solver.js';
 import { resolveInstalled } from './resolve-installed.js';
 
 type Listener = (message: unknown) => void;

@@ -18,7 +18,7 @@ import type {
 } from '../../platform-types.js';
 import { noticeOf } from '../../thread-notices.js';
 import { type DebugPort, takeDebugPort } from '../inspector/debugging.js';
-import { findLoader, loadRequest, warnOfUnknownKind } from '../loader/find-loader.js';
+import { findLoader, loadRequest, warnOfMissingSolver } from '../loader/find-loader.js';
 import { checkNestingDepth, isOwnEntry } from '../start/recursion-guard.js';
 import { environmentOf, type WorkerEnvironment } from '../start/worker-environment.js';
 import { resolveWorkerFile } from '../worker-file.js';
@@ -117,7 +117,7 @@ class WorkerProcess implements WorkerCarrier {
     const up = child.stdio[UP] as Readable;
     const reader = new MessageReader((message) => {
       const notice = noticeOf(message);
-      if (notice?.type === 'no-solver') warnOfUnknownKind(notice.file, notice.reason);
+      if (notice?.type === 'no-solver') warnOfMissingSolver(notice.file, notice.reason);
       else if (notice?.type !== 'died') events.message(message);
       else if (notice.isFatal) this.fatal = { error: decodeError(notice.error) };
     }, events.unreadable);

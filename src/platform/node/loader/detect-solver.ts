@@ -15,11 +15,11 @@ const WARNING_MS = 900;
 const TOO_LATE =
   'the worker file exposed its solver too late, after the pool had begun to use its exports: make the call while the file loads, with top-level await if necessary';
 
-/** Called before the file is loaded. It calls `found` when the file shows that it is of its kind, however late. */
+/** Called before the file is loaded. It calls `found` whenever the file exposes its functions. */
 export type Watcher = (found: (foreign: ForeignModule) => void) => void;
 
-/** What `findKind` does with a file, and with the worker in which it is loaded. */
-export interface KindSearch {
+/** What `detectSolver` does with a file, and with the worker in which it is loaded. */
+export interface SolverSearch {
   /** Watches for `expose` of threads.js. */
   readonly watch: Watcher;
   /** Whether the file has imported `exposeSolver` or `expose`, directly or not. */
@@ -43,7 +43,7 @@ export interface KindSearch {
  *
  * @returns the functions of a plain module or threads.js worker, or the function that starts an `exposeSolver` worker
  */
-export function findKind(search: KindSearch): Promise<ForeignModule | (() => void)> {
+export function detectSolver(search: SolverSearch): Promise<ForeignModule | (() => void)> {
   return new Promise((resolve, reject) => {
     let watched: ForeignModule | undefined;
     let own: (() => void) | undefined;
@@ -51,10 +51,10 @@ export function findKind(search: KindSearch): Promise<ForeignModule | (() => voi
     let isLoaded = false;
     let hasMain = false;
     let usesExports = false;
-    let kind: ForeignModule | (() => void) | undefined;
+    let solver: ForeignModule | (() => void) | undefined;
     const choose = (plain?: ForeignModule): void => {
-      if (isLoaded) kind ??= own ?? watched ?? (hasMain ? undefined : imported) ?? plain;
-      if (kind) resolve(kind);
+      if (isLoaded) solver ??= own ?? watched ?? (hasMain ? undefined : imported) ?? plain;
+      if (solver) resolve(solver);
     };
     search.watch((foreign) => {
       if (usesExports && search.isOwnCall()) throw new Error(TOO_LATE);
@@ -66,12 +66,12 @@ export function findKind(search: KindSearch): Promise<ForeignModule | (() => voi
       hasMain = !!plain?.main;
       isLoaded = true;
       choose();
-      if (kind) return;
-      if (!plain) return search.later(() => kind || search.warn('no-exports'), WARNING_MS);
+      if (solver) return;
+      if (!plain) return search.later(() => solver || search.warn('no-exports'), WARNING_MS);
       const expectsCall = search.canExpose() && !imported;
       const isIdle = await search.idle(expectsCall ? LIKELY_EXPOSE_TIMEOUT_MS : EXPOSE_TIMEOUT_MS);
       choose(plain);
-      usesExports = kind === plain;
+      usesExports = solver === plain;
       if (!usesExports || !expectsCall) return;
       if (search.hasMainGuard()) search.warn('main-guard');
       else if (!isIdle) search.warn('timeout');
