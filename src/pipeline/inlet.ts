@@ -1,4 +1,6 @@
 import { isObservable } from 'rxjs';
+import { DEVELOPMENT } from '#development';
+import { warnOnce } from '#platform';
 import { Held } from '../base/interop/held.js';
 import { ownValue } from '../base/serialization/clone-fault.js';
 import type { Connection, ConsumerFailure, Producer, Receiver, Ticket } from '../base/types/pipeline.js';
@@ -16,6 +18,11 @@ const STALLED = {
     'upstream was resumed to avoid a deadlock, so more values are buffered in memory. For strict backpressure, ' +
     'connect the stages without a Subject. To cap the buffer, set the overflow option.',
 };
+
+const UNTRACKED_FEEDBACK =
+  'a result of a journal or a NATS queue was fed back into its own pipeline. Its acknowledgement does not wait for ' +
+  'the values that are fed back, so a kill loses them, unless the journal replays all results. Add follow-up work ' +
+  'as child tasks instead, with context.enqueue(task).';
 
 /** The buffer in which values wait for a stage. */
 export interface InputBuffer {
@@ -112,7 +119,9 @@ export class Inlet implements Receiver {
     if (!this.holds) return value;
     const producer = emittingProducer();
     // In a feedback loop, each ticket would wait for the next, in a chain without end.
-    const ticket = (producer?.hold && !leadsTo(this, producer) && producer.hold(this.carried)) || this.carried;
+    const isFedBack = producer?.hold !== undefined && leadsTo(this, producer);
+    if (DEVELOPMENT && isFedBack) warnOnce('REARGUARD_UNTRACKED_FEEDBACK', () => UNTRACKED_FEEDBACK);
+    const ticket = (!isFedBack && producer?.hold?.(this.carried)) || this.carried;
     this.carried = undefined;
     return ticket ? new Held(value, ticket) : value;
   }

@@ -4,8 +4,8 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
-import { bufferCount, filter, from, lastValueFrom, map, type Observable, retry, share, take, toArray } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { bufferCount, filter, from, lastValueFrom, map, merge, type Observable, retry, Subject, share, take, tap, toArray } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { acknowledged, copyJournal, folder } from '../../support/journaled.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { stuck } from '../../support/pipes.js';
@@ -125,6 +125,27 @@ it('a second pool acknowledges an input after its streamed results, child tasks 
   );
   expect(sorted(await next())).toEqual([2, 3]);
   await pool.close();
+});
+
+it('a feedback loop acknowledges a result after its first pass, and warns about it', async () => {
+  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  onTestFinished(() => emitWarning.mockRestore());
+  const { pool, options, next } = job();
+  const again$ = new Subject<number>();
+  const never = stuck<number>();
+  // Result 3 is stuck in its first pass, and result 5 in its second pass, as 105.
+  const save = (result: number) => ([3, 105].includes(result) ? never.pass(result) : turn(result));
+  await end(
+    merge(solveOn(pool, TASKS, options), again$).pipe(
+      solveWith(pool),
+      mapAsync(save, { concurrency: 3 }),
+      tap((result) => result === 5 && again$.next(105)),
+      take(39),
+    ),
+  );
+  expect(await next()).toEqual([3]);
+  await pool.close();
+  expect(JSON.stringify(emitWarning.mock.calls)).toContain('REARGUARD_UNTRACKED_FEEDBACK');
 });
 
 it('mapAsync calls that finish out of order are acknowledged individually', async () => {
