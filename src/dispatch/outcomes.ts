@@ -24,6 +24,7 @@ import {
   fail,
   failStream,
   failWithoutRetry,
+  lastFailure,
   park,
   recordFailure,
   reportRetry,
@@ -278,6 +279,8 @@ export function onWorkerGone(
     else {
       stream.counters.retried++;
       stream.queue.putBack([task]);
+      // `reportRetry` would be too late, because another worker may start the next attempt in this round.
+      for (const observer of state.observers.all) observer.retried?.(task, lastFailure(task), 0, state.now);
     }
   }
   for (const lease of worker.abandoned.keys()) endLease(state, worker, lease);

@@ -12,9 +12,10 @@ import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, take, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
-import { all } from '../../support/pools.js';
+import { all, latest, open } from '../../support/pools.js';
 import { solveOn } from '../../support/solve-on.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
+import { waitUntil } from '../../support/wait-for.js';
 
 expectNothingLeftBehind();
 
@@ -109,6 +110,18 @@ describe('spans', () => {
       'exception.type': 'TypeError',
       'exception.message': 'as told',
     });
+  });
+
+  it('record a worker crash on its own attempt, even if an idle worker starts the next one at once', async () => {
+    const pool = open({ size: 2 });
+    instrument(pool);
+    await waitUntil(() => latest(pool.status$).workers.filter(({ state }) => state === 'idle').length === 2);
+    await expect(pool.run({ do: 'exit', code: 3 }, { maxCrashes: 2 })).rejects.toThrow();
+    await pool.close();
+    expect(spans().map(({ attributes }) => attributes)).toMatchObject([
+      { 'rearguard.task.attempt': 1, 'error.type': 'WorkerLostError' },
+      { 'rearguard.task.attempt': 2, 'error.type': 'WorkerLostError' },
+    ]);
   });
 
   it('are not created when disabled, or after instrumentation has ended', async () => {

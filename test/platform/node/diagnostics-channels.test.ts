@@ -49,6 +49,14 @@ it('report failed attempts and failed tasks', async () => {
   expect(ends).toEqual([]);
 });
 
+it('report a rerun after a worker crash as a retry', async () => {
+  const retries = notified('task:retry');
+  const pool = open({ size: 1 });
+  await expect(pool.run({ do: 'exit', code: 3 }, { maxCrashes: 2 })).rejects.toThrow();
+  await closed(pool);
+  expect(retries).toMatchObject([{ workerId: 1, attempt: 1, delay: 0, error: { name: 'WorkerLostError' } }]);
+});
+
 it('report tasks that are cancelled', async () => {
   const cancelled = notified('task:cancelled');
   const pool = open({ size: 1 });
