@@ -100,6 +100,16 @@ it.each([1, Infinity])(
   },
 );
 
+it.each<[string, Step, unknown[]]>([
+  ['does not warn if it has a size', solveWith(worker, { size: 1 }), []],
+  ['does not warn after other operators', rx.pipe(rx.map(Number), rx.distinct(), solveWith(worker, { size: 1 })), []],
+  ['warns if it takes every core', solveWith(worker), [expect.stringMatching(/^REARGUARD_POOL_PER_VALUE/)]],
+])('a pool for each group of groupBy %s', async (_, solveGroup, expected) => {
+  const groups$ = rx.range(12).pipe(rx.groupBy((n) => n % 6));
+  await settle(rx.lastValueFrom(groups$.pipe(rx.mergeMap(solveGroup))));
+  expect(warnings).toEqual(expected);
+});
+
 const fail = (): never => {
   throw new Error('failed');
 };

@@ -94,6 +94,12 @@ export function observeInners(
   };
 }
 
+/** Whether an Observable is a group that `groupBy` has emitted, or was derived from one with RxJS operators. */
+export function isGroup(observable: { readonly source?: unknown }): boolean {
+  const { source } = observable;
+  return source ? isGroup(source) : Object.hasOwn(observable, 'key');
+}
+
 /** Keeps a scheduled action from holding a Node process open. In browsers and in virtual time, `id` is a number. */
 export function unrefAction(action: object): void {
   (action as { id?: { unref?(): void } }).id?.unref?.();

@@ -2,6 +2,7 @@ import { type Observable, type OperatorFunction, type Subscriber, Subscription }
 import { DEVELOPMENT } from '#development';
 import { warnOnce } from '#platform';
 import { safeOptions } from '../../base/interop/prototype-pollution.js';
+import { isGroup } from '../../base/interop/rxjs-internals.js';
 import type { PoolOptions, SolveOptions } from '../../base/types/pool-options.js';
 import type { WorkerSource } from '../../base/types/worker-source.js';
 import { sinkOf } from '../../pipeline/subscriber-chain.js';
@@ -83,12 +84,17 @@ export function solveWith<T, R, P = R>(
       const pool$ = createPool();
       // `retry` and `repeat` subscribe to the same Observable again, which is not a pool per value.
       const sink = sinkOf(subscriber);
-      if (DEVELOPMENT && !latestSubscribers.get(sink)?.closed) warnOfPoolPerValue(target, subscriber, pool$);
+      if (DEVELOPMENT && !latestSubscribers.get(sink)?.closed && !isForAffinity(scheduler, options))
+        warnOfPoolPerValue(target, subscriber, pool$);
       latestSubscribers.set(sink, subscriber);
       return pool$.subscribe(subscriber);
     });
   };
 }
+
+/** A pool with an explicit size for each group of `groupBy` is deliberate: it keeps each key on the same workers. */
+const isForAffinity = (source$: Observable<unknown>, options: PoolOptions | undefined): boolean =>
+  options?.size !== undefined && isGroup(source$);
 
 const SUSPICIOUS_POOL_COUNT = 4;
 /** For each worker, the number of pools that were started by pipelines which are still subscribed to. */
