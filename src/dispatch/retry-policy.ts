@@ -16,8 +16,9 @@ import type { RetryDelay } from './types.js';
  */
 export function retryAfter<T>(rule: Retry<T> | undefined, task: Task, thrown: unknown): RetryDelay | undefined {
   if (!rule) return undefined;
-  const { count = Infinity, delay = 0, shouldRetry } = rule;
-  const retryCount = task.attempts + 1 - task.losses;
+  const { count = Infinity, delay = 0, resetOnSuccess, shouldRetry } = rule;
+  const earlierRetries = resetOnSuccess ? (task.streamed?.earlierRetries ?? 0) : 0;
+  const retryCount = task.attempts + 1 - task.losses - earlierRetries;
   if (retryCount > count || (shouldRetry && !shouldRetry(thrown, task.value as T))) return undefined;
   if (typeof delay === 'number') return delay;
   let returned: unknown;

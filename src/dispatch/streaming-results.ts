@@ -50,7 +50,10 @@ export function initialCredit(state: DispatchState, stream: TaskStream, tasks: r
   const share = Math.min(1 + surplus / (2 * tasks.length), resultsPerSlot(state, stream) / tasks.length);
   const credit = Math.max(1, Math.floor(Math.min(INITIAL_CREDIT, share)));
   streaming.extraCredit += (credit - 1) * tasks.length;
-  for (const task of tasks) task.streamed = { credit, received: 0, delivered: task.streamed?.delivered ?? 0 };
+  for (const task of tasks) {
+    const { delivered = 0, earlierRetries = 0 } = task.streamed ?? {};
+    task.streamed = { credit, received: 0, delivered, earlierRetries };
+  }
   return credit;
 }
 
@@ -58,11 +61,12 @@ export function initialCredit(state: DispatchState, stream: TaskStream, tasks: r
 export function useCredit(state: DispatchState, task: Task, count: number): void {
   const stream = state.touch(state.streamOf(task));
   stream.streaming ??= { tasks: new Set(), extraCredit: 0, newTasksWentFirst: false, activeAt: 0 };
-  task.streamed ??= { credit: 1, received: 0, delivered: 0 };
+  task.streamed ??= { credit: 1, received: 0, delivered: 0, earlierRetries: 0 };
   const used = Math.min(count, task.streamed.credit);
   task.streamed.credit -= used;
   task.streamed.received += count;
   task.streamed.delivered += count;
+  if (count > 0) task.streamed.earlierRetries = task.attempts - task.losses;
   stream.streaming.extraCredit -= used;
   // Results beyond the credit keep coming even if the consumer is stuck.
   if (used > 0) stream.streaming.activeAt = state.now;

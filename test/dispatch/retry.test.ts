@@ -26,6 +26,7 @@ it.each<[string, rx.RetryConfig]>([
   ['a count of 0', { count: 0 }],
   ['too few retries', { count: 2, delay: 1_000 }],
   ['just enough retries', { count: 3, delay: 1_000 }],
+  ['resetOnSuccess', { count: 2, resetOnSuccess: true }],
   ['a timer', { delay: (_error, retryCount) => rx.timer(1_000 * retryCount) }],
   ['an endless notifier', { count: 2, delay: () => rx.interval(1_000) }],
   ['a synchronous notifier', { delay: () => rx.range(Infinity) }],
@@ -43,6 +44,22 @@ it.each<[string, rx.RetryConfig]>([
     pool.close(),
   );
   expect(actual).toEqual(expected);
+});
+
+it.each([
+  [false, [1, 2, 3], [1, 2]],
+  [true, [1, 2, 3, 4], [1, 1, 1, 1, 2]],
+])('counts the retries of a streaming task (resetOnSuccess: %s)', async (resetOnSuccess, results, retryCounts) => {
+  // Each of the first four attempts gets one result further. Later attempts only repeat these results.
+  const streaming = inlineWorker(function* (last: number, { attempt }) {
+    for (let n = 1; n <= Math.min(attempt, last); n++) yield n;
+    throw new Error('disconnected');
+  });
+  const delay = vi.fn((_error: unknown, _retryCount: number) => rx.timer(10));
+  const retry: rx.RetryConfig = { count: 2, delay, resetOnSuccess };
+  const pool$ = workerPool({ scheduler: [4], worker: streaming, size: 1, retry, deadLetters: rx.noop });
+  expect(await finish(all(pool$))).toEqual([results]);
+  expect(delay.mock.calls.map(([, retryCount]) => retryCount)).toEqual(retryCounts);
 });
 
 const stopRetrying = (): never => {

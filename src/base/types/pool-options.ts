@@ -104,6 +104,11 @@ export interface Retry<T> {
    */
   readonly delay?: number | ((error: unknown, retryCount: number) => ObservableInput<unknown> | number) | undefined;
   /**
+   * Whether the retry count of a task starts again each time the task streams a new result. Results that an earlier
+   * attempt has already delivered do not reset it. It has no effect on a task with a single result. Default `false`.
+   */
+  readonly resetOnSuccess?: boolean | undefined;
+  /**
    * Returns whether the task should be retried. `error` is what the solver threw, or a `TaskTimeoutError` after a
    * timeout. Default: always retry.
    */

@@ -37,6 +37,8 @@ export interface StreamingProgress {
   received: number;
   /** Number of results that all attempts together have delivered. */
   delivered: number;
+  /** Number of retries before the latest new result. With `resetOnSuccess`, they no longer count. */
+  earlierRetries: number;
 }
 
 /** A task on the main thread, from when it is pulled until it is settled. Only the dispatcher changes it. */

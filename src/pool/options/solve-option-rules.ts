@@ -56,6 +56,7 @@ export const retryRule = <T>(): Rule<Retry<T>> => {
       ),
       0,
     ),
+    resetOnSuccess: or(flag),
     shouldRetry: or(callable<NonNullable<Retry<T>['shouldRetry']>>()),
   });
   return (input, option) => {

@@ -150,7 +150,7 @@ describe('valid options', () => {
       signal: AbortSignal.abort(),
       maxCrashes: 1,
       timeout: 0.5,
-      retry: { count: 0, delay: () => 5, shouldRetry: () => true },
+      retry: { count: 0, delay: () => 5, resetOnSuccess: true, shouldRetry: () => true },
       ordered: true,
       key: () => 'a',
       perKey: undefined,
@@ -171,7 +171,12 @@ describe('valid options', () => {
   });
 
   test('a retry without delay and shouldRetry is immediate and unconditional', () => {
-    expect(solve({ retry: { count: 2 } }).retry).toStrictEqual({ count: 2, delay: 0, shouldRetry: undefined });
+    expect(solve({ retry: { count: 2 } }).retry).toStrictEqual({
+      count: 2,
+      delay: 0,
+      resetOnSuccess: undefined,
+      shouldRetry: undefined,
+    });
     expect(solve({ retry: { count: 2, delay: 0 } }).retry).toMatchObject({ delay: 0 });
   });
 
@@ -389,7 +394,7 @@ describe('the options of one task', () => {
 
   test('are returned unchanged', () => {
     expect(task(undefined)).toEqual({});
-    const retry = { count: 1, delay: 5, shouldRetry: () => true };
+    const retry = { count: 1, delay: 5, resetOnSuccess: false, shouldRetry: () => true };
     const given = {
       signal: AbortSignal.abort(),
       timeout: 0.5,
