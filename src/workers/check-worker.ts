@@ -117,6 +117,12 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
       throw new OptionError('worker', worker, 'worker must be a worker, not a pool: use solveWith(pool)');
     if (typeof postMessage === 'function')
       throw invalidOption('worker', worker, 'a function that creates workers: () => new Worker(…)');
+    // `workerPool` takes the worker among its options, and so do piscina and tinypool, under the name `filename`.
+    const key = ['worker', 'filename'].find((each) => Object.hasOwn(worker, each));
+    if (key) {
+      const advice = `write createPool(worker, options) or solveWith(worker, options), where worker is ${WORKER_FORMS}`;
+      throw new OptionError('worker', worker, `worker must be passed directly, not as { ${key} }: ${advice}`);
+    }
     const name = exportedSolver(worker);
     throw invalidOption(
       'worker',

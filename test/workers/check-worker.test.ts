@@ -133,6 +133,11 @@ describe('rejected as a worker, with advice:', () => {
       { solver: { solve: () => 1, hooks: {} } },
       'worker must be the solver of the module: its export "solver": got { solver: { solve: a function, hooks: … } }',
     ],
+    ...['worker', 'filename'].map((key): [string, unknown, string] => [
+      `options that contain ${key}`,
+      { [key]: new URL('file:///solve.worker.js'), size: 2 },
+      `worker must be passed directly, not as { ${key} }: write createPool(worker, options) or solveWith(worker, options), where worker is ${WANTED}`,
+    ]),
     ['a number', 4, `worker must be ${WANTED}: got 4`],
     ['a promise', Promise.resolve(), `worker must be ${WANTED}, not a promise of it: got an instance of Promise`],
     ['an empty module', {}, `worker must be ${WANTED}: got {}`],

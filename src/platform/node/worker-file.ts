@@ -11,6 +11,8 @@ const EMBEDDED_IN_BUN = /^\/(\$bunfs|B:\/(~|%7E)BUN)\//;
 /** False if the file cannot be examined, for lack of permission for example. The runtime then reports the reason. */
 const isMissing = (url: URL): boolean => attempt(() => !statSync(url, { throwIfNoEntry: false })) === true;
 
+const isDirectory = (url: URL): boolean => attempt(() => statSync(url).isDirectory()) === true;
+
 /**
  * Returns the file that a worker URL refers to. Compilers do not rewrite `new URL(…)`, so the same URL has to find both
  * the TypeScript source and the compiled file. A file with the exact name takes precedence, except that tsx prefers the
@@ -20,12 +22,13 @@ const isMissing = (url: URL): boolean => attempt(() => !statSync(url, { throwIfN
  */
 export function resolveWorkerFile(url: URL): URL {
   if (url.protocol !== 'file:') return url;
-  const exists = !isMissing(url);
+  const exists = !isMissing(url) && !isDirectory(url);
   if (exists && (isTypeScript(url.pathname) || detectTool(url)?.name !== 'tsx')) return url;
   const alternatives = alternativePaths(url.pathname).map((pathname) => Object.assign(new URL(url), { pathname }));
   const found = alternatives.find((each) => attempt(() => statSync(each).isFile()));
   if (found) return found;
   if (exists || EMBEDDED_IN_BUN.test(url.pathname)) return url;
+  if (isDirectory(url)) throw workerFileNotFound(`${fileURLToPath(url)} is a directory without an index.js`);
   throw workerFileNotFound(fileURLToPath(url));
 }
 

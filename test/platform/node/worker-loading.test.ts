@@ -1,7 +1,10 @@
-import { fileURLToPath } from 'node:url';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { createPool, type PoolOptions } from 'rearguard';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { folder } from '../../support/journaled.js';
 import { fixture } from '../../support/pools.js';
 import { start } from '../../support/programs.js';
 
@@ -16,6 +19,14 @@ describe.each(['thread', 'process'] as const)('a worker in a %s', (isolation) =>
     expect(await open(fixture('worker-data.mjs'), { isolation, workerData: { factor: 2 } }).run(21)).toBe(42);
   });
 
+  it('reports that its path is a directory', async () => {
+    const worker = fixture('typescript');
+    await expect(open(worker, { isolation }).run(1)).rejects.toMatchObject({
+      name: 'SpawnError',
+      message: `Worker file not found: ${fileURLToPath(worker)} is a directory without an index.js`,
+    });
+  });
+
   it('reports the path of a missing file', async () => {
     const worker = fixture('no-such.worker.mjs');
     await expect(open(worker, { isolation }).run(1)).rejects.toMatchObject({
@@ -23,6 +34,12 @@ describe.each(['thread', 'process'] as const)('a worker in a %s', (isolation) =>
       message: `Worker file not found: ${fileURLToPath(worker)}`,
     });
   });
+});
+
+it('finds the index file of a directory', async () => {
+  const directory = folder();
+  writeFileSync(join(directory, 'index.js'), 'module.exports = (n) => 2 * n;');
+  expect(await open(pathToFileURL(directory)).run(21)).toBe(42);
 });
 
 it('finds the TypeScript source for a .js URL, and compiles it under Vitest', async () => {
