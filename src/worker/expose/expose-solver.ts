@@ -13,6 +13,7 @@ import {
 } from '#worker-platform';
 import type { WorkerInit } from '../../base/protocol/handshake.js';
 import { forwardedWarning } from '../../base/serialization/clone-warning.js';
+import type { Transferred } from '../../base/types/named-solvers.js';
 import type { Solve, SolverHooks, SolverModule } from '../../base/types/solver.js';
 import type { WorkerChannel } from '../../platform/platform-types.js';
 import { checkHooks } from '../hooks.js';
@@ -57,10 +58,10 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * @example
  * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
  */
-export function exposeSolver<T, R>(solve: Solve<T, R>, hooks: SolverHooks = {}): SolverModule<T, R> {
+export function exposeSolver<T, R>(solve: Solve<T, R>, hooks: SolverHooks = {}): SolverModule<T, Transferred<R>> {
   requireFunction('exposeSolver', solve);
   checkHooks(hooks);
-  const module: SolverModule<T, R> = { solve, hooks };
+  const module = { solve, hooks } as SolverModule<T, Transferred<R>>;
   exposeModule(module as SolverModule<unknown, unknown>, exposeSolver);
   return module;
 }
