@@ -12,7 +12,7 @@ import {
 } from 'rearguard';
 import { type FileJournalOptions, fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
-import { from, lastValueFrom, Subject, toArray } from 'rxjs';
+import { from, lastValueFrom, NEVER, Subject, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { failWrites, folder } from '../../support/journaled.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
@@ -122,14 +122,13 @@ describe.each([false, true])('a journal with a message broker (ordered: %s)', (o
     const { pool, options } = consumer({ ordered });
     const messages: Message[] = [];
     function* redeliver() {
-      while (messages.length < 5_000) yield messages[messages.push(messageOf(1)) - 1] as Message;
+      while (messages.length < 5_000) yield messages[messages.push(messageOf(BAD)) - 1] as Message;
     }
-    pool.pause();
+    // The pool prefetches only after it has sent a payload. So the first message runs, and then waits for its retry.
     const subscription = pullFrom(redeliver())
-      .pipe(solveWith(forMessages(pool), options()))
+      .pipe(solveWith(forMessages(pool), { ...options(), retry: { delay: () => NEVER } }))
       .subscribe();
-    // Until a payload was measured, the pool takes one message more than it can run.
-    await waitUntil(() => messages.length > 1);
+    await waitUntil(() => messages.length > 1_000);
     subscription.unsubscribe();
     await pool.close();
     expect(messages.length).toBeLessThanOrEqual(1_025);
