@@ -170,6 +170,9 @@ async function* read<V>(path: string, query: (journal: JournalReader) => Iterabl
 
 /** Even a reader creates the files of the write-ahead log, and it needs write access to remove them again. */
 function locationOf(file: string): string {
+  // A run loses its POSIX locks if it opens the journal as an ordinary file. A connection with write access would then
+  // consider itself the last one, and delete the log that the run is still writing.
+  if (existsSync(`${file}.lock`) && existsSync(`${file}-wal`)) return `${pathToFileURL(file)}?mode=ro`;
   try {
     for (const path of [file, dirname(file)]) accessSync(path, constants.W_OK);
     return file;

@@ -4,7 +4,21 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
-import { bufferCount, filter, from, lastValueFrom, map, merge, type Observable, retry, Subject, share, take, tap, toArray } from 'rxjs';
+import {
+  bufferCount,
+  filter,
+  from,
+  lastValueFrom,
+  map,
+  merge,
+  type Observable,
+  retry,
+  Subject,
+  share,
+  take,
+  tap,
+  toArray,
+} from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { acknowledged, copyJournal, folder } from '../../support/journaled.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';

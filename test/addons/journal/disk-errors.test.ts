@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs, {
   existsSync,
@@ -217,5 +217,41 @@ describe('one run at a time', () => {
     child.kill('SIGKILL');
     await once(child, 'close');
     expect(await run()).toMatchObject({ ran: [0, 1], error: undefined });
+  });
+});
+
+describe('a job that releases its POSIX locks by reading the files of its journal', () => {
+  /** Runs five tasks. The third reads the files, and then runs `program` in another process. */
+  async function runWith(program: string) {
+    const { run, path } = job({ scheduler: numbered(5), journal: { syncInterval: 'always' } });
+    const { error, results } = await run({
+      async solve(task) {
+        if (task !== 2) return task;
+        await waitUntil(() => sql(path, 'SELECT seq FROM outcomes').length === 2);
+        for (const suffix of ['', '-wal', '-shm', '.lock']) readFileSync(path + suffix);
+        execFileSync(process.execPath, ['--input-type=module', '--eval', program, path]);
+        return task;
+      },
+      killAfter: 4,
+    });
+    return { error, results, remaining: (await run()).ran };
+  }
+
+  it('keeps its outcomes if another process calls readJournal', async () => {
+    const program = `import { readJournal } from 'rearguard/journal';
+      await readJournal(process.argv[1]).summary();`;
+    expect(await runWith(program)).toEqual({ error: undefined, results: [0, 1, 2, 3], remaining: [4] });
+  });
+
+  it('fails without losing an outcome if another SQLite client deletes the write-ahead log', async () => {
+    const program = `import { DatabaseSync } from '@photostructure/sqlite';
+      const database = new DatabaseSync(process.argv[1]);
+      database.exec('SELECT count(*) FROM outcomes');
+      database.close();`;
+    expect(await runWith(program)).toMatchObject({
+      error: { name: 'JournalError', message: expect.stringContaining('-wal was deleted during the run') },
+      results: [0, 1],
+      remaining: [2, 3, 4],
+    });
   });
 });

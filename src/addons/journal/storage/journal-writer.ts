@@ -1,4 +1,4 @@
-import { closeSync, fdatasync, openSync } from 'node:fs';
+import { closeSync, fdatasync, openSync, statSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { JournalError } from '../journal-error.js';
 import type { SqlValue } from './database.js';
@@ -33,6 +33,8 @@ export class JournalWriter extends JournalReader {
   private syncTimer: ReturnType<typeof setTimeout> | undefined;
   private isClosed = false;
   private run = 0;
+  /** Identifies the write-ahead log that this connection has open. */
+  private logInode: bigint | undefined;
 
   constructor(path: string, realPath: string, syncInterval: number | 'always', onSyncError: (error: Error) => void) {
     super(path, realPath);
@@ -57,6 +59,7 @@ export class JournalWriter extends JournalReader {
       this.setMeta('runs', run);
     });
     this.run = run;
+    this.logInode = this.findLogInode();
   }
 
   /** Stores outcomes, numbered from `firstSeq`, together with their child tasks. */
@@ -115,6 +118,7 @@ export class JournalWriter extends JournalReader {
     const { database, path, syncInterval } = this;
     if (syncInterval !== 'always') this.syncTimer ??= setTimeout(() => this.sync(), syncInterval).unref();
     try {
+      this.checkLog();
       return database.transaction(() => {
         // If the lock file was deleted, a second run may have started. Only the later one may commit.
         if (database.value("SELECT value FROM meta WHERE key = 'runs'") === String(this.run)) return work();
@@ -129,11 +133,26 @@ export class JournalWriter extends JournalReader {
   private async sync(): Promise<void> {
     this.syncTimer = undefined;
     try {
+      this.checkLog();
       const log = openSync(`${this.realPath}-wal`, 'r+');
       await promisify(fdatasync)(log).finally(() => closeSync(log));
     } catch (error) {
       if (!this.isClosed) this.onSyncError(storageError(this.path, 'written', error));
     }
+  }
+
+  /** SQLite would keep writing to a log that has been deleted, and a kill would then lose those outcomes. */
+  private checkLog(): void {
+    if (this.findLogInode() === this.logInode) return;
+    throw new JournalError(
+      this.path,
+      `${this.realPath}-wal was deleted during the run. Other SQLite clients delete it if the job has released its ` +
+        'locks by opening the files of the journal: keep the journal outside the directories that the job reads',
+    );
+  }
+
+  private findLogInode(): bigint | undefined {
+    return statSync(`${this.realPath}-wal`, { bigint: true, throwIfNoEntry: false })?.ino;
   }
 
   private setMeta<Key extends keyof Meta>(key: Key, value: Meta[Key]): void {
