@@ -36,12 +36,12 @@ function run(command) {
   return new Promise((resolve) => {
     const stdio = ['ignore', 'pipe', 'pipe'];
     const child = spawn(command, { stdio, shell: true });
-    let said = '';
-    const listen = (stream) => stream.setEncoding('utf8').on('data', (text) => (said += text));
+    let output = '';
+    const listen = (stream) => stream.setEncoding('utf8').on('data', (text) => (output += text));
     listen(child.stdout);
     listen(child.stderr);
-    child.on('error', (error) => (said += error.stack));
-    child.on('close', (code) => resolve({ good: code === 0, said: said.trim() }));
+    child.on('error', (error) => (output += error.stack));
+    child.on('close', (code) => resolve({ good: code === 0, said: output.trim() }));
   });
 }
 

@@ -26,7 +26,7 @@ import {
 export const QUEUE_CAPACITY = 32;
 /** Tiles that a worker has at a time: one that runs and one that waits. With more, a tile near the pointer would wait too long. */
 export const MAX_IN_FLIGHT = 2;
-const MOST_WORKERS = 8;
+const MAX_WORKERS = 8;
 
 /** The priority of a tile: coarse tiles come before fine ones, and near ones before distant ones. */
 const urgency = (tile: Tile, nearTo: Point, { width, height }: Size): number =>
@@ -34,7 +34,7 @@ const urgency = (tile: Tile, nearTo: Point, { width, height }: Size): number =>
 
 /** The pool, and the workers that its factory has made. */
 export class Renderer {
-  readonly size: number = Math.min(MOST_WORKERS, Math.max(2, navigator.hardwareConcurrency ?? 2));
+  readonly size: number = Math.min(MAX_WORKERS, Math.max(2, navigator.hardwareConcurrency ?? 2));
   readonly pool: Pool<Tile, Painted>;
   private readonly threads: Worker[] = [];
 

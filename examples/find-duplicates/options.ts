@@ -4,8 +4,8 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { printable } from './units.js';
 
-const MOST_WORKERS = 256;
-const MOST_ROWS = 1000;
+const MAX_WORKERS = 256;
+const MAX_ROWS = 1000;
 
 export const HELP = `Usage: npm start -- [PATH] [--workers N] [--top K] [--resume]
 
@@ -14,8 +14,8 @@ One pool of workers compresses every file. A second one hashes the files that
 have the same size as another.
 
   PATH           folder to read (default: the node_modules of this project)
-  -w, --workers  workers in each pool, 1 to ${MOST_WORKERS} (default: one per core)
-  -t, --top      maximum number of rows in a table, 1 to ${MOST_ROWS} (default: 10)
+  -w, --workers  workers in each pool, 1 to ${MAX_WORKERS} (default: one per core)
+  -t, --top      maximum number of rows in a table, 1 to ${MAX_ROWS} (default: 10)
   -r, --resume   resume an interrupted or killed scan of this PATH
   -h, --help     show this help
 
@@ -41,8 +41,8 @@ export function readOptions(args: string[]): ScanOptions {
   return {
     help: values.help,
     resume: values.resume,
-    workers: values.workers === undefined ? undefined : whole('--workers', values.workers, MOST_WORKERS),
-    top: whole('--top', values.top, MOST_ROWS),
+    workers: values.workers === undefined ? undefined : parseInteger('--workers', values.workers, MAX_WORKERS),
+    top: parseInteger('--top', values.top, MAX_ROWS),
     root: values.help ? '' : folder(path ?? fileURLToPath(new URL('../../../node_modules', import.meta.url))),
   };
 }
@@ -65,7 +65,7 @@ function parsed(args: string[]) {
   }
 }
 
-function whole(option: string, given: string, max: number): number {
+function parseInteger(option: string, given: string, max: number): number {
   const value = /^\d+$/.test(given) ? Number(given) : 0;
   if (value >= 1 && value <= max) return value;
   throw new UsageError(`${option} must be an integer from 1 to ${max}: got ${quoted(given)}`);

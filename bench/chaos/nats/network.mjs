@@ -31,12 +31,12 @@ export async function openNetwork(names) {
     // `cat` ends when its input does.
     const holder = spawn(command[0], [...command.slice(1), 'sh', '-c', 'echo; exec cat'], { env });
     await new Promise((resolve, reject) => {
-      let said = '';
+      let output = '';
       holder.stderr.on('data', (text) => {
-        said += text;
+        output += text;
       });
       holder.stdout.once('data', resolve);
-      holder.once('error', reject).once('close', () => reject(new Error(said.trim())));
+      holder.once('error', reject).once('close', () => reject(new Error(output.trim())));
     });
     holders.push(holder);
     return holder;

@@ -91,7 +91,7 @@ test('the charts of millions of tasks have room for their numbers, and short tas
 test.each([390, 1280])('the axis labels of the histogram do not overlap, %i px wide', async (width) => {
   const { page } = await open('many', { viewport: { width, height: 800 } });
   const boxes = await page
-    .locator('svg[aria-label*="How long"] text[text-anchor=middle]')
+    .locator('svg[aria-label*="Run time distribution"] text[text-anchor=middle]')
     .evaluateAll((labels) => labels.map((label) => label.getBoundingClientRect().toJSON() as DOMRect));
   expect(boxes.length).toBeGreaterThan(1);
   expect(boxes.filter(({ left }, i) => left <= (boxes[i - 1]?.right ?? 0))).toEqual([]);
