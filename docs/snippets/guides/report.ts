@@ -4,7 +4,7 @@ import type solver from './divisors.worker.js';
 
 const worker: WorkerOf<typeof solver> = new URL('./divisors.worker.js', import.meta.url);
 const results$ = workerPool({
-  scheduler: Array.from({ length: 200 }, (_, i) => 1_000_000 + i),
+  scheduler: Array.from({ length: 200 }, (_, i) => 10_000 + i),
   worker,
 });
 report(results$, 'run.html');
