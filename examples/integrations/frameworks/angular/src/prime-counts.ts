@@ -1,4 +1,4 @@
-import { Component } from '@angular/core';
+import { ChangeDetectionStrategy, Component } from '@angular/core';
 import { takeUntilDestroyed } from '@angular/core/rxjs-interop';
 import { solveWith, type WorkerOf } from 'rearguard';
 import { Subject } from 'rxjs';
@@ -8,6 +8,7 @@ const worker: WorkerOf<typeof import('./primes.worker')> = () =>
 
 @Component({
   selector: 'app-root',
+  changeDetection: ChangeDetectionStrategy.Eager,
   template: `
     <input #limit type="number" (change)="limits$.next(limit.valueAsNumber)" />
     <output>{{ counts.join(', ') }}</output>
