@@ -5,7 +5,7 @@ export default [
     mode: 'production',
     entry: './page/main.js',
     output: { path: resolve('dist/page') },
-    // The minifier of webpack 5.114 breaks code when it inlines functions. Version 5.113 does not need this line.
+    // The minifier of webpack 5.114.1 breaks code when it inlines functions. Version 5.114.4 does not need this line.
     optimization: { minimizeOptions: { javascript: { compress: { inline: false } } } },
   },
   {
