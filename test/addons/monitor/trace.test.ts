@@ -1,5 +1,8 @@
 import { openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createPool } from 'rearguard';
+import { trace } from 'rearguard/report';
+import { inlineWorker } from 'rearguard/testing';
 import { expect, it } from 'vitest';
 import { AttemptObserver } from '../../../src/addons/monitor/report/attempt-observer.js';
 import { TraceWriter } from '../../../src/addons/monitor/report/trace.js';
@@ -50,6 +53,34 @@ it('puts consecutive tasks end to end in one row', () => {
     [1, 10_200, 20_200],
     [1, 20_200, 30_200],
   ]);
+});
+
+it('keeps a crashed attempt in the row of its worker, although the loss is reported first', () => {
+  const file = join(temporaryFolder(), 'run.json');
+  const writer = new TraceWriter(openSync(file, 'w'));
+  const [task] = batch(1, 0) as [Task];
+  writer.lost(0, 0, 10, 'exited with code 1');
+  writer.attempt({ lane: 0, from: 0, to: 10, end: 'retried', task });
+  writer.over('stopped');
+  expect(JSON.parse(readFileSync(file, 'utf8'))).toMatchObject([
+    { name: 'process_name' },
+    { name: 'thread_name', tid: 1, args: { name: 'worker 1' } },
+    { ph: 'i', tid: 1, ts: 10_000 },
+    { ph: 'X', tid: 1, ts: 0, dur: 10_000 },
+  ]);
+});
+
+it('numbers the attempts of a task from 1, whether they fail or succeed', async () => {
+  const file = join(temporaryFolder(), 'run.json');
+  const worker = inlineWorker((failures: number, { attempt }) => {
+    if (attempt <= failures) throw new Error('not yet');
+  });
+  const pool = createPool(worker, { size: 1, retry: 2 });
+  trace(pool, file);
+  await pool.run(2);
+  await pool.close();
+  const events = (JSON.parse(readFileSync(file, 'utf8')) as Event[]).filter(({ ph }) => ph === 'X');
+  expect(events).toMatchObject([1, 2, 3].map((attempt) => ({ args: { attempt } })));
 });
 
 it('merges short tasks when there are very many', () => {

@@ -20,6 +20,8 @@ const OVERLAP_US = 500;
 /** Maximum number of rows for a worker that runs tasks concurrently. */
 const MAX_ROWS = 1_000;
 
+const threadIdOf = (lane: number, row: number): number => lane * MAX_ROWS + row + 1;
+
 /**
  * Writes a timeline of a run in the Trace Event Format: open the file with https://ui.perfetto.dev, or in Chrome with
  * `chrome://tracing`.
@@ -75,14 +77,16 @@ export class TraceWriter implements RunEvents {
     this.single++;
     const args = {
       task: taskText(task.value),
-      attempt: task.attempts + 1,
+      attempt: failure?.attempt ?? task.attempts + 1,
       ...(failure && { error: describeThrown(originalError(failure.error)) }),
     };
     this.event(lane, from, to, args.task.slice(0, 60), args, end);
   };
 
   lost(lane: number, _from: number, at: number, reason: string): void {
-    const { ts, tid } = this.placeOf(lane, at, at);
+    // The marker must not occupy its row, because the attempt that crashed is reported after it.
+    const tid = this.rows[lane] ? threadIdOf(lane, 0) : this.placeOf(lane, 0, 0).tid;
+    const ts = Math.round(at * 1_000);
     this.write({ name: `worker lost: ${reason}`, ph: 'i', s: 't', ts, pid: 1, tid });
   }
 
@@ -130,12 +134,12 @@ export class TraceWriter implements RunEvents {
     if (row < 0) {
       row = Math.min(rows.length, MAX_ROWS - 1);
       const name = `worker ${lane + 1}${row > 0 ? ` (${row + 1})` : ''}`;
-      this.write({ name: 'thread_name', ph: 'M', pid: 1, tid: lane * MAX_ROWS + row + 1, args: { name } });
+      this.write({ name: 'thread_name', ph: 'M', pid: 1, tid: threadIdOf(lane, row), args: { name } });
     }
     const ts = Math.max(startedAt, rows[row] ?? 0);
     const end = Math.max(ts, Math.round(to * 1_000));
     rows[row] = end;
-    return { ts, dur: end - ts, tid: lane * MAX_ROWS + row + 1 };
+    return { ts, dur: end - ts, tid: threadIdOf(lane, row) };
   }
 
   private write(event: object): void {
