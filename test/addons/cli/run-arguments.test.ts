@@ -30,6 +30,10 @@ describe('the arguments of rearguard run', () => {
     });
   });
 
+  it('combine --retry and --retry-delay into one option', () => {
+    expect(read('w --retry 3 --retry-delay 2s')?.options.retry).toEqual({ count: 3, delay: 2_000 });
+  });
+
   it('can consist of only a worker', () => {
     expect(read('file:///w.js')).toMatchObject({ files: ['-'], lines: false, outcomes: false, progress: 'auto' });
   });
@@ -72,6 +76,7 @@ describe('the arguments of rearguard run', () => {
       'w --nats a --queue q --dead f',
       '--dead cannot be used with --queue, which stores its own tasks and dead letters',
     ],
+    ['w --retry-delay 1s', '--retry-delay needs --retry N'],
     ['w --resume', '--resume needs --journal FILE'],
   ])('are rejected: %s', (line, message) => {
     expect(() => read(line)).toThrow(new UsageError(message));

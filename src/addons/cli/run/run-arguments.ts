@@ -25,6 +25,7 @@ const FLAGS = {
   recycle: flag((text, name) => ({ maxTasks: positiveInteger(text, name) }), 'N', 'replace each worker after N tasks'),
   spread: toggle('treat each task as an array of arguments'),
   retry: flag(nonNegativeInteger, 'N', 'retry a failed task up to N times (default 0)'),
+  'retry-delay': flag(duration, 'TIME', 'wait this long before each retry'),
   timeout: flag(duration, 'TIME', 'timeout per attempt: 500ms, 10s, 5m'),
   rate: flag(rateOf, 'N/UNIT', 'rate limit for attempts: 100/s, 20/m'),
   key: flag(asText, 'FIELD', 'run tasks with the same FIELD one at a time'),
@@ -179,18 +180,19 @@ function journalOf(flags: FlagValues<typeof FLAGS>): RunArguments['journal'] {
   const job = flags.id === undefined ? undefined : `--id ${flags.id}`;
   if (file !== undefined)
     return { file, resume: resume || retryFailed, retryFailed, duplicateIds, job, force: flags.force };
-  const natsOnlyFlag = (['resume', 'retry-failed', 'force', 'id', 'duplicate-ids', 'output'] as const).find(
+  const journalOnlyFlag = (['resume', 'retry-failed', 'force', 'id', 'duplicate-ids', 'output'] as const).find(
     (option) => flags[option] !== undefined,
   );
-  if (natsOnlyFlag) throw new UsageError(`--${natsOnlyFlag} needs --journal FILE`);
+  if (journalOnlyFlag) throw new UsageError(`--${journalOnlyFlag} needs --journal FILE`);
   return undefined;
 }
 
 function poolOptions(flags: FlagValues<typeof FLAGS>): RunArguments['options'] {
-  const { recycle, retry, ordered, size, isolation, timeout, rate } = flags;
+  const { recycle, retry: count, 'retry-delay': delay, ordered, size, isolation, timeout, rate } = flags;
+  if (delay !== undefined && count === undefined) throw new UsageError('--retry-delay needs --retry N');
   return {
     recycle,
-    retry,
+    retry: delay === undefined ? count : { count, delay },
     ordered,
     size,
     concurrencyPerWorker: flags['concurrency-per-worker'],
