@@ -9,6 +9,7 @@ import {
   withPayload,
   workerPool,
 } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
 import { exposeSolver, type SolverModule } from 'rearguard/worker';
 import { type Observable, of } from 'rxjs';
 import { expectTypeOf } from 'vitest';
@@ -114,3 +115,6 @@ declare function Transfer<T>(value: T): TransferDescriptor<T>;
 const allocate = exposeSolver((size: number) => Transfer(new ArrayBuffer(size)));
 expectTypeOf(createPool(allocate).run(1)).toEqualTypeOf<Promise<ArrayBuffer>>();
 expectTypeOf(of(1).pipe(solveWith(allocate))).toEqualTypeOf<Observable<ArrayBuffer>>();
+
+const allocateInline = inlineWorker((size: number) => Transfer(new ArrayBuffer(size)));
+expectTypeOf(createPool(allocateInline).run(1)).toEqualTypeOf<Promise<ArrayBuffer>>();
