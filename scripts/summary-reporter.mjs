@@ -4,7 +4,8 @@ import { DefaultReporter } from 'vitest/node';
 const PROGRESS_INTERVAL_MS = 5_000;
 
 /**
- * Shows progress, and then one line for each project and one for coverage. Failures are printed in full.
+ * Shows progress, and then one line for each project and one for coverage. The first line of a failure is printed
+ * when it happens, and the full report at the end.
  * What workers and child processes print is held back, and shown only if the run fails.
  */
 export default class SummaryReporter extends DefaultReporter {
@@ -41,6 +42,13 @@ export default class SummaryReporter extends DefaultReporter {
     super.onTestCaseResult(test);
     const { state } = test.result();
     if (state === 'passed' || state === 'failed') this.#progress[state]++;
+    if (state === 'failed') this.#printFailure(test);
+  }
+
+  #printFailure(test) {
+    const [error] = test.result().errors;
+    const [firstLine] = String(error?.message).trim().split('\n');
+    this.log(`FAIL  ${test.module.relativeModuleId} > ${test.fullName}\n      ${firstLine}`);
   }
 
   onTestModuleQueued(file) {
@@ -62,8 +70,8 @@ export default class SummaryReporter extends DefaultReporter {
     if (file.state() === 'failed') super.printTestModule(file);
   }
 
-  printTestCase(fileState, test) {
-    if (test.result().state === 'failed') super.printTestCase(fileState, test);
+  printTestCase() {
+    // Failed tests have already been printed, and the others are only counted.
   }
 
   onCoverage(coverage) {
