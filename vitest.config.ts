@@ -36,6 +36,8 @@ export default defineConfig({
     hookTimeout: 60_000,
     // Each project compiles the sources again, and each process loads them again. So there are few of both.
     isolate: false,
+    // Otherwise, every use of a name from a CommonJS package such as RxJS goes through a proxy.
+    deps: { interopDefault: false },
     projects: [
       {
         extends: true,

@@ -37,13 +37,13 @@ import { latest, workerCount } from '../support/pools.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
 import { wait } from '../support/virtual-pool.js';
 import { waitUntil } from '../support/wait-for.js';
+import { spyOnWarnings } from '../support/warnings.js';
 
 fakeTimeForEach();
 
 let warnings: MockInstance;
 beforeEach(() => {
-  warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  return () => warnings.mockRestore();
+  warnings = spyOnWarnings();
 });
 
 const worker = inlineWorker((n: number) => wait(10).then(() => n));

@@ -15,13 +15,13 @@ import { outcomesOn, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 import { wait } from '../support/virtual-pool.js';
 import { waitUntil } from '../support/wait-for.js';
+import { spyOnWarnings } from '../support/warnings.js';
 
 fakeTimeForEach();
 
 let warnings: MockInstance;
 beforeEach(() => {
-  warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  return () => warnings.mockRestore();
+  warnings = spyOnWarnings();
 });
 
 const NO = new Error('no');

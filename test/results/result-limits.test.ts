@@ -4,7 +4,7 @@ import { type CreatePoolOptions, createPool, mapAsync, pullFrom, solveWith, work
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { filter, lastValueFrom, map, Subject, tap, toArray } from 'rxjs';
-import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { folder } from '../support/journaled.js';
 import { collect, counted, fakeTimeForEach, settle, stuck } from '../support/pipes.js';
 import { latest, workerCount } from '../support/pools.js';
@@ -12,6 +12,7 @@ import { iterateOn } from '../support/solve-on.js';
 import { useByteLimits } from '../support/stream-tuning.js';
 import { wait } from '../support/virtual-pool.js';
 import { waitUntil } from '../support/wait-for.js';
+import { spyOnWarnings } from '../support/warnings.js';
 
 fakeTimeForEach();
 
@@ -109,8 +110,7 @@ describe('a task that waits for its consumer', () => {
       return typeof task === 'number' ? 2 * task : rows(task.rows, workerId);
     });
     const pool = createPool(worker, { size: 2, queueCapacity: 8, ...options });
-    const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-    onTestFinished(() => warnings.mockRestore());
+    const warnings = spyOnWarnings();
     /** Begins a stream of rows, and reads only its first. */
     const download = async () => {
       const results = iterateOn(pool, [{ rows: 1000 }]);

@@ -1,8 +1,11 @@
-import { onTestFinished, vi } from 'vitest';
+import { type MockInstance, onTestFinished, vi } from 'vitest';
 
-/** Collects the warnings of the process until the test ends. */
-export const warnings = () => {
+/** Intercepts the warnings of the process until the test ends. */
+export function spyOnWarnings(): MockInstance<typeof process.emitWarning> {
   const spy = vi.spyOn(process, 'emitWarning').mockReturnValue();
   onTestFinished(() => spy.mockRestore());
-  return spy.mock.calls;
-};
+  return spy;
+}
+
+/** Collects the warnings of the process until the test ends. */
+export const warnings = () => spyOnWarnings().mock.calls;

@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, settled } from '../support/fake-time.js';
 import { solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
+import { spyOnWarnings } from '../support/warnings.js';
 
 type Solver = (task: number, context: Pick<TaskContext, 'workerId' | 'recycleWorker'>) => unknown;
 
@@ -24,7 +25,7 @@ let pools: Pool<number, unknown>[] = [];
 beforeEach(() => {
   vi.useFakeTimers({ now: 0 });
   [started, warnings, pools] = [0, [], []];
-  vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)));
+  spyOnWarnings().mockImplementation((warning) => void warnings.push(String(warning)));
 });
 
 afterEach(async () => {
