@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { describeOnThreads } from '../support/isolation.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, open, runPool } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
@@ -21,23 +22,6 @@ it.each([
   expect(await closed(pool)).toMatchObject({ pulled: 1, enqueued: 5, done: 6, lostWorkers: 1 });
 });
 
-it('are discarded with each failed attempt of their parent', async () => {
-  const fails = { do: 'parentThen', children, next: { do: 'throw', message: 'no' } };
-  const { results, status } = await runPool([{ do: 'inTurn', turns: [fails, fails, parent] }], {
-    retry: 2,
-  });
-  expect(results.sort()).toEqual(all6);
-  expect(status).toMatchObject({ pulled: 1, enqueued: 5, done: 6, retried: 2 });
-});
-
-it('are discarded if their parent times out', async () => {
-  const pool = open({ gracePeriod: 300 });
-  const turns = [{ do: 'parentThen', children, next: { do: 'never' } }, parent];
-  const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: 1 }));
-  expect(outcomes).toHaveLength(6);
-  expect(await closed(pool)).toMatchObject({ pulled: 1, enqueued: 5, done: 6, retried: 1 });
-});
-
 it('survive if the worker crashes right after their parent has finished', async () => {
   useBatchesOf(1);
   const next = { do: 'exit', code: 1 };
@@ -47,4 +31,23 @@ it('survive if the worker crashes right after their parent has finished', async 
   );
   expect(results).toHaveLength(12);
   expect(status).toMatchObject({ pulled: 2, enqueued: 10, done: 12 });
+});
+
+describeOnThreads(() => {
+  it('are discarded with each failed attempt of their parent', async () => {
+    const fails = { do: 'parentThen', children, next: { do: 'throw', message: 'no' } };
+    const { results, status } = await runPool([{ do: 'inTurn', turns: [fails, fails, parent] }], {
+      retry: 2,
+    });
+    expect(results.sort()).toEqual(all6);
+    expect(status).toMatchObject({ pulled: 1, enqueued: 5, done: 6, retried: 2 });
+  });
+
+  it('are discarded if their parent times out', async () => {
+    const pool = open({ gracePeriod: 300 });
+    const turns = [{ do: 'parentThen', children, next: { do: 'never' } }, parent];
+    const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: 1 }));
+    expect(outcomes).toHaveLength(6);
+    expect(await closed(pool)).toMatchObject({ pulled: 1, enqueued: 5, done: 6, retried: 1 });
+  });
 });

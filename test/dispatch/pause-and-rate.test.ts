@@ -1,6 +1,7 @@
 import { from } from 'rxjs';
 import { expect, it } from 'vitest';
 import { gate } from '../support/gate.js';
+import { openInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, latest, open, type TestTask, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
@@ -24,7 +25,7 @@ it('pause() lets running tasks finish, dispatches no more, and stops unneeded wo
 });
 
 it('close() of a paused pool finishes the accepted tasks', async () => {
-  const pool = open();
+  const pool = openInline();
   pool.pause();
   const results = all(solveOn(pool, echoes(50)));
   const call = pool.run({ do: 'echo', value: 1 });
@@ -49,7 +50,7 @@ it('dispatches no more attempts in any interval than the rate limit allows', asy
 });
 
 it('a pool that waits for its rate ends when it is terminated', async () => {
-  const pool = open({ rate: { limit: 1, interval: 1_000_000 } });
+  const pool = openInline({ rate: { limit: 1, interval: 1_000_000 } });
   expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
   const waiting = expect(pool.run({ do: 'echo', value: 2 })).rejects.toBe('enough');
   await pool.terminate('enough');

@@ -1,5 +1,6 @@
 import { type DeadLetter, OptionError, TaskError, WorkerLostError } from 'rearguard';
 import { expect, it } from 'vitest';
+import { openInline, runInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, open, runPool, type TestTask } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
@@ -23,7 +24,7 @@ it('retries a task retry.count times while other tasks run', async () => {
 
 it('fails a task when its attempts are used up, with every one of them in the history', async () => {
   const letters: DeadLetter<TestTask>[] = [];
-  const { results, status } = await runPool([throws, ...echoes(20)], {
+  const { results, status } = await runInline([throws, ...echoes(20)], {
     retry: { count: 2, delay: 5 },
     deadLetters: { next: (letter) => letters.push(letter) },
   });
@@ -44,7 +45,7 @@ it('fails a task when its attempts are used up, with every one of them in the hi
 it('calls delay with the error and the retry count', async () => {
   const asked: [number, unknown][] = [];
   const delay = (error: unknown, attempt: number) => asked.push([attempt, error]);
-  const { results } = await runPool([inTurn(throws, throws, { do: 'echo', value: 'at last' })], {
+  const { results } = await runInline([inTurn(throws, throws, { do: 'echo', value: 'at last' })], {
     retry: { count: 4, delay },
   });
   expect(results).toEqual(['at last']);
@@ -62,7 +63,7 @@ it('calls shouldRetry to decide whether to retry', async () => {
     return (error as { code?: string }).code === 'E_AGAIN';
   };
   const task = inTurn(throws, final, { do: 'echo', value: 'not reached' });
-  const { failure, status } = await runPool([task], { retry: { count: 4, shouldRetry } });
+  const { failure, status } = await runInline([task], { retry: { count: 4, shouldRetry } });
   expect(failure?.error).toMatchObject({ name: 'TaskError', attempts: 2, cause: { code: 'E_FINAL' } });
   expect(asked).toEqual([task, task]);
   expect(status).toMatchObject({ failed: 1, retried: 1 });
@@ -107,21 +108,21 @@ const breaks = (): never => {
 
 it('ends the run with what shouldRetry throws', async () => {
   const retry = { count: 2, shouldRetry: breaks };
-  const { failure } = await runPool([throws, ...echoes(20)], { retry, deadLetters: { next: () => undefined } });
+  const { failure } = await runInline([throws, ...echoes(20)], { retry, deadLetters: { next: () => undefined } });
   expect(failure?.error).toBe(broken);
 });
 
 it.each([Number.NaN, -1, Number.POSITIVE_INFINITY, '10', undefined])(
   'ends the run when delay returns %s',
   async (ms) => {
-    const { failure } = await runPool([throws], { retry: { count: 2, delay: () => ms as number } });
+    const { failure } = await runInline([throws], { retry: { count: 2, delay: () => ms as number } });
     expect(failure?.error).toBeInstanceOf(OptionError);
     expect(failure?.error).toMatchObject({ option: 'retry.delay' });
   },
 );
 
 it('fails only its own stream if the retry policy throws', async () => {
-  const pool = open({ size: 1 });
+  const pool = openInline({ size: 1 });
   const other = all(solveOn(pool, echoes(200)));
   await expect(all(solveOn(pool, [throws], { retry: { count: 1, shouldRetry: breaks } }))).rejects.toBe(broken);
   expect(await other).toHaveLength(200);
@@ -129,7 +130,7 @@ it('fails only its own stream if the retry policy throws', async () => {
 });
 
 it('retries a single task according to its own policy', async () => {
-  const pool = open({ size: 1 });
+  const pool = openInline({ size: 1 });
   const task = inTurn(throws, throws, { do: 'context' });
   await expect(pool.run(task, { retry: { count: 2, delay: 5 } })).resolves.toMatchObject({ attempt: 3 });
   await expect(pool.run(throws, { retry: 1 })).rejects.toMatchObject({ name: 'TaskError', attempts: 2 });
@@ -138,7 +139,7 @@ it('retries a single task according to its own policy', async () => {
 });
 
 it('rejects a single task with the error that its retry policy throws', async () => {
-  const pool = open({ size: 1 });
+  const pool = openInline({ size: 1 });
   const broken = new RangeError('no rule');
   const retry = {
     count: 1,

@@ -1,5 +1,6 @@
 import { TaskError } from 'rearguard';
 import { expect, it } from 'vitest';
+import { runInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, open, runPool } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
@@ -24,7 +25,7 @@ it('ends with a TaskError that keeps class, message, code, own properties and st
 });
 
 it('ends with a TaskError when the solver rejects', async () => {
-  const { failure } = await runPool([{ do: 'reject', message: 'too far' }]);
+  const { failure } = await runInline([{ do: 'reject', message: 'too far' }]);
   expect((failure?.error as TaskError | undefined)?.cause).toBeInstanceOf(RangeError);
 });
 
@@ -43,7 +44,7 @@ it('continues after failed tasks with deadLetters', async () => {
   const tasks = Array.from({ length: 40 }, (_, value) =>
     value % 4 === 0 ? { do: 'throw', message: `no ${value}` } : { do: 'echo', value },
   );
-  const { results, failure, status } = await runPool(tasks, {
+  const { results, failure, status } = await runInline(tasks, {
     deadLetters: { next: (letter) => letters.push(letter) },
   });
   expect(failure).toBeUndefined();
@@ -73,7 +74,7 @@ it.each([
 });
 
 it('treats an unsolicited AbortError as an ordinary failure', async () => {
-  const { failure, status } = await runPool([{ do: 'throwAborted' }]);
+  const { failure, status } = await runInline([{ do: 'throwAborted' }]);
   expect(failure?.error).toMatchObject({ name: 'TaskError', cause: { name: 'AbortError', message: 'not now' } });
   expect(status).toMatchObject({ failed: 1, cancelled: 0 });
 });

@@ -1,6 +1,7 @@
 import { createPool, type DeadLetter, type SolveOptions, solveWith, type WorkerSource, workerPool } from 'rearguard';
 import { from, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
+import solver from '../fixtures/streaming.worker.mjs';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all } from '../support/pools.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
@@ -15,6 +16,8 @@ interface Way {
 
 const worker: WorkerSource<Way, unknown> = new URL('../fixtures/streaming.worker.mjs', import.meta.url);
 const open = (options = {}) => createPool(worker, { size: 2, ...options });
+const inlineSolver = solver as unknown as typeof worker;
+const openInline = (options = {}) => createPool(inlineSolver, { size: 2, ...options });
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const WAYS = ['numbers', 'later', 'observable', 'nested'];
 /** Tasks with 0 to 40 results each, produced in every way. */
@@ -39,12 +42,12 @@ describe('ordered streaming results are grouped by task', () => {
   });
 
   it('in every operator and consumer', async () => {
-    pool = open({ concurrencyPerWorker: 2, queueCapacity: 16 });
+    pool = openInline({ concurrencyPerWorker: 2, queueCapacity: 16 });
     const options = { ordered: true } as const;
     expect(await all(from(mixed).pipe(solveWith(pool, options)))).toEqual(inOrder);
-    expect(await all(workerPool({ scheduler: mixed, worker, size: 2, queueCapacity: 16, ...options }))).toEqual(
-      inOrder,
-    );
+    expect(
+      await all(workerPool({ scheduler: mixed, worker: inlineSolver, size: 2, queueCapacity: 16, ...options })),
+    ).toEqual(inOrder);
     const iterated: unknown[] = [];
     for await (const result of iterateOn(pool, mixed, options)) iterated.push(result);
     expect(iterated).toEqual(inOrder);
@@ -57,7 +60,7 @@ describe('ordered streaming results are grouped by task', () => {
   });
 
   it('with tasks of one result among them, and children last', async () => {
-    pool = open({ size: 4, queueCapacity: 1 });
+    pool = openInline({ size: 4, queueCapacity: 1 });
     const tasks = [
       { way: 'family', children: [{ way: 'numbers', count: 2 }] },
       { way: 'one', value: 'single' },
@@ -118,7 +121,7 @@ describe('the first task has to run again while a later one holds the only worke
   });
 
   it('the later task runs once', async () => {
-    pool = open({ size: 1, queueCapacity: 7 });
+    pool = openInline({ size: 1, queueCapacity: 7 });
     const log = new Int32Array(new SharedArrayBuffer(12));
     const tasks = [
       { way: 'throws', count: 3, after: 0 },

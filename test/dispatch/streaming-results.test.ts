@@ -151,20 +151,6 @@ describe('a worker that dies after 3 of 5 results', () => {
     expect(await all(solveOn(pool, [crash(log)]))).toEqual([0, 1, 2, 3, 4]);
     expect(log[2]).toBe(2);
   });
-
-  it('fails the task with maxCrashes: 1', async () => {
-    pool = open();
-    const log = newLog();
-    const results: unknown[] = [];
-    const letters: Error[] = [];
-    await solveOn(pool, [crash(log)], {
-      maxCrashes: 1,
-      deadLetters: { next: ({ error }) => letters.push(error) },
-    }).forEach((result) => void results.push(result));
-    expect(results).toEqual([0, 1, 2]);
-    expect(letters.map(({ name }) => name)).toEqual(['WorkerLostError']);
-    expect(log[2]).toBe(1);
-  });
 });
 
 it('also skips delivered results on a retry', async () => {

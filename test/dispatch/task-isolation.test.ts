@@ -1,6 +1,6 @@
 import { createPool, type Pool, type PoolOptions, TaskError, WorkerLostError } from 'rearguard';
 import { ReplaySubject, take, tap } from 'rxjs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type Gate, gate, sharedCells, valuesOf } from '../support/gate.js';
 import { all, echoes, type TestTask, typedFixture, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
@@ -20,14 +20,33 @@ async function passBlockedTask(pool: Pick<Pool<TestTask, unknown>, 'run'>, held:
 }
 
 describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
-  /** Opens a pool whose workers are all ready, and whose batches have grown. */
-  async function warmPool(options: PoolOptions & { size: number }): Promise<Pool<TestTask, unknown>> {
-    const pool = createPool(typedFixture<TestTask, unknown>('task-isolation.worker.mjs'), { isolation, ...options });
-    onTestFinished(() => pool.terminate());
-    await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === options.size);
+  type TestPool = Pool<TestTask, unknown>;
+  const sharedPools = new Map<number, TestPool>();
+  afterAll(() => Promise.all([...sharedPools.values()].map((pool) => pool.terminate())));
+
+  const open = (options: PoolOptions): TestPool =>
+    createPool(typedFixture<TestTask, unknown>('task-isolation.worker.mjs'), { isolation, ...options });
+
+  /** Waits until all workers are idle, and then runs enough quick tasks for the batches to grow. */
+  async function warmUp(pool: TestPool, size: number): Promise<TestPool> {
+    await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === size);
     await all(solveOn(pool, echoes(1_000)));
     for (let burst = 0; burst < 5; burst++) await Promise.all(echoes(50).map((task) => pool.run(task)));
     return pool;
+  }
+
+  /** Opens a warm pool for one test. */
+  function warmPool(options: PoolOptions & { size: number }): Promise<TestPool> {
+    const pool = open(options);
+    onTestFinished(() => pool.terminate());
+    return warmUp(pool, options.size);
+  }
+
+  /** Returns a warm pool that is shared by the tests in which no worker crashes. */
+  function sharedPool(size: number): Promise<TestPool> {
+    const pool = sharedPools.get(size) ?? open({ size });
+    sharedPools.set(size, pool);
+    return warmUp(pool, size);
   }
 
   function closedGate(): Gate {
@@ -45,7 +64,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
 
   describe('nothing waits behind a blocked task', () => {
     it.each([false, true])('results that its worker has finished arrive (ordered: %s)', async (ordered) => {
-      const pool = await warmPool({ size: 1 });
+      const pool = await sharedPool(1);
       const held = closedGate();
       const stream = watch(pool, [...echoes(10), { do: 'block', gate: held.cells, value: 10 }], ordered);
       expect(await stream.first(10)).toEqual(upTo(10));
@@ -54,7 +73,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     });
 
     it('calls before and after it are answered', async () => {
-      const pool = await warmPool({ size: 2 });
+      const pool = await sharedPool(2);
       const held = closedGate();
       const tasks = echoes(41).with(10, { do: 'block', gate: held.cells, value: 10 });
       const calls = tasks.map((task) => pool.run(task));
@@ -68,7 +87,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     });
 
     it('the rest of its stream is solved', async () => {
-      const pool = await warmPool({ size: 2 });
+      const pool = await sharedPool(2);
       const held = closedGate();
       const stream = watch(pool, echoes(1_000).with(500, { do: 'block', gate: held.cells, value: 500 }));
       expect(sorted(await stream.first(999))).toEqual(upTo(1_000).toSpliced(500, 1));
@@ -77,7 +96,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
     });
 
     it('values that its generator has yielded arrive', async () => {
-      const pool = await warmPool({ size: 1 });
+      const pool = await sharedPool(1);
       const held = closedGate();
       const values = [1, { two: 2 }, [3]];
       const stream = watch(pool, [{ do: 'yieldThenBlock', gate: held.cells, values }]);
@@ -122,7 +141,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
 
   describe('a task is unaffected by failures in its batch', () => {
     it.each([false, true])('results before a failed task are delivered (ordered: %s)', async (ordered) => {
-      const pool = await warmPool({ size: 1 });
+      const pool = await sharedPool(1);
       const results: unknown[] = [];
       const results$ = solveOn(pool, [...echoes(20), { do: 'throw' }, ...echoes(20)], { ordered });
       await expect(results$.forEach((value) => void results.push(value))).rejects.toBeInstanceOf(TaskError);

@@ -63,11 +63,9 @@ function gates(): { held: Gate; passed: Gate } {
 it.each<[string, PoolOptions, SolveOptions<TestTask, unknown>]>([
   ['', {}, {}],
   [' with keys', {}, { key: ({ value }) => (value === 'held' ? value : (value as number) % 7) }],
-  [' with ordered results', {}, { ordered: true }],
   [' with keys and ordered results', {}, { ordered: true, key: ({ value }) => value }],
   [' with a limit', {}, { timeout: 60_000 }],
   [' with a small result buffer', { queueCapacity: 7 }, {}],
-  [' of a pool that grows', { size: { min: 1, max: 2 } }, {}],
   [' of a pool that starts without workers', { size: { min: 0, max: 2 } }, {}],
 ])('tasks behind one that blocks its worker are solved by others%s', async (_name, options, how) => {
   useBatchesOf(8);

@@ -1,6 +1,7 @@
 import { createPool, OptionError, type Pool, PoolClosedError, SpawnError } from 'rearguard';
 import { expect, it } from 'vitest';
 import { gate, sharedCells } from '../support/gate.js';
+import { describeOnThreads } from '../support/isolation.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { closed, expectEnd, open, type TestTask, typedFixture, until, workersIn } from '../support/pools.js';
 
@@ -29,26 +30,6 @@ it('reaches every worker once, in order, whether it was ready by then or not', a
     ['a', 'b', 'c'],
     ['a', 'b', 'c'],
   ]);
-  await closed(pool);
-});
-
-it('reaches the replacement of a lost worker before its first task', async () => {
-  const pool = open({ size: 1 });
-  pool.broadcast('a');
-  pool.broadcast('b');
-  const turns = [{ do: 'exit', code: 1 }, { do: 'observed' }];
-  expect(await pool.run({ do: 'inTurn', turns })).toEqual(['a', 'b']);
-  expect(await closed(pool)).toMatchObject({ lostWorkers: 1 });
-});
-
-it('reaches workers that an elastic pool starts later', async () => {
-  const pool = open({ size: { min: 0, max: 2 } });
-  pool.broadcast('a');
-  const held = gate();
-  const calls = [1, 2].map(() => pool.run({ do: 'observed', gate: held.cells }));
-  await held.arrived(2);
-  held.open();
-  expect(await Promise.all(calls)).toEqual([['a'], ['a']]);
   await closed(pool);
 });
 
@@ -85,30 +66,6 @@ it('replaces the worker and replays the message if a hook fails, without failing
   expect(await closed(pool)).toMatchObject({ done: 3, failed: 0, retried: 0, lostWorkers: 1 });
 });
 
-it('rejects calls if it fails everywhere, with the cause', async () => {
-  const pool = open({ size: 1 });
-  expect(await pool.run({ do: 'observed' })).toEqual([]);
-  pool.broadcast({ fails: sharedCells(1), times: 1_000 });
-  const error = await pool.run({ do: 'observed' }).catch((thrown: unknown) => thrown);
-  expect(error).toBeInstanceOf(SpawnError);
-  expect(error).toMatchObject({
-    message: expect.stringContaining('failed in onBroadcast'),
-    cause: { message: 'the broadcast hook failed' },
-  });
-  await pool.close();
-  expect(await expectEnd(pool)).toMatchObject({ phase: 'stopped', cancelled: 1 });
-});
-
-it('does not keep a pool from closing', async () => {
-  const pool = open();
-  const held = gate();
-  pool.broadcast({ opens: held.cells, says: 'slow' });
-  await held.arrived(2);
-  const over = closed(pool);
-  held.open();
-  expect(await over).toMatchObject({ lostWorkers: 0 });
-});
-
 it('is rejected at the call if it cannot be cloned, or comes too late', async () => {
   const pool = open({ size: 1 });
   expect(() => pool.broadcast(() => 'a function')).toThrow(OptionError);
@@ -117,9 +74,55 @@ it('is rejected at the call if it cannot be cloned, or comes too late', async ()
   expect(() => pool.broadcast('late')).toThrow(PoolClosedError);
 });
 
-it('is ignored by workers without the hook', async () => {
-  const pool = createPool(typedFixture<number, number>('plain.worker.mjs'), { size: 1 });
-  pool.broadcast('who hears this');
-  expect(await pool.run(20)).toBe(21);
-  await pool.close();
+describeOnThreads(() => {
+  it('reaches the replacement of a lost worker before its first task', async () => {
+    const pool = open({ size: 1 });
+    pool.broadcast('a');
+    pool.broadcast('b');
+    const turns = [{ do: 'exit', code: 1 }, { do: 'observed' }];
+    expect(await pool.run({ do: 'inTurn', turns })).toEqual(['a', 'b']);
+    expect(await closed(pool)).toMatchObject({ lostWorkers: 1 });
+  });
+
+  it('reaches workers that an elastic pool starts later', async () => {
+    const pool = open({ size: { min: 0, max: 2 } });
+    pool.broadcast('a');
+    const held = gate();
+    const calls = [1, 2].map(() => pool.run({ do: 'observed', gate: held.cells }));
+    await held.arrived(2);
+    held.open();
+    expect(await Promise.all(calls)).toEqual([['a'], ['a']]);
+    await closed(pool);
+  });
+
+  it('rejects calls if it fails everywhere, with the cause', async () => {
+    const pool = open({ size: 1 });
+    expect(await pool.run({ do: 'observed' })).toEqual([]);
+    pool.broadcast({ fails: sharedCells(1), times: 1_000 });
+    const error = await pool.run({ do: 'observed' }).catch((thrown: unknown) => thrown);
+    expect(error).toBeInstanceOf(SpawnError);
+    expect(error).toMatchObject({
+      message: expect.stringContaining('failed in onBroadcast'),
+      cause: { message: 'the broadcast hook failed' },
+    });
+    await pool.close();
+    expect(await expectEnd(pool)).toMatchObject({ phase: 'stopped', cancelled: 1 });
+  });
+
+  it('does not keep a pool from closing', async () => {
+    const pool = open();
+    const held = gate();
+    pool.broadcast({ opens: held.cells, says: 'slow' });
+    await held.arrived(2);
+    const over = closed(pool);
+    held.open();
+    expect(await over).toMatchObject({ lostWorkers: 0 });
+  });
+
+  it('is ignored by workers without the hook', async () => {
+    const pool = createPool(typedFixture<number, number>('plain.worker.mjs'), { size: 1 });
+    pool.broadcast('who hears this');
+    expect(await pool.run(20)).toBe(21);
+    await pool.close();
+  });
 });

@@ -1,7 +1,8 @@
 import { workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
+import { inlineSolver, openInline, runInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
-import { anyWorker, closed, echoes, expectEnd, open, runPool } from '../support/pools.js';
+import { closed, echoes, expectEnd } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
 import { reportsUnhandled } from '../support/unhandled.js';
 
@@ -10,7 +11,7 @@ expectNothingLeftBehind();
 it('does not end a workerPool when its next throws, and reports it as RxJS does', async () => {
   const unhandled = reportsUnhandled();
   const seen: unknown[] = [];
-  const pool$ = workerPool({ scheduler: echoes(20), worker: anyWorker, size: 2 });
+  const pool$ = workerPool({ scheduler: echoes(20), worker: inlineSolver, size: 2 });
   await new Promise<void>((resolve, reject) => {
     pool$.subscribe({
       next(value) {
@@ -28,7 +29,7 @@ it('does not end a workerPool when its next throws, and reports it as RxJS does'
 
 it('does not end a stream of outcomes, or the pool, when its next throws', async () => {
   const unhandled = reportsUnhandled();
-  const pool = open();
+  const pool = openInline();
   await new Promise<void>((resolve, reject) => {
     outcomesOn(pool, echoes(3)).subscribe({
       next: () => {
@@ -44,7 +45,7 @@ it('does not end a stream of outcomes, or the pool, when its next throws', async
 
 it('reports an error that the complete handler throws', async () => {
   const unhandled = reportsUnhandled();
-  const pool$ = workerPool({ scheduler: echoes(3), worker: anyWorker, size: 1 });
+  const pool$ = workerPool({ scheduler: echoes(3), worker: inlineSolver, size: 1 });
   pool$.subscribe({
     complete: () => {
       throw new Error('in complete');
@@ -55,7 +56,7 @@ it('reports an error that the complete handler throws', async () => {
 });
 
 it('ends the run when its deadLetters throw', async () => {
-  const { failure } = await runPool([{ do: 'throw', message: 'no' }, ...echoes(20)], {
+  const { failure } = await runInline([{ do: 'throw', message: 'no' }, ...echoes(20)], {
     deadLetters: {
       next: () => {
         throw new Error('full');
@@ -74,6 +75,6 @@ it.each([
   ],
   ['rejects', () => Promise.reject(new Error('not processed'))],
 ])('ends the run when its processResult %s', async (_, processResult) => {
-  const { failure } = await runPool(echoes(20), { processResult });
+  const { failure } = await runInline(echoes(20), { processResult });
   expect(failure?.error).toMatchObject({ message: 'not processed' });
 });

@@ -1,7 +1,7 @@
 import { type PoolObservable, type WorkerPoolOptions, workerPool } from 'rearguard';
 import { expect, it } from 'vitest';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
-import { isolation } from '../support/isolation.js';
+import { describeOnThreads, isolation } from '../support/isolation.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { anyWorker, echoes, expectEnd, latest, open, type TestTask, until, workersIn } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
@@ -85,38 +85,6 @@ it('unsubscribes while results arrive', async () => {
   expect(returned).toBe(1);
 });
 
-it('unsubscribes while a task waits for its retry', async () => {
-  const { pool$, leave } = start({
-    scheduler: () => endless(() => ({ do: 'throw', message: 'no' })),
-    retry: { count: 1, delay: 3_600_000 },
-  });
-  await until(pool$.status$, ({ waitingRetry }) => waitingRetry === 10);
-  expect(await leave()).toMatchObject({ pulled: 10, cancelled: 10, retried: 10 });
-  expect(returned).toBe(1);
-});
-
-it('unsubscribes while a worker is being replaced', async () => {
-  const { pool$, leave } = start({
-    scheduler: () => endless(() => ({ do: 'exit', code: 1 })),
-    maxCrashes: 1_000,
-  });
-  await until(pool$.status$, ({ lostWorkers }) => lostWorkers > 0);
-  // A worker may still be lost to a task that had started before the worker was told to stop.
-  await leave(['stopped', 'failed']);
-  expect(returned).toBe(1);
-});
-
-it('unsubscribes while the pool is draining', async () => {
-  const held = gate();
-  const { pool$, leave } = start({ scheduler: () => endless(() => ({ do: 'untilAborted', gate: held.cells })) });
-  await held.arrived(2);
-  pool$.drain();
-  expect(latest(pool$.status$).phase).toBe('draining');
-  expect(returned).toBe(1);
-  expect(await leave()).toMatchObject({ cancelled: 10 });
-  expect(returned).toBe(1);
-});
-
 it.each([
   ['that finish', 'gate', 5_000],
   ['that hang', 'never', 1_000],
@@ -131,17 +99,51 @@ it.each([
   expect(await left).toMatchObject({ done: 6, cancelled: 0, lostWorkers: 0 });
 });
 
-it('unsubscribes from one stream of a pool without affecting the others', async () => {
-  const pool = open();
-  const held = gate();
-  const calls = Array.from({ length: 30 }, (_, value) => pool.run({ do: 'later', value }));
-  const subscription = solveOn(
-    pool,
-    endless(() => ({ do: 'untilAborted', gate: held.cells })),
-  ).subscribe();
-  await held.arrived(1);
-  subscription.unsubscribe();
-  expect(await Promise.all(calls)).toEqual([...calls.keys()]);
-  await pool.close();
-  expect(await expectEnd(pool)).toMatchObject({ done: 30, lostWorkers: 0 });
+describeOnThreads(() => {
+  it('unsubscribes while a task waits for its retry', async () => {
+    const { pool$, leave } = start({
+      scheduler: () => endless(() => ({ do: 'throw', message: 'no' })),
+      retry: { count: 1, delay: 3_600_000 },
+    });
+    await until(pool$.status$, ({ waitingRetry }) => waitingRetry === 10);
+    expect(await leave()).toMatchObject({ pulled: 10, cancelled: 10, retried: 10 });
+    expect(returned).toBe(1);
+  });
+
+  it('unsubscribes while the pool is draining', async () => {
+    const held = gate();
+    const { pool$, leave } = start({ scheduler: () => endless(() => ({ do: 'untilAborted', gate: held.cells })) });
+    await held.arrived(2);
+    pool$.drain();
+    expect(latest(pool$.status$).phase).toBe('draining');
+    expect(returned).toBe(1);
+    expect(await leave()).toMatchObject({ cancelled: 10 });
+    expect(returned).toBe(1);
+  });
+
+  it('unsubscribes from one stream of a pool without affecting the others', async () => {
+    const pool = open();
+    const held = gate();
+    const calls = Array.from({ length: 30 }, (_, value) => pool.run({ do: 'later', value }));
+    const subscription = solveOn(
+      pool,
+      endless(() => ({ do: 'untilAborted', gate: held.cells })),
+    ).subscribe();
+    await held.arrived(1);
+    subscription.unsubscribe();
+    expect(await Promise.all(calls)).toEqual([...calls.keys()]);
+    await pool.close();
+    expect(await expectEnd(pool)).toMatchObject({ done: 30, lostWorkers: 0 });
+  });
+
+  it('unsubscribes while a worker is being replaced', async () => {
+    const { pool$, leave } = start({
+      scheduler: () => endless(() => ({ do: 'exit', code: 1 })),
+      maxCrashes: 1_000,
+    });
+    await until(pool$.status$, ({ lostWorkers }) => lostWorkers > 0);
+    // A worker may still be lost to a task that had started before the worker was told to stop.
+    await leave(['stopped', 'failed']);
+    expect(returned).toBe(1);
+  });
 });

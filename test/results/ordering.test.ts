@@ -3,6 +3,7 @@ import type { Pool } from 'rearguard';
 import { afterEach, describe, expect, it } from 'vitest';
 import { endless } from '../support/endless.js';
 import { gate } from '../support/gate.js';
+import { openInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, open, type TestTask, until } from '../support/pools.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
@@ -72,7 +73,7 @@ describe('ordered', () => {
   });
 
   it('is not blocked by a failed task', async () => {
-    pool = open({ queueCapacity: 2 });
+    pool = openInline({ queueCapacity: 2 });
     const letters: unknown[] = [];
     const tasks = numbers(200).map(
       (n): TestTask => (n % 3 === 0 ? { do: 'throw', message: n } : { do: 'echo', value: n }),

@@ -1,16 +1,9 @@
 import { Worker } from 'node:worker_threads';
-import {
-  createPool,
-  fromThread,
-  type PoolObservable,
-  type Scheduler,
-  SourceError,
-  SpawnError,
-  workerPool,
-} from 'rearguard';
+import { fromThread, type PoolObservable, type Scheduler, SourceError, SpawnError, workerPool } from 'rearguard';
 import { config, take } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { gate } from '../support/gate.js';
+import { inlineSolver, openInline, runInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import {
   all,
@@ -69,7 +62,7 @@ describe('a scheduler in a dedicated thread', () => {
     const count = counters();
     let settled = 0;
     let furthest = 0;
-    const { results } = await runPool(scheduler('count', { log: count.log, upTo: 1_000 }), {
+    const { results } = await runInline(scheduler('count', { log: count.log, upTo: 1_000 }), {
       queueCapacity: 64,
       processResult: (value) => {
         furthest = Math.max(furthest, count.pulled - settled++);
@@ -103,7 +96,7 @@ describe('a scheduler in a dedicated thread', () => {
   it('reports its state', async () => {
     const pool$ = workerPool({
       scheduler: scheduler('slowly', { log: counters().log, upTo: 3 }),
-      worker: anyWorker,
+      worker: inlineSolver,
       size: 1,
       queueCapacity: 1,
     });
@@ -124,7 +117,7 @@ describe('a scheduler in a dedicated thread', () => {
     const count = counters();
     const pool$ = workerPool({
       scheduler: scheduler('count', { log: count.log, upTo: 10 }),
-      worker: anyWorker,
+      worker: inlineSolver,
       size: 1,
     });
     expect(await all(pool$)).toHaveLength(10);
@@ -133,7 +126,7 @@ describe('a scheduler in a dedicated thread', () => {
   });
 
   it('can be created for each run by a function, and from a worker factory', async () => {
-    const { results } = await runPool(() =>
+    const { results } = await runInline(() =>
       fromThread<TestTask>(() => new Worker(url), { kind: 'count', log: counters().log, upTo: 3 }),
     );
     expect(results).toHaveLength(3);
@@ -151,7 +144,7 @@ describe('a scheduler in a dedicated thread', () => {
   });
 
   it('stops its thread even if other work is pending there', async () => {
-    const { results, failure } = await runPool(scheduler('lingering'));
+    const { results, failure } = await runInline(scheduler('lingering'));
     expect(failure).toBeUndefined();
     expect(results).toEqual([0]);
   });
@@ -178,7 +171,7 @@ describe('a scheduler in a thread that is stopped early', () => {
     const count = counters();
     const pool$ = workerPool({
       scheduler: scheduler('count', { log: count.log }),
-      worker: anyWorker,
+      worker: inlineSolver,
       size: 2,
       queueCapacity: 32,
     });
@@ -195,7 +188,7 @@ describe('a scheduler in a thread that is stopped early', () => {
     const count = counters();
     const pool$ = workerPool({
       scheduler: scheduler('stuck', { log: count.log }),
-      worker: anyWorker,
+      worker: inlineSolver,
       size: 1,
       stopTimeout: 100,
     });
@@ -211,7 +204,7 @@ describe('a scheduler in a thread that is stopped early', () => {
     const count = counters();
     const pool$ = workerPool({
       scheduler: scheduler('count', { log: count.log }),
-      worker: anyWorker,
+      worker: inlineSolver,
       size: 1,
     });
     pool$.subscribe().unsubscribe();
@@ -222,7 +215,7 @@ describe('a scheduler in a thread that is stopped early', () => {
   it('reports an error from its finally block as unhandled', async () => {
     const unhandled: unknown[] = [];
     config.onUnhandledError = (error) => unhandled.push(error);
-    const pool$ = workerPool({ scheduler: scheduler('throwsWhenReleased'), worker: anyWorker, size: 1 });
+    const pool$ = workerPool({ scheduler: scheduler('throwsWhenReleased'), worker: inlineSolver, size: 1 });
     await all(pool$.pipe(take(1)));
     await stopped(pool$);
     await waitFor(() => expect(unhandled).toMatchObject([{ message: 'while releasing' }]));
@@ -231,7 +224,7 @@ describe('a scheduler in a thread that is stopped early', () => {
 
 describe('on an open pool', () => {
   it('a stream completes when the thread of its scheduler has exited, and the pool continues', async () => {
-    const pool = createPool(anyWorker, { size: 1 });
+    const pool = openInline({ size: 1 });
     const count = counters();
     expect(await all(solveOn(pool, scheduler('slowly', { log: count.log, upTo: 3 })))).toEqual([0, 1, 2]);
     expect(count.released).toBe(1);
@@ -241,7 +234,7 @@ describe('on an open pool', () => {
   });
 
   it('close() waits for the thread of a stream that was unsubscribed from', async () => {
-    const pool = createPool(anyWorker, { size: 1 });
+    const pool = openInline({ size: 1 });
     const count = counters();
     const gate = new Int32Array(new SharedArrayBuffer(4));
     expect(await all(solveOn(pool, scheduler('slowly', { log: count.log, gate })).pipe(take(3)))).toEqual([0, 1, 2]);
@@ -255,7 +248,7 @@ describe('on an open pool', () => {
 
 describe('the failure of a scheduler in a thread', () => {
   it('finishes what was sent, then errors with what the generator threw', async () => {
-    const { results, failure, quorum } = await runPool(scheduler('throws', { upTo: 25 }));
+    const { results, failure, quorum } = await runInline(scheduler('throws', { upTo: 25 }));
     expect(results).toHaveLength(25);
     expect(failure?.error).toBeInstanceOf(SourceError);
     expect(failure?.error).toMatchObject({
@@ -301,14 +294,14 @@ describe('the failure of a scheduler in a thread', () => {
       0,
     ],
   ])('by %s is a SourceError with its reason', async (_, broken, message, count) => {
-    const { results, failure } = await runPool(broken, { size: 1 });
+    const { results, failure } = await runInline(broken, { size: 1 });
     expect(failure?.error).toBeInstanceOf(SourceError);
     expect(String(failure?.error)).toContain(message);
     expect(results.length).toBe(count);
   });
 
   it('by a file that exposes nothing is reported after startTimeout', async () => {
-    const { failure } = await runPool(fromThread<TestTask>(fixture('exposes-nothing.worker.mjs')), {
+    const { failure } = await runInline(fromThread<TestTask>(fixture('exposes-nothing.worker.mjs')), {
       startTimeout: 400,
     });
     expect(normalizeStartTimeout(failure?.error)).toContain('was not ready within 400 ms (startTimeout)');
@@ -316,14 +309,14 @@ describe('the failure of a scheduler in a thread', () => {
 
   it('by running out of memory is reported as such', async () => {
     const small = () => new Worker(url, { resourceLimits: { maxOldGenerationSizeMb: 16 } });
-    const { failure, quorum } = await runPool(fromThread<TestTask>(small, { kind: 'outOfMemory' }));
+    const { failure, quorum } = await runInline(fromThread<TestTask>(small, { kind: 'outOfMemory' }));
     expect(String(failure?.error)).toContain('the scheduler thread ran out of memory');
     expect(quorum.members.find(({ kind }) => kind === 'scheduler')?.state).toBe('lost');
   });
 
   it('by a task that cannot be cloned keeps those before it, and releases it', async () => {
     const count = counters();
-    const { results, failure } = await runPool(scheduler('uncloneable', { log: count.log }));
+    const { results, failure } = await runInline(scheduler('uncloneable', { log: count.log }));
     expect(results).toEqual([0]);
     expect(failure?.error).toBeInstanceOf(SourceError);
     expect(failure?.error).toMatchObject({ cause: { name: 'DataCloneError' } });

@@ -1,14 +1,15 @@
 import { OverflowError, pullFrom, SourceError, workerPool } from 'rearguard';
 import { firstValueFrom, Subject } from 'rxjs';
 import { expect, it } from 'vitest';
+import { inlineSolver, runInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
-import { anyWorker, expectEnd, report, runPool, type TestTask, until } from '../support/pools.js';
+import { expectEnd, report, type TestTask, until } from '../support/pools.js';
 import { reportsUnhandled } from '../support/unhandled.js';
 
 expectNothingLeftBehind();
 
 it('finishes and emits what was pulled, then errors with the cause', async () => {
-  const { results, failure, status } = await runPool(function* () {
+  const { results, failure, status } = await runInline(function* () {
     for (let value = 0; value < 25; value++) yield { do: 'echo', value };
     throw new RangeError('out of tasks');
   });
@@ -22,7 +23,7 @@ it('finishes and emits what was pulled, then errors with the cause', async () =>
 });
 
 it('treats a thrown undefined as a failure', async () => {
-  const { failure } = await runPool(() => {
+  const { failure } = await runInline(() => {
     throw undefined;
   });
   expect(failure?.error).toBeInstanceOf(SourceError);
@@ -33,7 +34,7 @@ it('errors with the limit and advice when a push scheduler overflows', async () 
   const values$ = new Subject<TestTask>();
   const pool$ = workerPool({
     scheduler: pullFrom(values$, { overflow: { strategy: 'error', limit: 3 } }),
-    worker: anyWorker,
+    worker: inlineSolver,
     size: 1,
     queueCapacity: 1,
   });
@@ -62,7 +63,7 @@ function hangsOn(): { scheduler: () => Iterable<TestTask>; returns: () => number
 
 it('fails with what its return() throws when it is drained, after all results', async () => {
   const { scheduler, returns } = hangsOn();
-  const pool$ = workerPool({ scheduler, worker: anyWorker, size: 1, queueCapacity: 8 });
+  const pool$ = workerPool({ scheduler, worker: inlineSolver, size: 1, queueCapacity: 8 });
   const ended = report(pool$);
   await until(pool$.status$, ({ done }) => done > 0);
   pool$.drain();
@@ -75,7 +76,7 @@ it('fails with what its return() throws when it is drained, after all results', 
 it('reports an error from return() on unsubscription, and stops all workers', async () => {
   const unhandled = reportsUnhandled();
   const { scheduler, returns } = hangsOn();
-  const pool$ = workerPool({ scheduler, worker: anyWorker, size: 1, queueCapacity: 8 });
+  const pool$ = workerPool({ scheduler, worker: inlineSolver, size: 1, queueCapacity: 8 });
   await firstValueFrom(pool$);
   await expectEnd(pool$);
   expect(returns()).toBe(1);
@@ -84,7 +85,7 @@ it('reports an error from return() on unsubscription, and stops all workers', as
 
 it('reports the error of a task that failed first, even if return() throws', async () => {
   let returns = 0;
-  const { failure } = await runPool(() => ({
+  const { failure } = await runInline(() => ({
     [Symbol.iterator]: () => ({
       next: () => ({ done: false, value: { do: 'throw', message: 'the task' } }),
       return() {
@@ -106,7 +107,7 @@ it('reports what an async return() rejects with', async () => {
         return: () => Promise.reject<never>(new Error('no return')),
       }),
     }),
-    worker: anyWorker,
+    worker: inlineSolver,
     size: 1,
     queueCapacity: 4,
   });

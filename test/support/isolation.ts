@@ -9,3 +9,11 @@ export function describeOnProcesses(...names: string[]): void {
   // The query makes this a separate module from the one that this process may already have run with threads.
   describe.each(names)('%s', (name) => import(/* @vite-ignore */ `../${name}.test.ts?processes`));
 }
+
+/**
+ * Groups tests that `describeOnProcesses` does not repeat. Use it for main-thread logic, when other tests in the file
+ * already cover the part that differs between threads and processes.
+ */
+export function describeOnThreads(tests: () => void): void {
+  if (isolation() === 'thread') describe('on threads', tests);
+}

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
+import { openInline, runInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, latest, open, runPool, until, workersIn } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
@@ -23,7 +24,7 @@ it('grows while there are more tasks than workers, and shrinks after idleTimeout
 });
 
 it('with min: 0, has no workers before the first task or after the last', async () => {
-  const pool = open({ size: { min: 0, max: 2 }, idleTimeout: 40 });
+  const pool = openInline({ size: { min: 0, max: 2 }, idleTimeout: 40 });
   expect(latest(pool.quorum$).members).toEqual([]);
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
   await until(pool.quorum$, ({ members }) => members.length === 0);
@@ -44,7 +45,7 @@ it('starts no worker for a run without tasks', async () => {
 });
 
 it('scales from zero and back to zero during a run', async () => {
-  const { results, failure } = await runPool(echoes(200), { size: { min: 0, max: 3 } });
+  const { results, failure } = await runInline(echoes(200), { size: { min: 0, max: 3 } });
   expect(failure).toBeUndefined();
   expect(results).toHaveLength(200);
 });
@@ -69,7 +70,7 @@ it('replaces a crashed worker if it is still needed', async () => {
 });
 
 it('does not stop a busy worker', async () => {
-  const pool = open({ size: { min: 1, max: 2 }, idleTimeout: 30 });
+  const pool = openInline({ size: { min: 1, max: 2 }, idleTimeout: 30 });
   const held = gate();
   const calls = [1, 2].map(() => pool.run({ do: 'waitThere', gate: held.cells }));
   await held.arrived(2);

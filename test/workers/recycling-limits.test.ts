@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { openInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, open, type TestTask } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
@@ -15,7 +16,7 @@ function shares(results: readonly unknown[]): number[] {
 }
 
 it('with maxTasks: 1 each task has a dedicated worker', async () => {
-  const pool = open({ size: 2, recycle: { maxTasks: 1 } });
+  const pool = openInline({ size: 2, recycle: { maxTasks: 1 } });
   const results = await Promise.all(contexts(4).map((action) => pool.run(action)));
   expect(shares(results)).toEqual(new Array(4).fill(1));
   expect(await closed(pool)).toMatchObject({ done: 4, retried: 0, lostWorkers: 0 });
@@ -34,7 +35,7 @@ it.each([1, 4])(
 
 it('attempts that fail count, too', async () => {
   const seen: number[] = [];
-  const pool = open({ size: 1, recycle: { maxTasks: 1 } });
+  const pool = openInline({ size: 1, recycle: { maxTasks: 1 } });
   const turns = [{ do: 'throw', message: 'not yet' }, { do: 'context' }];
   for (let i = 0; i < 2; i++) {
     const { workerId } = (await pool.run({ do: 'inTurn', turns }, { retry: 1 })) as { workerId: number };
@@ -45,7 +46,7 @@ it('attempts that fail count, too', async () => {
 });
 
 it('a task that could not be sent does not count towards maxTasks', async () => {
-  const pool = open({ size: 1, recycle: { maxTasks: 2 } });
+  const pool = openInline({ size: 1, recycle: { maxTasks: 2 } });
   await expect(pool.run({ do: 'echo', value: () => undefined })).rejects.toMatchObject({ name: 'TaskError' });
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });

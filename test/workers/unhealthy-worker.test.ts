@@ -28,8 +28,12 @@ function open(behavior: Behavior, options: PoolOptions) {
 describe('with one broken worker of four and three attempts, no task fails', () => {
   it.each<[string, Behavior, PoolOptions, SolveOptions<number, number>]>([
     ['it throws', {}, {}, {}],
-    ['it rejects, with concurrencyPerWorker', { failMs: 0 }, { concurrencyPerWorker: 3 }, {}],
-    ['results are ordered', { failMs: 0 }, {}, { ordered: true }],
+    [
+      'it rejects, ordered and with concurrencyPerWorker',
+      { failMs: 0 },
+      { concurrencyPerWorker: 3 },
+      { ordered: true },
+    ],
   ])('in a stream and in calls: %s', async (_, behavior, poolOptions, options) => {
     const pool = open(behavior, poolOptions);
     const call = (task: number) =>

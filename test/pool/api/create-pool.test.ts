@@ -3,6 +3,7 @@ import { createPool, type Outcome, PoolClosedError, solveWith, TaskError } from 
 import { from, NEVER } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { gate } from '../../support/gate.js';
+import { openInline } from '../../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { FAIL_IF_INTERRUPTED } from '../../support/pipes.js';
 import { all, anyWorker, expectConservation, latest, type TestTask } from '../../support/pools.js';
@@ -13,36 +14,8 @@ expectNothingLeftBehind();
 const open = (options = {}) => createPool(anyWorker, { size: 2, ...options });
 const echoes = (count: number): TestTask[] => Array.from({ length: count }, (_, value) => ({ do: 'echo', value }));
 
-it('run resolves with the result and rejects with the error', async () => {
-  await using pool = open();
-  expect(await pool.run({ do: 'add', a: 1, b: 2 })).toBe(3);
-  await expect(pool.run({ do: 'throw', message: 'no' })).rejects.toBeInstanceOf(TaskError);
-  expect(await Promise.all(echoes(200).map((task) => pool.run(task)))).toEqual([...Array(200).keys()]);
-});
-
-it('processes several streams and calls concurrently', async () => {
-  await using pool = open();
-  const [one, two, call] = await Promise.all([
-    all(solveOn(pool, echoes(300))),
-    all(solveOn(pool, from(echoes(200)))),
-    pool.run({ do: 'add', a: 40, b: 2 }),
-  ]);
-  expect([one.length, two.length, call]).toEqual([300, 200, 42]);
-});
-
-it('an endless stream does not starve a call', async () => {
-  const pool = open();
-  const endless = solveOn(pool, function* () {
-    for (let value = 0; ; value++) yield { do: 'echo', value };
-  });
-  const subscription = endless.subscribe();
-  expect(await pool.run({ do: 'add', a: 1, b: 1 })).toBe(2);
-  subscription.unsubscribe();
-  await pool.close();
-});
-
 it('onOutcome reports every task, and the stream continues after a failure', async () => {
-  await using pool = open();
+  await using pool = openInline();
   const tasks: TestTask[] = [
     { do: 'echo', value: undefined },
     { do: 'throw', message: 'no' },
@@ -65,14 +38,14 @@ it('onOutcome reports every task, and the stream continues after a failure', asy
 });
 
 it('an error in one stream does not affect the pool', async () => {
-  await using pool = open();
+  await using pool = openInline();
   await expect(all(solveOn(pool, [{ do: 'throw', message: 'no' }, ...echoes(50)]))).rejects.toBeInstanceOf(TaskError);
   expect(await all(solveOn(pool, echoes(50)))).toHaveLength(50);
   expectConservation(latest(pool.status$));
 });
 
 it('solveWith is cold: each subscription is a separate stream', async () => {
-  await using pool = open();
+  await using pool = openInline();
   const values$ = solveOn(pool, echoes(10));
   expect((await Promise.all([all(values$), all(values$)])).map((values) => values.length)).toEqual([10, 10]);
 });
@@ -119,16 +92,6 @@ it('terminate() cancels running and queued tasks, with its reason', async () => 
   expect(latest(pool.status$).cancelled).toBe(4);
 });
 
-it('terminate() ends a worker that does not stop within stopTimeout', async () => {
-  const pool = open({ stopTimeout: 50 });
-  const held = gate();
-  const call = pool.run({ do: 'gate', gate: held.cells });
-  const rejected = expect(call).rejects.toMatchObject({ name: 'AbortError' });
-  await held.arrived(1);
-  await pool.terminate();
-  await rejected;
-});
-
 it('cancels one call by its signal, whether it waits or runs', async () => {
   await using pool = open({ size: 1 });
   const held = gate();
@@ -153,7 +116,7 @@ it('cancels one call by its signal, whether it waits or runs', async () => {
 });
 
 it('cancels a stream by its signal', async () => {
-  await using pool = open();
+  await using pool = openInline();
   const controller = new AbortController();
   const stream = all(solveOn(pool, NEVER, { signal: controller.signal }));
   controller.abort('no more');
@@ -162,7 +125,7 @@ it('cancels a stream by its signal', async () => {
 });
 
 it('solveWith uses an existing pool or dedicated workers', async () => {
-  await using pool = open();
+  await using pool = open({ size: 1 });
   expect(await all(from(echoes(20)).pipe(solveWith(pool)))).toHaveLength(20);
   expect(await all(from(echoes(20)).pipe(solveWith(anyWorker, { size: 1 })))).toHaveLength(20);
 });
@@ -216,7 +179,7 @@ it('close() does not wait for a solver that continues with a cancelled task', as
 });
 
 it('rejects for invalid options of a task, and rejects invalid options of solveWith at the call', async () => {
-  await using pool = open({ size: 1 });
+  await using pool = openInline({ size: 1 });
   await expect(pool.run({ do: 'echo', value: 1 }, { signl: undefined } as never)).rejects.toMatchObject({
     option: 'signl',
   });

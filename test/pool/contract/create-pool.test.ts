@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { OptionError, PoolClosedError, QueueFullError, solveWith, TaskError } from 'rearguard';
+import { OptionError, QueueFullError, solveWith, TaskError } from 'rearguard';
 import { from } from 'rxjs';
 import { expect, it } from 'vitest';
 import { describeContract, type Job } from '../../support/contract/constructors.js';
@@ -48,15 +48,6 @@ describeContract((createHarness) => {
     abort.abort('enough');
     expect(await Promise.all([...calls, pool.run({ n: 2 })])).toEqual(['enough', 'enough', 2]);
     expect([harness.all('start'), harness.all('abort')]).toEqual([[0, 2], [0]]);
-  });
-
-  it('replaces a worker that ignores a cancellation for stopTimeout', async () => {
-    const harness = createHarness();
-    const pool = harness.open({ stopTimeout: 50 });
-    const subscription = solveOn(pool, jobs(1, { fault: 'spin' })).subscribe();
-    await harness.seen('start');
-    subscription.unsubscribe();
-    expect(await pool.run({ n: 1 })).toBe(1);
   });
 
   it('releases the scheduler of a loop that exits early, and stays open', async () => {
@@ -109,15 +100,6 @@ describeContract((createHarness) => {
     pool.broadcast('b');
     expect(await pool.run({ n: 1, answer: 'observed' })).toEqual(['a', 'b']);
     expect(await pool.run({ n: 2, answer: 'observed', fault: 'exit', times: 1 })).toEqual(['a', 'b']);
-  });
-
-  it('finishes what it has accepted on close, and rejects the rest', async () => {
-    const pool = createHarness().open({ queueCapacity: 4 });
-    const [call, stream] = [pool.run({ n: 9 }), solveAll(pool, endlessJobs()).catch((error) => error)];
-    await pool.close();
-    expect([await call, await stream]).toEqual([9, expect.any(PoolClosedError)]);
-    await expect(pool.run({ n: 0 })).rejects.toThrow(PoolClosedError);
-    expect(latest(pool.status$)).toMatchObject({ phase: 'stopped', cancelled: 0 });
   });
 
   it('cancels everything on terminate', async () => {

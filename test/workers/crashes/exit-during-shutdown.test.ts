@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { gate } from '../../support/gate.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { anyWorker, echoes, report, runPool, until, workersIn } from '../../support/pools.js';
+import { scaled } from '../../support/property-runs.js';
 import { useBatchesOf } from '../../support/stream-tuning.js';
 
 expectNothingLeftBehind();
@@ -25,7 +26,7 @@ it('delivers every result, then errors, when a worker exits between its last res
   expect(status).toMatchObject({ done: 1, lostWorkers: 1 });
 });
 
-it.each(Array.from({ length: 8 }, (_, round) => round))(
+it.each(Array.from({ length: scaled(8) }, (_, round) => round))(
   'neither loses nor duplicates a result when workers exit as soon as they have one (round %i)',
   async () => {
     useBatchesOf(1);

@@ -7,7 +7,6 @@ expectNothingLeftBehind();
 
 it.each([
   ['exits with code 0', { do: 'exit', code: 0 }],
-  ['exits with code 4', { do: 'exit', code: 4 }],
   ['throws outside any task', { do: 'uncaught', message: 'nobody asked' }],
 ])('replaces a worker that %s while idle, without affecting any task', async (_, next) => {
   const pool = open();

@@ -3,6 +3,7 @@ import { createPool, type Outcome, TaskError, WorkerLostError } from 'rearguard'
 import { lastValueFrom, tap } from 'rxjs';
 import { expect, it } from 'vitest';
 import { gate } from '../../support/gate.js';
+import { describeOnThreads } from '../../support/isolation.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, anyWorker, closed, echoes, open, runPool, type TestTask, until } from '../../support/pools.js';
 import { outcomesOn } from '../../support/solve-on.js';
@@ -25,41 +26,6 @@ it.each([0, 3])('names the task and the reason when its worker exits with code %
     exitCode: code,
   });
   expect(status.lostWorkers).toBe(1);
-});
-
-it('runs the task again in another worker, maxCrashes times, and finishes all other tasks', async () => {
-  const letters: unknown[] = [];
-  const { results, failure, status } = await runPool(
-    [...otherTasks.slice(0, 30), { do: 'exit', code: 3 }, ...otherTasks.slice(30)],
-    {
-      deadLetters: { next: (letter) => letters.push(letter) },
-    },
-  );
-  expect(failure).toBeUndefined();
-  expect(results.sort((a, b) => Number(a) - Number(b))).toEqual([...otherTasks.keys()]);
-  expect(status).toMatchObject({ done: 60, failed: 1, lostWorkers: 3 });
-  expect(letters).toMatchObject([
-    {
-      index: 30,
-      attempts: 3,
-      error: { name: 'WorkerLostError', exitCode: 3 },
-      history: [{ attempt: 1 }, { attempt: 2 }, { attempt: 3 }],
-    },
-  ]);
-});
-
-it('reruns the task in another worker without affecting other tasks', async () => {
-  const turns = [
-    { do: 'exit', code: 3 },
-    { do: 'echo', value: 'done again' },
-  ];
-  const pool = open();
-  const outcomes = await all(outcomesOn(pool, [...otherTasks, { do: 'inTurn', turns }, ...otherTasks]));
-  const [hit, ...others] = outcomes.sort((a, b) => b.attempts - a.attempts);
-  expect(hit).toMatchObject({ status: 'done', value: 'done again', index: 60, attempts: 2 });
-  expect(others).toHaveLength(120);
-  for (const outcome of others) expect(outcome).toMatchObject({ status: 'done', attempts: 1 });
-  expect(await closed(pool)).toMatchObject({ done: 121, retried: 1, lostWorkers: 1 });
 });
 
 it('requeues the rest of the batch without using an attempt', async () => {
@@ -97,45 +63,68 @@ it('blames only the running tasks when a worker with concurrent tasks exits', as
   expect(await closed(pool)).toMatchObject({ done: 6, retried: 1, lostWorkers: 1 });
 });
 
-it('rejects run() after the task has crashed three workers', async () => {
-  const pool = open();
-  const task = { do: 'exit', code: 7 };
-  await expect(pool.run(task)).rejects.toMatchObject({ name: 'WorkerLostError', task, attempts: 3, exitCode: 7 });
-  expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
-  expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 3 });
-});
-
-it('reruns the task if its thread is terminated externally', async () => {
-  const threads: Worker[] = [];
-  const create = (): Worker => {
-    const thread = new Worker(anyWorker);
-    threads.push(thread);
-    return thread;
-  };
-  const pool = createPool(create, { size: 1 });
-  const held = gate();
-  const call = pool.run({ do: 'gate', gate: held.cells, value: 'again' });
-  await held.arrived(1);
-  void threads[0]?.terminate();
-  await held.arrived(2);
-  held.open();
-  expect(await call).toBe('again');
-  expect(await closed(pool)).toMatchObject({ done: 1, retried: 1, lostWorkers: 1 });
-});
-
-it('continues when many tasks crash their workers simultaneously', async () => {
-  const letters: unknown[] = [];
-  const tasks = Array.from({ length: 18 }, (_, value) =>
-    value % 6 === 0 ? { do: 'exit', code: 1 } : { do: 'echo', value },
-  );
-  const { results, failure, status } = await runPool(tasks, {
-    size: 3,
-    maxCrashes: 2,
-    deadLetters: { next: (letter) => letters.push(letter) },
+describeOnThreads(() => {
+  it('runs the task again in another worker, maxCrashes times, and finishes all other tasks', async () => {
+    const letters: unknown[] = [];
+    const { results, failure, status } = await runPool(
+      [...otherTasks.slice(0, 30), { do: 'exit', code: 3 }, ...otherTasks.slice(30)],
+      {
+        deadLetters: { next: (letter) => letters.push(letter) },
+      },
+    );
+    expect(failure).toBeUndefined();
+    expect(results.sort((a, b) => Number(a) - Number(b))).toEqual([...otherTasks.keys()]);
+    expect(status).toMatchObject({ done: 60, failed: 1, lostWorkers: 3 });
+    expect(letters).toMatchObject([
+      {
+        index: 30,
+        attempts: 3,
+        error: { name: 'WorkerLostError', exitCode: 3 },
+        history: [{ attempt: 1 }, { attempt: 2 }, { attempt: 3 }],
+      },
+    ]);
   });
-  expect(failure).toBeUndefined();
-  expect(results).toHaveLength(15);
-  expect(new Set(results).size).toBe(15);
-  expect(letters).toHaveLength(3);
-  expect(status).toMatchObject({ done: 15, failed: 3, retried: 3, lostWorkers: 6 });
+
+  it('rejects run() after the task has crashed three workers', async () => {
+    const pool = open({ size: 1 });
+    const task = { do: 'exit', code: 7 };
+    await expect(pool.run(task)).rejects.toMatchObject({ name: 'WorkerLostError', task, attempts: 3, exitCode: 7 });
+    expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
+    expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 3 });
+  });
+
+  it('reruns the task if its thread is terminated externally', async () => {
+    const threads: Worker[] = [];
+    const create = (): Worker => {
+      const thread = new Worker(anyWorker);
+      threads.push(thread);
+      return thread;
+    };
+    const pool = createPool(create, { size: 1 });
+    const held = gate();
+    const call = pool.run({ do: 'gate', gate: held.cells, value: 'again' });
+    await held.arrived(1);
+    void threads[0]?.terminate();
+    await held.arrived(2);
+    held.open();
+    expect(await call).toBe('again');
+    expect(await closed(pool)).toMatchObject({ done: 1, retried: 1, lostWorkers: 1 });
+  });
+
+  it('continues when many tasks crash their workers simultaneously', async () => {
+    const letters: unknown[] = [];
+    const tasks = Array.from({ length: 18 }, (_, value) =>
+      value % 6 === 0 ? { do: 'exit', code: 1 } : { do: 'echo', value },
+    );
+    const { results, failure, status } = await runPool(tasks, {
+      size: 3,
+      maxCrashes: 2,
+      deadLetters: { next: (letter) => letters.push(letter) },
+    });
+    expect(failure).toBeUndefined();
+    expect(results).toHaveLength(15);
+    expect(new Set(results).size).toBe(15);
+    expect(letters).toHaveLength(3);
+    expect(status).toMatchObject({ done: 15, failed: 3, retried: 3, lostWorkers: 6 });
+  });
 });

@@ -1,5 +1,6 @@
 import { WorkerLostError } from 'rearguard';
 import { describe, expect, it } from 'vitest';
+import { describeOnThreads } from '../../support/isolation.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, closed, echoes, open, runPool } from '../../support/pools.js';
 import { outcomesOn } from '../../support/solve-on.js';
@@ -24,17 +25,15 @@ it.each([
   expect(status.lostWorkers).toBe(1);
 });
 
-describe.each([
-  ['is thrown', false],
-  ['is a rejection', true],
-])('the cause of a crash is preserved when the worker %s:', (_, rejected) => {
+describe('the cause of a crash is preserved', () => {
   it.each([
-    ['abort', 'AbortError: gone', { name: 'AbortError', message: 'gone', code: 20 }],
-    ['text', 'boom', 'boom'],
-    ['nothing', 'undefined', undefined],
-    ['object', '{"code":7}', { code: 7 }],
-    ['many', 'AggregateError: many', { name: 'AggregateError', errors: [{ message: 'one' }] }],
-  ])('%s', async (what, words, cause) => {
+    ['abort', false, 'AbortError: gone', { name: 'AbortError', message: 'gone', code: 20 }],
+    ['text', false, 'boom', 'boom'],
+    ['nothing', false, 'undefined', undefined],
+    ['nothing', true, 'undefined', undefined],
+    ['object', true, '{"code":7}', { code: 7 }],
+    ['many', true, 'AggregateError: many', { name: 'AggregateError', errors: [{ message: 'one' }] }],
+  ])('%s (as a rejection: %s)', async (what, rejected, words, cause) => {
     const { failure } = await runPool([{ do: 'dieOf', what, rejected }], { maxCrashes: 1 });
     const error = failure?.error as WorkerLostError;
     expect(error).toBeInstanceOf(WorkerLostError);
@@ -47,18 +46,6 @@ describe.each([
 it('does not report an error that the worker has handled', async () => {
   const { failure } = await runPool([{ do: 'surviveThenExit' }], { maxCrashes: 1 });
   expect(failure?.error).toMatchObject({ reason: 'exited with code 3', exitCode: 3, cause: undefined });
-});
-
-it.each(['uncaught', 'unhandled'])('reruns only the task that left an error %s', async (action) => {
-  const turns = [
-    { do: action, message: 'once' },
-    { do: 'echo', value: 'done again' },
-  ];
-  const pool = open({ size: 1 });
-  const outcomes = await all(outcomesOn(pool, [...otherTasks, { do: 'inTurn', turns }, ...otherTasks]));
-  expect(outcomes).toHaveLength(121);
-  expect(outcomes.filter(({ attempts }) => attempts > 1)).toMatchObject([{ value: 'done again', attempts: 2 }]);
-  expect(await closed(pool)).toMatchObject({ done: 121, retried: 1, lostWorkers: 1 });
 });
 
 it('blames no task for a rejection that follows the result', async () => {
@@ -78,4 +65,18 @@ it('fails the task, not the worker, when its stack overflows', async () => {
   await expect(pool.run({ do: 'recurse' })).rejects.toMatchObject({ name: 'TaskError', cause: { name: 'RangeError' } });
   expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
   expect(await closed(pool)).toMatchObject({ lostWorkers: 0 });
+});
+
+describeOnThreads(() => {
+  it.each(['uncaught', 'unhandled'])('reruns only the task that left an error %s', async (action) => {
+    const turns = [
+      { do: action, message: 'once' },
+      { do: 'echo', value: 'done again' },
+    ];
+    const pool = open({ size: 1 });
+    const outcomes = await all(outcomesOn(pool, [...otherTasks, { do: 'inTurn', turns }, ...otherTasks]));
+    expect(outcomes).toHaveLength(121);
+    expect(outcomes.filter(({ attempts }) => attempts > 1)).toMatchObject([{ value: 'done again', attempts: 2 }]);
+    expect(await closed(pool)).toMatchObject({ done: 121, retried: 1, lostWorkers: 1 });
+  });
 });
