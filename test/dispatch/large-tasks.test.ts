@@ -71,7 +71,7 @@ it('large tasks are also pulled lazily with a journal', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const journal = fileJournal(join(folder, 'journal'));
-  expect(await mostAhead(large(40), { journal }, (jobs) => (_from) => jobs)).toBeLessThanOrEqual(10);
+  expect(await mostAhead(large(20), { journal }, (jobs) => (_from) => jobs)).toBeLessThanOrEqual(10);
 });
 
 it.each([

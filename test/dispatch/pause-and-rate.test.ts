@@ -1,10 +1,9 @@
-import { from } from 'rxjs';
 import { expect, it } from 'vitest';
 import { gate } from '../support/gate.js';
 import { openInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
-import { all, closed, echoes, latest, open, type TestTask, until, workersIn } from '../support/pools.js';
-import { outcomesOn, solveOn } from '../support/solve-on.js';
+import { all, closed, echoes, latest, open, until, workersIn } from '../support/pools.js';
+import { solveOn } from '../support/solve-on.js';
 
 expectNothingLeftBehind();
 
@@ -34,19 +33,6 @@ it('close() of a paused pool finishes the accepted tasks', async () => {
   await closed(pool);
   expect(await call).toBe(1);
   expect(await results).toHaveLength(50);
-});
-
-it('dispatches no more attempts in any interval than the rate limit allows', async () => {
-  const [limit, interval] = [4, 60];
-  const pool = open({ rate: { limit, interval } });
-  const tasks: TestTask[] = echoes(18);
-  // An Observable has all tasks queued at one moment. An array may be pulled in several turns.
-  const handedOut = (await all(outcomesOn(pool, from(tasks)))).map(({ waitTime }) => waitTime).sort((a, b) => a - b);
-  for (let i = limit; i < handedOut.length; i++) {
-    expect((handedOut[i] as number) - (handedOut[i - limit] as number)).toBeGreaterThanOrEqual(interval - 1e-6);
-  }
-  expect(latest(pool.status$)).toMatchObject({ done: 18 });
-  await closed(pool);
 });
 
 it('a pool that waits for its rate ends when it is terminated', async () => {

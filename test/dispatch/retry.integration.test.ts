@@ -12,7 +12,7 @@ const exits = { do: 'exit', code: 3 };
 const inTurn = (...turns: TestTask[]): TestTask => ({ do: 'inTurn', turns });
 
 it('retries a task retry.count times while other tasks run', async () => {
-  const pool = open({ size: 1 });
+  const pool = openInline({ size: 1 });
   const tasks = [...echoes(20), inTurn(throws, throws, { do: 'context' }), ...echoes(20)];
   const outcomes = await all(outcomesOn(pool, tasks, { retry: 2 }));
   expect(outcomes).toHaveLength(41);

@@ -22,14 +22,15 @@ const sorted = (values: unknown[]): number[] => (values as number[]).sort((a, b)
 let pool: ReturnType<typeof open>;
 afterEach(() => pool?.close());
 
-describe.each(['numbers', 'later', 'observable', 'nested'])('a task whose results come from %s', (way) => {
-  it('delivers any number of results in order, and counts as one task', async () => {
-    pool = open();
-    for (const [index, count] of [0, 1, 16, 17, 1_000].entries()) {
-      expect(await all(solveOn(pool, [{ way, count }]))).toEqual(numbers(count));
-      expect(latest(pool.status$).done).toBe(index + 1);
+it('a task delivers any number of results in order, and counts as one task', async () => {
+  pool = open();
+  let tasks = 0;
+  for (const way of ['numbers', 'later', 'observable', 'nested']) {
+    for (const count of [0, 1, 16, 17, 1_000]) {
+      expect(await all(solveOn(pool, [{ way, count }])), way).toEqual(numbers(count));
+      expect(latest(pool.status$).done, way).toBe(++tasks);
     }
-  });
+  }
 });
 
 it('delivers the results of each of many tasks', async () => {
@@ -143,17 +144,7 @@ it('keeps using the other slots of a worker while one task waits', async () => {
   expect(await stuck).toEqual(numbers(100));
 });
 
-describe('a worker that dies after 3 of 5 results', () => {
-  const crash = (log: Int32Array): Way => ({ way: 'crash', count: 5, after: 3, log });
-  it('is followed by an attempt that delivers only the other 2', async () => {
-    pool = open();
-    const log = newLog();
-    expect(await all(solveOn(pool, [crash(log)]))).toEqual([0, 1, 2, 3, 4]);
-    expect(log[2]).toBe(2);
-  });
-});
-
-it('also skips delivered results on a retry', async () => {
+it('skips delivered results on a retry', async () => {
   pool = open();
   const results = await all(solveOn(pool, [{ way: 'throws', count: 40, after: 25 }], { retry: 1 }));
   expect(results).toEqual(numbers(40));

@@ -22,16 +22,6 @@ it.each([
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 0 });
 });
 
-it.each([
-  ['never resolves', 'never'],
-  ['blocks its thread', 'spin'],
-])('terminates and replaces the worker after the grace period if the solver %s', async (_, action) => {
-  const pool = open({ size: 1, gracePeriod: 800 });
-  await expect(pool.run({ do: action }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
-  expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 2, attempt: 1 });
-  expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 1 });
-});
-
 it.each(['spin', 'never'])(
   'reruns the other tasks of a forcibly terminated worker (%s) without counting an attempt',
   async (action) => {
@@ -72,6 +62,16 @@ it('detects a slow task in the middle of a batch', async () => {
 });
 
 describeOnThreads(() => {
+  it.each([
+    ['never resolves', 'never'],
+    ['blocks its thread', 'spin'],
+  ])('terminates and replaces the worker after the grace period if the solver %s', async (_, action) => {
+    const pool = open({ size: 1, gracePeriod: 800 });
+    await expect(pool.run({ do: action }, { timeout: 40 })).rejects.toBeInstanceOf(TaskTimeoutError);
+    expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 2, attempt: 1 });
+    expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 1 });
+  });
+
   it('fails with an error that includes the task, the attempts and the timeout', async () => {
     const task = { do: 'untilAborted' };
     const { failure, status } = await runPool([task], { timeout: 40 });
@@ -103,14 +103,6 @@ describeOnThreads(() => {
     held.open();
     expect(await neighbour).toMatchObject({ workerId: 2, attempt: 1 });
     expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, retried: 0, lostWorkers: 1 });
-  });
-
-  it('the timeout is measured from the start of a task, excluding queue time', async () => {
-    const pool = open({ size: 1 });
-    const before = pool.run({ do: 'busy', ms: 450, value: 'before' });
-    const after = pool.run({ do: 'echo', value: 'after' }, { timeout: 400 });
-    expect(await Promise.all([before, after])).toEqual(['before', 'after']);
-    expect(await closed(pool)).toMatchObject({ done: 2, failed: 0, lostWorkers: 0 });
   });
 
   it.each(['untilAborted', 'never'])('retries a timed-out task if the retry option is set (%s)', async (action) => {

@@ -5,6 +5,7 @@ import { createPool, fromDemand, fromThread, type Scheduler, workerPool } from '
 import { exposeScheduler } from 'rearguard/worker';
 import { type Observable, Observable as Rx, take } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
+import { inlineSolver } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { all, anyWorker, closed, echoes, open, type TestTask } from '../support/pools.js';
@@ -320,5 +321,5 @@ const iterated = async (pool: Used, scheduler: Scheduler<TestTask>): Promise<voi
   for await (const _ of iterateOn(pool, scheduler));
 };
 const viaWorkerPool = async (_: Used, scheduler: Scheduler<TestTask>): Promise<void> => {
-  await all(workerPool({ scheduler, worker: anyWorker, size: 1, queueCapacity: 2 }));
+  await all(workerPool({ scheduler, worker: inlineSolver, size: 1, queueCapacity: 2 }));
 };

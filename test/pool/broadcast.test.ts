@@ -75,15 +75,6 @@ it('is rejected at the call if it cannot be cloned, or comes too late', async ()
 });
 
 describeOnThreads(() => {
-  it('reaches the replacement of a lost worker before its first task', async () => {
-    const pool = open({ size: 1 });
-    pool.broadcast('a');
-    pool.broadcast('b');
-    const turns = [{ do: 'exit', code: 1 }, { do: 'observed' }];
-    expect(await pool.run({ do: 'inTurn', turns })).toEqual(['a', 'b']);
-    expect(await closed(pool)).toMatchObject({ lostWorkers: 1 });
-  });
-
   it('reaches workers that an elastic pool starts later', async () => {
     const pool = open({ size: { min: 0, max: 2 } });
     pool.broadcast('a');

@@ -141,7 +141,7 @@ describe('keys', () => {
   });
 
   it('are released when a task fails permanently', async () => {
-    pool = open();
+    pool = open({ size: 1 });
     const letters: unknown[] = [];
     const tasks: TestTask[] = [{ do: 'throw', message: 'no' }, { do: 'exit', code: 9 }, ...echoes(3)];
     const deadLetters = { next: ({ index }: { index: number }) => void letters.push(index) };

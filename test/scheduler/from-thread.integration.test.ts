@@ -48,7 +48,7 @@ afterEach(() => {
 describe('a scheduler in a dedicated thread', () => {
   it.each(['count', 'slowly'])('emits its tasks in order, each once, and is released (%s)', async (kind) => {
     const count = counters();
-    const { results, failure, status, quorum } = await runPool(scheduler(kind, { log: count.log, upTo: 100 }), {
+    const { results, failure, status, quorum } = await runInline(scheduler(kind, { log: count.log, upTo: 100 }), {
       size: 1,
     });
     expect(failure).toBeUndefined();
@@ -157,7 +157,7 @@ describe('a scheduler in a thread that is stopped early', () => {
       const count = counters();
       const pool$ = workerPool({
         scheduler: scheduler(kind, { log: count.log }),
-        worker: anyWorker,
+        worker: inlineSolver,
         size: 1,
         queueCapacity: 512,
       });

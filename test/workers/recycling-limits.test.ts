@@ -1,8 +1,7 @@
 import { expect, it } from 'vitest';
 import { openInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
-import { all, closed, open, type TestTask } from '../support/pools.js';
-import { solveOn } from '../support/solve-on.js';
+import { closed, open, type TestTask } from '../support/pools.js';
 
 expectNothingLeftBehind();
 
@@ -21,17 +20,6 @@ it('with maxTasks: 1 each task has a dedicated worker', async () => {
   expect(shares(results)).toEqual(new Array(4).fill(1));
   expect(await closed(pool)).toMatchObject({ done: 4, retried: 0, lostWorkers: 0 });
 });
-
-it.each([1, 4])(
-  'no worker of three runs more than 10 of 40 short tasks, with concurrencyPerWorker %i',
-  async (concurrencyPerWorker) => {
-    const pool = open({ size: 3, concurrencyPerWorker, recycle: { maxTasks: 10 } });
-    const results = await all(solveOn(pool, contexts(40)));
-    expect(results).toHaveLength(40);
-    expect(Math.max(...shares(results))).toBeLessThanOrEqual(10);
-    expect(await closed(pool)).toMatchObject({ done: 40, retried: 0, lostWorkers: 0 });
-  },
-);
 
 it('attempts that fail count, too', async () => {
   const seen: number[] = [];

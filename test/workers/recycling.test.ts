@@ -31,9 +31,9 @@ it('recycles by task count, with teardown and without affecting tasks', async ()
 
 it('recycles by age while the pool is idle', async () => {
   const cells = log();
-  const pool = open({ size: 2, recycle: { maxAge: 60 }, workerData: { log: cells } });
-  await until(pool.quorum$, (quorum) => activeWorkers(quorum).length === 2);
-  await until(pool.quorum$, (quorum) => Math.min(...quorum.members.map(({ id }) => Number(id.slice(7)))) > 4);
+  const pool = open({ size: 1, recycle: { maxAge: 60 }, workerData: { log: cells } });
+  await until(pool.quorum$, (quorum) => activeWorkers(quorum).length === 1);
+  await until(pool.quorum$, (quorum) => activeWorkers(quorum).some((id) => id > 2));
   expect(await closed(pool)).toMatchObject({ lostWorkers: 0 });
   expect(read(cells, 1)).toBe(read(cells, 0));
 });

@@ -9,10 +9,9 @@ expectNothingLeftBehind();
 
 const tasks = [{ do: 'echo', value: 1 }];
 
-it.each([
-  ['has a syntax error', fixture('syntax-error.worker.mjs'), { name: 'SyntaxError' }],
-  ['throws at the top level', fixture('throws-at-start.worker.mjs'), { message: 'broken at the top' }],
-])('ends with the real cause when the worker file %s', async (_, worker, cause) => {
+it('ends with the real cause when the worker file throws at the top level', async () => {
+  const worker = fixture('throws-at-start.worker.mjs');
+  const cause = { message: 'broken at the top' };
   const { failure } = await runPool(tasks, { worker });
   expect(failure?.error).toBeInstanceOf(SpawnError);
   expect(failure?.error).toMatchObject({ name: 'SpawnError', message: expect.stringContaining(worker.href), cause });
@@ -20,6 +19,8 @@ it.each([
 
 it('suggests checking the syntax, because Node does not name the file', async () => {
   const { failure } = await runPool(tasks, { worker: fixture('syntax-error.worker.mjs') });
+  expect(failure?.error).toBeInstanceOf(SpawnError);
+  expect(failure?.error).toMatchObject({ cause: { name: 'SyntaxError' } });
   expect((failure?.error as Error | undefined)?.message).toContain(
     `while loading ${fixture('syntax-error.worker.mjs').href}, or a file that it imports: \`node --check\` shows the line`,
   );

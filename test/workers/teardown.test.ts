@@ -18,7 +18,7 @@ it('delivers every result, then errors when a teardown throws', async () => {
 });
 
 it('delivers every result, then errors when a worker exits in its teardown', async () => {
-  const { results, failure } = await runPool(tasks, { workerData: { exitInTeardown: true } });
+  const { results, failure } = await runPool(tasks, { size: 1, workerData: { exitInTeardown: true } });
   expect(results.sort()).toEqual([1, 2]);
   expect(failure?.error).toBeInstanceOf(TeardownError);
   expect((failure?.error as Error | undefined)?.message).toContain('exited with code 5');
@@ -42,7 +42,7 @@ it.each([
   ['never ends', { do: 'never' }],
   ['blocks its thread', { do: 'spin' }],
 ])('terminates a worker whose teardown %s', async (_, teardown) => {
-  const { results, status } = await runPool(tasks, { stopTimeout: 50, workerData: { teardown } });
+  const { results, status } = await runPool(tasks, { size: 1, stopTimeout: 50, workerData: { teardown } });
   expect(results.sort()).toEqual([1, 2]);
   expect(status).toMatchObject({ done: 2 });
 });

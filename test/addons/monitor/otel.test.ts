@@ -25,6 +25,11 @@ interface Made {
 }
 
 const worker: WorkerSource<string, Made> = new URL('../../fixtures/traced.worker.mjs', import.meta.url);
+/** Used where only the main thread records anything, because loading the SDK in a thread is slow. */
+const untracedWorker = inlineWorker((task: string) => {
+  if (task === 'throw') throw new TypeError('as told');
+  return task;
+});
 const exporter = new InMemorySpanExporter();
 
 beforeEach(() => {
@@ -51,7 +56,7 @@ async function within<V>(name: string, work: () => Promise<V>): Promise<{ traceI
 
 describe('spans', () => {
   it('of a call join the trace of the caller, on both sides of the thread', async () => {
-    const pool = createPool(worker, { size: 2 });
+    const pool = createPool(worker, { size: 1 });
     instrument(pool, { name: 'sums' });
     const callers = await Promise.all([1, 2, 3, 4].map((n) => within(`caller ${n}`, () => pool.run('make'))));
     await pool.close();
@@ -125,7 +130,7 @@ describe('spans', () => {
   });
 
   it('are not created when disabled, or after instrumentation has ended', async () => {
-    const pool = createPool(worker, { size: 1 });
+    const pool = createPool(untracedWorker, { size: 1 });
     instrument(pool, { spans: 'none' });
     const end = instrument(pool);
     await pool.run('make');
@@ -141,7 +146,7 @@ describe('metrics', () => {
     const metricExporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
     const reader = new PeriodicExportingMetricReader({ exporter: metricExporter, exportIntervalMillis: 2 ** 30 });
     const provider = new MeterProvider({ readers: [reader] });
-    const pool = createPool(worker, { size: 1 });
+    const pool = createPool(untracedWorker, { size: 1 });
     instrument(pool, { spans: 'none', meter: provider.getMeter('test'), name: 'sums' });
     await Promise.all(['make', 'make', 'make'].map((task) => pool.run(task)));
     await expect(pool.run('throw', { retry: 2 })).rejects.toThrow();

@@ -1,13 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { warnOfOutages } from '../../../src/addons/nats/connect.js';
 import { pass } from '../../support/fake-time.js';
-
-function warnings(): string[] {
-  const logged: string[] = [];
-  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((text) => void logged.push(`${text}`));
-  onTestFinished(() => spy.mockRestore());
-  return logged;
-}
+import { warnings } from '../../support/warnings.js';
 
 it('warns once per outage that the server is not responding', async () => {
   vi.useFakeTimers();
@@ -23,7 +17,7 @@ it('warns once per outage that the server is not responding', async () => {
     expect(logged).toHaveLength(before);
     flush = outage;
     await pass(5_000);
-    expect(logged[before]).toContain('waiting for the NATS server at nats-1:4222');
+    expect(logged[before]?.[0]).toContain('waiting for the NATS server at nats-1:4222');
     await pass(60_000);
   }
   stop();

@@ -46,7 +46,7 @@ describe('a pool', () => {
   });
 
   it('warns about a broadcast', async () => {
-    const pool = open();
+    const pool = open({ size: 1 });
     pool.broadcast(value);
     await closed(pool);
     expectWarning('message.to is an Empty');
@@ -64,7 +64,7 @@ describe.each([
   ['task.value is an AbortSignal', { isLossy: true }],
 ])('a scheduler thread whose %s', (text, data) => {
   it('warns', async () => {
-    expect((await runPool(thread(data))).results).toHaveLength(2);
+    expect((await runPool(thread(data), { size: 1 })).results).toHaveLength(2);
     expectWarning(text);
   });
 });

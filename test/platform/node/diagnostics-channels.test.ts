@@ -1,5 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { afterEach, expect, it } from 'vitest';
+import { openInline } from '../../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, closed, echoes, open, runPool } from '../../support/pools.js';
 import { solveOn } from '../../support/solve-on.js';
@@ -38,7 +39,7 @@ it('report the start and the end of every task, with its running time', async ()
 
 it('report failed attempts and failed tasks', async () => {
   const [retries, failures, ends] = [notified('task:retry'), notified('task:failed'), notified('task:end')];
-  const pool = open({ size: 1 });
+  const pool = openInline({ size: 1 });
   await expect(pool.run({ do: 'no such action' }, { retry: 2 })).rejects.toThrow();
   await closed(pool);
   expect(retries.map(({ attempt, delay }) => [attempt, delay])).toEqual([
@@ -59,7 +60,7 @@ it('report a rerun after a worker crash as a retry', async () => {
 
 it('report tasks that are cancelled', async () => {
   const cancelled = notified('task:cancelled');
-  const pool = open({ size: 1 });
+  const pool = openInline({ size: 1 });
   pool.pause();
   const controller = new AbortController();
   const call = pool.run({ do: 'echo', value: 1 }, { signal: controller.signal });

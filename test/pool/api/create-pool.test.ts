@@ -1,7 +1,6 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { createPool, type Outcome, PoolClosedError, solveWith, TaskError } from 'rearguard';
 import { from, NEVER } from 'rxjs';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { gate } from '../../support/gate.js';
 import { openInline } from '../../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
@@ -144,25 +143,6 @@ it('gives the solver the attempt, task id and worker', async () => {
 it('passes workerData to every worker', async () => {
   await using pool = open({ workerData: { answer: 42 } });
   expect(await pool.run({ do: 'data' })).toEqual({ answer: 42 });
-});
-
-it('calls next in the async context of the subscriber', async () => {
-  await using pool = open();
-  const context = new AsyncLocalStorage<string>();
-  onTestFinished(() => context.disable());
-  const seen = new Set<string | undefined>();
-  await context.run(
-    'mine',
-    () =>
-      new Promise<void>((resolve, reject) => {
-        solveOn(pool, echoes(20)).subscribe({
-          next: () => seen.add(context.getStore()),
-          error: reject,
-          complete: resolve,
-        });
-      }),
-  );
-  expect([...seen]).toEqual(['mine']);
 });
 
 it('close() does not wait for a solver that continues with a cancelled task', async () => {

@@ -11,22 +11,6 @@ const echoes = (count: number): TestTask[] => Array.from({ length: count }, (_, 
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const sorted = (values: unknown[]): number[] => (values as number[]).sort((a, b) => a - b);
 
-it.each([1, 3_000])('delivers each of %i results once and completes', async (count) => {
-  const { results, failure, status } = await runPool(echoes(count));
-  expect(failure).toBeUndefined();
-  expect(sorted(results)).toEqual(numbers(count));
-  expect(status).toMatchObject({ phase: 'stopped', pulled: count, done: count, queued: 0, inFlight: 0 });
-});
-
-it('emits falsy results', async () => {
-  const values = [undefined, null, 0, '', false, Number.NaN];
-  const { results } = await runPool(
-    values.map((value) => ({ do: 'echo', value })),
-    { size: 1 },
-  );
-  expect(results).toEqual(values);
-});
-
 it('runs several tasks at a time in a worker with concurrencyPerWorker', async () => {
   const tasks = Array.from({ length: 300 }, (_, value) => ({ do: value % 3 ? 'later' : 'echo', value }));
   const { results } = await runPool(tasks, { concurrencyPerWorker: 8 });

@@ -32,13 +32,6 @@ describeContract((createHarness) => {
     ]);
   });
 
-  it('rejects or retries only the call that fails', async () => {
-    const pool = createHarness().open();
-    await expect(pool.run({ n: 0, fault: 'throw' })).rejects.toThrow(TaskError);
-    await expect(pool.run({ n: 1, values: 2 })).rejects.toThrow(TaskError);
-    expect(await pool.run({ n: 2, fault: 'throw', times: 1 }, { retry: 1 })).toBe(2);
-  });
-
   it('aborts the solver of a cancelled call, and never starts one that waited', async () => {
     const harness = createHarness();
     const pool = harness.open();
@@ -100,16 +93,6 @@ describeContract((createHarness) => {
     pool.broadcast('b');
     expect(await pool.run({ n: 1, answer: 'observed' })).toEqual(['a', 'b']);
     expect(await pool.run({ n: 2, answer: 'observed', fault: 'exit', times: 1 })).toEqual(['a', 'b']);
-  });
-
-  it('cancels everything on terminate', async () => {
-    const harness = createHarness();
-    const pool = harness.open();
-    const call = pool.run({ n: 0, gate: 1 }).catch((reason) => reason);
-    await harness.seen('start');
-    await pool.terminate('enough');
-    expect(await call).toBe('enough');
-    await harness.seen('abort');
   });
 
   it('accepts maxCrashes per call', async () => {

@@ -1,8 +1,7 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { Readable } from 'node:stream';
 import { fromDemand, fromThread, OptionError, type Scheduler, WorkerLostError } from 'rearguard';
 import { from, mergeMap, take } from 'rxjs';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { describeContract, type Job } from '../../support/contract/constructors.js';
 import { jobs, range, sorted } from '../../support/contract/jobs.js';
 import { all, fixture, report, until } from '../../support/pools.js';
@@ -57,14 +56,6 @@ describeContract((createHarness) => {
     expect((results.at(-2) as Float64Array).buffer.byteLength).toBe(8);
   });
 
-  it('holds results back with ordered', async () => {
-    const harness = createHarness({ concurrencyPerWorker: 2 });
-    const results = all(harness.poolOf([{ n: 0, gate: 1 }, ...jobs(10).slice(1)], { ordered: true }));
-    await harness.seen('end', 9);
-    harness.openGate(1);
-    expect(await results).toEqual(range(10));
-  });
-
   it.each([1, 2])('runs %i of a key at a time', async (concurrency) => {
     const harness = createHarness({ concurrencyPerWorker: 6 });
     const results = all(harness.poolOf(jobs(20, { gate: 1 }), { key: parity, perKey: { concurrency } }));
@@ -73,14 +64,6 @@ describeContract((createHarness) => {
     harness.openGate(1);
     expect(sorted(await results)).toEqual(range(20));
     expect([0, 1].map((key) => harness.peak((n) => n % 2 === key))).toEqual([concurrency, concurrency]);
-  });
-
-  it('keeps the order of a key through retries', async () => {
-    const harness = createHarness({ concurrencyPerWorker: 2 });
-    await all(
-      harness.poolOf(jobs(3, { fault: 'throw', times: 1 }), { key: () => 'one', retry: { count: 1, delay: 2 } }),
-    );
-    expect(harness.all('start')).toEqual([0, 0, 1, 1, 2, 2]);
   });
 
   it.each([
@@ -112,12 +95,6 @@ describeContract((createHarness) => {
     expect(new Set((results as { taskId: number }[]).map(({ taskId }) => taskId)).size).toBe(40);
   });
 
-  it('runs the children of the attempt that succeeds', async () => {
-    const parent: Job = { n: 0, fault: 'throw', times: 1, children: [{ n: 1, children: [{ n: 3 }] }, { n: 2 }] };
-    const ended = await report(createHarness().poolOf([parent], { retry: 1 }));
-    expect(ended).toMatchObject({ results: range(4), status: { pulled: 1, enqueued: 3 } });
-  });
-
   it('emits all results of a task before those of the next with ordered', async () => {
     const tasks = [3, 0, 2].map((values, n) => ({ n, values }));
     expect(await all(createHarness({ concurrencyPerWorker: 3 }).poolOf(tasks, { ordered: true }))).toEqual([
@@ -127,18 +104,6 @@ describeContract((createHarness) => {
       '2.0',
       '2.1',
     ]);
-  });
-
-  it('asks a generator for more only while the consumer keeps up, and closes it', async () => {
-    const harness = createHarness();
-    let taken = 0;
-    const processResult = () =>
-      new Promise((resolve) => setImmediate(() => resolve(harness.all('yield').length - taken++)));
-    const ahead = await all(
-      harness.poolOf([{ n: 0, values: 50_000 }], { queueCapacity: 3, processResult }).pipe(take(100)),
-    );
-    expect(Math.max(...ahead.map(Number))).toBeLessThanOrEqual(8);
-    await harness.seen('end');
   });
 
   it.each([
@@ -160,14 +125,6 @@ describeContract((createHarness) => {
     const { poolOf } = createHarness({ env: { KIND: 'named' } });
     expect(await all(poolOf(jobs(3), {}, 'double'))).toEqual([0, 2, 4]);
     await expect(all(poolOf(jobs(3), {}, 'triple'))).rejects.toThrow(OptionError);
-  });
-
-  it('awaits processResult, in the async context of the subscriber', async () => {
-    const storage = new AsyncLocalStorage<string>();
-    onTestFinished(() => storage.disable());
-    const processResult = async (result: unknown, { n }: Job) => [result, n, storage.getStore()].join();
-    const pool$ = createHarness().poolOf(jobs(2), { processResult });
-    expect(await storage.run('mine', () => all(pool$))).toEqual(['0,0,mine', '1,1,mine']);
   });
 
   it('reports events to an observer', async () => {

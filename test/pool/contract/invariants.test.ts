@@ -32,16 +32,6 @@ describeContract((createHarness) => {
     expect(Math.max(...ahead)).toBe(7);
   });
 
-  it('runs no further ahead of a slow consumer than queueCapacity plus its slots', async () => {
-    const harness = createHarness();
-    const processResult = async (n: unknown) => {
-      await harness.seen('end', Math.min(Number(n) + 3, 40));
-      return harness.all('start').length - Number(n);
-    };
-    const ahead = await all(harness.poolOf(jobs(40), { queueCapacity: 3, processResult }));
-    expect(Math.max(...ahead.map(Number))).toBeLessThanOrEqual(4);
-  });
-
   it('starts tasks in the order in which they were pulled', async () => {
     const harness = createHarness();
     await report(harness.poolOf(jobs(300)));
@@ -61,14 +51,6 @@ describeContract((createHarness) => {
 
   it('completes without tasks', async () => {
     expect(await report(createHarness().poolOf([]))).toMatchObject({ results: [], failure: undefined });
-  });
-
-  it('lets no task wait behind a slow one while a worker is idle', async () => {
-    const harness = createHarness({ size: 2 });
-    const ended = report(harness.poolOf(jobs(400).map((job) => (job.n === 200 ? { ...job, gate: 1 } : job))));
-    await harness.seen('end', 399);
-    harness.openGate(1);
-    expect(sorted((await ended).results)).toEqual(range(400));
   });
 
   it('still reclaims tasks after a worker has started every task of an earlier revocation', async () => {

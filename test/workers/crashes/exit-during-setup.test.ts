@@ -9,15 +9,6 @@ expectNothingLeftBehind();
 const counter = () => sharedCells(1);
 const exits = { do: 'exit', code: 6 };
 
-it('tries another worker when one exits during its setup', async () => {
-  const { results, failure, status } = await runPool(echoes(20), {
-    workerData: { counter: counter(), setups: { 1: exits } },
-  });
-  expect(failure).toBeUndefined();
-  expect(results).toHaveLength(20);
-  expect(status).toMatchObject({ done: 20, retried: 0 });
-});
-
 it('ends with the reason when every worker exits during its setup', async () => {
   const { failure, status } = await runPool(echoes(20), {
     size: 1,

@@ -62,14 +62,13 @@ it('exit handlers run when setup or a hook for broadcasts fails', async () => {
 
 it('exit handlers run when a worker times out during startup', async () => {
   const onExit = gate();
-  const { failure } = await runPool(echoes(1), {
-    size: 1,
-    startTimeout: 4_000,
-    workerData: { onExit: onExit.cells, holdsThread: true, hangSetup: true },
-  });
-  expect(failure?.error).toBeInstanceOf(SpawnError);
-  expect(normalizeStartTimeout(failure?.error)).toContain(
-    'was not ready within 4000 ms (startTimeout): its setup has not finished',
-  );
-  expect(exits(onExit)).toBe(3);
+  const setups = { 1: { do: 'never' } };
+  const workerData = { onExit: onExit.cells, holdsThread: true, counter: sharedCells(1), setups };
+  const pool = open({ size: 1, startTimeout: 4_000, workerData });
+  const reasons: string[] = [];
+  pool.observe({ workerLost: (_, { reason }) => void reasons.push(normalizeStartTimeout(reason)) });
+  expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
+  expect(reasons).toEqual(['was not ready within 4000 ms (startTimeout): its setup has not finished']);
+  expect(exits(onExit)).toBe(1);
+  await closed(pool);
 });

@@ -13,7 +13,7 @@ it('an exit while a result is cloned is attributed to that task, and the pool su
   const pool = open({ size: 1 });
   const error = await pool.run(exits).catch((reason: unknown) => reason);
   expect(error).toBeInstanceOf(WorkerLostError);
-  expect(error).toMatchObject({ exitCode: 7 });
+  expect(error).toMatchObject({ task: exits, attempts: 3, exitCode: 7 });
   expect((error as Error).message).toContain('crash 3, maxCrashes is 3');
   expect(await pool.run({ do: 'echo', value: 'still there' })).toBe('still there');
   expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 3 });

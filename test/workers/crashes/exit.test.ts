@@ -85,14 +85,6 @@ describeOnThreads(() => {
     ]);
   });
 
-  it('rejects run() after the task has crashed three workers', async () => {
-    const pool = open({ size: 1 });
-    const task = { do: 'exit', code: 7 };
-    await expect(pool.run(task)).rejects.toMatchObject({ name: 'WorkerLostError', task, attempts: 3, exitCode: 7 });
-    expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
-    expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 3 });
-  });
-
   it('reruns the task if its thread is terminated externally', async () => {
     const threads: Worker[] = [];
     const create = (): Worker => {

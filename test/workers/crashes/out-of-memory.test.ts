@@ -20,7 +20,7 @@ it.each(['outOfMemory', 'outOfMemoryByMap'])(
 
 it('reruns the task in another worker without affecting other tasks', async () => {
   const turns = [{ do: 'outOfMemory' }, { do: 'echo', value: 'done again' }];
-  const pool = open({ resourceLimits });
+  const pool = open({ size: 1, resourceLimits });
   const outcomes = await all(outcomesOn(pool, [...echoes(30), { do: 'inTurn', turns }, ...echoes(30)]));
   expect(outcomes).toHaveLength(61);
   expect(outcomes.filter(({ attempts }) => attempts > 1)).toMatchObject([{ value: 'done again', attempts: 2 }]);
