@@ -7,7 +7,7 @@
 
 export { type InlineWorkerOptions, inlineWorker } from './addons/testing/inline-worker.js';
 export type { LinkFault } from './base/types/link-fault.js';
-export type { Solvers, SolversModule, Transferred } from './base/types/named-solvers.js';
+export type { Solvers, SolversModule } from './base/types/named-solvers.js';
 export type {
   ResultGenerator,
   ResultStream,

@@ -7,7 +7,7 @@
  */
 
 export type { Serializer } from './base/serialization/serializer.js';
-export type { Solvers, SolversModule, Transferred } from './base/types/named-solvers.js';
+export type { Solvers, SolversModule } from './base/types/named-solvers.js';
 export type {
   ResultGenerator,
   ResultStream,

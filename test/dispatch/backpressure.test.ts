@@ -10,8 +10,8 @@ import { useBatchesOf } from '../support/stream-tuning.js';
 const pools: Pool<never, unknown>[] = [];
 
 /** Creates a pool whose worker runs on this thread. */
-function pool<T, R>(solve: (task: T, context: { enqueue(task: T): void }) => R, options = {}) {
-  const opened = createPool(
+function pool<T, R>(solve: (task: T, context: { enqueue(task: T): void }) => R, options = {}): Pool<T, Awaited<R>> {
+  const opened = createPool<T, Awaited<R>>(
     inlineWorker<T, Awaited<R>>((async (task, context) => solve(task, context)) as Solve<T, Awaited<R>>),
     {
       size: 2,

@@ -9,8 +9,7 @@ import {
   withPayload,
   workerPool,
 } from 'rearguard';
-import { inlineWorker } from 'rearguard/testing';
-import { exposeSolver, type SolverModule } from 'rearguard/worker';
+import type { SolverModule } from 'rearguard/worker';
 import { type Observable, of } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
@@ -109,12 +108,3 @@ void exposed.run(1);
 // A file that calls `exposeSolver` may use `Transfer` too.
 type Allocate = SolverModule<number, TransferDescriptor<ArrayBuffer>>;
 expectTypeOf(createPool(workerOf<Allocate>()).run(1)).toEqualTypeOf<Promise<ArrayBuffer>>();
-
-// The result is also unwrapped if the solver is passed to a pool directly, as in a test.
-declare function Transfer<T>(value: T): TransferDescriptor<T>;
-const allocate = exposeSolver((size: number) => Transfer(new ArrayBuffer(size)));
-expectTypeOf(createPool(allocate).run(1)).toEqualTypeOf<Promise<ArrayBuffer>>();
-expectTypeOf(of(1).pipe(solveWith(allocate))).toEqualTypeOf<Observable<ArrayBuffer>>();
-
-const allocateInline = inlineWorker((size: number) => Transfer(new ArrayBuffer(size)));
-expectTypeOf(createPool(allocateInline).run(1)).toEqualTypeOf<Promise<ArrayBuffer>>();

@@ -1,5 +1,5 @@
 import type { LinkFault } from '../../base/types/link-fault.js';
-import type { Solvers, SolversModule, Transferred } from '../../base/types/named-solvers.js';
+import type { Solvers, SolversModule } from '../../base/types/named-solvers.js';
 import type { Solve, SolverHooks, SolverModule } from '../../base/types/solver.js';
 import { checkAll, or } from '../../platform/option-rules.js';
 import { checkHooks, inlineLinks, selectSolver } from '../../pool/internals.js';
@@ -45,7 +45,7 @@ export function inlineWorker<T, R, S extends Solvers | CallableFunction = never>
   solve: Solve<T, R> | Solvers | S,
   hooks: SolverHooks = {},
   options?: InlineWorkerOptions,
-): [S] extends [CallableFunction] ? SolverModule<T, Transferred<R>> : SolversModule<S> {
+): [S] extends [CallableFunction] ? SolverModule<T, R> : SolversModule<S> {
   const module = typeof solve === 'object' ? selectSolver('inlineWorker', solve as Solvers, hooks) : { solve, hooks };
   checkHooks(module.hooks, 'hooks');
   const { faults } = checkAll(options, { faults: or(linkFaults) });

@@ -26,15 +26,7 @@ export interface SolversModule<S> {
 /** The task type of a worker that has only named solvers. The compiler quotes it when a task is submitted. */
 export type NeedsName = 'choose a solver with pool.solver(name) or namedSolver(worker, name)';
 
-// A `TransferDescriptor` is matched by its shape, because threads.js keeps the marker symbol private.
-
-/**
- * The type in which a result reaches the main thread. For a result that is wrapped in `Transfer` from threads.js, it is
- * the type of the wrapped value. Any other type is unchanged.
- *
- * @typeParam V - the type that the solver returns.
- * @opaque
- */
+/** Unwraps a threads.js `TransferDescriptor`. It is matched by shape, because its marker symbol is private. */
 export type Transferred<V> = V extends { send: infer Sent; transferables: unknown }
   ? [keyof V & symbol] extends [never]
     ? V

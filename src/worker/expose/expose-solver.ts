@@ -13,7 +13,6 @@ import {
 } from '#worker-platform';
 import type { WorkerInit } from '../../base/protocol/handshake.js';
 import { forwardedWarning } from '../../base/serialization/clone-warning.js';
-import type { Transferred } from '../../base/types/named-solvers.js';
 import type { Solve, SolverHooks, SolverModule } from '../../base/types/solver.js';
 import type { WorkerChannel } from '../../platform/platform-types.js';
 import { checkHooks } from '../hooks.js';
@@ -58,10 +57,10 @@ import { exposeRole, requireFunction } from './expose-role.js';
  * @example
  * {@includeCode ../../../docs/snippets/guides/words.worker.ts}
  */
-export function exposeSolver<T, R>(solve: Solve<T, R>, hooks: SolverHooks = {}): SolverModule<T, Transferred<R>> {
+export function exposeSolver<T, R>(solve: Solve<T, R>, hooks: SolverHooks = {}): SolverModule<T, R> {
   requireFunction('exposeSolver', solve);
   checkHooks(hooks);
-  const module = { solve, hooks } as SolverModule<T, Transferred<R>>;
+  const module: SolverModule<T, R> = { solve, hooks };
   exposeModule(module as SolverModule<unknown, unknown>, exposeSolver);
   return module;
 }
