@@ -34,7 +34,6 @@ export default defineConfig({
     maxWorkers: Math.max(4, availableParallelism() - 1),
     testTimeout: 60_000,
     hookTimeout: 60_000,
-    setupFiles: ['test/support/compiler-flags.ts'],
     // Each project compiles the sources again, and each process loads them again. So there are few of both.
     isolate: false,
     // Otherwise, every use of a name from a CommonJS package such as RxJS goes through a proxy.
