@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import { access } from 'node:fs/promises';
 import { afterEach, beforeEach, expect } from 'vitest';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'uncaughtException', 'unhandledRejection', 'exit'];
@@ -37,6 +38,8 @@ const realNow = performance.now.bind(performance);
 export function expectNothingLeftBehind(): void {
   let before: Record<string, number>;
   beforeEach(async () => {
+    // Start libuv's thread pool, so that its threads do not count as a leak of the first test that uses it.
+    await access('.');
     await turn();
     before = countResources();
   });
