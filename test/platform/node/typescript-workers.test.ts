@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createPool, type PoolOptions } from 'rearguard';
 import { describe, expect, it } from 'vitest';
@@ -20,6 +21,19 @@ describe('a worker file in TypeScript is loaded by tsx', () => {
     expect(await pool.run(21)).toBe(42);
     await pool.close();
   });
+});
+
+it('provides __dirname, __filename and JSON imports under Vitest, as in a test file', async () => {
+  const file = fixture('typescript/settings.worker.ts');
+  const pool = createPool(file, { size: 1 });
+  const path = fileURLToPath(file);
+  const settings = { factor: 2, default: true, 'max-size': 3 };
+  expect(await pool.run(21)).toEqual({
+    product: 42,
+    paths: [dirname(path), path],
+    copies: [settings, settings, settings],
+  });
+  await pool.close();
 });
 
 it('finds the compiled file of a worker file in TypeScript', async () => {

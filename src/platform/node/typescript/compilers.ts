@@ -15,11 +15,17 @@ interface Compiler {
   create(api: any, runner: TestRunner): Compile;
 }
 
+/** The options for both compilers of Vite. Vitest provides `__dirname` and `__filename` even in ES modules. */
+const vitestOptions = (path: string) => ({
+  target: `node${process.versions.node}`,
+  define: { __dirname: JSON.stringify(dirname(path)), __filename: JSON.stringify(path) },
+});
+
 /** Vite 8 and later. */
 const oxc: Compiler = {
   packages: ['vitest/package.json', 'vite/package.json', 'rolldown/utils'],
   create: (api) => (source, path) => {
-    const { code, errors } = api.transformSync(path, source, { target: `node${process.versions.node}` });
+    const { code, errors } = api.transformSync(path, source, vitestOptions(path));
     if (errors.length > 0) throw new SyntaxError(errors[0].message);
     return code;
   },
@@ -29,7 +35,7 @@ const oxc: Compiler = {
 const esbuild: Compiler = {
   packages: ['vitest/package.json', 'vite/package.json', 'esbuild'],
   create: (api) => (_source, path) => {
-    const options = { entryPoints: [path], target: `node${process.versions.node}`, write: false, logLevel: 'silent' };
+    const options = { ...vitestOptions(path), entryPoints: [path], write: false, logLevel: 'silent' };
     return api.buildSync(options).outputFiles[0].text;
   },
 };

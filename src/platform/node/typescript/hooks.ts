@@ -37,14 +37,34 @@ export function initialize(runner: TestRunner): void {
   compile = findCompiler(runner)?.();
 }
 
-export const resolve: ResolveHook = (specifier, context, next) =>
-  next(completeSpecifier(specifier, context.parentURL), context);
+/** Marks a JSON file that is imported without `with { type: 'json' }`. Test runners allow that, but Node does not. */
+const AS_MODULE = '?as-module';
+
+export const resolve: ResolveHook = (specifier, context, next) => {
+  const isJsonImport = /^\..*\.json$/.test(specifier) && [...context.conditions].includes('import');
+  if (isJsonImport && !context.importAttributes?.type) return next(specifier + AS_MODULE, context);
+  return next(completeSpecifier(specifier, context.parentURL), context);
+};
 
 export const load: LoadHook = (url, context, next) => {
   const path = url.startsWith('file:') ? fileURLToPath(url) : '';
+  if (url.endsWith(AS_MODULE)) return { format: 'module', source: jsonModule(path), shortCircuit: true };
   if (!isTypeScript(path)) return next(url, context);
   return { format: path.endsWith('.cts') ? 'commonjs' : 'module', source: compileFile(path), shortCircuit: true };
 };
+
+/** Returns the source of a module that exports the value in a JSON file, and each of its properties by name. */
+function jsonModule(path: string): string {
+  const text = readFileSync(path, 'utf8').trim();
+  const names = Object.keys(JSON.parse(text) ?? {}).filter(
+    (name) => /^[a-z_$][\w$]*$/i.test(name) && name !== 'default',
+  );
+  return [
+    `const value = JSON.parse(${JSON.stringify(text)});`,
+    'export default value;',
+    ...names.map((name) => `const _${name} = value.${name}; export { _${name} as ${name} };`),
+  ].join('\n');
+}
 
 function hookRequire(): void {
   const { extensions } = createRequire(import.meta.url);
