@@ -15,7 +15,7 @@ export const USES = {
     'WorkerSource',
     'WorkerOf',
   ],
-  'Adapt workers': ['namedSolver', 'spreadArgs', 'withPayload'],
+  'Adapt workers': ['namedSolver', 'spreadArgs', 'withPayload', 'registerSerializer'],
   'Sources and pipelines': [
     'pullFrom',
     'mapAsync',
@@ -44,7 +44,6 @@ export const USES = {
   Monitoring: ['PoolStatus', 'showProgress', 'report', 'trace', 'rearguard/otel'],
   Checkpointing: ['rearguard/journal'],
   Distributed: ['createNatsQueue', 'NatsQueue', 'rearguard/nats'],
-  'threads.js compatibility': ['rearguard/threads'],
   'Test and bundle': ['rearguard/testing', 'bundleWorkers'],
 };
 

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { ForeignModule } from '../../src/base/interop/plain-function-solver.js';
-import { addSerializer, registeredSerializers } from '../../src/base/interop/threads-js-serializers.js';
+import { registeredSerializers, registerSerializer } from '../../src/base/interop/threads-js-serializers.js';
 import { transferredArguments } from '../../src/base/interop/transfer-descriptor.js';
 import { removeThreadsJsListeners } from '../../src/platform/node/loader/threads-js-listeners.js';
 import { watchExpose } from '../../src/platform/node/loader/watch-expose.js';
@@ -77,12 +77,12 @@ it('removes the listeners of threads.js, also later ones, and no others', async 
 it('tries the last serializer first, and falls back to the one for errors', () => {
   const mark = Symbol('only this test has it');
   for (const name of ['first', 'last']) {
-    addSerializer({
+    registerSerializer({
       serialize: (input, fallback) => (input === mark ? name : fallback(input)),
       deserialize: (message, fallback) => (message === mark ? name : fallback(message)),
     });
   }
-  const { serialize, deserialize } = registeredSerializers;
+  const { serialize, deserialize } = registeredSerializers();
   expect([serialize(mark), deserialize(mark)]).toEqual(['last', 'last']);
   const sent = serialize(new RangeError('too far'));
   expect(sent).not.toBeInstanceOf(Error);

@@ -1,5 +1,4 @@
-import { createPool } from 'rearguard';
-import { registerSerializer } from 'rearguard/threads';
+import { createPool, registerSerializer } from 'rearguard';
 
 registerSerializer({
   serialize: (value, next) => next(value),

@@ -1,9 +1,11 @@
 import type { Serializer } from '../serialization/serializer.js';
 import { errorOf, MARKER } from './threads-js-messages.js';
 
-/** A serializer as `registerSerializer` of threads.js takes it. Each method passes on the values that it does not know. */
-interface Registered {
+/** A serializer in the form that threads.js uses. Each method passes the values that it does not know to `fallback`. */
+export interface ThreadsJsSerializer {
+  /** Converts an argument of a call into a value that can be cloned. */
   serialize(input: unknown, fallback: (input: unknown) => unknown): unknown;
+  /** Restores a result, or a thrown value that is not an `Error`. */
   deserialize(message: unknown, fallback: (message: unknown) => unknown): unknown;
 }
 
@@ -22,20 +24,43 @@ const defaultSerializers: Serializers = {
   deserialize: errorOf,
 };
 
-let registered = defaultSerializers;
+const registered: ThreadsJsSerializer[] = [];
 
-/** Replaces the serializer registry of threads.js where the pool cannot access it, as in browsers and bundles. */
-export const registeredSerializers: Serializers = {
-  serialize: (input) => registered.serialize(input),
-  deserialize: (message) => registered.deserialize(message),
-};
+/**
+ * Registers a serializer on the main thread, for all pools whose worker calls `expose` of threads.js. A later
+ * serializer takes precedence over an earlier one.
+ *
+ * In Node, pools also use the serializers that were given to `registerSerializer` of threads.js itself. In a browser or
+ * a bundle they cannot access those, so import this function instead. The worker file stays unchanged.
+ *
+ * @param serializer - `serialize` receives each argument, and `deserialize` receives each result and each thrown value
+ *   that is not an `Error`. Nested values are not passed to it. The worker must also register it, with
+ *   `threads/worker`.
+ * @example
+ * The file `serializer.worker.js`:
+ * {@includeCode ../../../docs/snippets/guides/serializer.worker.js}
+ * The main file:
+ * {@includeCode ../../../docs/snippets/guides/serializer.ts}
+ * {@includeCode ../../../docs/snippets/guides/serializer.out}
+ */
+export function registerSerializer(serializer: ThreadsJsSerializer): void {
+  registered.push(serializer);
+}
 
-/** Adds a serializer to `registeredSerializers`. It takes precedence over the earlier ones. */
-export function addSerializer(serializer: Registered): void {
-  const { serialize, deserialize } = registered;
-  registered = {
-    serialize: (input) => serializer.serialize(input, serialize),
-    deserialize: (message) => serializer.deserialize(message, deserialize),
+/**
+ * Combines the serializers of `registerSerializer`, including those that are registered later.
+ *
+ * @param ownOfThreadsJs - returns the serializers that were registered with threads.js itself, which come last
+ */
+export function registeredSerializers(ownOfThreadsJs?: () => Serializers | undefined): Serializers {
+  const convert = (method: keyof Serializers, value: unknown, count: number): unknown => {
+    const serializer = count > 0 ? registered[count - 1] : undefined;
+    if (!serializer) return (ownOfThreadsJs?.() ?? defaultSerializers)[method](value);
+    return serializer[method](value, (unknown) => convert(method, unknown, count - 1));
+  };
+  return {
+    serialize: (input) => convert('serialize', input, registered.length),
+    deserialize: (message) => convert('deserialize', message, registered.length),
   };
 }
 

@@ -273,6 +273,6 @@ describe('alongside threads.js', () => {
   it('does not load it on the main thread, but uses its serializers and its Worker', async () => {
     const { stdout, ...rest } = await start('node', [fileURLToPath(file('registers.mjs'))]).ended;
     expect(rest).toEqual({ code: 0, stderr: '' });
-    expect(JSON.parse(stdout)).toEqual({ loaded: [], listeners: 0, cents: 84, kept: 1 });
+    expect(JSON.parse(stdout)).toEqual({ loaded: [], listeners: 0, cents: 84 });
   });
 });

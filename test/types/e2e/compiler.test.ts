@@ -179,9 +179,7 @@ test.each(ENTRIES)('nothing in %s has more than three type parameters', (entry) 
 test.each(ENTRIES)('each function and method of %s has one signature', (entry) => {
   const functions = exportsOf(entry)
     .flatMap((symbol) => [symbol, ...(symbol.members?.values() ?? [])])
-    .filter(({ flags }) => flags & (ts.SymbolFlags.Function | ts.SymbolFlags.Method))
-    // `rearguard/threads` passes on functions of threads.js.
-    .filter(({ declarations }) => !declarations?.[0]?.getSourceFile().fileName.includes('node_modules/threads/'));
+    .filter(({ flags }) => flags & (ts.SymbolFlags.Function | ts.SymbolFlags.Method));
   expect(functions).not.toEqual([]);
   expect(functions.filter(({ declarations }) => declarations?.length !== 1).map(({ name }) => name)).toEqual([]);
 });

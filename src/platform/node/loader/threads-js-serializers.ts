@@ -16,6 +16,5 @@ export function loadedSerializers(): Serializers {
   const file =
     Object.keys(cache).find((path) => /[\\/]threads[\\/]dist[\\/]common\.js$/.test(path)) ??
     attempt(() => fileNear(import.meta.url));
-  const present = (): Serializers => (file && cache[file]?.exports) || registeredSerializers;
-  return { serialize: (input) => present().serialize(input), deserialize: (message) => present().deserialize(message) };
+  return registeredSerializers(() => (file ? cache[file]?.exports : undefined));
 }

@@ -16,4 +16,4 @@ export const loadBridge = async (): Promise<OpenBridge> => openBridge;
 
 /** Returns the serializer of a pool whose worker calls `expose` of threads.js. */
 export const registeredSerializer = (spread: boolean | undefined): PoolSerializer =>
-  threadsJsSerializer(loadedSerializers?.() ?? registeredSerializers, spread);
+  threadsJsSerializer(loadedSerializers?.() ?? registeredSerializers(), spread);

@@ -1,5 +1,5 @@
-import { createPool, pullFrom, solveWith, spreadArgs } from 'rearguard';
-import { registerSerializer, Transfer } from 'rearguard/threads';
+import { createPool, pullFrom, registerSerializer, solveWith, spreadArgs } from 'rearguard';
+import { Transfer } from 'threads';
 import { Money, serializer } from '../../../../test/fixtures/threads-js/money.mjs';
 import url from './calls.worker.js?worker&url';
 

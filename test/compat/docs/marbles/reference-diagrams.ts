@@ -2,7 +2,6 @@
 import { join } from 'node:path';
 import { createPool, drainOnSignals, fromThread, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { Pool, spawn, type Worker } from 'rearguard/threads';
 import { exposeScheduler, RetryAfterError } from 'rearguard/worker';
 import { concat, delay, type Observable, throwError } from 'rxjs';
 import { onTestFinished } from 'vitest';
@@ -56,14 +55,6 @@ function withCrash(recorder: MarbleRecorder, title: string, only: number | undef
   return recorder.develop(title, 40);
 }
 
-/** A stub for a thread, which could not run in virtual time. It only reports that it has started. */
-function workerOfThreadsJs(): Worker {
-  const worker = Object.assign(new EventTarget(), { postMessage: () => undefined, terminate: () => undefined });
-  const data = { type: 'init', exposed: { type: 'function' } };
-  setTimeout(() => worker.dispatchEvent(new MessageEvent('message', { data })));
-  return worker as unknown as Worker;
-}
-
 export const referenceDiagrams: Record<string, (recorder: MarbleRecorder) => Promise<string>> = {
   'solve-with': (recorder) => {
     const source$ = recorder.show('source$', letters('abcd', 2));
@@ -88,25 +79,6 @@ export const referenceDiagrams: Record<string, (recorder: MarbleRecorder) => Pro
       return pool.close().then(() => result('|'));
     });
     return recorder.develop('The workers stay until close()', 20);
-  },
-
-  'threads-pool': (recorder) => {
-    const queued = recorder.marbles('queue()');
-    const rows = [solverIn(recorder, 'worker 1', 6), solverIn(recorder, 'worker 2', 3)];
-    const solvers = new Map<unknown, (typeof rows)[number] | undefined>();
-    const pool = Pool(async () => {
-      const thread = await spawn(workerOfThreadsJs());
-      solvers.set(thread, rows[solvers.size]);
-      return thread;
-    }, 2);
-    const result = recorder.marbles('results');
-    for (const [frame, task] of [...'abcd'].entries()) {
-      at(1 + frame, () => {
-        queued(task);
-        return pool.queue((thread) => solvers.get(thread)?.(task).then(result));
-      });
-    }
-    return recorder.develop('Each function keeps one worker', 20);
   },
 
   hooks: (recorder) => withHooks(recorder, 'Worker lifecycle', () => undefined),

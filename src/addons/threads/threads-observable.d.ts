@@ -1,4 +1,0 @@
-// threads.js has types only for `require`. These declarations mirror them.
-declare module 'threads/observable' {
-  export { Observable } from 'observable-fns';
-}
