@@ -36,7 +36,7 @@ export function checkDistinct({ files, worker, journal, output, dead, report, tr
   for (const [option, file] of Object.entries({ journal: journal?.file, output, dead, report, trace })) {
     if (file !== undefined) uses.push({ name: `--${option} ${file}`, file, kind: 'option' });
   }
-  for (const ending of journal ? ['-wal', '-shm', '.lock', '.running', '.writing-results', '.writing-dead'] : []) {
+  for (const ending of journal ? ['-wal', '-shm', '.lock', '.writing-results', '.writing-dead'] : []) {
     uses.push({ name: `the journal's own ${ending} file`, file: `${journal?.file}${ending}`, kind: 'option' });
   }
   const identities = uses.map(({ file }) => identityOf(file));
