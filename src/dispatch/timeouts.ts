@@ -1,14 +1,13 @@
 import { debugging } from '#platform';
-import { elapsedMs, type RunningLease, tagOf } from '../base/protocol/shared-lease-state.js';
-import { NO_KEY } from '../base/task-attributes.js';
-import type { LeaseId, Task } from '../base/types/task.js';
+import { DEFAULT_GRACE_MS } from '../options/rules.js';
 import { lagCompensatedClock, wallClock } from '../platform/clocks.js';
-import { DEFAULT_GRACE_MS } from '../platform/default-timeouts.js';
-import type { DispatchState } from './dispatch-state.js';
+import { elapsedMs, type RunningLease, tagOf } from '../protocol/leases.js';
+import type { LeaseId, Task } from '../task.js';
 import { retryOrFail } from './retries.js';
-import { timeoutError } from './task-errors.js';
-import { abort, canRerun } from './task-lifecycle.js';
-import { TimerQueue } from './timer-queue.js';
+import type { DispatchState } from './state.js';
+import { abort, canRerun, timeoutError } from './task-lifecycle.js';
+import { TimerQueue } from './timers.js';
+import { NO_KEY } from './types.js';
 import type { AbandonedLease, WorkerLeases } from './worker-leases.js';
 
 /** The default `gracePeriod` for a cancelled task that delays other work. */

@@ -1,6 +1,6 @@
 import { warnOnce } from '#platform';
-import type { HandoverWatch } from '../base/types/source.js';
-import type { Task } from '../base/types/task.js';
+import type { HandoverWatch } from '../scheduler/types.js';
+import type { Task } from '../task.js';
 
 /** Every object is tracked until this many have been seen. */
 const FIRST = 128;

@@ -1,8 +1,8 @@
-import type { TimeSlicer } from '../platform/platform-types.js';
+import type { TimeSlicer } from '../platform/types.js';
 import { OrderedSink } from './ordered-sink.js';
 import { type ProcessingOptions, ProcessingSink } from './processing-sink.js';
 import { PullBuffer, PushBuffer } from './result-buffer.js';
-import type { InContext, ResultConsumer, ResultSink, SinkEvents } from './result-sink.js';
+import type { InContext, ResultConsumer, ResultSink, SinkEvents } from './sink.js';
 
 /**
  * Builds the path of the results of a stream. The steps in brackets exist only if an option needs them.

@@ -2,7 +2,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { createPool, OptionError, type Pool, PoolClosedError } from '../../src/index.js';
-import type { Solve } from '../../src/worker.js';
+import type { Solve } from '../../src/solver/index.js';
 import { settled } from '../scheduler/settled.js';
 import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { NO_KEY } from '../../src/base/task-attributes.js';
-import type { Task } from '../../src/base/types/task.js';
-import { retryAfter } from '../../src/dispatch/retry-policy.js';
+import { retryAfter } from '../../src/dispatch/retries.js';
+import { NO_KEY } from '../../src/dispatch/types.js';
+import type { Task } from '../../src/task.js';
 
 const task = (attempts: number, losses = 0): Task => ({
   id: 1,

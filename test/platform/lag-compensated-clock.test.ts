@@ -1,6 +1,6 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import { LagCompensatedClock } from '../../src/platform/lag-compensated-clock.js';
+import { LagCompensatedClock } from '../../src/platform/clocks.js';
 
 /** Creates a clock in virtual time that the test can stop. */
 function fairly(): {

@@ -1,8 +1,7 @@
 import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads';
 import { gzipSync } from 'node:zlib';
 import { afterEach, expect, it, vi } from 'vitest';
-import { toTransfer } from '../../src/base/interop/transfer-descriptor.js';
-import { postWithTransfer, type TransferPort } from '../../src/platform/post-with-transfer.js';
+import { postWithTransfer, type TransferPort, toTransfer } from '../../src/protocol/transfer.js';
 
 /** Node's type declarations do not include this. */
 const { WebAssembly: wasm } = globalThis as unknown as {

@@ -2,11 +2,11 @@ import { Readable } from 'node:stream';
 import { inlineWorker } from 'rearguard/testing';
 import { concat, defer, lastValueFrom, type Observable, of, range, Subject, startWith, tap } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { Scheduler } from '../../src/base/types/scheduler.js';
 import { fromDemand, fromThread } from '../../src/index.js';
-import { createPool } from '../../src/pool/api/create-pool.js';
-import { solveWith } from '../../src/pool/api/solve-with.js';
-import { workerPool } from '../../src/pool/api/worker-pool.js';
+import { createPool } from '../../src/pool/create-pool.js';
+import { solveWith } from '../../src/pool/solve-with.js';
+import { workerPool } from '../../src/pool/worker-pool.js';
+import type { Scheduler } from '../../src/scheduler/types.js';
 import { browserObservable } from '../support/interop-fakes.js';
 import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 

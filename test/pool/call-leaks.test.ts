@@ -2,8 +2,8 @@ import { getEventListeners } from 'node:events';
 import { setImmediate as turn } from 'node:timers/promises';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
-import { createPool } from '../../src/pool/api/create-pool.js';
-import type { Pool } from '../../src/pool/api/pool.js';
+import { createPool } from '../../src/pool/create-pool.js';
+import type { Pool } from '../../src/pool/pool.js';
 import { OldController } from '../support/interop-fakes.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 

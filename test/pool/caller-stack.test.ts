@@ -1,7 +1,7 @@
 import { createPool, type Pool, RearguardError, TaskError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { mayRecordStack } from '../../src/pool/caller-stack.js';
+import { mayRecordStack } from '../../src/pool/calls.js';
 import { fixture } from '../support/pools.js';
 import { solveAll } from '../support/solve-on.js';
 

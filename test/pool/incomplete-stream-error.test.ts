@@ -12,7 +12,7 @@ import {
 import { inlineWorker } from 'rearguard/testing';
 import { asyncScheduler, concat, NEVER, type Observable, of, range, Subject } from 'rxjs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { drainOnSignals } from '../../src/pool/api/drain-on-signals.js';
+import { drainOnSignals } from '../../src/pool/drain-on-signals.js';
 import { withFrozenClock } from '../support/frozen-clock.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { iterateOn, outcomesOn, solveAll, solveOn } from '../support/solve-on.js';

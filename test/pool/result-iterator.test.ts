@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { ResultIterator } from '../../src/pool/streams/result-iterator.js';
-import type { Ending } from '../../src/pool/streams/stream.js';
+import { ResultIterator } from '../../src/pool/pausable-observable.js';
+import type { Ending } from '../../src/pool/stream.js';
 import { PullBuffer } from '../../src/results/result-buffer.js';
 import { SinkRecorder } from '../results/sink-recorder.js';
 import { settled } from '../scheduler/settled.js';

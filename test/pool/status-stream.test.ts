@@ -1,7 +1,7 @@
 import { NEVER, Subject, VirtualTimeScheduler } from 'rxjs';
 import { expect, it } from 'vitest';
-import type { Phase, PoolStatus } from '../../src/base/types/pool-status.js';
 import { INITIAL_STATUS, statusStream } from '../../src/pool/status.js';
+import type { Phase, PoolStatus } from '../../src/quorum/status.js';
 
 /** Creates a pool whose status the test sets, and watches it in virtual time. */
 function watched() {

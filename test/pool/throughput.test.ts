@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { type PlainStatus, ThroughputMeter } from '../../src/pool/metrics.js';
-import { INITIAL_STATUS } from '../../src/pool/status.js';
+import { INITIAL_STATUS, type PlainStatus, ThroughputMeter } from '../../src/pool/status.js';
 
 const status = (done: number, rest: Partial<PlainStatus> = {}): PlainStatus => ({ ...INITIAL_STATUS, done, ...rest });
 const worker = (busyTime: number, state: 'busy' | 'idle' = 'idle') => ({ id: 1, state, tasks: 1, busyTime });

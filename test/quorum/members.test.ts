@@ -1,7 +1,7 @@
 import { BehaviorSubject, type Observable } from 'rxjs';
 import { expect, it } from 'vitest';
-import type { Member, MemberState } from '../../src/base/types/quorum.js';
-import { Members, quorumOf } from '../../src/quorum/members.js';
+import type { Member, MemberState } from '../../src/quorum/quorum.js';
+import { Members, quorumOf } from '../../src/quorum/quorum.js';
 
 function join(members: Members, kind: Member['kind'], id: number, state: MemberState) {
   const state$ = new BehaviorSubject(state);

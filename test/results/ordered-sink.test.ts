@@ -1,8 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { RangeSet } from '../../src/base/collections/range-set.js';
-import type { Task } from '../../src/base/types/task.js';
-import { OrderedSink } from '../../src/results/ordered-sink.js';
+import { OrderedSink, RangeSet } from '../../src/results/ordered-sink.js';
+import type { Task } from '../../src/task.js';
 import { runs } from '../support/property-runs.js';
 import { failed, pushResults, recordingSink, SinkRecorder, tasks } from './sink-recorder.js';
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Task } from '../../src/base/types/task.js';
-import { Outlet } from '../../src/pipeline/outlet.js';
+import { Outlet } from '../../src/backpressure/outlet.js';
 import { type ProcessingOptions, ProcessingSink } from '../../src/results/processing-sink.js';
 import { PushBuffer } from '../../src/results/result-buffer.js';
+import type { Task } from '../../src/task.js';
 import { runs } from '../support/property-runs.js';
 import { failed, NO, pushResults, SinkRecorder, tasks } from './sink-recorder.js';
 

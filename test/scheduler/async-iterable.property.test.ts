@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { fromAsyncIterable } from '../../src/scheduler/adapters/from-async-iterable.js';
+import { fromAsyncIterable } from '../../src/scheduler/from-async-iterable.js';
 import { runs } from '../support/property-runs.js';
 import { controlled } from './controlled-async-iterator.js';
 import { type Recording, record, watchRecordings } from './recording-sink.js';

@@ -15,8 +15,8 @@ import {
   takeWhile,
 } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { OverflowError, SourceError } from '../../src/base/errors/error-classes.js';
-import { fromDemand, openDemand } from '../../src/scheduler/adapters/from-demand.js';
+import { OverflowError, SourceError } from '../../src/errors.js';
+import { fromDemand, openDemand } from '../../src/scheduler/from-demand.js';
 import { record, watchRecordings } from './recording-sink.js';
 import { settled } from './settled.js';
 

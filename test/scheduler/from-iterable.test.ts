@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { SourceError } from '../../src/base/errors/error-classes.js';
-import { fromIterable } from '../../src/scheduler/adapters/from-iterable.js';
+import { SourceError } from '../../src/errors.js';
+import { fromIterable } from '../../src/scheduler/from-iterable.js';
 import { waitFor } from '../support/wait-for.js';
 import { ManualEnv } from './manual-event-loop.js';
 import { type Recording, record, unhandled, watchRecordings } from './recording-sink.js';

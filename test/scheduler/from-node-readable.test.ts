@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { PassThrough, Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { SourceError } from '../../src/base/errors/error-classes.js';
-import { fromNodeReadable, type NodeReadable } from '../../src/scheduler/adapters/from-node-readable.js';
+import { SourceError } from '../../src/errors.js';
+import { fromNodeReadable, type NodeReadable } from '../../src/scheduler/from-stream.js';
 import { waitFor } from '../support/wait-for.js';
 import { record, reported, unhandled, watchRecordings } from './recording-sink.js';
 

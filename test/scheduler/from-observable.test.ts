@@ -1,8 +1,8 @@
 import { asyncScheduler, concat, EMPTY, NEVER, Observable, of, range, Subject, scheduled, throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { OverflowError } from '../../src/base/errors/error-classes.js';
-import type { Overflow } from '../../src/base/types/source.js';
-import { fromObservable } from '../../src/scheduler/adapters/from-observable.js';
+import { OverflowError } from '../../src/errors.js';
+import { fromObservable } from '../../src/scheduler/from-observable.js';
+import type { Overflow } from '../../src/scheduler/types.js';
 import { waitFor } from '../support/wait-for.js';
 import { type Recording, record, unhandled, watchRecordings } from './recording-sink.js';
 

@@ -1,7 +1,7 @@
 import { ReadableStream } from 'node:stream/web';
 import { describe, expect, it, vi } from 'vitest';
-import { SourceError } from '../../src/base/errors/error-classes.js';
-import { fromReadableStream } from '../../src/scheduler/adapters/from-readable-stream.js';
+import { SourceError } from '../../src/errors.js';
+import { fromReadableStream } from '../../src/scheduler/from-stream.js';
 import { waitFor } from '../support/wait-for.js';
 import { record, unhandled, watchRecordings } from './recording-sink.js';
 

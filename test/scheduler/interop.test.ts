@@ -3,12 +3,12 @@ import { Readable } from 'node:stream';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { Scheduler } from '../../src/base/types/scheduler.js';
 import type { SolveOptions } from '../../src/index.js';
-import { createPool } from '../../src/pool/api/create-pool.js';
-import { pullFrom } from '../../src/pool/api/pull-from.js';
-import { workerPool } from '../../src/pool/api/worker-pool.js';
+import { createPool } from '../../src/pool/create-pool.js';
+import { pullFrom } from '../../src/pool/pull-from.js';
+import { workerPool } from '../../src/pool/worker-pool.js';
 import { sourceOf } from '../../src/scheduler/open-scheduler.js';
+import type { Scheduler } from '../../src/scheduler/types.js';
 import {
   browserObservable,
   draftObservable,

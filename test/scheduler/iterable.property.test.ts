@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { fromIterable } from '../../src/scheduler/adapters/from-iterable.js';
+import { fromIterable } from '../../src/scheduler/from-iterable.js';
 import { runs } from '../support/property-runs.js';
 import { ManualEnv } from './manual-event-loop.js';
 import { type Recording, record, watchRecordings } from './recording-sink.js';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { OverflowBuffer } from '../../src/scheduler/overflow-buffer.js';
+import { OverflowBuffer } from '../../src/scheduler/from-observable.js';
 import { record, watchRecordings } from './recording-sink.js';
 
 watchRecordings();

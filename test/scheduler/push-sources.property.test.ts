@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { Observable, Subject } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { OverflowError } from '../../src/base/errors/error-classes.js';
-import type { Overflow } from '../../src/base/types/source.js';
-import { fromDemand, openDemand } from '../../src/scheduler/adapters/from-demand.js';
-import { fromObservable } from '../../src/scheduler/adapters/from-observable.js';
+import { OverflowError } from '../../src/errors.js';
+import { fromDemand, openDemand } from '../../src/scheduler/from-demand.js';
+import { fromObservable } from '../../src/scheduler/from-observable.js';
+import type { Overflow } from '../../src/scheduler/types.js';
 import { runs } from '../support/property-runs.js';
 import { type Recording, record, watchRecordings } from './recording-sink.js';
 

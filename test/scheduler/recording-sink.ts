@@ -1,6 +1,6 @@
 import { config } from 'rxjs';
 import { afterEach, beforeEach, expect } from 'vitest';
-import type { OpenSource, Source, SourceSink } from '../../src/base/types/source.js';
+import type { OpenSource, Source, SourceSink } from '../../src/scheduler/types.js';
 
 /** Actions that a test runs from inside the calls of the sink. */
 export interface Reactions<T> {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { TasksFrame } from '../../src/base/protocol/worker-frames.js';
-import { Backlog } from '../../src/worker/backlog.js';
+import type { TasksFrame } from '../../src/protocol/frames.js';
+import { Backlog } from '../../src/solver/task-runner.js';
 import { tasks } from './manual-solver-runtime.js';
 
 function begin(backlog: Backlog): number | undefined {

@@ -1,8 +1,8 @@
-import { decodeError } from '../../src/base/protocol/decode-error.js';
-import { readSchedulerFrame, type SchedulerUpFrame } from '../../src/base/protocol/scheduler-frames.js';
-import { detach } from '../../src/base/serialization/detach.js';
-import type { TaskFactory } from '../../src/base/types/thread-scheduler.js';
-import { SchedulerRuntime } from '../../src/worker/scheduler/scheduler-runtime.js';
+import { decodeError } from '../../src/protocol/errors.js';
+import { detach } from '../../src/protocol/transfer.js';
+import type { TaskFactory } from '../../src/scheduler/types.js';
+import { SchedulerRuntime } from '../../src/solver/scheduler-runtime.js';
+import { readSchedulerFrame, type SchedulerUpFrame } from '../../src/workers/link.js';
 
 /** A scheduler's thread whose clock and event loop the test controls. */
 export class ManualSchedulerRuntime {

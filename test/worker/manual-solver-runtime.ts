@@ -1,18 +1,11 @@
-import type { WorkerInit } from '../../src/base/protocol/handshake.js';
-import { BinaryOutboxReader } from '../../src/base/protocol/outbox-reader.js';
-import { createLeaseBlock } from '../../src/base/protocol/shared-lease-state.js';
-import { createSharedBuffer } from '../../src/base/protocol/shared-memory.js';
-import type {
-  DownFrame,
-  MemoryUse,
-  OutcomesFrame,
-  TasksFrame,
-  UpFrame,
-} from '../../src/base/protocol/worker-frames.js';
-import { isPacked } from '../../src/base/serialization/value-format.js';
-import type { Solve, SolverHooks } from '../../src/base/types/solver.js';
-import type { MicrotaskGate } from '../../src/worker/microtask-gate.js';
-import { SolverRuntime } from '../../src/worker/solver-runtime.js';
+import type { DownFrame, MemoryUse, OutcomesFrame, TasksFrame, UpFrame } from '../../src/protocol/frames.js';
+import type { WorkerInit } from '../../src/protocol/handshake.js';
+import { createLeaseBlock, createSharedBuffer } from '../../src/protocol/leases.js';
+import { BinaryOutboxReader } from '../../src/protocol/outbox.js';
+import { isPacked } from '../../src/protocol/value-format.js';
+import { SolverRuntime } from '../../src/solver/runtime.js';
+import type { MicrotaskGate } from '../../src/solver/task-context.js';
+import type { Solve, SolverHooks } from '../../src/solver/types.js';
 
 interface Given {
   readonly hooks?: SolverHooks;

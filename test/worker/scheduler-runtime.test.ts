@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { transfer } from '../../src/worker/transfer.js';
+import { transfer } from '../../src/solver/task-context.js';
 import { ManualSchedulerRuntime } from './manual-scheduler-runtime.js';
 import { gate, settled } from './manual-solver-runtime.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { decodeError } from '../../src/base/protocol/decode-error.js';
-import { runningLeases } from '../../src/base/protocol/shared-lease-state.js';
+import { decodeError } from '../../src/protocol/errors.js';
+import { runningLeases } from '../../src/protocol/leases.js';
 import { abort, broadcast, gate, ManualSolverRuntime, settled, stop, stopNow, tasks } from './manual-solver-runtime.js';
 
 /** Creates a worker that records the messages it gets. The test decides when messages in `slow` are received. */

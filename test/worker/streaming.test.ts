@@ -4,9 +4,9 @@ import { createInterface } from 'node:readline';
 import { PassThrough, Readable } from 'node:stream';
 import { concat, EMPTY, finalize, interval, NEVER, Observable, of, range, Subject, tap, throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { decodeError } from '../../src/base/protocol/decode-error.js';
-import { runningLeases } from '../../src/base/protocol/shared-lease-state.js';
-import { transfer } from '../../src/worker/transfer.js';
+import { decodeError } from '../../src/protocol/errors.js';
+import { runningLeases } from '../../src/protocol/leases.js';
+import { transfer } from '../../src/solver/task-context.js';
 import { abort, credit, ManualSolverRuntime, settled, stopNow, task, tasks } from './manual-solver-runtime.js';
 
 /** Returns what the worker has sent since `ready`. */

@@ -1,11 +1,16 @@
 import { describe, expect, test } from 'vitest';
-import { encodeError } from '../../src/base/protocol/encode-error.js';
-import { markAborted, runningLeases, tagOf } from '../../src/base/protocol/shared-lease-state.js';
-import { createSharedBuffer, ThreadMemory } from '../../src/base/protocol/shared-memory.js';
-import { RevocableTasks } from '../../src/base/protocol/task-claims.js';
-import type { TasksFrame } from '../../src/base/protocol/worker-frames.js';
-import type { Solve, TaskContext } from '../../src/base/types/solver.js';
-import { MicrotaskGate } from '../../src/worker/microtask-gate.js';
+import { encodeError } from '../../src/protocol/errors.js';
+import type { TasksFrame } from '../../src/protocol/frames.js';
+import {
+  createSharedBuffer,
+  markAborted,
+  RevocableTasks,
+  runningLeases,
+  ThreadMemory,
+  tagOf,
+} from '../../src/protocol/leases.js';
+import { MicrotaskGate } from '../../src/solver/task-context.js';
+import type { Solve, TaskContext } from '../../src/solver/types.js';
 import { abort, gate, ManualSolverRuntime, settled, stopNow, tasks } from './manual-solver-runtime.js';
 
 describe('the lease block', () => {

@@ -1,10 +1,10 @@
 import { EventEmitter } from 'node:events';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import type { ForeignModule } from '../../src/base/interop/plain-function-solver.js';
-import { registeredSerializers, registerSerializer } from '../../src/base/interop/threads-js-serializers.js';
-import { transferredArguments } from '../../src/base/interop/transfer-descriptor.js';
-import { removeThreadsJsListeners } from '../../src/platform/node/loader/threads-js-listeners.js';
-import { watchExpose } from '../../src/platform/node/loader/watch-expose.js';
+import { watchExpose } from '../../src/platform/node/detect-solver.js';
+import { removeThreadsJsListeners } from '../../src/platform/node/load-threads.js';
+import { transferredArguments } from '../../src/protocol/transfer.js';
+import type { ForeignModule } from '../../src/threads-js/foreign-worker.js';
+import { registeredSerializers, registerSerializer } from '../../src/threads-js/serializers.js';
 
 afterEach(() => void vi.useRealTimers());
 

@@ -1,10 +1,10 @@
 import { Worker } from 'node:worker_threads';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, test } from 'vitest';
-import { OptionError } from '../../src/base/errors/error-classes.js';
-import type { SolverModule } from '../../src/base/types/solver.js';
-import { checkWorker } from '../../src/pool/options/check-options.js';
-import { inlineLinks } from '../../src/workers/link/inline/inline-link.js';
+import { OptionError } from '../../src/errors.js';
+import { checkWorker } from '../../src/options/check.js';
+import type { SolverModule } from '../../src/solver/types.js';
+import { inlineLinks } from '../../src/workers/inline-link.js';
 
 const node = ['file:', 'data:'];
 const browser = ['http:', 'https:', 'blob:', 'data:'];

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createPool, type Pool } from 'rearguard';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { Recycle } from '../../src/base/types/pool-options.js';
+import type { Recycle } from '../../src/options/types.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { expectEnd, type TestTask, typedFixture } from '../support/pools.js';
 

@@ -2,7 +2,7 @@
 
 // @ts-expect-error: threads.js has types only for `require`.
 import { registerSerializer, spawn, Thread, Transfer } from 'threads';
-import { bypassSerializers, type Threads } from '../threads-js/threads-api.js';
+import { bypassSerializers, type Threads } from '../../threads-js/transport.js';
 
 let threads: Threads | undefined;
 

@@ -1,6 +1,6 @@
 import { type Channel, channel } from 'node:diagnostics_channel';
-import type { Observer } from '../../base/types/pool-observer.js';
-import type { StreamId, Task } from '../../base/types/task.js';
+import type { Observer } from '../../dispatch/observers.js';
+import type { StreamId, Task } from '../../task.js';
 
 const start: Channel = channel('rearguard:task:start');
 const end: Channel = channel('rearguard:task:end');

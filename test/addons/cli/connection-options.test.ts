@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { UsageError } from '../../../src/addons/cli/command-line.js';
-import { connectionOptions } from '../../../src/addons/cli/queue/connection-options.js';
-import { type QueueAddress, readRunArguments } from '../../../src/addons/cli/run/run-arguments.js';
+import { connectionOptions } from '../../../src/addons/cli/connection-options.js';
+import { UsageError } from '../../../src/addons/cli/flags.js';
+import { type QueueAddress, readRunArguments } from '../../../src/addons/cli/run-arguments.js';
 
 function read(flags: string) {
   const { queue } = readRunArguments(`w.js --queue q ${flags}`.split(' ')) as { queue: QueueAddress };

@@ -1,8 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { jsonLine, plainLine, taskLine } from '../../../src/addons/cli/run/json-line.js';
-import { parseJson } from '../../../src/addons/cli/run/parse-json.js';
-import { taskIdentity } from '../../../src/addons/cli/run/task-identity.js';
+import { jsonLine, parseJson, plainLine, taskLine } from '../../../src/addons/cli/json.js';
+import { taskIdentity } from '../../../src/addons/cli/run-tasks.js';
 
 const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth);
 

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { readLines, UndecodableLine } from '../../../src/addons/cli/run/line-reader.js';
+import { readLines, UndecodableLine } from '../../../src/addons/cli/input.js';
 
 /** Reads a string in chunks whose lengths cycle through the given values. */
 async function linesOf(bytes: Uint8Array, lengths: readonly number[]): Promise<unknown[]> {

@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { AppendedFile, ReplayedFile } from '../../../src/addons/cli/run/output-files.js';
+import { AppendedFile, ReplayedFile } from '../../../src/addons/cli/files.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 describe('a file that a resumed run appends to', () => {

@@ -5,8 +5,8 @@ import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { printingJournal } from '../../../src/addons/cli/run/printing-journal.js';
-import type { RunArguments } from '../../../src/addons/cli/run/run-arguments.js';
+import type { RunArguments } from '../../../src/addons/cli/run-arguments.js';
+import { printingJournal } from '../../../src/addons/cli/run-tasks.js';
 import { folder } from '../../support/journaled.js';
 
 const upTo = (count: number) => [...Array(count).keys()];

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { UsageError } from '../../../src/addons/cli/command-line.js';
-import { RUN_HELP, readRunArguments } from '../../../src/addons/cli/run/run-arguments.js';
+import { UsageError } from '../../../src/addons/cli/flags.js';
+import { RUN_HELP, readRunArguments } from '../../../src/addons/cli/run-arguments.js';
 
 const read = (line: string) => readRunArguments(line.split(' '));
 

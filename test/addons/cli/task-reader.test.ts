@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
-import { type TaskFormat, TaskReader } from '../../../src/addons/cli/run/task-reader.js';
+import { type TaskFormat, TaskReader } from '../../../src/addons/cli/input.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 function open(contents: string[], format: Partial<TaskFormat> = {}) {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fromText, toText } from '../../../src/addons/journal/values/value-text.js';
+import { fromText, toText } from '../../../src/addons/journal/values.js';
 
 const there = (value: unknown): unknown => fromText(JSON.parse(toText(value)));
 

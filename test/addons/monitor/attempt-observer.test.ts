@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { type Attempt, AttemptObserver, type RunEvents } from '../../../src/addons/monitor/report/attempt-observer.js';
-import type { FailedAttempt } from '../../../src/base/types/outcome.js';
-import type { Task } from '../../../src/base/types/task.js';
+import { type Attempt, AttemptObserver, type RunEvents } from '../../../src/addons/report/attempts.js';
+import type { FailedAttempt, Task } from '../../../src/task.js';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
 afterEach(() => void vi.useRealTimers());

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
-import { errorLocation, withLocation } from '../../../src/addons/monitor/report/error-location.js';
-import { TaskError } from '../../../src/base/errors/error-classes.js';
+import { errorLocation, withLocation } from '../../../src/addons/report/error-location.js';
+import { TaskError } from '../../../src/errors.js';
 
 const thrownAt = (frames: readonly string[], message = 'no', cause?: unknown): Error =>
   Object.assign(new Error(message, { cause }), {

@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { NEVER } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { report } from '../../../src/addons/monitor/report/report.js';
-import { trace } from '../../../src/addons/monitor/report/trace.js';
+import { report } from '../../../src/addons/report/report.js';
+import { trace } from '../../../src/addons/report/trace.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 describe.each([

@@ -1,9 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Attempt } from '../../../src/addons/monitor/report/attempt-observer.js';
-import { type RunRecord, RunRecorder } from '../../../src/addons/monitor/report/run-recorder.js';
-import { TimeSeries } from '../../../src/addons/monitor/report/time-series.js';
-import type { FailedAttempt } from '../../../src/base/types/outcome.js';
-import type { Task } from '../../../src/base/types/task.js';
+import type { Attempt } from '../../../src/addons/report/attempts.js';
+import { type RunRecord, RunRecorder, TimeSeries } from '../../../src/addons/report/report.js';
+import type { FailedAttempt, Task } from '../../../src/task.js';
 
 const taskOf = (value: unknown): Task => ({ value }) as Task;
 const attempt = (from: number, ms: number, rest: Partial<Attempt> = {}): Attempt => ({

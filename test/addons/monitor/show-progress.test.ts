@@ -1,9 +1,9 @@
 import { stripVTControlCharacters } from 'node:util';
 import { BehaviorSubject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { PoolStatus } from '../../../src/base/types/pool-status.js';
+import { type ProgressOptions, type ProgressScreen, showProgress } from '../../../src/addons/terminal/index.js';
 import { INITIAL_STATUS } from '../../../src/pool/status.js';
-import { type ProgressOptions, type ProgressScreen, showProgress } from '../../../src/terminal.js';
+import type { PoolStatus } from '../../../src/quorum/status.js';
 
 const RUNNING: PoolStatus = {
   ...INITIAL_STATUS,

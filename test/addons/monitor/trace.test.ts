@@ -4,9 +4,9 @@ import { createPool } from 'rearguard';
 import { trace } from 'rearguard/report';
 import { inlineWorker } from 'rearguard/testing';
 import { expect, it } from 'vitest';
-import { AttemptObserver } from '../../../src/addons/monitor/report/attempt-observer.js';
-import { TraceWriter } from '../../../src/addons/monitor/report/trace.js';
-import type { Task } from '../../../src/base/types/task.js';
+import { AttemptObserver } from '../../../src/addons/report/attempts.js';
+import { TraceWriter } from '../../../src/addons/report/trace.js';
+import type { Task } from '../../../src/task.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 interface Event {

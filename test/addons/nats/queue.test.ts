@@ -17,9 +17,9 @@ import {
   throwError,
 } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { queueCommand } from '../../../src/addons/cli/queue/queue-command.js';
-import { readRunArguments } from '../../../src/addons/cli/run/run-arguments.js';
-import { queueOfRun } from '../../../src/addons/cli/run/run-on-queue.js';
+import { queueCommand } from '../../../src/addons/cli/queue-command.js';
+import { readRunArguments } from '../../../src/addons/cli/run-arguments.js';
+import { queueOfRun } from '../../../src/addons/cli/run-on-nats.js';
 import { Money, serializer } from '../../fixtures/serializer/serializer.mjs';
 import { folder } from '../../support/journaled.js';
 import { fakeJetStream } from './fake-jetstream.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkServerVersion } from '../../../src/addons/nats/server-version.js';
+import { checkServerVersion } from '../../../src/addons/nats/options.js';
 
 describe('the server version', () => {
   it.each(['2.10.27', '2.10.28', '2.11.0', '2.15.1', '3.0.0', 'v2.12.1-beta'])('is accepted if it is %s', (version) => {

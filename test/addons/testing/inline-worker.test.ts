@@ -1,7 +1,7 @@
 import { type InlineWorkerOptions, inlineWorker } from 'rearguard/testing';
 import { expect, test } from 'vitest';
-import { OptionError } from '../../../src/base/errors/error-classes.js';
-import { inlineLinks } from '../../../src/workers/link/inline/inline-link.js';
+import { OptionError } from '../../../src/errors.js';
+import { inlineLinks } from '../../../src/workers/inline-link.js';
 
 const solve = (task: number) => task;
 

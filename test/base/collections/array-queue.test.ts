@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { ArrayQueue } from '../../../src/base/collections/array-queue.js';
+import { ArrayQueue } from '../../../src/collections.js';
 import { runs } from '../../support/property-runs.js';
 
 it('is first in, first out under any sequence of operations', () => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Heap } from '../../../src/base/collections/heap.js';
+import { Heap } from '../../../src/collections.js';
 import { runs } from '../../support/property-runs.js';
 
 interface Value {

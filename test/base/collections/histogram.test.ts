@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { DurationHistogram } from '../../../src/base/collections/histogram.js';
-import { TaskDurations } from '../../../src/pool/metrics.js';
+import { DurationHistogram, TaskDurations } from '../../../src/pool/status.js';
 import { taskOf } from '../../dispatch/queue/make-task.js';
 
 const task = (id: number) => taskOf({ id });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { describeThrown } from '../../../src/base/errors/describe-thrown.js';
+import { describeThrown } from '../../../src/errors.js';
 
 test.each([
   [new RangeError('too far'), 'RangeError: too far'],

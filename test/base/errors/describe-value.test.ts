@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { describeValue } from '../../../src/base/errors/describe-value.js';
+import { describeValue } from '../../../src/errors.js';
 import { runs } from '../../support/property-runs.js';
 
 const long = 'x'.repeat(1_000_000);

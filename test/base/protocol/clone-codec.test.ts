@@ -9,8 +9,8 @@ import {
   serializedBytes,
   snapshot,
   unpackAll,
-} from '../../../src/base/protocol/clone-codec.js';
-import type { OutcomesFrame, TasksFrame } from '../../../src/base/protocol/worker-frames.js';
+} from '../../../src/protocol/clone-codec.js';
+import type { OutcomesFrame, TasksFrame } from '../../../src/protocol/frames.js';
 
 const values = fc.array(
   fc.anything({ withMap: true, withSet: true, withDate: true, withBigInt: true, withTypedArray: true, maxDepth: 3 }),

@@ -1,6 +1,5 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { builtIn, decodeError } from '../../../src/base/protocol/decode-error.js';
-import { encodeError } from '../../../src/base/protocol/encode-error.js';
+import { builtIn, decodeError, encodeError } from '../../../src/protocol/errors.js';
 
 afterEach(() => {
   vi.unstubAllGlobals();

@@ -1,8 +1,7 @@
 import vm from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { decodeError } from '../../../src/base/protocol/decode-error.js';
-import { encodeError } from '../../../src/base/protocol/encode-error.js';
+import { decodeError, encodeError } from '../../../src/protocol/errors.js';
 import { runs } from '../../support/property-runs.js';
 
 const across = (thrown: unknown): unknown => decodeError(structuredClone(encodeError(thrown)));

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { packDown, unpackDown } from '../../../src/base/protocol/frame-codec.js';
-import type { DownFrame, TasksFrame } from '../../../src/base/protocol/worker-frames.js';
-import { ValueWriter } from '../../../src/base/serialization/value-writer.js';
+import { packDown, unpackDown } from '../../../src/protocol/binary-codec.js';
+import type { DownFrame, TasksFrame } from '../../../src/protocol/frames.js';
+import { ValueWriter } from '../../../src/protocol/value-writer.js';
 import { runs } from '../../support/property-runs.js';
 
 const number = fc.maxSafeNat();

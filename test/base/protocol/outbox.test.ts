@@ -1,13 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodeError } from '../../../src/base/protocol/decode-error.js';
-import { encodeError } from '../../../src/base/protocol/encode-error.js';
-import type { WorkerInit } from '../../../src/base/protocol/handshake.js';
-import { BufferedOutbox } from '../../../src/base/protocol/outbox.js';
-import { BinaryOutboxReader } from '../../../src/base/protocol/outbox-reader.js';
-import { createSharedBuffer, ThreadMemory } from '../../../src/base/protocol/shared-memory.js';
-import type { EncodedError, UpFrame } from '../../../src/base/protocol/worker-frames.js';
-import type { PackedMessage } from '../../../src/base/serialization/value-format.js';
+import { decodeError, encodeError } from '../../../src/protocol/errors.js';
+import type { EncodedError, UpFrame } from '../../../src/protocol/frames.js';
+import type { WorkerInit } from '../../../src/protocol/handshake.js';
+import { createSharedBuffer, ThreadMemory } from '../../../src/protocol/leases.js';
+import { BinaryOutboxReader, BufferedOutbox } from '../../../src/protocol/outbox.js';
+import type { PackedMessage } from '../../../src/protocol/value-format.js';
 import { runs } from '../../support/property-runs.js';
 
 /** An outbox, its reader, and the messages between them. */

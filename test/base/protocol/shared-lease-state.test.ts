@@ -6,8 +6,8 @@ import {
   markAborted,
   runningLeases,
   tagOf,
-} from '../../../src/base/protocol/shared-lease-state.js';
-import { isAborted, markEnded, markStarted, pauseTimer, resumeTimer } from '../../../src/worker/lease-state-writer.js';
+} from '../../../src/protocol/leases.js';
+import { isAborted, markEnded, markStarted, pauseTimer, resumeTimer } from '../../../src/solver/task-context.js';
 
 const MAX_INT32 = 2 ** 31 - 1;
 

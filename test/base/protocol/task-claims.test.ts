@@ -4,10 +4,11 @@ import {
   createSharedBuffer,
   MAX_REVOCATIONS,
   REVOCATIONS,
+  RevocableTasks,
   type SharedMemory,
+  TaskClaims,
   ThreadMemory,
-} from '../../../src/base/protocol/shared-memory.js';
-import { RevocableTasks, TaskClaims } from '../../../src/base/protocol/task-claims.js';
+} from '../../../src/protocol/leases.js';
 
 function bothSides(): { link: RevocableTasks; worker: TaskClaims } {
   const shared = new ThreadMemory(createSharedBuffer() as SharedArrayBuffer);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { estimateBytes } from '../../../src/base/serialization/estimate-bytes.js';
+import { estimateBytes } from '../../../src/protocol/estimate-bytes.js';
 
 const MB = 1e6;
 const bytes = new Uint8Array(MB);

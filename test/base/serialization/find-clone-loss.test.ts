@@ -1,9 +1,8 @@
 import vm from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { CloneWarning } from '../../../src/base/serialization/clone-warning.js';
-import { findCloneLoss } from '../../../src/base/serialization/find-clone-loss.js';
-import { snapshot } from '../../../src/base/serialization/pack-values.js';
+import { CloneWarning, findCloneLoss } from '../../../src/protocol/clone-checks.js';
+import { snapshot } from '../../../src/protocol/pack-values.js';
 
 class Hidden {
   readonly #value = 1;

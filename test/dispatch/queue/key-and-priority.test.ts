@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createAttributeReader, NO_KEY } from '../../../src/base/task-attributes.js';
+import { createAttributeReader, NO_KEY } from '../../../src/dispatch/types.js';
 
 test('computes nothing if neither key nor priority is set', () => {
   expect(createAttributeReader({})).toBeUndefined();

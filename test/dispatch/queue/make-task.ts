@@ -1,5 +1,5 @@
-import { NO_KEY } from '../../../src/base/task-attributes.js';
-import type { Task } from '../../../src/base/types/task.js';
+import { NO_KEY } from '../../../src/dispatch/types.js';
+import type { Task } from '../../../src/task.js';
 
 /** Creates a waiting task. By default it was queued immediately, at position `id` in its stream. */
 export const taskOf = ({ id, ...more }: Partial<Task> & Pick<Task, 'id'>): Task => ({

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Task } from '../../../src/base/types/task.js';
-import { PriorityQueue } from '../../../src/dispatch/queue/priority-queue.js';
+import { PriorityQueue } from '../../../src/dispatch/priority-queue.js';
+import type { Task } from '../../../src/task.js';
 import { runs } from '../../support/property-runs.js';
 import { ids, taskOf } from './make-task.js';
 

@@ -2,7 +2,7 @@ import { createPool, pullFrom, type SolveOptions, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { ignoreElements, map, type Observable, of, take, tap, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import type { Overflow } from '../../../src/base/types/source.js';
+import type { Overflow } from '../../../src/scheduler/types.js';
 import { solveOn } from '../../support/solve-on.js';
 import { error, marbles, VARIANTS } from './variants.js';
 

@@ -1,6 +1,6 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import type { WorkerChannel } from '../../../src/platform/platform-types.js';
-import type { ExposedModule } from '../../../src/platform/threads-js/threads-api.js';
+import type { WorkerChannel } from '../../../src/platform/types.js';
+import type { ExposedModule } from '../../../src/threads-js/transport.js';
 import { waitUntil } from '../../support/wait-for.js';
 
 /** The global object of a Web Worker. */
@@ -35,7 +35,7 @@ beforeEach(async () => {
   scope = new FakeSelf();
   vi.stubGlobal('self', scope);
   vi.resetModules();
-  const worker = await import('../../../src/platform/browser/browser-worker.js');
+  const worker = await import('../../../src/platform/browser/worker.js');
   worker.expose({
     connect: () => undefined,
     schedule(given) {

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { encodeError } from '../../../src/base/protocol/encode-error.js';
 import { startThread } from '../../../src/platform/browser/web-worker.js';
-import type { RawThread } from '../../../src/platform/platform-types.js';
-import type { Notice } from '../../../src/platform/thread-notices.js';
+import type { RawThread } from '../../../src/platform/types.js';
+import { encodeError } from '../../../src/protocol/errors.js';
+import type { Notice } from '../../../src/protocol/handshake.js';
 import { waitUntil } from '../../support/wait-for.js';
 
 /** A Web Worker that does nothing by itself. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { cpuQuota } from '../../../src/platform/node/cpu-quota.js';
+import { cpuQuota } from '../../../src/platform/node/main.js';
 
 const files =
   (contents: Record<string, string>) =>

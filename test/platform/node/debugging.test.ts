@@ -2,9 +2,8 @@ import { once } from 'node:events';
 import inspector from 'node:inspector';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { debugging, takeDebugPort } from '../../../src/platform/node/inspector/debugging.js';
-import { hasClient } from '../../../src/platform/node/inspector/has-client.js';
-import { toFlags } from '../../../src/platform/node/start/flag-paths.js';
+import { debugging, hasClient, takeDebugPort } from '../../../src/platform/node/debugging.js';
+import { toFlags } from '../../../src/platform/node/flags.js';
 import { closed, open } from '../../support/pools.js';
 
 afterEach(() => {

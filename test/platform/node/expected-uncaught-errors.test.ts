@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { expectedUncaughtErrors } from '../../../src/platform/node/expected-uncaught-errors.js';
+import { expectedUncaughtErrors } from '../../../src/platform/node/signals.js';
 
 /** Creates a fake process that the test controls. */
 function scene({ others = false } = {}) {

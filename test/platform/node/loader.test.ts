@@ -1,12 +1,10 @@
 import { fileURLToPath } from 'node:url';
 import { compileFunction } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
-import { type ForeignModule, foreignSolver } from '../../../src/base/interop/plain-function-solver.js';
-import { unwrapTransfer } from '../../../src/base/interop/transfer-descriptor.js';
-import type { TaskContext } from '../../../src/base/types/solver.js';
-import { detectSolver, type SolverSearch } from '../../../src/platform/node/loader/detect-solver.js';
-import { isOwnCall } from '../../../src/platform/node/loader/own-call.js';
-import { plainModule } from '../../../src/platform/node/loader/plain-module.js';
+import { detectSolver, isOwnCall, plainModule, type SolverSearch } from '../../../src/platform/node/detect-solver.js';
+import { unwrapTransfer } from '../../../src/protocol/transfer.js';
+import type { TaskContext } from '../../../src/solver/types.js';
+import { type ForeignModule, foreignSolver } from '../../../src/threads-js/foreign-worker.js';
 
 const double = (n: number): number => n * 2;
 

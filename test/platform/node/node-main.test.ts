@@ -3,7 +3,7 @@ import process, { getActiveResourcesInfo } from 'node:process';
 import { Worker } from 'node:worker_threads';
 import { afterEach, describe, expect, it } from 'vitest';
 import { background, clockOrigin, isDevelopment, now } from '#platform';
-import * as workerClock from '../../../src/platform/node/worker-clock.js';
+import * as workerClock from '../../../src/platform/node/worker.js';
 
 const timers = (): number => getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
 

@@ -1,11 +1,10 @@
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { importFile } from '../../../src/platform/node/loader/import-file.js';
-import { inheritedFlags } from '../../../src/platform/node/start/worker-environment.js';
-import { findCompiler } from '../../../src/platform/node/typescript/compilers.js';
-import { detectTool } from '../../../src/platform/node/typescript/detect-tool.js';
-import { alternativePaths } from '../../../src/platform/node/typescript/extensions.js';
-import { initialize, load, resolve } from '../../../src/platform/node/typescript/hooks.js';
+import { importFile } from '../../../src/platform/node/detect-solver.js';
+import { inheritedFlags } from '../../../src/platform/node/environment.js';
+import { detectTool } from '../../../src/platform/node/flags.js';
+import { alternativePaths } from '../../../src/platform/node/resolve.js';
+import { findCompiler, initialize, load, resolve } from '../../../src/platform/node/typescript-hooks.js';
 
 const worker = new URL('../../fixtures/typescript/double.worker.ts', import.meta.url);
 

@@ -2,16 +2,11 @@ import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { Subject } from 'rxjs';
 import { describe, expect, test } from 'vitest';
-import { OptionError } from '../../../src/base/errors/error-classes.js';
-import { CloneWarning } from '../../../src/base/serialization/clone-warning.js';
-import { checkAll } from '../../../src/platform/option-rules.js';
-import {
-  checkSolveOptions,
-  checkTaskOptions,
-  checkWorkerPoolOptions,
-} from '../../../src/pool/options/check-options.js';
-import { optionHint } from '../../../src/pool/options/option-hints.js';
-import { poolRules } from '../../../src/pool/options/pool-option-rules.js';
+import { OptionError } from '../../../src/errors.js';
+import { checkSolveOptions, checkTaskOptions, checkWorkerPoolOptions, optionHint } from '../../../src/options/check.js';
+import { checkAll } from '../../../src/options/rules.js';
+import { poolRules } from '../../../src/options/schema.js';
+import { CloneWarning } from '../../../src/protocol/clone-checks.js';
 import { runs } from '../../support/property-runs.js';
 
 const defaults = { size: 4 };

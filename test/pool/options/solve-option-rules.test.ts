@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { OptionError } from '../../../src/base/errors/error-classes.js';
-import { checkSolveOptions, checkWorkerPoolOptions } from '../../../src/pool/options/check-options.js';
+import { OptionError } from '../../../src/errors.js';
+import { checkSolveOptions, checkWorkerPoolOptions } from '../../../src/options/check.js';
 
 const key = (): string => 'a';
 const priority = (): number => 1;

@@ -1,8 +1,8 @@
 import { asyncScheduler, type SchedulerLike } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, test } from 'vitest';
-import { tagOf } from '../../../src/base/protocol/shared-lease-state.js';
-import type { TaskContext } from '../../../src/base/types/solver.js';
+import { tagOf } from '../../../src/protocol/leases.js';
+import type { TaskContext } from '../../../src/solver/types.js';
 import { abort, broadcast, gate, settled, stop, tasks } from '../../worker/manual-solver-runtime.js';
 import { fault, watch } from './watched-inline-link.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { tagOf } from '../../../src/base/protocol/shared-lease-state.js';
-import type { TaskContext } from '../../../src/base/types/solver.js';
+import { tagOf } from '../../../src/protocol/leases.js';
+import type { TaskContext } from '../../../src/solver/types.js';
 import { abort, broadcast, gate, settled, stop, stopNow, tasks } from '../../worker/manual-solver-runtime.js';
 import { watch } from './watched-inline-link.js';
 

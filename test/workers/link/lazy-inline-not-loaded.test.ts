@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
-import { inlineScheduler, inlineLinks as links } from '../../../src/workers/link/inline/lazy-inline.js';
+import { inlineScheduler, inlineLinks as links } from '../../../src/workers/lazy-inline.js';
 import { tasks } from '../../worker/manual-solver-runtime.js';
 import { watch } from './watched-inline-link.js';
 
-vi.mock('../../../src/workers/link/inline/eager-inline.js', () => {
+vi.mock('../../../src/workers/eager-inline.js', () => {
   throw new Error('no network');
 });
 

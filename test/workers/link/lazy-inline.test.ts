@@ -1,9 +1,9 @@
 import { firstValueFrom, toArray } from 'rxjs';
 import { describe, expect, test, vi } from 'vitest';
-import type { SchedulerUpFrame } from '../../../src/base/protocol/scheduler-frames.js';
-import { createPool } from '../../../src/pool/api/create-pool.js';
-import * as now from '../../../src/workers/link/inline/eager-inline.js';
-import * as later from '../../../src/workers/link/inline/lazy-inline.js';
+import { createPool } from '../../../src/pool/create-pool.js';
+import * as now from '../../../src/workers/eager-inline.js';
+import * as later from '../../../src/workers/lazy-inline.js';
+import type { SchedulerUpFrame } from '../../../src/workers/link.js';
 import { solveOn } from '../../support/solve-on.js';
 import { broadcast, stop, tasks } from '../../worker/manual-solver-runtime.js';
 import { fault, watch } from './watched-inline-link.js';

@@ -1,14 +1,12 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { encodeError } from '../../../src/base/protocol/encode-error.js';
-import type { StartFrame } from '../../../src/base/protocol/handshake.js';
-import type { SchedulerDownFrame, SchedulerUpFrame } from '../../../src/base/protocol/scheduler-frames.js';
-import { unpack } from '../../../src/base/serialization/pack-values.js';
-import type { Packed } from '../../../src/base/serialization/value-format.js';
-import type { ThreadEvents } from '../../../src/platform/platform-types.js';
-import type { Notice } from '../../../src/platform/thread-notices.js';
-import type { SchedulerThread } from '../../../src/workers/link/scheduler-link.js';
-import { schedulerThread } from '../../../src/workers/link/thread/scheduler-thread.js';
+import type { ThreadEvents } from '../../../src/platform/types.js';
+import { encodeError } from '../../../src/protocol/errors.js';
+import type { Notice, StartFrame } from '../../../src/protocol/handshake.js';
+import { unpack } from '../../../src/protocol/pack-values.js';
+import type { Packed } from '../../../src/protocol/value-format.js';
+import type { SchedulerDownFrame, SchedulerThread, SchedulerUpFrame } from '../../../src/workers/link.js';
+import { schedulerThread } from '../../../src/workers/thread-link.js';
 
 /** The thread of the current test. It does nothing by itself. */
 const fake = vi.hoisted(() => ({ current: undefined as FakeThread | undefined, warnings: [] as string[] }));
@@ -48,7 +46,7 @@ class FakeThread {
   }
 }
 
-vi.mock('../../../src/workers/link/thread/threads-js-thread.js', () => ({
+vi.mock('../../../src/workers/threads-js-thread.js', () => ({
   startThreadsJs: (_source: unknown, _options: unknown, events: ThreadEvents) => {
     const current = fake.current as FakeThread;
     const notify = (rearguard: Notice): void => queueMicrotask(() => events.message({ rearguard }));
@@ -72,8 +70,8 @@ vi.mock('../../../src/workers/link/thread/threads-js-thread.js', () => ({
 vi.mock('node:fs', async (original) => ({ ...(await original()), stat: (_: string, then: () => void) => then() }));
 
 vi.mock('#platform', async () => ({
-  ...(await import('../../../src/platform/node/start/load-hints.js')),
-  ...(await import('../../../src/platform/node/start/start-deadline.js')),
+  ...(await import('../../../src/platform/node/main.js')),
+  ...(await import('../../../src/platform/node/main.js')),
   debugging: undefined,
   warn: (message: string) => fake.warnings.push(message),
   warnOfLowerLimit: () => undefined,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { failureOf, lossOf, startFailure } from '../../../src/workers/link/thread/thread-failure.js';
+import { failureOf, lossOf, startFailure } from '../../../src/workers/thread-failure.js';
 
 it('distinguishes out-of-memory errors from any other thrown value', () => {
   const memory = Object.assign(new Error('limit'), { code: 'ERR_WORKER_OUT_OF_MEMORY' });

@@ -1,19 +1,16 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { encodeError } from '../../../src/base/protocol/encode-error.js';
-import type { StartFrame, WorkerInit } from '../../../src/base/protocol/handshake.js';
-import { type LeaseBlock, tagOf } from '../../../src/base/protocol/shared-lease-state.js';
-import { ThreadMemory } from '../../../src/base/protocol/shared-memory.js';
-import { TaskClaims } from '../../../src/base/protocol/task-claims.js';
-import type { DownFrame, UpFrame } from '../../../src/base/protocol/worker-frames.js';
-import { unpack } from '../../../src/base/serialization/pack-values.js';
-import type { Packed } from '../../../src/base/serialization/value-format.js';
-import { NodeLingeringThreads } from '../../../src/platform/node/lingering-threads.js';
-import type { ThreadEvents } from '../../../src/platform/platform-types.js';
-import type { Notice } from '../../../src/platform/thread-notices.js';
-import { isAborted, markStarted } from '../../../src/worker/lease-state-writer.js';
-import type { Link, Loss } from '../../../src/workers/link/link.js';
-import { threadLinks } from '../../../src/workers/link/thread/thread-link.js';
+import { NodeLingeringThreads } from '../../../src/platform/node/threads.js';
+import type { ThreadEvents } from '../../../src/platform/types.js';
+import { encodeError } from '../../../src/protocol/errors.js';
+import type { DownFrame, UpFrame } from '../../../src/protocol/frames.js';
+import type { Notice, StartFrame, WorkerInit } from '../../../src/protocol/handshake.js';
+import { type LeaseBlock, TaskClaims, ThreadMemory, tagOf } from '../../../src/protocol/leases.js';
+import { unpack } from '../../../src/protocol/pack-values.js';
+import type { Packed } from '../../../src/protocol/value-format.js';
+import { isAborted, markStarted } from '../../../src/solver/task-context.js';
+import type { Link, Loss } from '../../../src/workers/link.js';
+import { threadLinks } from '../../../src/workers/thread-link.js';
 import { tasks } from '../../worker/manual-solver-runtime.js';
 
 /** The thread of the current test. It does nothing by itself. */
@@ -77,7 +74,7 @@ class FakeThread {
   }
 }
 
-vi.mock('../../../src/workers/link/thread/threads-js-thread.js', () => ({
+vi.mock('../../../src/workers/threads-js-thread.js', () => ({
   startThreadsJs: (_source: unknown, _options: unknown, events: ThreadEvents) => {
     const current = thread.current as FakeThread;
     const notify = (rearguard: Notice): void => queueMicrotask(() => events.message({ rearguard }));
@@ -102,8 +99,8 @@ vi.mock('node:fs', async (original) => ({
 }));
 
 vi.mock('#platform', async () => ({
-  ...(await import('../../../src/platform/node/start/load-hints.js')),
-  ...(await import('../../../src/platform/node/start/start-deadline.js')),
+  ...(await import('../../../src/platform/node/main.js')),
+  ...(await import('../../../src/platform/node/main.js')),
   debugging: undefined,
   clockOrigin: () => 1234,
   warnOfLowerLimit: () => undefined,

@@ -1,9 +1,9 @@
-import type { RunningLease } from '../../../src/base/protocol/shared-lease-state.js';
-import type { UpFrame } from '../../../src/base/protocol/worker-frames.js';
-import type { LinkFault } from '../../../src/base/types/link-fault.js';
-import type { Solve, SolverHooks } from '../../../src/base/types/solver.js';
-import { type InlineLinkConfig, inlineLinks } from '../../../src/workers/link/inline/inline-link.js';
-import type { Link, Loss } from '../../../src/workers/link/link.js';
+import type { LinkFault } from '../../../src/options/types.js';
+import type { UpFrame } from '../../../src/protocol/frames.js';
+import type { RunningLease } from '../../../src/protocol/leases.js';
+import type { Solve, SolverHooks } from '../../../src/solver/types.js';
+import { type InlineLinkConfig, inlineLinks } from '../../../src/workers/inline-link.js';
+import type { Link, Loss } from '../../../src/workers/link.js';
 
 interface Given extends Partial<InlineLinkConfig> {
   readonly hooks?: SolverHooks;

@@ -1,4 +1,4 @@
-import { requirePackage } from '../../../platform/node/require-packages.js';
+import { requirePackage } from '../../require-package.js';
 
 const PACKAGES = ['@nats-io/transport-node', '@nats-io/jetstream', '@nats-io/obj'] as const;
 

@@ -1,16 +1,177 @@
+import { randomUUID } from 'node:crypto';
 import { deserialize, serialize } from 'node:v8';
+import type { ObjectStore } from '@nats-io/obj';
 import type { Msg, Status } from '@nats-io/transport-node';
 import { noop, Subscription } from 'rxjs';
+import { Objm } from '#nats-obj';
 import { warnOnce } from '#platform';
-import { describeThrown } from '../../../base/errors/describe-thrown.js';
-import { type Clients, Connection } from '../connection.js';
-import { ConnectionError } from '../errors.js';
+import { describeThrown } from '../../../errors.js';
+import { cloneError } from '../../../protocol/clone-error.js';
+import { encodeError } from '../../../protocol/errors.js';
+import type { EncodedError } from '../../../protocol/frames.js';
+import { pack, snapshot } from '../../../protocol/pack-values.js';
+import { detach } from '../../../protocol/transfer.js';
+import type { CloneRules, Packed } from '../../../protocol/value-format.js';
+import { type Clients, Connection, REQUEST_TIMEOUT_MS } from '../connection.js';
 import { FetchLoop } from '../fetch-loop.js';
-import type { Lease } from '../lease.js';
-import type { NatsOptions } from '../options.js';
-import { ensureConsumer, ManagedStream, maxBodyBytes, NANOS_PER_MS, publish, publishTimeout } from '../streams.js';
-import { LargeMessages } from './large-messages.js';
-import type { Broadcasts, ChunkAddress, Reply, Report, WireTask } from './protocol.js';
+import { ConnectionError, type NatsOptions } from '../options.js';
+import {
+  ensureConsumer,
+  type Lease,
+  ManagedStream,
+  maxBodyBytes,
+  NANOS_PER_MS,
+  publish,
+  publishTimeout,
+} from '../streams.js';
+
+interface Bucket {
+  readonly name: string;
+  readonly replicas: number;
+  /** In nanoseconds. */
+  readonly ttl: number;
+}
+
+/** Holds messages above the server's `max_payload` in an object store, which is created on first use. */
+export class LargeMessages {
+  private store: ObjectStore | undefined;
+  private readonly connection: Connection;
+  private readonly bucket: Bucket;
+
+  constructor(connection: Connection, bucket: Bucket) {
+    this.connection = connection;
+    this.bucket = bucket;
+  }
+
+  /** Returns the name of the new object. */
+  async put(body: Uint8Array): Promise<string> {
+    const name = randomUUID();
+    await this.connection.request('store a large value for', async (clients, isRetry) => {
+      const store = await this.open(clients, isRetry);
+      await store.putBlob({ name }, body);
+    });
+    return name;
+  }
+
+  /** Returns undefined if the object was deleted or has expired. */
+  get(name: string): Promise<Uint8Array | undefined> {
+    return this.connection.request('read a large value for', async (clients, isRetry) => {
+      const store = await this.open(clients, isRetry);
+      const object = await store.get(name);
+      // The stream reports the same error.
+      object?.error.catch(() => undefined);
+      return object ? readAll(object.data) : undefined;
+    });
+  }
+
+  async delete(name: string): Promise<void> {
+    await this.store?.delete(name);
+  }
+
+  private async open({ js }: Clients, isRetry: boolean): Promise<ObjectStore> {
+    const { name, ...options } = this.bucket;
+    if (isRetry || !this.store) this.store = await new Objm(js).create(name, options);
+    return this.store;
+  }
+}
+
+/** Unlike `getBlob`, this gives up if the data stops, as it does when the object is deleted during the download. */
+async function readAll(data: ReadableStream<Uint8Array>): Promise<Uint8Array> {
+  const parts: Uint8Array[] = [];
+  const stalled = new AbortController();
+  const watchdog = setTimeout(() => stalled.abort(new Error('the download has stalled')), REQUEST_TIMEOUT_MS);
+  const write = (part: Uint8Array): void => {
+    parts.push(part);
+    watchdog.refresh();
+  };
+  await data.pipeTo(new WritableStream({ write }), { signal: stalled.signal }).finally(() => clearTimeout(watchdog));
+  return Buffer.concat(parts);
+}
+
+// The messages between a caller (`remote`) and the machines (`serve`).
+//
+//   caller ── chunk of tasks ──► JetStream ──► machine     at least once
+//   caller ◄────────────── claim ───────────── machine     before it starts a task
+//   caller ◄────────────── reports ─────────── machine     then it acknowledges the chunk
+//
+// JetStream shares the chunks out, and redelivers those of a dead machine. The caller alone knows which tasks are still
+// wanted. So a chunk that is delivered again, was cancelled or has outlived its caller starts nothing that it should not.
+
+/** How often a machine announces itself and reports on each chunk, and how often a caller checks its chunks. */
+export const HEARTBEAT_MS = 1_000;
+
+/** Identifies a chunk. */
+export interface ChunkAddress {
+  readonly caller: string;
+  readonly chunk: number;
+  /** Its task may have crashed machines, so nothing may run beside it. */
+  readonly isExclusive: boolean;
+}
+
+/** A task in a chunk. Its id is unique within its caller. */
+export type WireTask = [id: number, value: Packed, solver: string | undefined];
+
+export type WireResult = [id: number, value: Packed, runTime: number];
+export type WireFailure = [id: number, error: EncodedError, runTime: number];
+
+export interface MachineStatus {
+  readonly id: string;
+  /** Number of tasks that it runs at a time; 0 while it is closing, paused or without workers. */
+  readonly slots: number;
+  /** Number of tasks that it would like in one chunk. */
+  readonly chunkSize: number;
+  /** It has started and solved a task since its last failure. */
+  readonly isHealthy: boolean;
+}
+
+/** A request from a machine to a caller. It is idempotent. */
+export interface Report {
+  /** Only the machine that has claimed a chunk may run its tasks and send updates. */
+  readonly type: 'claim' | 'update';
+  readonly chunk: number;
+  readonly machine: MachineStatus;
+  readonly results: readonly WireResult[];
+  readonly failures: readonly WireFailure[];
+  /** Tasks that the machine will not run. */
+  readonly returned: readonly number[];
+}
+
+/** The caller's answer to a report. */
+export interface Reply {
+  /** The tasks of the chunk that the caller still expects from this machine. */
+  readonly wanted: readonly number[];
+  /** Another machine has to finish the chunk, so this one must not acknowledge it. */
+  readonly isForOthers: boolean;
+  /** Milliseconds for which the machine should not fetch, because tasks that failed on it have succeeded elsewhere. */
+  readonly backoff: number;
+}
+
+/** Best-effort messages to all callers or all machines. Heartbeats make up for those that are lost. */
+export interface Broadcasts {
+  readonly callers: MachineStatus;
+  readonly machines:
+    | { readonly type: 'discover' }
+    | { readonly type: 'cancel'; readonly caller: string; readonly ids: readonly number[] }
+    | { readonly type: 'closed'; readonly caller: string };
+}
+
+const REMOTE = 'another machine';
+
+/**
+ * Serializes a value as it is at this moment, by the same rules as for a worker process.
+ *
+ * @throws DOMException: `DataCloneError`, with the path of the part that cannot be cloned.
+ */
+export function packValue(root: 'task' | 'result', value: unknown, cloneWarning?: CloneRules['cloneWarning']): Packed {
+  try {
+    return detach(pack(value, { cloneWarning, remote: REMOTE }, undefined, root));
+  } catch (thrown) {
+    throw cloneError(root, value, thrown);
+  }
+}
+
+export const packError = (thrown: unknown): EncodedError =>
+  encodeError(thrown, (field) => snapshot('error', field, { remote: REMOTE }));
 
 /** Must change with the messages in protocol.ts and with the format of packed values. */
 const PROTOCOL_VERSION = 1;

@@ -1,22 +1,53 @@
-import { closeSync, readSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
+import { describeThrown } from '../../../errors.js';
 import {
   CELLS,
   type LeaseBlock,
   type LeaseFile,
   lengthOfBlock,
-  type RunningLease,
-  runningLeases,
-} from '../../../base/protocol/shared-lease-state.js';
-import {
   OUTBOX_BYTES,
   OUTBOX_STATE,
   PROGRESS_BYTES,
   REVOCATIONS,
+  type RunningLease,
+  runningLeases,
   SHARED_CELLS,
   type SharedMemory,
-} from '../../../base/protocol/shared-memory.js';
-import { openUnnamedFile } from './open-unnamed-file.js';
+} from '../../../protocol/leases.js';
+
+/** An in-memory file system, available only on Linux. */
+const IN_MEMORY = '/dev/shm';
+
+/**
+ * Creates an unlinked temporary file with the given content. It disappears when its last descriptor is closed, even
+ * after a crash.
+ */
+export function openUnnamedFile(content: Uint8Array): number {
+  let lastError: unknown;
+  for (const folder of [IN_MEMORY, tmpdir()]) {
+    const path = join(folder, `rearguard-${crypto.randomUUID()}`);
+    try {
+      const fd = openSync(path, 'wx+', 0o600);
+      rmSync(path, { force: true });
+      try {
+        // The file system may be full, which only a write reveals.
+        let written = 0;
+        // With an explicit position, the offset of the descriptor stays at the start for its reader.
+        while (written < content.length) written += writeSync(fd, content, written, content.length - written, written);
+        return fd;
+      } catch (error) {
+        closeSync(fd);
+        throw error;
+      }
+    } catch (error) {
+      lastError = error;
+    }
+  }
+  throw new Error(`a worker process needs a temporary file (${describeThrown(lastError)})`, { cause: lastError });
+}
 
 /** Minimum interval between reads of the pool's abort and credit marks, in ms. A read takes about a microsecond. */
 const POLL_INTERVAL_MS = 0.05;

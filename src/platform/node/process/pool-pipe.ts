@@ -1,12 +1,12 @@
 import { Buffer } from 'node:buffer';
 import { writeSync } from 'node:fs';
 import { Socket, type SocketConstructorOpts } from 'node:net';
-import { encodeError } from '../../../base/protocol/encode-error.js';
-import type { WorkerInit } from '../../../base/protocol/handshake.js';
-import type { DownFrame } from '../../../base/protocol/worker-frames.js';
+import { encodeError } from '../../../protocol/errors.js';
+import type { DownFrame } from '../../../protocol/frames.js';
+import type { WorkerInit } from '../../../protocol/handshake.js';
+import { DOWN, LEASES, UP, workerProcess } from '../marks.js';
 import { MessageReader, toBytes } from './framing.js';
 import { WorkerLeaseFile } from './lease-file.js';
-import { DOWN, LEASES, UP, workerProcess } from './pipe-descriptors.js';
 
 export { endReportsAtLoad } from './preload.js';
 

@@ -1,5 +1,5 @@
+import { LIFELINE, MARK2 as MARK, UP, WORKER_DATA } from '../marks.js';
 import { EMPTY_HEADER } from './framing.js';
-import { LIFELINE, MARK, UP, WORKER_DATA } from './pipe-descriptors.js';
 
 /** Time that a worker process has to run its teardown after its parent has exited, in ms. */
 const ORPHAN_GRACE_MS = 1_000;

@@ -1,0 +1,31 @@
+// All that add-ons may use of the core, apart from `base` and `platform`. `npm run arch` enforces this.
+// biome-ignore-all assist/source/organizeImports: the exports are grouped by purpose.
+
+// The public API, which add-ons cannot import from an entry point.
+export { drainOnSignals } from '../pool/drain-on-signals.js';
+export { mapAsync } from '../pool/map-async.js';
+export { createPool } from '../pool/create-pool.js';
+export type { Pool } from '../pool/pool.js';
+export { namedSolver, spreadArgs, withPayload } from '../pool/solve-with.js';
+export { workerPool } from '../pool/worker-pool.js';
+export { PoolObservable } from '../pool/worker-pool.js';
+
+// Wrapping a stream (`journal`, `nats`, `cli`). Start with `streams/middleware.ts`.
+export type {
+  MakeSink,
+  MiddlewareSession,
+  StreamInfo,
+  StreamMiddleware,
+  StreamOptions,
+} from '../pool/stream-definition.js';
+export { type ResultConsumer, type ResultSink, type SinkEvents, withNext } from '../results/sink.js';
+export { plainSource, SOURCE } from '../pool/stream-definition.js';
+export { taskError } from '../dispatch/task-lifecycle.js';
+export { serializerRule } from '../options/worker.js';
+
+// Providing workers (`nats`). Start with `workers/link/link.ts`.
+export type { ExternalWorker } from '../workers/link.js';
+export type { Link, LinkEvents, Loss } from '../workers/link.js';
+
+// Running tasks for a caller in another process (`nats`).
+export { CHILD_TASK_ERROR } from '../pool/calls.js';

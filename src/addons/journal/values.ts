@@ -1,0 +1,126 @@
+import { deserialize, serialize } from 'node:v8';
+import { loadedSerializers } from '#platform';
+import { describeThrown, RearguardError } from '../../errors.js';
+import { pack, unpack } from '../../protocol/pack-values.js';
+import { decodeWith, encodeWith, type Serializer } from '../../protocol/serializer.js';
+import { MAX_ARGUMENTS } from '../../protocol/transfer.js';
+import { hasOnlyIndexKeys, SeenObjects } from '../../protocol/value-format.js';
+import type { Serializers } from '../../threads-js/serializers.js';
+
+/** The key of a wrapper object for a value that JSON cannot represent. */
+const PACKED = '$packed';
+type PackedText = readonly [bytes?: string, natives?: string];
+
+/** The key of a wrapper for the output of threads.js serializers, for a whole value or for some arguments of a task. */
+const SERIALIZED = '$serialized';
+type SerializedText = readonly [value: unknown, positions?: readonly number[]];
+
+/** The key of a wrapper for the output of the `serializer` option. */
+const ENCODED = '$encoded';
+
+let serializers: Serializers | undefined;
+const threadsJs = (): Serializers => (serializers ??= loadedSerializers());
+
+/** Deeper values are packed, because parsers of JSON have limits. */
+const MAX_DEPTH = 24;
+/** From this length, listing the keys of an array takes longer than `hasOnlyIndexKeys`. */
+const LONG_ARRAY = 256;
+
+/**
+ * Writes a value as JSON. Values that JSON would alter, such as dates, maps, bytes and shared references, use the
+ * binary format of worker messages, and are stored in base64 as `{"$packed": […]}`. A serializer encodes it first.
+ *
+ * @throws DOMException: `DataCloneError`, if a part of it exists only in this process. Or what a getter throws.
+ */
+export function toText(value: unknown, serializer?: Serializer): string {
+  if (value === undefined) return `{"${PACKED}":[]}`;
+  if (fitsJson(value, MAX_DEPTH) && !isPacked(value) && !isSerialized(value) && !isEncoded(value))
+    return JSON.stringify(value);
+  if (serializer) return `{"${ENCODED}":${packedText(encodeWith(serializer, value))}}`;
+  return serializedText(value) ?? packedText(value);
+}
+
+function packedText(value: unknown): string {
+  const packed = pack(value, { remote: 'a journal' });
+  if (!Array.isArray(packed)) return `{"${PACKED}":["${base64(packed)}"]}`;
+  const [bytes, ...natives] = packed;
+  return `{"${PACKED}":["${base64(bytes as Uint8Array)}","${base64(serialize(natives))}"]}`;
+}
+
+/** Only instances of user classes go through the serializers, because packing would turn them into plain objects. */
+function serialized(value: unknown): unknown {
+  const type = typeof value === 'object' ? value?.constructor : undefined;
+  if (typeof type !== 'function' || type.name in globalThis) return value;
+  const encoded = threadsJs().serialize(value);
+  // Packing keeps more of an error than threads.js does.
+  return Object(encoded).__error_marker ? value : encoded;
+}
+
+/** Undefined if no serializer changes anything. */
+function serializedText(value: unknown): string | undefined {
+  const whole = serialized(value);
+  if (!Object.is(whole, value)) return `{"${SERIALIZED}":[${packedText(whole)}]}`;
+  if (!Array.isArray(value) || value.length > MAX_ARGUMENTS) return undefined;
+  const encoded = value.map(serialized);
+  const positions = [...encoded.keys()].filter((at) => !Object.is(encoded[at], value[at]));
+  return positions.length > 0 ? `{"${SERIALIZED}":[${packedText(encoded)},[${positions}]]}` : undefined;
+}
+
+/** Restores a value from the parsed text of `toText`. */
+export function fromText(parsed: unknown, serializer?: Serializer): unknown {
+  if (isEncoded(parsed)) {
+    try {
+      if (serializer) return decodeWith(serializer, fromText(parsed[ENCODED]));
+    } catch (cause) {
+      const message = `the serializer cannot decode a value in the journal: ${describeThrown(cause)}`;
+      throw new RearguardError(message, { cause });
+    }
+    throw new RearguardError('the journal was written with a serializer: use readJournal(path, { serializer })');
+  }
+  if (isSerialized(parsed)) {
+    const [text, positions] = parsed[SERIALIZED];
+    const encoded = fromText(text) as unknown[];
+    for (const at of positions ?? []) encoded[at] = threadsJs().deserialize(encoded[at]);
+    return positions ? encoded : threadsJs().deserialize(encoded);
+  }
+  if (!isPacked(parsed)) return parsed;
+  const [bytes, natives] = parsed[PACKED].map((text) => Buffer.from(text as string, 'base64'));
+  return bytes && unpack(natives ? [bytes, ...(deserialize(natives) as unknown[])] : bytes);
+}
+
+const base64 = ({ buffer, byteOffset, length }: Uint8Array): string =>
+  Buffer.from(buffer, byteOffset, length).toString('base64');
+
+const hasOnly = (key: string, value: unknown): boolean =>
+  typeof value === 'object' && value !== null && key in value && Object.keys(value).length === 1;
+
+const isPacked = (value: unknown): value is { readonly [PACKED]: PackedText } => hasOnly(PACKED, value);
+const isSerialized = (value: unknown): value is { readonly [SERIALIZED]: SerializedText } => hasOnly(SERIALIZED, value);
+const isEncoded = (value: unknown): value is { readonly [ENCODED]: unknown } => hasOnly(ENCODED, value);
+
+/** Whether the value survives a JSON round trip. */
+function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {
+  if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0);
+  if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean';
+  if (value === null) return true;
+  if (depth === 0 || typeof (value as { toJSON?: unknown }).toJSON === 'function') return false;
+  // The root need not be recorded, because a cycle through it also visits another object twice.
+  if (seen?.visit(value) !== undefined) return false;
+  let visited = seen;
+  if (Array.isArray(value)) {
+    for (let at = 0; at < value.length; at++) {
+      const member: unknown = value[at];
+      if (typeof member === 'object') visited ??= new SeenObjects();
+      if (!fitsJson(member, depth - 1, visited)) return false;
+    }
+    // An array can have named properties, as a regular expression match does.
+    return value.length < LONG_ARRAY ? Object.keys(value).length === value.length : hasOnlyIndexKeys(value);
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  for (const key in value) {
+    const member: unknown = value[key as never];
+    if (typeof member === 'object') visited ??= new SeenObjects();
+    if (!fitsJson(member, depth - 1, visited)) return false;
+  }
+  return true;
+}

@@ -1,0 +1,16 @@
+/**
+ * A bundler plugin that includes worker files in the build. Install its peer dependency first:
+ * `npm install --save-dev unplugin`.
+ *
+ * @module rearguard/plugin
+ * @group Reference
+ */
+
+export {
+  type BundlerPlugins,
+  type BundleWorkersOptions,
+  bundleWorkers,
+  type CompilerPlugin,
+  type EsbuildPlugin,
+  type EsbuildWorkersOptions,
+} from './bundle-workers.js';

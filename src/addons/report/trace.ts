@@ -1,0 +1,158 @@
+import { closeSync, writeSync } from 'node:fs';
+import { describeThrown, originalError } from '../../errors.js';
+import type { Phase } from '../../quorum/status.js';
+import {
+  type Attempt,
+  AttemptObserver,
+  observeInto,
+  openOutput,
+  type Reportable,
+  type RunEvents,
+  taskText,
+} from './attempts.js';
+
+/** Maximum number of attempts written as individual events. Trace viewers become slow with more. */
+const MAX_INDIVIDUAL_EVENTS = 500_000;
+/** The length in ms at which an event for merged attempts is written. */
+const SUMMARY_MS = 10;
+const CHUNK = 64 * 1024;
+/**
+ * Attempts that follow each other may seem to overlap by this much, in µs, because their times come from two clocks. Viewers
+ * would draw them as one inside the other.
+ */
+const OVERLAP_US = 500;
+/** Maximum number of rows for a worker that runs tasks concurrently. */
+const MAX_ROWS = 1_000;
+
+const threadIdOf = (lane: number, row: number): number => lane * MAX_ROWS + row + 1;
+
+/**
+ * Writes a timeline of a run in the Trace Event Format: open the file with https://ui.perfetto.dev, or in Chrome with
+ * `chrome://tracing`.
+ *
+ * Each worker appears as a thread, and each attempt as an event named after its task. Lost workers are marked. After
+ * 500,000 attempts, short ones are merged into one event per 10 ms. The file is written incrementally, at about 150
+ * bytes per event, and remains readable if the process is killed.
+ *
+ * Call `trace` before the run starts, because earlier events are not recorded.
+ *
+ * @param pool - what `createPool` or `workerPool` returned.
+ * @param file - path of the file. An existing file is replaced. Each run of a `workerPool` overwrites the previous
+ *   trace.
+ * @returns a function that ends the trace, for a pool that stays open.
+ * @throws OptionError: `pool` is not a pool, or the file cannot be written.
+ * @example
+ * {@includeCode ../../../docs/snippets/guides/report.ts}
+ */
+export function trace(pool: Reportable, file: string | URL): () => void {
+  const observer = new AttemptObserver(() => new TraceWriter(openOutput(file)));
+  const stop = observeInto(file, pool, observer);
+  return () => {
+    stop();
+    observer.end('running');
+  };
+}
+
+interface Summary {
+  readonly from: number;
+  to: number;
+  count: number;
+}
+
+/** Writes the events of one run into an open file, and closes it. */
+export class TraceWriter implements RunEvents {
+  private readonly file: number;
+  private readonly maxIndividualEvents: number;
+  private text = '[\n{"name":"process_name","ph":"M","pid":1,"args":{"name":"rearguard"}}';
+  private single = 0;
+  /** For each row of each lane, when its last event has ended, in µs. */
+  private readonly rows: number[][] = [];
+  private readonly summaries: (Summary | undefined)[] = [];
+
+  constructor(file: number, maxIndividualEvents: number = MAX_INDIVIDUAL_EVENTS) {
+    this.file = file;
+    this.maxIndividualEvents = maxIndividualEvents;
+  }
+
+  readonly attempt = (attempt: Attempt): void => {
+    const { lane, from, to, end, task, failure } = attempt;
+    if (this.single >= this.maxIndividualEvents && end === 'done' && to - from < SUMMARY_MS)
+      return this.summarize(lane, from, to);
+    this.single++;
+    const args = {
+      task: taskText(task.value),
+      attempt: failure?.attempt ?? task.attempts + 1,
+      ...(failure && { error: describeThrown(originalError(failure.error)) }),
+    };
+    this.event(lane, from, to, args.task.slice(0, 60), args, end);
+  };
+
+  lost(lane: number, _from: number, at: number, reason: string): void {
+    // The marker must not occupy its row, because the attempt that crashed is reported after it.
+    const tid = this.rows[lane] ? threadIdOf(lane, 0) : this.placeOf(lane, 0, 0).tid;
+    const ts = Math.round(at * 1_000);
+    this.write({ name: `worker lost: ${reason}`, ph: 'i', s: 't', ts, pid: 1, tid });
+  }
+
+  cancelled(): void {
+    // A task that never ran is not part of the trace.
+  }
+
+  over(_phase: Phase): void {
+    for (const lane of this.summaries.keys()) this.endSummary(lane);
+    this.flush('\n]\n');
+    closeSync(this.file);
+  }
+
+  /** Merges a short attempt into the event of the preceding ones. */
+  private summarize(lane: number, from: number, to: number): void {
+    const summary = this.summaries[lane];
+    if (summary && to - summary.from < SUMMARY_MS) {
+      summary.to = Math.max(summary.to, to);
+      summary.count++;
+      return;
+    }
+    this.endSummary(lane);
+    this.summaries[lane] = { from, to, count: 1 };
+  }
+
+  private endSummary(lane: number): void {
+    const summary = this.summaries[lane];
+    this.summaries[lane] = undefined;
+    if (summary) this.event(lane, summary.from, summary.to, `${summary.count} tasks`, {}, 'done');
+  }
+
+  private event(lane: number, from: number, to: number, name: string, args: object, cat: string): void {
+    this.write({ name, cat, ph: 'X', ...this.placeOf(lane, from, to), pid: 1, args });
+  }
+
+  /**
+   * Returns the row of an event, and its times in whole microseconds. Events of one row may not overlap, so tasks that run at
+   * the same time get rows of their own.
+   */
+  private placeOf(lane: number, from: number, to: number): { ts: number; dur: number; tid: number } {
+    this.rows[lane] ??= [];
+    const rows = this.rows[lane] as number[];
+    const startedAt = Math.round(from * 1_000);
+    let row = rows.findIndex((end) => end <= startedAt + OVERLAP_US);
+    if (row < 0) {
+      row = Math.min(rows.length, MAX_ROWS - 1);
+      const name = `worker ${lane + 1}${row > 0 ? ` (${row + 1})` : ''}`;
+      this.write({ name: 'thread_name', ph: 'M', pid: 1, tid: threadIdOf(lane, row), args: { name } });
+    }
+    const ts = Math.max(startedAt, rows[row] ?? 0);
+    const end = Math.max(ts, Math.round(to * 1_000));
+    rows[row] = end;
+    return { ts, dur: end - ts, tid: threadIdOf(lane, row) };
+  }
+
+  private write(event: object): void {
+    this.text += `,\n${JSON.stringify(event)}`;
+    if (this.text.length > CHUNK) this.flush('');
+  }
+
+  private flush(end: string): void {
+    writeSync(this.file, this.text + end);
+    this.text = '';
+  }
+}

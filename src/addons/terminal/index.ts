@@ -1,0 +1,22 @@
+/**
+ * Shows the progress of a pool in a terminal. Node only.
+ *
+ * @module rearguard/terminal
+ * @group Reference
+ */
+
+export type { MemberState } from '../../quorum/quorum.js';
+export type {
+  Percentiles,
+  Phase,
+  PoolStatus,
+  SolverStatus,
+  WorkerStatus,
+} from '../../quorum/status.js';
+export type { ProgressScreen } from './show-progress.js';
+export {
+  type Progress,
+  type ProgressOptions,
+  showProgress,
+  type Watchable,
+} from './show-progress.js';

@@ -1,0 +1,20 @@
+/**
+ * Workers without threads, for tests.
+ *
+ * @module rearguard/testing
+ * @group Reference
+ */
+
+export type { LinkFault } from '../../options/types.js';
+export type {
+  ResultGenerator,
+  ResultStream,
+  Solve,
+  SolverHooks,
+  SolverModule,
+  SolverResult,
+  Solvers,
+  SolversModule,
+  TaskContext,
+} from '../../solver/types.js';
+export { type InlineWorkerOptions, inlineWorker } from './inline-worker.js';

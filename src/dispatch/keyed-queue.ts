@@ -1,0 +1,408 @@
+import { ArrayQueue, Heap } from '../collections.js';
+import type { Task } from '../task.js';
+import { type KeyRules, LEVEL_MS, NO_KEY, type QueueContext, type SendTime, type TaskQueue } from './types.js';
+
+/** What a keyed queue knows about a task, from when it is queued until it settles and releases its key. */
+export interface Entry {
+  readonly task: Task;
+  readonly group: KeyGroup;
+  /** False once the task has been taken from the queue. */
+  isWaiting: boolean;
+  /** Whether the task counts against the concurrency limit of its key. */
+  holdsKey: boolean;
+  /** Whether the task was requeued, and so still has a slot reserved in an unordered result buffer. */
+  isReturned: boolean;
+  /** Of tasks that could start, the highest rank goes first, then the lowest turn. */
+  rank: number;
+  turn: number;
+  /** Its position in the heap that holds it. */
+  queueIndex: number;
+}
+
+/** The waiting tasks of one key, and how much of its limits is in use. */
+export interface KeyGroup {
+  readonly key: unknown;
+  /** Most keys have one task, which needs no heap. */
+  first: Entry | undefined;
+  rest: Heap<Entry> | undefined;
+  /** Tasks that hold the key, and how many of them wait in this group. */
+  holders: number;
+  waitingHolders: number;
+  /** Attempts that were dispatched in the current period of the rate. */
+  starts: number;
+  /** Number of waiting tasks that the limits would let start now. While it is above 0, `first` is offered to workers. */
+  ready: number;
+  /** Whether tasks are waiting because the rate limit has been reached. */
+  isThrottled: boolean;
+}
+
+export const byRank = (a: Entry, b: Entry): boolean => (a.rank === b.rank ? a.turn < b.turn : a.rank > b.rank);
+
+/**
+ * A requeued task goes first, because it may hold the last slot in the result buffer, without which no other task can
+ * start.
+ */
+export const byArrival = (a: Entry, b: Entry): boolean =>
+  a.isReturned === b.isReturned ? a.task.id < b.task.id : a.isReturned;
+
+function setQueueIndex(value: { queueIndex: number }, at: number): void {
+  value.queueIndex = at;
+}
+
+export const entryHeap = (before: typeof byRank): Heap<Entry> => new Heap<Entry>(before, setQueueIndex);
+
+/** Receives the first task of each key, for as long as the limits let it start. */
+export interface ReadyQueue {
+  addReady(entry: Entry): void;
+  withdraw(entry: Entry): void;
+}
+
+/**
+ * Keeps each key within its concurrency and its rate. Only the first task of a key is ready, so tasks of one key start
+ * in order, and a key with many tasks weighs as much as any other.
+ */
+export class KeyLimits {
+  /** Number of waiting tasks that the limits would let start now. */
+  ready = 0;
+  /** Keys whose tasks may not start. After changing this set, call `update` for the affected groups. */
+  readonly backingOff: Set<unknown> = new Set();
+  private throttled = 0;
+  readonly groups: Map<unknown, KeyGroup> = new Map();
+  /** The attempts that count against a rate, oldest first: their keys, and their times. */
+  private readonly started = new ArrayQueue<KeyGroup>();
+  private readonly startedAt = new ArrayQueue<SendTime>();
+  private readonly rules: KeyRules;
+  private readonly readyQueue: ReadyQueue;
+
+  constructor(rules: KeyRules, readyQueue: ReadyQueue) {
+    this.rules = rules;
+    this.readyQueue = readyQueue;
+  }
+
+  /** When a task that waits for its rate may be able to start; undefined if none waits. */
+  get wakeAt(): number | undefined {
+    return this.throttled > 0 ? this.nextExpiry() : undefined;
+  }
+
+  /** Returns the group for a new task. A task without a key has one to itself. */
+  groupOf(key: unknown): KeyGroup {
+    const known = this.groups.get(key);
+    if (known) return known;
+    const group = {
+      key,
+      first: undefined,
+      rest: undefined,
+      holders: 0,
+      waitingHolders: 0,
+      starts: 0,
+      ready: 0,
+      isThrottled: false,
+    };
+    if (key !== NO_KEY) this.groups.set(key, group);
+    return group;
+  }
+
+  add(entry: Entry): void {
+    const { group } = entry;
+    let behind: Entry | undefined = entry;
+    entry.isWaiting = true;
+    if (entry.holdsKey) group.waitingHolders++;
+    if (!group.first || byArrival(entry, group.first)) {
+      this.setReady(group, 0);
+      behind = group.first;
+      group.first = entry;
+    }
+    if (behind) {
+      group.rest ??= entryHeap(byArrival);
+      group.rest.push(behind);
+    }
+    this.update(group);
+  }
+
+  /**
+   * Takes a ready task out of its group. It holds its key until `release`. Without a `sendTime`, it does not count
+   * against the rate.
+   */
+  start(entry: Entry, sendTime: SendTime | undefined): void {
+    const { group } = entry;
+    this.leave(entry);
+    if (!entry.holdsKey) group.holders++;
+    entry.holdsKey = true;
+    entry.isWaiting = false;
+    if (sendTime && this.rules.rate && group.key !== NO_KEY) {
+      group.starts++;
+      this.started.push(group);
+      this.startedAt.push(sendTime);
+      // The queue may not have been advanced in this round, so expire old attempts first.
+      this.expire(sendTime.at);
+    }
+    this.update(group);
+  }
+
+  /** Takes a task out of its group if it waits there, and frees its key. */
+  release(entry: Entry): void {
+    const { isWaiting } = entry;
+    if (!isWaiting && !entry.holdsKey) return;
+    if (isWaiting) this.leave(entry);
+    if (entry.holdsKey) entry.group.holders--;
+    entry.holdsKey = false;
+    this.update(entry.group);
+  }
+
+  /** Forgets the attempts whose period is over. */
+  expire(now: number): void {
+    while (this.nextExpiry() <= now) {
+      this.startedAt.take();
+      const group = this.started.take();
+      group.starts--;
+      this.update(group);
+    }
+  }
+
+  /** Offers or withdraws the first task of a group, and forgets a key that is not in use. */
+  update(group: KeyGroup): void {
+    const { concurrency, rate } = this.rules;
+    const waiting = group.first ? 1 + (group.rest?.size ?? 0) : 0;
+    const allowed = rate ? rate.limit - group.starts : waiting;
+    const isBackingOff = this.backingOff.size > 0 && this.backingOff.has(group.key);
+    this.setReady(
+      group,
+      isBackingOff ? 0 : Math.min(waiting, allowed, concurrency - group.holders + group.waitingHolders),
+    );
+    const isThrottled = waiting > 0 && allowed === 0;
+    this.throttled += Number(isThrottled) - Number(group.isThrottled);
+    group.isThrottled = isThrottled;
+    if (waiting + group.holders + group.starts === 0) this.groups.delete(group.key);
+  }
+
+  private nextExpiry(): number {
+    return (this.startedAt.peek()?.at ?? Number.POSITIVE_INFINITY) + (this.rules.rate?.interval ?? 0);
+  }
+
+  private leave(entry: Entry): void {
+    const { group } = entry;
+    if (entry.holdsKey) group.waitingHolders--;
+    if (entry === group.first) {
+      this.setReady(group, 0);
+      group.first = group.rest?.pop();
+    } else group.rest?.removeAt(entry.queueIndex);
+  }
+
+  private setReady(group: KeyGroup, ready: number): void {
+    if (group.ready === 0 && ready > 0) this.readyQueue.addReady(group.first as Entry);
+    else if (group.ready > 0 && ready === 0) this.readyQueue.withdraw(group.first as Entry);
+    this.ready += ready - group.ready;
+    group.ready = ready;
+  }
+}
+
+/**
+ * Tracks the slots reserved in an ordered result buffer: one for every task up to the highest `seq` that was dequeued.
+ *
+ * An overtaken task also keeps a slot. Otherwise, later results could fill the buffer while they wait for it, and the
+ * stream would deadlock.
+ */
+export class ResultSlots {
+  /** The highest `seq` that was taken from the queue. */
+  private highest = -1;
+  /** Removed tasks beyond `highest`, in order. They need no slot. */
+  private readonly removed: number[] = [];
+
+  /** Whether the task already has a slot. */
+  has(seq: number): boolean {
+    return seq <= this.highest;
+  }
+
+  /**
+   * Returns how many more slots are reserved once `seq` is taken: one for the task itself and one for each task that it
+   * overtakes.
+   */
+  cost(seq: number): number {
+    return this.has(seq) ? 0 : seq - this.highest - this.removedBefore(seq);
+  }
+
+  take(seq: number): void {
+    if (this.has(seq)) return;
+    this.highest = seq;
+    this.removed.splice(0, this.removedBefore(seq));
+  }
+
+  /** Records that a task was removed and will never be taken. */
+  remove(seq: number): void {
+    if (seq === this.highest + 1) this.highest = seq;
+    else if (!this.has(seq)) this.removed.splice(this.removedBefore(seq), 0, seq);
+  }
+
+  private removedBefore(seq: number): number {
+    let low = 0;
+    let high = this.removed.length;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.removed[middle] as number) < seq) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+/**
+ * The queue for tasks that have a `key`. Tasks are grouped by key. The first task of a group is ready when the limits
+ * of its key allow it, and ready tasks are taken by rank.
+ */
+export class KeyedQueue implements TaskQueue, ReadyQueue {
+  size = 0;
+  returned = 0;
+  private readonly context: QueueContext;
+  private readonly entries = new Map<number, Entry>();
+  private readonly limits: KeyLimits;
+  private readonly candidates = entryHeap(byRank);
+  private readonly returnedCandidates = entryHeap(byRank);
+  private readonly resultSlots: ResultSlots | undefined;
+  private readonly rules: KeyRules;
+  private turns = 0;
+
+  constructor(rules: KeyRules, ordered: boolean, context: QueueContext) {
+    this.rules = rules;
+    this.context = context;
+    this.limits = new KeyLimits(rules, this);
+    this.resultSlots = ordered ? new ResultSlots() : undefined;
+  }
+
+  get ready(): number {
+    return this.limits.ready;
+  }
+
+  /** Prefetching is disabled under a rate limit, because the rate counts tasks when they are sent. */
+  get startsImmediately(): boolean {
+    return this.rules.rate !== undefined;
+  }
+
+  get wakeAt(): number | undefined {
+    return this.limits.wakeAt;
+  }
+
+  advance(): void {
+    this.limits.expire(this.context.now);
+  }
+
+  peek(fresh: number): Task | undefined {
+    return this.next(fresh)?.task;
+  }
+
+  push(task: Task): void {
+    const entry: Entry = {
+      task,
+      group: this.limits.groupOf(task.key),
+      isWaiting: true,
+      holdsKey: false,
+      isReturned: false,
+      rank: 0,
+      turn: task.id,
+      queueIndex: -1,
+    };
+    this.entries.set(task.id, entry);
+    this.size++;
+    this.limits.add(entry);
+  }
+
+  putBack(tasks: readonly Task[]): void {
+    for (const task of tasks) {
+      const entry = this.entries.get(task.id) as Entry;
+      entry.isReturned = !this.resultSlots;
+      this.size++;
+      this.returned++;
+      this.limits.add(entry);
+    }
+  }
+
+  take(count: number, fresh: number): Task[] {
+    const taken: Task[] = [];
+    let capacity = fresh;
+    while (taken.length < count) {
+      const entry = this.next(capacity);
+      if (!entry || (entry.task.suspect && taken.length > 0)) break;
+      capacity -= this.cost(entry);
+      taken.push(this.start(entry));
+      if (entry.task.suspect) break;
+    }
+    return taken;
+  }
+
+  setBackoff(key: unknown, isBackingOff: boolean): void {
+    const { limits } = this;
+    if (isBackingOff) limits.backingOff.add(key);
+    else limits.backingOff.delete(key);
+    if (key !== NO_KEY) return limits.update(limits.groupOf(key));
+    for (const { group } of this.entries.values()) if (group.key === NO_KEY) limits.update(group);
+  }
+
+  awaitsKey(key: unknown): boolean {
+    return this.limits.groups.get(key)?.first !== undefined;
+  }
+
+  settled(tasks: readonly Task[]): void {
+    for (const { id } of tasks) {
+      const entry = this.entries.get(id);
+      if (entry) this.forget(entry);
+    }
+  }
+
+  skip({ seq }: Task): void {
+    this.resultSlots?.remove(seq);
+  }
+
+  remove(task: Task): boolean {
+    const entry = this.entries.get(task.id);
+    if (!entry?.isWaiting) return false;
+    this.size--;
+    if (this.cost(entry) === 0) this.returned--;
+    this.resultSlots?.remove(task.seq);
+    this.forget(entry);
+    return true;
+  }
+
+  clear(): Task[] {
+    return [...this.entries.values()].map(({ task }) => task).filter((task) => this.remove(task));
+  }
+
+  addReady(entry: Entry): void {
+    const { task, holdsKey } = entry;
+    // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
+    // round-robin.
+    const movesToBack = this.rules.fair && !holdsKey;
+    if (movesToBack) entry.turn = this.turns++;
+    if (!this.resultSlots) entry.rank = task.priority * LEVEL_MS - (movesToBack ? this.context.now : task.queuedAt);
+    if (entry.isReturned) return this.returnedCandidates.push(entry);
+    this.candidates.push(entry);
+  }
+
+  withdraw(entry: Entry): void {
+    (entry.isReturned ? this.returnedCandidates : this.candidates).removeAt(entry.queueIndex);
+  }
+
+  private next(fresh: number): Entry | undefined {
+    const first = this.candidates.peek();
+    const again = this.returnedCandidates.peek();
+    return !first || this.cost(first) > fresh || (again && byRank(again, first)) ? again : first;
+  }
+
+  /** Returns how many additional slots in the result buffer a task needs. */
+  private cost({ task, isReturned }: Entry): number {
+    return this.resultSlots ? this.resultSlots.cost(task.seq) : Number(!isReturned);
+  }
+
+  private start(entry: Entry): Task {
+    this.size--;
+    // The task takes one slot with it. The others are reserved for the tasks that it overtakes.
+    this.returned += this.cost(entry) - 1;
+    this.resultSlots?.take(entry.task.seq);
+    // A task that is passed over makes no attempt, so it does not count against a rate.
+    this.limits.start(entry, entry.task === this.context.deferredRetry ? undefined : this.context.sendTime);
+    return entry.task;
+  }
+
+  private forget(entry: Entry): void {
+    this.limits.release(entry);
+    this.entries.delete(entry.task.id);
+  }
+}

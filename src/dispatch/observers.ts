@@ -1,0 +1,105 @@
+import type { Phase } from '../quorum/status.js';
+import type { FailedAttempt, StreamId, Task, WorkerId } from '../task.js';
+
+/** Why a worker was lost, as reported to observers. */
+export interface ObservedLoss {
+  readonly reason: string;
+  readonly exitCode: number | undefined;
+  readonly cause: unknown;
+}
+
+/**
+ * Watches a pool. Task events are reported once per batch, just before the pool acts on them. Methods must not throw.
+ */
+export interface Observer {
+  /** Whether `done` needs the running time of each task instead of the mean of its batch. Read for every batch. */
+  readonly wantsTimes?: boolean;
+  /** Called first, with the name of the solver of each open stream that has one. The pool keeps the map up to date. */
+  attached?(solvers: ReadonlyMap<StreamId, string>): void;
+  /** A stream was opened, for a scheduler or for `run()` calls. Called in the async context of the code that opened it. */
+  opened?(stream: StreamId, isCallStream?: boolean): void;
+  /** `run()` was called; its task gets number `index` in the stream. Called in the async context of the caller. */
+  called?(stream: StreamId, index: number): void;
+  /** Returns one value per task to send along with it. Solvers find the value in their context. */
+  carried?(tasks: readonly Task[]): readonly unknown[] | undefined;
+  /** The tasks are sent to a worker. `at` is the time on the pool's clock in ms, here and below. */
+  started?(worker: WorkerId, tasks: readonly Task[], at: number): void;
+  /** The tasks are done. `times` is the running time of each task in ms, or one number if only the mean is known. */
+  done?(worker: WorkerId, tasks: readonly Task[], times: readonly number[] | number, at: number): void;
+  /**
+   * Called before a task fails permanently in a stream that records its failures. It must eventually call `end`, either
+   * with a reason to cancel the task instead, or without one to let it fail.
+   */
+  readonly deferFailure?: (error: Error, end: (reason?: Error) => void) => void;
+  failed?(task: Task, last: FailedAttempt, at: number): void;
+  /** An attempt failed or threw a `RetryAfterError`, and the task is retried after `delay`; undefined: when a notifier emits. */
+  retried?(task: Task, last: FailedAttempt, delay: number | undefined, at: number): void;
+  cancelled?(tasks: readonly Task[], reason: unknown, at: number): void;
+  over?(stream: StreamId): void;
+  workerReady?(worker: WorkerId): void;
+  workerLost?(worker: WorkerId, loss: ObservedLoss): void;
+  /** The worker stopped because the pool told it to. */
+  workerStopped?(worker: WorkerId): void;
+  phase?(phase: Phase): void;
+}
+
+/** Passes the events of a pool on to its observers. */
+export class ObserverHub {
+  all: readonly Observer[] = [];
+  private readonly solvers = new Map<StreamId, string>();
+
+  /** Adds an observer. Returns a function that removes it. */
+  add(observer: Observer): () => void {
+    observer.attached?.(this.solvers);
+    this.all = [...this.all, observer];
+    return () => {
+      this.all = this.all.filter((each) => each !== observer);
+    };
+  }
+
+  get wantsTimes(): boolean {
+    return this.all.some((each) => each.wantsTimes);
+  }
+
+  get failureDeferrer(): Observer | undefined {
+    return this.all.find((each) => each.deferFailure);
+  }
+
+  opened(id: StreamId, solver: string | undefined, isCallStream: boolean): void {
+    if (solver !== undefined) this.solvers.set(id, solver);
+    for (const each of this.all) each.opened?.(id, isCallStream);
+  }
+
+  called(stream: StreamId, index: number): void {
+    for (const each of this.all) each.called?.(stream, index);
+  }
+
+  carried(tasks: readonly Task[]): readonly unknown[] | undefined {
+    for (const each of this.all) {
+      const carried = each.carried?.(tasks);
+      if (carried) return carried;
+    }
+    return undefined;
+  }
+
+  closed(stream: StreamId): void {
+    this.solvers.delete(stream);
+    for (const each of this.all) each.over?.(stream);
+  }
+
+  phase(phase: Phase): void {
+    for (const each of this.all) each.phase?.(phase);
+  }
+
+  workerReady(id: WorkerId): void {
+    for (const each of this.all) each.workerReady?.(id);
+  }
+
+  workerLost(id: WorkerId, loss: ObservedLoss): void {
+    for (const each of this.all) each.workerLost?.(id, loss);
+  }
+
+  workerStopped(id: WorkerId): void {
+    for (const each of this.all) each.workerStopped?.(id);
+  }
+}

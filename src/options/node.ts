@@ -1,0 +1,79 @@
+import { unsupportedReason } from '#platform';
+import { OptionError } from '../errors.js';
+import { isPolluted } from '../interop.js';
+import {
+  type Checked,
+  invalidOption,
+  isRecord,
+  megabytes,
+  need,
+  nested,
+  oneOf,
+  or,
+  type Rule,
+  type Rules,
+  text,
+} from './rules.js';
+import type { PoolOptions } from './types.js';
+
+/** The options that have an effect only in Node, Bun and Deno, with their defaults. */
+export type CheckedNodeOptions = Checked<
+  Pick<PoolOptions, 'isolation' | 'resourceLimits' | 'execArgv'>,
+  'isolation'
+> & { readonly env: Readonly<Record<string, string>> | undefined };
+
+const stack: Rule<number | undefined> = or(
+  need('a number of at least 0.5', (input) => Number.isFinite(input) && input >= 0.5),
+);
+
+const env: Rule<Record<string, string>> = (input, option) => {
+  if (!isRecord(input)) throw invalidOption(option, input, 'an object of strings');
+  // A Map or a promise has no properties, so the workers would have no variables.
+  if (Object.prototype.toString.call(input) !== '[object Object]' || Symbol.iterator in input) {
+    const { message } = invalidOption(option, input, 'an object of strings (for a Map, use Object.fromEntries)');
+    // The error does not carry the value, which may contain secrets.
+    throw new OptionError(option, undefined, message);
+  }
+  const variables: [string, string][] = [];
+  for (const name in input) {
+    const value: unknown = isPolluted(input, name) ? undefined : Reflect.get(input, name);
+    // A variable whose value is `undefined` would reach a Node worker as the text "undefined".
+    if (value !== undefined) variables.push([name, text(value, `${option}.${name}`)]);
+  }
+  return Object.fromEntries(variables);
+};
+
+const strings = need<readonly string[]>(
+  'an array of strings',
+  (input: unknown) => Array.isArray(input) && input.every((each) => typeof each === 'string'),
+);
+
+/** Rejects an otherwise valid option that the current runtime does not support. */
+const ifSupported =
+  <V>(rule: Rule<V>): Rule<V> =>
+  (input, option) => {
+    const value = rule(input, option);
+    const reason = unsupportedReason(option as Parameters<typeof unsupportedReason>[0], value);
+    // The environment may contain secrets, and an uncaught error is printed with all of its properties.
+    if (reason) throw new OptionError(option, option === 'env' ? undefined : input, reason);
+    return value;
+  };
+
+/** The rules for these options. The browser build uses `no-node-option-rules.ts`. */
+export const nodeRules: Rules<CheckedNodeOptions> = {
+  isolation: or(ifSupported(oneOf('thread', 'process')), 'thread'),
+  resourceLimits: or(
+    ifSupported(
+      nested({
+        maxOldGenerationSizeMb: megabytes,
+        maxYoungGenerationSizeMb: megabytes,
+        codeRangeSizeMb: megabytes,
+        // A stack that is too small makes Node crash the whole process.
+        stackSizeMb: stack,
+      }),
+    ),
+  ),
+  env: or(ifSupported(env)),
+  // A copy, so that later workers get the same flags.
+  execArgv: or(ifSupported((input, option) => [...strings(input, option)])),
+};

@@ -1,0 +1,164 @@
+import { DEVELOPMENT } from '#development';
+import { suggestForString, WORKER_EXAMPLE, WORKER_FORMS } from '#platform';
+import { OptionError } from '../errors.js';
+import { isThenable, safeOptions } from '../interop.js';
+import { isSerializer, type Serializer } from '../protocol/serializer.js';
+import type { Solve, SolverHooks, SolverNames } from '../solver/types.js';
+import type { InlineLinks } from '../workers/inline-link.js';
+import type { ExternalWorker } from '../workers/link.js';
+import { callable, invalidOption, need, nested, or, type Rule, reading } from './rules.js';
+import type { LinkFault } from './types.js';
+
+/** The checked `worker` option. */
+export type CheckedWorker<T = unknown, R = unknown> =
+  | { readonly kind: 'url'; readonly url: URL }
+  /** `create` creates one worker. Its return value is not checked here. */
+  | { readonly kind: 'factory'; readonly create: () => unknown }
+  | ExternalWorker
+  /** Runs on this thread. */
+  | {
+      readonly kind: 'inline';
+      readonly solve: Solve<T, R>;
+      readonly hooks: SolverHooks;
+      readonly solverNames?: SolverNames;
+      /** With an `solverNames`: the functions of the user that `solve` calls. */
+      readonly functions?: readonly unknown[];
+      /** Faults to inject into its messages. */
+      readonly faults: readonly LinkFault[];
+      /** Starts the worker; `undefined`: the default of this platform. */
+      readonly links?: InlineLinks;
+    };
+
+export const serializerRule: Rule<Serializer | undefined> = or(
+  need('an object with the functions encode and decode, such as new Packr() of msgpackr', isSerializer),
+);
+
+/** Checks the hooks of a solver that runs on this thread. */
+export const checkHooks: Rule<object> = nested({
+  setup: or(callable()),
+  teardown: or(callable()),
+  onBroadcast: or(callable()),
+  serializer: serializerRule,
+});
+
+/** Whether the function must be called with `new`. Bundlers generate functions that return workers, but no classes. */
+export const isClass = (given: object): boolean =>
+  Object.getOwnPropertyDescriptor(given, 'prototype')?.writable === false;
+
+/** The correct form to suggest if a worker class was given. */
+export const suggestFactory = ({ name }: { readonly name: string }): string =>
+  `a function that creates a worker: () => new ${name || 'Worker'}(…), not the class itself`;
+
+/** Returns the given URL, or `undefined` if it is not a URL. Throws if no worker can be started from it. */
+export function checkWorkerUrl(option: string, given: unknown, allowedProtocols: readonly string[]): URL | undefined {
+  const { href, protocol } = given as Record<string, unknown>;
+  // Not `instanceof URL`, because jsdom and other realms have their own URL class.
+  if (typeof href !== 'string' || typeof protocol !== 'string') return undefined;
+  // A URL in a build of webpack may have the property `type`: see `UrlOfBundle`.
+  if (allowedProtocols.includes(protocol)) return Object.assign(new URL(href), given);
+  // A bundler that does not recognize a worker file replaces its URL with a path.
+  const reason = protocol ? `not ${protocol}` : 'not a path: use rearguard/plugin';
+  throw invalidOption(option, href, `a URL with ${allowedProtocols.join(' or ')} (${reason})`);
+}
+
+const FUNCTION_WITH_PARAMETERS =
+  'worker must be a worker file: got a function with parameters, which cannot be sent to a thread. ' +
+  `Move it to a file and pass ${WORKER_EXAMPLE}. To run it on this thread, use inlineWorker of rearguard/testing. ` +
+  'If it creates a Worker, wrap it: () => new MyWorker()';
+
+/**
+ * Determines the kind of a worker. A function is a factory of workers, and must have no required parameters.
+ *
+ * @param allowedProtocols - URL protocols from which this platform can start a worker, such as `['file:', 'data:']`
+ * @throws OptionError: missing, a string, a function with parameters, a running worker, a URL with another protocol, or something else
+ */
+export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly string[]): CheckedWorker<T, R> {
+  return reading('worker', worker, () => {
+    if (worker === undefined || worker === null)
+      throw new OptionError('worker', worker, `worker is missing: pass ${WORKER_FORMS}`);
+    if (typeof worker === 'function') {
+      if (isClass(worker)) throw invalidOption('worker', worker, suggestFactory(worker));
+      if (worker.length > 0) throw new OptionError('worker', worker, FUNCTION_WITH_PARAMETERS);
+      return { kind: 'factory', create: worker as () => unknown };
+    }
+    if (typeof worker === 'string') throw invalidOption('worker', worker, suggestForString(worker));
+    if (DEVELOPMENT && isThenable(worker))
+      throw invalidOption('worker', worker, `${WORKER_FORMS}, not a promise of it`);
+    const url = checkWorkerUrl('worker', worker, allowedProtocols);
+    if (url) return { kind: 'url', url };
+    const {
+      kind,
+      solve,
+      hooks = {},
+      faults = [],
+      links,
+      tasks,
+      postMessage,
+    } = safeOptions(worker as Record<string, unknown>);
+    if (kind === 'external' && typeof links === 'function') return worker as ExternalWorker;
+    if (typeof solve === 'function') {
+      checkHooks(hooks, 'worker.hooks');
+      const { solverNames, solvers } = worker as { solverNames?: SolverNames; solvers?: object };
+      return {
+        kind: 'inline',
+        solve: solve as Solve<T, R>,
+        hooks: hooks as SolverHooks,
+        ...(solverNames && { solverNames, functions: Object.values(solvers ?? {}) }),
+        // Already checked by `inlineWorker`.
+        faults: faults as readonly LinkFault[],
+        ...(typeof links === 'function' && { links: links as InlineLinks }),
+      };
+    }
+    if (!DEVELOPMENT) throw invalidOption('worker', worker, WORKER_FORMS);
+    if (typeof tasks === 'function')
+      throw invalidOption('worker', worker, 'what exposeSolver returned, not exposeScheduler');
+    if ('quorum$' in Object(worker))
+      throw new OptionError('worker', worker, 'worker must be a worker, not a pool: use solveWith(pool)');
+    if (typeof postMessage === 'function')
+      throw invalidOption('worker', worker, 'a function that creates workers: () => new Worker(…)');
+    // `workerPool` takes the worker among its options, and so do piscina and tinypool, under the name `filename`.
+    const key = ['worker', 'filename'].find((each) => Object.hasOwn(worker, each));
+    if (key) {
+      const advice = `write createPool(worker, options) or solveWith(worker, options), where worker is ${WORKER_FORMS}`;
+      throw new OptionError('worker', worker, `worker must be passed directly, not as { ${key} }: ${advice}`);
+    }
+    const name = exportedSolver(worker);
+    throw invalidOption(
+      'worker',
+      worker,
+      name === undefined ? WORKER_FORMS : `the solver of the module: its export "${name}"`,
+    );
+  });
+}
+
+/** Finds the solver among the exports if a whole module was given. */
+function exportedSolver(module: object): string | undefined {
+  return Object.keys(module).find(
+    (name) => typeof (Reflect.get(module, name) as { solve?: unknown } | null | undefined)?.solve === 'function',
+  );
+}
+
+/** How tasks are passed to a worker, as set by `namedSolver`, `spreadArgs` and `withPayload`. */
+export interface Adapters {
+  readonly solver: string | undefined;
+  readonly spread: boolean | undefined;
+  readonly payload: ((task: unknown) => unknown) | undefined;
+}
+
+/** A worker or a pool with its adapters. `target` is checked when it is used, and is never adapted itself. */
+export class AdaptedWorker {
+  readonly target: unknown;
+  readonly adapters: Adapters;
+
+  constructor(worker: unknown, added: Partial<Adapters>) {
+    const { target, adapters } = unwrapWorker(worker);
+    this.target = target;
+    this.adapters = { ...adapters, ...added };
+  }
+}
+
+/** Separates a worker or a pool from its adapters, if it has any. */
+export function unwrapWorker(worker: unknown): AdaptedWorker {
+  if (worker instanceof AdaptedWorker) return worker;
+  return { target: worker, adapters: { solver: undefined, spread: undefined, payload: undefined } };
+}

@@ -1,0 +1,61 @@
+import { isThenable } from '../interop.js';
+import { encodeError } from '../protocol/errors.js';
+import type { Notice, StartFrame } from '../protocol/handshake.js';
+import type { Control, WorkerChannel } from './types.js';
+
+/**
+ * Returns the receiver for the frames of a thread or process. The first frame starts it in one of its roles, and that
+ * role gets all later frames.
+ */
+export function acceptStart(control: Control, transport: Omit<WorkerChannel, 'listen'>): (frame: unknown) => void {
+  const notify = (rearguard: Notice): void => transport.post({ rearguard });
+  const channel: WorkerChannel = {
+    ...transport,
+    listen(listener) {
+      receive = listener;
+    },
+  };
+  let receive = (message: unknown): void => {
+    const frame = message as StartFrame;
+    try {
+      if (frame.type === 'connect')
+        notify({ type: 'started', heapLimitMb: control.connect(channel, frame.workerInit) });
+      else if (frame.type === 'schedule') {
+        control.schedule(channel, frame.data, frame.reportsCloneLoss);
+        notify({ type: 'started' });
+      }
+    } catch (error) {
+      notify({ type: 'start-failed', error: encodeError(error) });
+    }
+  };
+  return (frame) => receive(frame);
+}
+
+/** A worker of Node, of the browser, or of a library that imitates one of them. */
+interface WorkerThread {
+  postMessage(data: unknown): void;
+  terminate(): unknown;
+  on?(event: 'error', listener: () => void): unknown;
+}
+
+function isWorkerThread(value: unknown): value is WorkerThread {
+  if (typeof value !== 'object' || value === null) return false;
+  const { postMessage, terminate } = value as Partial<WorkerThread>;
+  return typeof postMessage === 'function' && typeof terminate === 'function';
+}
+
+/**
+ * Terminates a worker that was created by mistake, and returns whether the value was one. For a promise it returns
+ * false, and terminates the worker once it is there.
+ */
+export function terminateStrayWorker(created: unknown): boolean {
+  if (isThenable(created)) {
+    Promise.resolve(created).then(terminateStrayWorker, () => undefined);
+    return false;
+  }
+  if (!isWorkerThread(created)) return false;
+  // Without a listener, an `error` event of a Node worker would be thrown in this thread.
+  created.on?.('error', () => undefined);
+  new Promise((resolve) => resolve(created.terminate())).catch(() => undefined);
+  return true;
+}

@@ -1,0 +1,215 @@
+import type { Buffer } from 'node:buffer';
+import type { ChildProcess, SpawnOptions } from 'node:child_process';
+import { closeSync } from 'node:fs';
+import type { Readable, Writable } from 'node:stream';
+import { fileURLToPath } from 'node:url';
+import { isMainThread } from 'node:worker_threads';
+import { safeOptions } from '../../../interop.js';
+import type { ResourceLimits } from '../../../options/types.js';
+import { decodeError } from '../../../protocol/errors.js';
+import { noticeOf } from '../../../protocol/handshake.js';
+import { clearTimeout, setTimeout } from '../../../timers.js';
+import type { Killed, RawThread, ThreadEvents, ThreadOptions, WorkerCarrier, WorkerSource } from '../../types.js';
+import { type DebugPort, takeDebugPort } from '../debugging.js';
+import { environmentOf, type WorkerEnvironment } from '../environment.js';
+import { DOWN, LIFELINE, UP, workerProcess } from '../marks.js';
+import {
+  checkNestingDepth,
+  findLoader,
+  isOwnEntry,
+  loadRequest,
+  resolveWorkerFile,
+  warnOfMissingSolver,
+} from '../worker-file.js';
+import { MessageReader, toBytes } from './framing.js';
+import { LinkLeaseFile, openUnnamedFile } from './lease-file.js';
+import { HAS_GROUP, preloadFlags } from './preload.js';
+
+/** Time that a worker process may live on after it has closed its pipe to the pool, in ms. */
+const CLOSED_MS = 500;
+
+/** Prepares a worker process, which starts when its link asks for a thread. */
+export const openProcess = (slots: number): WorkerCarrier => new WorkerProcess(slots);
+
+class WorkerProcess implements WorkerCarrier {
+  readonly leaseFile: LinkLeaseFile;
+  private debugPort: DebugPort | undefined;
+  /** Undefined unless it has started. */
+  private child: ChildProcess | undefined;
+  /** The fatal error that the process reported before it exited. */
+  private fatal: { readonly error: unknown } | undefined;
+
+  constructor(slots: number) {
+    this.leaseFile = new LinkLeaseFile(slots);
+  }
+
+  startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread {
+    if (source.kind !== 'url') throw new TypeError('a worker process needs the URL of a file, not a function');
+    const file = resolveWorkerFile(source.url);
+    checkNestingDepth(file);
+    const environment = environmentOf(options, true);
+    const leases = this.leaseFile.open();
+    this.debugPort = takeDebugPort(environment);
+    let child: ChildProcess;
+    try {
+      child = start(file, options, environment, leases, this.debugPort);
+    } catch (error) {
+      this.release();
+      throw error;
+    }
+    if (this.debugPort) this.debugPort.pid = child.pid;
+    // Without a pid, the spawn has failed and there are no pipes.
+    if (child.pid !== undefined) this.child = child;
+    this.listen(child, events);
+    child.stdout?.pipe(process.stdout, { end: false });
+    child.stderr?.pipe(process.stderr, { end: false });
+    return {
+      post: (message) => this.post(message),
+      async terminate() {
+        if (child.exitCode === null && child.signalCode === null) killGroup(child);
+        child.kill('SIGKILL');
+      },
+      keepProcessAlive: (keeps) => {
+        if (!this.child) return;
+        const call = keeps ? 'ref' : 'unref';
+        child[call]();
+        for (const pipe of child.stdio) if (!pipe?.destroyed) (pipe as unknown as NodeJS.RefCounted | null)?.[call]();
+      },
+    };
+  }
+
+  private release(): void {
+    this.leaseFile.close();
+    this.debugPort?.release();
+  }
+
+  private post(message: unknown): void {
+    const bytes = toBytes(message);
+    const down = this.child?.stdio[DOWN] as Writable | undefined;
+    if (down?.writable) down.write(bytes);
+  }
+
+  private listen(child: ChildProcess, events: ThreadEvents): void {
+    let end: { readonly code: number | null; readonly signal: NodeJS.Signals | null } | undefined;
+    let timer: NodeJS.Timeout | undefined;
+    let hasClosed = false;
+    const finish = (): void => {
+      if (!end || !this.leaseFile.isOpen) return;
+      clearTimeout(timer);
+      this.release();
+      // Another process may still hold them open.
+      for (const pipe of this.child?.stdio ?? []) pipe?.destroy();
+      if (this.fatal) events.error(this.fatal.error);
+      const killed = killedBy(end.signal);
+      events.exit(end.code ?? undefined, undefined, killed && hasClosed ? { ...killed, what: CLOSED } : killed);
+    };
+    child.on('error', (error) => {
+      // It did not start, so there is no `exit`.
+      if (this.child) return;
+      this.fatal = { error };
+      end = { code: null, signal: null };
+      finish();
+    });
+    if (!this.child) return;
+    const up = child.stdio[UP] as Readable;
+    const reader = new MessageReader((message) => {
+      const notice = noticeOf(message);
+      if (notice?.type === 'no-solver') warnOfMissingSolver(notice.file, notice.reason);
+      else if (notice?.type !== 'died') events.message(message);
+      else if (notice.isFatal) this.fatal = { error: decodeError(notice.error) };
+    }, events.unreadable);
+    up.on('data', (chunk: Buffer) => reader.push(chunk));
+    // A pipe can fail when the process exits. The exit itself is reported separately.
+    for (const fd of [DOWN, UP, LIFELINE]) child.stdio[fd]?.on('error', () => undefined);
+
+    child.once('exit', (code, signal) => {
+      end = { code, signal };
+      killGroup(child);
+      clearTimeout(timer);
+      // A process that has left the group may hold a pipe open.
+      timer = setTimeout(finish, CLOSED_MS);
+    });
+    // After `close`, all messages and output of the process have arrived.
+    child.once('close', finish);
+    up.once('close', () => {
+      if (end) return;
+      // Without its pipe, the process is of no use.
+      timer = setTimeout(() => {
+        hasClosed = true;
+        child.kill('SIGKILL');
+      }, CLOSED_MS);
+    });
+  }
+}
+
+function start(
+  file: URL,
+  options: ThreadOptions,
+  { flags, env, cwd }: WorkerEnvironment,
+  leaseFd: number,
+  debugPort: DebugPort | undefined,
+): ChildProcess {
+  // Only the main process counts as the program, not a worker that runs the same file.
+  const isProgram = !workerProcess() && isMainThread && isOwnEntry(file);
+  const loader = findLoader(file);
+  const args = [
+    ...[...flags, ...(debugPort?.flags ?? [])].flat(),
+    ...limitFlags(options.resourceLimits),
+    ...preloadFlags(isProgram, debugPort?.waits, options.workerData !== undefined),
+    ...(loader ? [fileURLToPath(loader), loadRequest(file, options)] : [fileURLToPath(file)]),
+  ];
+  // The Electron executable behaves as Node only with this variable.
+  if (process.versions.electron) env.ELECTRON_RUN_AS_NODE = '1';
+  // Loaded only now, because most pools have no processes.
+  const { spawn } = process.getBuiltinModule('node:child_process');
+  const { serialize } = process.getBuiltinModule('node:v8');
+  const dataFds = options.workerData === undefined ? [] : [openUnnamedFile(serialize(options.workerData))];
+  try {
+    return spawn(process.execPath, args, {
+      __proto__: null,
+      cwd,
+      env,
+      // In a separate process group, terminal signals reach neither the worker nor its subprocesses.
+      detached: HAS_GROUP,
+      stdio: ['ignore', stdioOf('stdout'), stdioOf('stderr'), 'pipe', 'pipe', 'pipe', leaseFd, ...dataFds],
+      windowsHide: true,
+    } as SpawnOptions);
+  } finally {
+    for (const fd of dataFds) closeSync(fd);
+  }
+}
+
+/** A worker process prints where a thread would, even if the application has replaced the streams of this process. */
+const stdioOf = (stream: 'stdout' | 'stderr'): number | 'pipe' | 'inherit' =>
+  isMainThread ? (process[stream].fd ?? 'pipe') : 'inherit';
+
+/** Kills the subprocesses of a worker. Call it no later than the worker's exit, because the group id may be reused. */
+function killGroup({ pid }: ChildProcess): void {
+  try {
+    if (HAS_GROUP && pid) process.kill(-pid, 'SIGKILL');
+  } catch {
+    // The process group is already empty.
+  }
+}
+
+const CLOSED = 'closed its connection to the pool';
+
+/** Likely causes of these signals, for error messages. */
+const HINTS: Partial<Record<NodeJS.Signals, string>> = {
+  SIGABRT: ', as after process.abort() or when its heap is full',
+  SIGKILL: ', as when the memory of the machine or container is full',
+};
+
+const killedBy = (signal: NodeJS.Signals | null): Killed | undefined =>
+  signal ? { signal, what: `was killed by ${signal}${HINTS[signal] ?? ''}` } : undefined;
+
+/** Converts `resourceLimits` to the equivalent V8 flags. */
+function limitFlags(limits: ResourceLimits | undefined): string[] {
+  const { maxOldGenerationSizeMb: oldMb, maxYoungGenerationSizeMb: youngMb, stackSizeMb } = safeOptions(limits);
+  return [
+    ...(oldMb ? [`--max-old-space-size=${Math.ceil(oldMb)}`] : []),
+    // The young generation has three semi-spaces.
+    ...(youngMb ? [`--max-semi-space-size=${Math.ceil(youngMb / 3)}`] : []),
+    ...(stackSizeMb ? [`--stack-size=${Math.floor(stackSizeMb * 1024)}`] : []),
+  ];
+}

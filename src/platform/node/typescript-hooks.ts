@@ -1,0 +1,164 @@
+import { readFileSync, statSync } from 'node:fs';
+import { createRequire, type LoadHook, Module, type ResolveHook } from 'node:module';
+import { dirname } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import type { TestRunner } from './flags.js';
+import { alternativePaths, isTypeScript } from './resolve.js';
+import { attempt } from './runtime.js';
+
+// Test runners compile only the modules in their own sandbox. A worker uses the compiler that is installed with them.
+
+/** Compiles one TypeScript file, without checking its types. Throws if it has a syntax error. */
+export type Compile = (source: string, path: string) => string;
+
+interface Compiler {
+  /** A chain of packages, each a dependency of the one before. The last one is the compiler. */
+  readonly packages: readonly string[];
+  // biome-ignore lint/suspicious/noExplicitAny: The packages belong to the application, so their types are not available.
+  create(api: any, runner: TestRunner): Compile;
+}
+
+/** The options for both compilers of Vite. Vitest provides `__dirname` and `__filename` even in ES modules. */
+const vitestOptions = (path: string) => ({
+  target: `node${process.versions.node}`,
+  define: { __dirname: JSON.stringify(dirname(path)), __filename: JSON.stringify(path) },
+});
+
+/** Vite 8 and later. */
+const oxc: Compiler = {
+  packages: ['vitest/package.json', 'vite/package.json', 'rolldown/utils'],
+  create: (api) => (source, path) => {
+    const { code, errors } = api.transformSync(path, source, vitestOptions(path));
+    if (errors.length > 0) throw new SyntaxError(errors[0].message);
+    return code;
+  },
+};
+
+/** Vite 7 and earlier. Unlike `transformSync`, `buildSync` reads tsconfig.json. */
+const esbuild: Compiler = {
+  packages: ['vitest/package.json', 'vite/package.json', 'esbuild'],
+  create: (api) => (_source, path) => {
+    const options = { ...vitestOptions(path), entryPoints: [path], write: false, logLevel: 'silent' };
+    return api.buildSync(options).outputFiles[0].text;
+  },
+};
+
+const typescript: Compiler = {
+  packages: ['ts-jest', 'typescript'],
+  create(api, { from, format }) {
+    const configFile = api.findConfigFile(dirname(fileURLToPath(from)), api.sys.fileExists);
+    const compilerOptions = {
+      target: api.ScriptTarget.ES2022,
+      esModuleInterop: true,
+      ...(configFile && api.getParsedCommandLineOfConfigFile(configFile, {}, api.sys).options),
+      module: format === 'module' ? api.ModuleKind.ESNext : api.ModuleKind.CommonJS,
+    };
+    return (source, fileName) => {
+      const output = api.transpileModule(source, { fileName, compilerOptions, reportDiagnostics: true });
+      // Diagnostics without a file are about the options.
+      const error = output.diagnostics.find(({ file }: { file?: unknown }) => file);
+      if (error) throw new SyntaxError(`${fileName}: ${api.flattenDiagnosticMessageText(error.messageText, '\n')}`);
+      return output.outputText;
+    };
+  },
+};
+
+/** The default of Jest. It reads the Babel configuration of the project. */
+const babel: Compiler = {
+  packages: ['jest', '@jest/core', '@jest/transform', '@babel/core'],
+  create(api, { format }) {
+    const caller = { name: 'rearguard', supportsStaticESM: format === 'module', supportsDynamicImport: true };
+    return (source, filename) => api.transformSync(source, { filename, caller, retainLines: true })?.code ?? source;
+  },
+};
+
+const COMPILERS = { vitest: [oxc, esbuild], jest: [typescript, babel] };
+
+/** Returns a function that loads the compiler of a test runner. Undefined if none is installed. */
+export function findCompiler(runner: TestRunner): (() => Compile) | undefined {
+  for (const { packages, create } of COMPILERS[runner.name]) {
+    const path = attempt(() => packages.reduce((from, name) => createRequire(from).resolve(name), runner.from));
+    if (path) return () => create(createRequire(path)(path), runner);
+  }
+  return undefined;
+}
+
+// The module hooks of a worker that a test runner has started. This is a separate entry point, because
+// `Module.register` loads it again in another thread.
+
+/** The parts of `Module` that are private, or missing in Node 20. */
+interface ModuleInternals {
+  registerHooks?(hooks: { resolve: ResolveHook; load: LoadHook }): void;
+  _resolveFilename(specifier: string, parent: NodeJS.Module | undefined, ...rest: unknown[]): string;
+}
+
+const internals = Module as unknown as ModuleInternals;
+let compile: Compile | undefined;
+
+const compileFile = (path: string): string | undefined => compile?.(readFileSync(path, 'utf8'), path);
+
+/** Lets this thread load TypeScript. Does nothing if the compiler of the test runner cannot be found. */
+export function installHooks(runner: TestRunner): void {
+  if (!findCompiler(runner)) return;
+  if (runner.format === 'commonjs') {
+    initialize(runner);
+    hookRequire();
+  } else if (internals.registerHooks) {
+    initialize(runner);
+    internals.registerHooks({ resolve, load });
+  } else {
+    Module.register(import.meta.url, { data: runner });
+  }
+}
+
+export function initialize(runner: TestRunner): void {
+  compile = findCompiler(runner)?.();
+}
+
+/** Marks a JSON file that is imported without `with { type: 'json' }`. Test runners allow that, but Node does not. */
+const AS_MODULE = '?as-module';
+
+export const resolve: ResolveHook = (specifier, context, next) => {
+  const isJsonImport = /^\..*\.json$/.test(specifier) && [...context.conditions].includes('import');
+  if (isJsonImport && !context.importAttributes?.type) return next(specifier + AS_MODULE, context);
+  return next(completeSpecifier(specifier, context.parentURL), context);
+};
+
+export const load: LoadHook = (url, context, next) => {
+  const path = url.startsWith('file:') ? fileURLToPath(url) : '';
+  if (url.endsWith(AS_MODULE)) return { format: 'module', source: jsonModule(path), shortCircuit: true };
+  if (!isTypeScript(path)) return next(url, context);
+  return { format: path.endsWith('.cts') ? 'commonjs' : 'module', source: compileFile(path), shortCircuit: true };
+};
+
+/** Returns the source of a module that exports the value in a JSON file, and each of its properties by name. */
+function jsonModule(path: string): string {
+  const text = readFileSync(path, 'utf8').trim();
+  const names = Object.keys(JSON.parse(text) ?? {}).filter(
+    (name) => /^[a-z_$][\w$]*$/i.test(name) && name !== 'default',
+  );
+  return [
+    `const value = JSON.parse(${JSON.stringify(text)});`,
+    'export default value;',
+    ...names.map((name) => `const _${name} = value.${name}; export { _${name} as ${name} };`),
+  ].join('\n');
+}
+
+function hookRequire(): void {
+  const { extensions } = createRequire(import.meta.url);
+  for (const extension of ['.ts', '.cts', '.mts', '.tsx']) {
+    extensions[extension] = (module, path) => Reflect.get(module, '_compile').call(module, compileFile(path), path);
+  }
+  const resolveFilename = internals._resolveFilename.bind(Module);
+  internals._resolveFilename = (specifier, parent, ...rest) => {
+    const parentUrl = parent?.filename ? pathToFileURL(parent.filename).href : undefined;
+    return resolveFilename(completeSpecifier(specifier, parentUrl), parent, ...rest);
+  };
+}
+
+/** In a TypeScript file, `./math` and `./math.js` may both refer to `./math.ts`. */
+function completeSpecifier(specifier: string, parentUrl: string | undefined): string {
+  if (!parentUrl || !specifier.startsWith('.') || !isTypeScript(new URL(parentUrl).pathname)) return specifier;
+  const isFile = (path: string) => attempt(() => statSync(new URL(path, parentUrl)).isFile());
+  return [specifier, ...alternativePaths(specifier)].find(isFile) ?? specifier;
+}

@@ -1,0 +1,76 @@
+import { binaryBytes, isObject, primitiveBytes, WORD } from './byte-size.js';
+import { ownValue } from './clone-checks.js';
+
+/** Tasks up to this size are pulled as far ahead as `queueCapacity` allows. */
+export const SMALL_TASK_BYTES = 2048;
+
+/** The maximum number of objects that one estimate looks into. */
+const MAX_OBJECTS = 1024;
+/** Primitives and buffers are cheap to measure, so this many are read for each object that the budget allows. */
+const MEMBERS_PER_OBJECT = 32;
+/** When objects are sampled, the sample is kept small enough to give each this budget for its nested objects. */
+const BUDGET_PER_SAMPLE = 4;
+const MIN_SAMPLES = 8;
+
+/**
+ * Estimates the size of a value that has not been serialized. A character counts as one byte, and shared memory as
+ * none. It calls no getters of fields, and never throws.
+ *
+ * The cost is bounded by a budget of objects. The members of an object share its budget, so a member with many small
+ * objects cannot hide a large buffer in another. Collections that exceed their budget are sampled.
+ */
+export function estimateBytes(value: unknown): number {
+  if (!isObject(value)) return primitiveBytes(value);
+  try {
+    return Math.min(Math.round(objectBytes(value, MAX_OBJECTS, new Set())), Number.MAX_SAFE_INTEGER);
+  } catch {
+    // A proxy, or an object that imitates a known type. Cloning it will report the error.
+    return WORD;
+  }
+}
+
+function objectBytes(value: object, budget: number, seen: Set<object>): number {
+  if (seen.has(value)) return WORD;
+  seen.add(value);
+  return WORD + (binaryBytes(value) ?? contentBytes(value, budget, seen));
+}
+
+function contentBytes(value: object, budget: number, seen: Set<object>): number {
+  const maxMembers = budget * MEMBERS_PER_OBJECT;
+  if (value instanceof Map || value instanceof Set) {
+    const entries = value[Symbol.iterator]();
+    const first = Array.from({ length: Math.min(value.size, maxMembers) }, () => entries.next().value);
+    const members = value instanceof Map ? first.flat() : first;
+    return first.length && (contentBytes(members, budget, seen) * value.size) / first.length;
+  }
+  const keys = Array.isArray(value) ? undefined : Object.getOwnPropertyNames(value);
+  const nested: { readonly member: object; readonly weight: number }[] = [];
+  let bytes = 0;
+  sample((keys ?? (value as unknown[])).length, keys?.length ?? maxMembers, (index, weight) => {
+    const member = keys ? ownValue(value, keys[index] as string) : (value as unknown[])[index];
+    if (!isObject(member)) bytes += weight * primitiveBytes(member);
+    else if (binaryBytes(member) !== undefined) bytes += weight * objectBytes(member, 0, seen);
+    else nested.push({ member, weight });
+  });
+  const samples = Math.min(nested.length, budget - 1, Math.max(MIN_SAMPLES, Math.floor(budget / BUDGET_PER_SAMPLE)));
+  if (samples === 0) return bytes + nested.length * WORD;
+  const share = Math.floor((budget - 1) / samples);
+  sample(nested.length, samples, (index, sampleWeight) => {
+    const { member, weight } = nested[index] as (typeof nested)[number];
+    bytes += sampleWeight * weight * objectBytes(member, share, seen);
+  });
+  return bytes;
+}
+
+/**
+ * Visits up to `limit` evenly spaced indices, each with the number of members that it represents. The first and the
+ * last member often differ from the rest, so they represent only themselves.
+ */
+function sample(length: number, limit: number, visit: (index: number, weight: number) => void): void {
+  const ends = length > limit && limit > 2 ? 1 : 0;
+  const count = Math.min(length, limit) - 2 * ends;
+  const step = (length - 2 * ends) / count;
+  if (ends) visit(0, 1);
+  for (let i = 0; i < count; i++) visit(ends + Math.floor(i * step), step);
+  if (ends) visit(length - 1, 1);
+}

@@ -1,0 +1,81 @@
+import { pack, snapshot, unpack } from '#codec';
+import { DEVELOPMENT } from '#development';
+import { describeThrown, OptionError } from '../errors.js';
+import type { Sample } from './frames.js';
+import { decodeWith, encodeWith, type Serializer } from './serializer.js';
+import type { CloneRules } from './value-format.js';
+
+/** What a worker reports about its serializer during the handshake. */
+export interface SerializerInfo {
+  /** Null if it cannot read the sample of the pool. */
+  readonly sample?: Sample | null;
+  /** It has called `expose` of threads.js, and has the serializers that were registered there. */
+  readonly isThreadsJs?: boolean | undefined;
+}
+
+type Side = 'pool' | 'worker';
+
+/**
+ * Each side uses different keys, so that a stateful serializer cannot learn the other side's keys from its own sample.
+ */
+const known = (side: Side): object => ({ [side]: [1, 0.5, 'é', true, null] });
+
+/**
+ * Encodes the sample twice to detect stateful serializers: if the keys are cached, the other side cannot decode the
+ * second encoding.
+ *
+ * @throws OptionError: it cannot encode plain data
+ */
+export function sampleOf(serializer: Serializer | undefined, side: Side): Sample {
+  try {
+    encodeWith(serializer, known(side));
+    return serializer && pack(encodeWith(serializer, known(side)));
+  } catch (thrown) {
+    if (!DEVELOPMENT) throw thrown;
+    const expected = 'serializer must synchronously encode any plain data to a cloneable value';
+    throw new OptionError('serializer', serializer, `${expected}: ${describeThrown(thrown)}`);
+  }
+}
+
+/** Whether the serializer can decode the other side's sample. Also true if neither side has a serializer. */
+export function canRead(serializer: Serializer | undefined, sample: Sample | null, side: Side): boolean {
+  if (!serializer || !sample) return !serializer && sample === undefined;
+  try {
+    return JSON.stringify(decodeWith(serializer, unpack(sample))) === JSON.stringify(known(side));
+  } catch {
+    return false;
+  }
+}
+
+/** Returns the error to report if the serializers of the pool and the worker do not match. */
+export function serializerMismatch(serializer: Serializer | undefined, info: SerializerInfo): OptionError | undefined {
+  const { sample, isThreadsJs } = info;
+  if (canRead(serializer, sample, 'worker')) return undefined;
+  let reason = !serializer
+    ? 'is missing: the worker has one, and the pool needs the same'
+    : isThreadsJs
+      ? 'must be omitted, because the worker calls expose of threads.js: use registerSerializer, or exposeSolver'
+      : sample === undefined
+        ? 'is missing in the worker file: write exposeSolver(solve, { serializer }), or export it from a plain module'
+        : 'differs from that of the worker, or keeps state between values, as with structures or sequential of msgpackr: give both the same one, synchronous and without state';
+  try {
+    if (serializer) decodeWith(serializer, unpack(sampleOf(serializer, 'pool')));
+  } catch (thrown) {
+    reason += `. Its decode throws ${describeThrown(thrown)}`;
+  }
+  return new OptionError('serializer', serializer, `serializer ${reason}`);
+}
+
+/**
+ * Clones the value of an option, so that it is what the workers will receive.
+ *
+ * @throws OptionError: the value cannot be cloned, so it could never be sent to a worker
+ */
+export function cloneOption(option: string, value: unknown, rules: CloneRules, serializer?: Serializer): unknown {
+  try {
+    return snapshot(option, value, rules, serializer);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new OptionError(option, value, `${option} must be cloneable: ${reason}`);
+  }
+}

@@ -1,0 +1,192 @@
+import type { TransferList } from '../task.js';
+
+// piscina and tinypool use global symbols, so their markers can be recognized without importing them.
+const PISCINA = /* @__PURE__ */ Symbol.for('Piscina.transferable');
+const TINYPOOL = /* @__PURE__ */ Symbol.for('Tinypool.transferable');
+
+/** Marks what `transfer` returns. It is the same symbol in each copy of this library, because a worker file may load another one than the pool. */
+const TRANSFER = Symbol.for('rearguard.transfer');
+
+/** The wrapper that `transfer` returns. */
+export const withTransfer = (value: unknown, list: TransferList): object => ({ value, list, [TRANSFER]: true });
+
+/** What `transfer` returns. */
+export interface Wrapped {
+  readonly value: unknown;
+  readonly list: TransferList;
+  /** The value has been through the serializer, if there is one. */
+  readonly isEncoded?: true;
+}
+
+/** The wrapper made by `transfer`, or by its equivalent in threads.js, piscina or tinypool. Undefined for any other value. */
+export function unwrapTransfer(result: unknown): Wrapped | undefined {
+  return (result as { [TRANSFER]?: true } | null | undefined)?.[TRANSFER]
+    ? (result as Wrapped)
+    : unwrapForeignTransfer(result);
+}
+
+/** Transferring needs a separate message, which costs more than copying a buffer below this size. */
+const MIN_TRANSFER_BYTES = 128 * 1024;
+
+/**
+ * Returns the objects of a transfer list that are worth transferring, or that cannot be copied. Undefined if there are
+ * none.
+ */
+export function toTransfer(list: TransferList | undefined): TransferList | undefined {
+  const transferred = list?.filter((item) => {
+    const tag = (item as ArrayBufferLike | undefined)?.[Symbol.toStringTag];
+    if (tag === 'ArrayBuffer') return (item as ArrayBuffer).byteLength >= MIN_TRANSFER_BYTES;
+    return tag !== 'SharedArrayBuffer';
+  });
+  return transferred?.length ? [...new Set(transferred)] : undefined;
+}
+
+/** Unwraps what `Piscina.move`, `Tinypool.move` or `Transfer` of threads.js has returned. Undefined for any other value. */
+export function unwrapForeignTransfer(
+  value: unknown,
+): { readonly value: unknown; readonly list: TransferList } | undefined {
+  if (typeof value !== 'object' || value === null) return undefined;
+  try {
+    // This runs for every task. Checking one fixed symbol per expression keeps V8's inline caches effective.
+    const pool = PISCINA in value ? 'Piscina' : TINYPOOL in value && 'Tinypool';
+    if (!pool) return 'transferables' in value ? unwrapThreadsJs(value) : undefined;
+    const read = (name: string) => Reflect.get(value, Symbol.for(`${pool}.${name}`));
+    return { value: read('valueOf'), list: [read('transferable')].flat() };
+  } catch {
+    // It is a proxy that throws. Cloning it will report that.
+    return undefined;
+  }
+}
+
+/** The marker symbol of threads.js is private, so it is recognized by its description. */
+function unwrapThreadsJs(value: object): ReturnType<typeof unwrapForeignTransfer> {
+  const { send, transferables } = value as { send: unknown; transferables: TransferList };
+  const isMarked = Object.getOwnPropertySymbols(value).some(({ description }) => description === 'thread.transferable');
+  return isMarked ? { value: send, list: transferables } : undefined;
+}
+
+/** A longer array is data, not a list of arguments. */
+export const MAX_ARGUMENTS = 32;
+
+/** Collects the transfer lists of the arguments that are wrapped in `Transfer`. Returns undefined if there are none. */
+export function transferredArguments(task: unknown): TransferList | undefined {
+  try {
+    if (!Array.isArray(task) || task.length > MAX_ARGUMENTS || !task.some(unwrapForeignTransfer)) return undefined;
+    return task.flatMap((argument) => unwrapThreadsJs(Object(argument))?.list ?? []);
+  } catch {
+    // A proxy or a getter throws. Cloning it will report that.
+    return undefined;
+  }
+}
+
+/** Clones a message and detaches its transferred objects, as posting it through a port would. */
+export function detach<M>(message: M, transferred: TransferList = []): M {
+  if ((typeof message === 'string' || ArrayBuffer.isView(message)) && transferred.length === 0) return message;
+  return structuredClone(message, { transfer: [...transferred] as never });
+}
+
+/** An empty buffer has the same length, so the test is to create a view, which throws only if it is detached. */
+export function isDetached(buffer: ArrayBuffer): boolean {
+  try {
+    return buffer.byteLength === 0 && !new Uint8Array(buffer);
+  } catch {
+    return true;
+  }
+}
+
+/** A `MessagePort` of Node or of a browser. */
+export interface TransferPort {
+  postMessage(frame: unknown, transfer?: TransferList): void;
+}
+
+type WarnOnce = (code: string, message: () => string) => void;
+
+/**
+ * Posts a frame and transfers the objects of its transfer list. A buffer that cannot be transferred is copied instead,
+ * with a warning. Which buffers these are differs between runtimes and versions: examples are `zlib` results and
+ * WebAssembly memory.
+ *
+ * @throws DOMException: `DataCloneError`, if the frame cannot be cloned, or if a buffer was already transferred.
+ */
+export function postWithTransfer(
+  port: TransferPort,
+  frame: unknown,
+  transfer: TransferList | undefined,
+  warnOnce: WarnOnce,
+): void {
+  if (!transfer?.length) return port.postMessage(frame);
+  assertTransferable(transfer);
+  try {
+    port.postMessage(frame, transfer);
+  } catch (error) {
+    const transferables = transfer.filter(canTransfer);
+    if (transferables.length === transfer.length || transferables.some(isGone)) throw error;
+    port.postMessage(frame, transferables);
+  }
+  // Node 20 copies such buffers by itself.
+  const copied = transfer.find((item) => item instanceof ArrayBuffer && item.byteLength > 0) as ArrayBuffer | undefined;
+  if (copied) {
+    warnOnce(
+      'REARGUARD_COPIED',
+      () =>
+        `A buffer of ${copied.byteLength} bytes (or the part that its views cover) is copied, because it cannot ` +
+        'be transferred: its memory is owned elsewhere, for example by WebAssembly. Take it off the transfer ' +
+        'list.',
+    );
+  }
+}
+
+/**
+ * Throws if a transfer list contains a detached buffer, as browsers do: Node would send a view of such a buffer, which the receiver cannot read. Also names a view that
+ * was given instead of its buffer.
+ *
+ * @throws DOMException: `DataCloneError`.
+ */
+function assertTransferable(transfer: TransferList): void {
+  const at = transfer.findIndex((item) => isGone(item) || ArrayBuffer.isView(item));
+  if (at < 0) return;
+  const what = ArrayBuffer.isView(transfer[at])
+    ? 'is a view: pass its .buffer'
+    : 'was already transferred and is detached';
+  throw new DOMException(`item ${at} of the transfer list ${what}`, 'DataCloneError');
+}
+
+const isGone = (item: object): boolean => item instanceof ArrayBuffer && isDetached(item);
+
+const READ = new Error('the value was read');
+/** A value that cannot be cloned, and that tells whether cloning got that far. */
+const UNREADABLE = {
+  get value(): never {
+    throw READ;
+  },
+};
+
+/**
+ * Tests whether a buffer is transferable without detaching it. This relies on the transfer list being validated before
+ * the value is read.
+ */
+function canTransfer(item: object): boolean {
+  if (!(item instanceof ArrayBuffer)) return true;
+  if (!keepsBuffers()) return false;
+  try {
+    structuredClone(UNREADABLE, { transfer: [item] });
+    return true;
+  } catch (error) {
+    return error === READ;
+  }
+}
+
+let keeps: boolean | undefined;
+
+/** Whether buffers survive a message that cannot be sent. In Deno they are lost. */
+function keepsBuffers(): boolean {
+  if (keeps !== undefined) return keeps;
+  const buffer = new ArrayBuffer(1);
+  try {
+    structuredClone(UNREADABLE, { transfer: [buffer] });
+  } catch {
+    // It always throws.
+  }
+  keeps = buffer.byteLength === 1;
+  return keeps;
+}

@@ -1,0 +1,283 @@
+import type { CloneWarning } from './clone-checks.js';
+
+/**
+ * Serialized values. The array form also holds _natives_: parts that are left to the platform's structured clone,
+ * because only it supports them (shared memory) or because it is faster (large buffers). In that form, short byte
+ * sequences are sent as a string.
+ */
+export type Packed = Uint8Array | [bytes: Uint8Array | string, ...natives: unknown[]];
+
+/** A port clones a short string in half the time of a typed array, so short messages have one character per byte. */
+export type PackedMessage = Packed | string;
+
+export const MAX_STRING_MESSAGE = 2048;
+
+export const isPacked = (message: unknown): message is PackedMessage =>
+  typeof message === 'string' || ArrayBuffer.isView(message) || Array.isArray(message);
+
+/** Determines which values can be sent to the receiver. */
+export interface CloneRules {
+  readonly cloneWarning?: CloneWarning | undefined;
+  /** Where the other end is, unless it is in this process. A journal gets a copy of what a view of shared memory shows. */
+  readonly remote?: 'another process' | 'another machine' | 'a journal' | undefined;
+}
+
+/** The type tag that precedes each value. */
+export const UNDEFINED = 0;
+export const NULL = 1;
+export const FALSE = 2;
+export const TRUE = 3;
+export const INTEGER = 4;
+export const FLOAT = 5;
+export const LATIN1 = 6;
+export const UTF16 = 7;
+export const BIGINT = 8;
+/** A reference, by index, to an object that occurred earlier in this value. */
+export const SEEN = 9;
+export const NATIVE = 10;
+export const DATE = 11;
+export const BYTES = 12;
+export const VIEW = 13;
+/** This tag and the following container tags are followed by their members. */
+export const RECORD = 14;
+export const ARRAY = 15;
+export const MAP = 16;
+export const SET = 17;
+/** A native error, and its cause. */
+export const ERROR = 18;
+/** A reference to the string that was last cached in a given slot in this message. */
+export const SAME_TEXT = 19;
+
+/** The writer and the reader both cache short strings in this many slots, because such strings often repeat. */
+export const TEXT_SLOTS = 256;
+/** @param at - the position of the string in the message. Caching does not pay off for very short messages. */
+export const hasSlot = ({ length }: string, at: number): boolean => at > 128 && length > 0 && length <= 32;
+
+export function slotOf(text: string): number {
+  const { length } = text;
+  const hash = 7 * text.charCodeAt(0) + 29 * text.charCodeAt(length >> 1) + 53 * text.charCodeAt(length - 1);
+  return (hash + 3 * length) & (TEXT_SLOTS - 1);
+}
+
+/** Members beyond this depth are written after the value instead of inside it, which prevents a stack overflow. */
+export const MAX_DEPTH = 100;
+
+/** The class of a view is encoded as its index in this list. */
+export const VIEWS: readonly string[] = [
+  'Buffer',
+  'DataView',
+  'Uint8Array',
+  'Int8Array',
+  'Uint8ClampedArray',
+  'Int16Array',
+  'Uint16Array',
+  'Int32Array',
+  'Uint32Array',
+  'Float16Array',
+  'Float32Array',
+  'Float64Array',
+  'BigInt64Array',
+  'BigUint64Array',
+];
+
+/** What is needed of `Buffer`, for users without the types of Node. */
+interface BufferClass {
+  from(buffer: ArrayBufferLike, byteOffset: number, length: number): NodeBytes;
+  from(text: string, encoding: 'latin1'): Uint8Array;
+  isBuffer(value: unknown): boolean;
+}
+
+export type NodeBytes = ArrayBufferView & {
+  write(text: string, at: number, limit: number | 'latin1' | 'utf16le'): number;
+  toString(encoding: 'latin1' | 'utf16le', from: number, to: number): string;
+};
+
+// These are undefined in browsers. An import would keep this file out of their bundles.
+export const NodeBuffer: BufferClass | undefined = globalThis.process?.getBuiltinModule?.('buffer').Buffer;
+const util = globalThis.process?.getBuiltinModule?.('util');
+export const isProxy: ((value: object) => boolean) | undefined = util?.types.isProxy;
+
+/** True if a long array surely has no properties beside its elements. Only `inspect` tells that without listing them all. */
+export const hasOnlyIndexKeys = (array: readonly unknown[]): boolean =>
+  util?.inspect(array, { maxArrayLength: 0, depth: 0, customInspect: false }) === `[ ... ${array.length} more items ]`;
+
+/** Longer strings are copied faster by native code. */
+const SHORT_TEXT = 32;
+
+/** Writes numbers and strings into a buffer that grows as needed. */
+export class ByteWriter {
+  /** Number of bytes written. */
+  length = 0;
+  protected bytes: Uint8Array;
+  private view: DataView;
+  private buffer: NodeBytes | undefined;
+  private readonly initialBuffer: Uint8Array;
+  /** The most recent overflow buffer. The next large message reuses it, unless it has been garbage-collected. */
+  private spare: WeakRef<Uint8Array> | undefined;
+  private isReused = false;
+
+  /** @param initialBuffer - the memory to write into, for as long as it is large enough */
+  constructor(initialBuffer: Uint8Array) {
+    this.initialBuffer = this.bytes = initialBuffer;
+    this.view = new DataView(initialBuffer.buffer, initialBuffer.byteOffset, initialBuffer.length);
+  }
+
+  /** Whether the output is still in the buffer that was passed to the constructor. */
+  get usesInitialBuffer(): boolean {
+    return this.bytes === this.initialBuffer;
+  }
+
+  byte(byte: number): void {
+    const at = this.reserve(1);
+    this.bytes[at] = byte;
+  }
+
+  /** Writes an unsigned 32-bit integer in a variable-length encoding. Small values take one byte. */
+  size(size: number): void {
+    if (size < 0xff) return this.byte(size);
+    const at = this.reserve(5);
+    this.bytes[at] = 0xff;
+    this.view.setUint32(at + 1, size, true);
+  }
+
+  number(number: number): void {
+    const at = this.reserve(9);
+    const { view } = this;
+    if ((number | 0) === number && (number !== 0 || 1 / number > 0)) {
+      view.setUint8(at, INTEGER);
+      view.setInt32(at + 1, number, true);
+      this.length = at + 5;
+    } else {
+      view.setUint8(at, FLOAT);
+      view.setFloat64(at + 1, number, true);
+    }
+  }
+
+  text(text: string): void {
+    const { length } = text;
+    const tagAt = this.length;
+    this.byte(LATIN1);
+    this.size(length);
+    const at = this.reserve(2 * length);
+    const { bytes } = this;
+    if (NodeBuffer && length > SHORT_TEXT) {
+      this.buffer ??= NodeBuffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+      // Only ASCII takes one byte for each character.
+      if (this.buffer.write(text, at, 2 * length) === length) this.length -= length;
+      else this.wideText(text, tagAt, at);
+      return;
+    }
+    for (let i = 0; i < length; i++) {
+      const code = text.charCodeAt(i);
+      if (code > 0xff) return this.wideText(text, tagAt, at);
+      bytes[at + i] = code;
+    }
+    this.length -= length;
+  }
+
+  floats(numbers: readonly number[]): void {
+    this.size(numbers.length);
+    const at = this.reserve(8 * numbers.length);
+    const { view } = this;
+    for (let i = 0; i < numbers.length; i++) view.setFloat64(at + 8 * i, numbers[i] as number, true);
+  }
+
+  raw(bytes: Uint8Array): void {
+    this.size(bytes.length);
+    const at = this.reserve(bytes.length);
+    this.bytes.set(bytes, at);
+  }
+
+  /** Returns a copy of what was written. */
+  protected toBytes(): Uint8Array {
+    return this.bytes.slice(0, this.length);
+  }
+
+  /** Returns the output as a string with one character per byte. Only for short output, and only in Node. */
+  protected toText(): string | undefined {
+    if (!NodeBuffer || this.length > MAX_STRING_MESSAGE) return undefined;
+    this.buffer ??= NodeBuffer.from(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length);
+    return this.buffer.toString('latin1', 0, this.length);
+  }
+
+  /** Discards what was written. */
+  reset(): void {
+    this.length = 0;
+    if (!this.usesInitialBuffer) {
+      // A WeakRef keeps its target until the last microtask has run. A loop that packs single values would fill the memory.
+      if (this.isReused) this.spare = new WeakRef(this.bytes);
+      this.use(this.initialBuffer);
+    }
+    this.isReused = true;
+  }
+
+  private wideText(text: string, tagAt: number, at: number): void {
+    this.bytes[tagAt] = UTF16;
+    if (this.buffer) this.buffer.write(text, at, 'utf16le');
+    else for (let i = 0; i < text.length; i++) this.view.setUint16(at + 2 * i, text.charCodeAt(i), true);
+  }
+
+  /** Returns the position of `count` more bytes. It may replace `bytes` and `view`. */
+  private reserve(count: number): number {
+    const at = this.length;
+    this.length = at + count;
+    if (this.length > this.bytes.length) this.grow(at);
+    return at;
+  }
+
+  private grow(used: number): void {
+    let bytes = this.spare?.deref();
+    if (!bytes || bytes.length < this.length) bytes = new Uint8Array(2 * this.length);
+    bytes.set(this.bytes.subarray(0, used));
+    this.use(bytes);
+  }
+
+  private use(bytes: Uint8Array): void {
+    this.bytes = bytes;
+    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.buffer = undefined;
+  }
+}
+
+/** Up to this many objects, a linear search is faster than a set. */
+const MAX_LINEAR_SEARCH = 16;
+
+/** Numbers the objects in a value in visiting order, so that repeated references and cycles can be serialized. */
+export class SeenObjects {
+  count = 0;
+  private readonly few: (object | undefined)[] = [];
+  /** Most values are trees, for which a set is sufficient and twice as fast as a map. */
+  private many: Set<object> | undefined;
+  private numbers: Map<object, number> | undefined;
+
+  /** Returns the number of an object that was visited before. Otherwise the object gets the next number. */
+  visit(object: object): number | undefined {
+    const { few, count } = this;
+    if (count < MAX_LINEAR_SEARCH) {
+      for (let at = 0; at < count; at++) if (few[at] === object) return at;
+      few[count] = object;
+    } else if (this.numbers) {
+      const number = this.numbers.get(object);
+      if (number !== undefined) return number;
+      this.numbers.set(object, count);
+    } else {
+      this.many ??= new Set(few as object[]);
+      if (this.many.add(object).size === count) return this.numberAll(this.many).get(object);
+    }
+    this.count++;
+    return undefined;
+  }
+
+  clear(): void {
+    for (let at = Math.min(this.count, MAX_LINEAR_SEARCH) - 1; at >= 0; at--) this.few[at] = undefined;
+    this.count = 0;
+    this.many = this.numbers = undefined;
+  }
+
+  private numberAll(objects: Set<object>): Map<object, number> {
+    const numbers = new Map<object, number>();
+    for (const object of objects) numbers.set(object, numbers.size);
+    this.numbers = numbers;
+    return numbers;
+  }
+}

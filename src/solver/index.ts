@@ -1,0 +1,24 @@
+/**
+ * The API for worker files: expose a solver (task handler), or a scheduler (task source) that runs in a dedicated
+ * thread.
+ *
+ * @module rearguard/worker
+ * @group Reference
+ */
+
+export type { Serializer } from '../protocol/serializer.js';
+export type { SchedulerModule, TaskFactory } from '../scheduler/types.js';
+export type { TransferList } from '../task.js';
+export { exposeScheduler, exposeSolver, exposeSolvers } from './expose.js';
+export { RetryAfterError, transfer } from './task-context.js';
+export type {
+  ResultGenerator,
+  ResultStream,
+  Solve,
+  SolverHooks,
+  SolverModule,
+  SolverResult,
+  Solvers,
+  SolversModule,
+  TaskContext,
+} from './types.js';
