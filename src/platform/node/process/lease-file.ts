@@ -151,7 +151,7 @@ export class WorkerLeaseFile extends FileCopy implements LeaseFile {
 }
 
 /** The pool's side of a lease file. It outlives the worker. */
-export class LinkLeaseFile extends FileCopy implements SharedMemory {
+export class PoolLeaseFile extends FileCopy implements SharedMemory {
   get isOpen(): boolean {
     return this.fd >= 0;
   }

@@ -9,7 +9,7 @@ import type { ResourceLimits } from '../../../options/types.js';
 import { decodeError } from '../../../protocol/errors.js';
 import { noticeOf } from '../../../protocol/handshake.js';
 import { clearTimeout, setTimeout } from '../../../timers.js';
-import type { Killed, RawThread, ThreadEvents, ThreadOptions, WorkerCarrier, WorkerSource } from '../../types.js';
+import type { Killed, RawThread, ThreadEvents, ThreadOptions, ThreadSource, WorkerCarrier } from '../../types.js';
 import { type DebugPort, takeDebugPort } from '../debugging.js';
 import { environmentOf, type WorkerEnvironment } from '../environment.js';
 import { DOWN, LIFELINE, UP, workerProcess } from '../marks.js';
@@ -22,7 +22,7 @@ import {
   warnOfMissingSolver,
 } from '../worker-file.js';
 import { MessageReader, toBytes } from './framing.js';
-import { LinkLeaseFile, openUnnamedFile } from './lease-file.js';
+import { openUnnamedFile, PoolLeaseFile } from './lease-file.js';
 import { HAS_GROUP, preloadFlags } from './preload.js';
 
 /** Time that a worker process may live on after it has closed its pipe to the pool, in ms. */
@@ -32,7 +32,7 @@ const CLOSED_MS = 500;
 export const openProcess = (slots: number): WorkerCarrier => new WorkerProcess(slots);
 
 class WorkerProcess implements WorkerCarrier {
-  readonly leaseFile: LinkLeaseFile;
+  readonly leaseFile: PoolLeaseFile;
   private debugPort: DebugPort | undefined;
   /** Undefined unless it has started. */
   private child: ChildProcess | undefined;
@@ -40,10 +40,10 @@ class WorkerProcess implements WorkerCarrier {
   private fatal: { readonly error: unknown } | undefined;
 
   constructor(slots: number) {
-    this.leaseFile = new LinkLeaseFile(slots);
+    this.leaseFile = new PoolLeaseFile(slots);
   }
 
-  startThread(source: WorkerSource, options: ThreadOptions, events: ThreadEvents): RawThread {
+  startThread(source: ThreadSource, options: ThreadOptions, events: ThreadEvents): RawThread {
     if (source.kind !== 'url') throw new TypeError('a worker process needs the URL of a file, not a function');
     const file = resolveWorkerFile(source.url);
     checkNestingDepth(file);
