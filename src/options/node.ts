@@ -6,12 +6,12 @@ import {
   invalidOption,
   isRecord,
   megabytes,
-  need,
   nested,
   oneOf,
-  or,
+  optional,
   type Rule,
   type Rules,
+  satisfying,
   text,
 } from './rules.js';
 import type { PoolOptions } from './types.js';
@@ -22,8 +22,8 @@ export type CheckedNodeOptions = Checked<
   'isolation'
 > & { readonly env: Readonly<Record<string, string>> | undefined };
 
-const stack: Rule<number | undefined> = or(
-  need('a number of at least 0.5', (input) => Number.isFinite(input) && input >= 0.5),
+const stack: Rule<number | undefined> = optional(
+  satisfying('a number of at least 0.5', (input) => Number.isFinite(input) && input >= 0.5),
 );
 
 const env: Rule<Record<string, string>> = (input, option) => {
@@ -43,7 +43,7 @@ const env: Rule<Record<string, string>> = (input, option) => {
   return Object.fromEntries(variables);
 };
 
-const strings = need<readonly string[]>(
+const strings = satisfying<readonly string[]>(
   'an array of strings',
   (input: unknown) => Array.isArray(input) && input.every((each) => typeof each === 'string'),
 );
@@ -61,8 +61,8 @@ const ifSupported =
 
 /** The rules for these options. The browser build uses `no-node-option-rules.ts`. */
 export const nodeRules: Rules<CheckedNodeOptions> = {
-  isolation: or(ifSupported(oneOf('thread', 'process')), 'thread'),
-  resourceLimits: or(
+  isolation: optional(ifSupported(oneOf('thread', 'process')), 'thread'),
+  resourceLimits: optional(
     ifSupported(
       nested({
         maxOldGenerationSizeMb: megabytes,
@@ -73,7 +73,7 @@ export const nodeRules: Rules<CheckedNodeOptions> = {
       }),
     ),
   ),
-  env: or(ifSupported(env)),
+  env: optional(ifSupported(env)),
   // A copy, so that later workers get the same flags.
-  execArgv: or(ifSupported((input, option) => [...strings(input, option)])),
+  execArgv: optional(ifSupported((input, option) => [...strings(input, option)])),
 };

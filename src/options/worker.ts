@@ -6,7 +6,7 @@ import { isSerializer, type Serializer } from '../protocol/serializer.js';
 import type { Solve, SolverHooks, SolverNames } from '../solver/types.js';
 import type { InlineLinks } from '../workers/inline-link.js';
 import type { ExternalWorker } from '../workers/link.js';
-import { callable, invalidOption, need, nested, or, type Rule, reading } from './rules.js';
+import { callable, guardReads, invalidOption, nested, optional, type Rule, satisfying } from './rules.js';
 import type { LinkFault } from './types.js';
 
 /** The checked `worker` option. */
@@ -29,15 +29,15 @@ export type CheckedWorker<T = unknown, R = unknown> =
       readonly links?: InlineLinks;
     };
 
-export const serializerRule: Rule<Serializer | undefined> = or(
-  need('an object with the functions encode and decode, such as new Packr() of msgpackr', isSerializer),
+export const serializerRule: Rule<Serializer | undefined> = optional(
+  satisfying('an object with the functions encode and decode, such as new Packr() of msgpackr', isSerializer),
 );
 
 /** Checks the hooks of a solver that runs on this thread. */
 export const checkHooks: Rule<object> = nested({
-  setup: or(callable()),
-  teardown: or(callable()),
-  onBroadcast: or(callable()),
+  setup: optional(callable()),
+  teardown: optional(callable()),
+  onBroadcast: optional(callable()),
   serializer: serializerRule,
 });
 
@@ -73,7 +73,7 @@ const FUNCTION_WITH_PARAMETERS =
  * @throws OptionError: missing, a string, a function with parameters, a running worker, a URL with another protocol, or something else
  */
 export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly string[]): CheckedWorker<T, R> {
-  return reading('worker', worker, () => {
+  return guardReads('worker', worker, () => {
     if (worker === undefined || worker === null)
       throw new OptionError('worker', worker, `worker is missing: pass ${WORKER_FORMS}`);
     if (typeof worker === 'function') {

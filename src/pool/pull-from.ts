@@ -1,7 +1,7 @@
 import { asapScheduler } from 'rxjs';
 import { captureContext } from '#platform';
 import { Outlet } from '../backpressure/outlet.js';
-import { byteCount, callable, checkAll, integerAtLeast, nested, oneOf, or, type Rule } from '../options/rules.js';
+import { byteCount, callable, checkAll, integerAtLeast, nested, oneOf, optional, type Rule } from '../options/rules.js';
 import { PausableEmitter } from '../scheduler/pausable-emitter.js';
 import type { Overflow, Scheduler } from '../scheduler/types.js';
 import { PausableObservable } from './pausable-observable.js';
@@ -36,9 +36,9 @@ export interface PullFromOptions<T = unknown> {
 
 const overflowRule: Rule<Overflow> = (given = {}, option) =>
   nested<Overflow>({
-    strategy: or(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer')),
-    bytes: or(byteCount),
-    limit: or(integerAtLeast(0)),
+    strategy: optional(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer')),
+    bytes: optional(byteCount),
+    limit: optional(integerAtLeast(0)),
   })(given, option);
 
 /**
@@ -81,7 +81,7 @@ const overflowRule: Rule<Overflow> = (given = {}, option) =>
 export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<NoInfer<T>>): PausableObservable<T> {
   const checked = checkAll(options, {
     overflow: overflowRule,
-    onDropped: or(callable<(value: T) => void>()),
+    onDropped: optional(callable<(value: T) => void>()),
   });
   const source = sourceFor(scheduler, checked);
   const values$ = new PausableObservable<T>((subscriber) => {

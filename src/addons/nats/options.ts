@@ -1,6 +1,14 @@
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
 import { OptionError, RearguardError } from '../../errors.js';
-import { invalidOption, isRecord, MAX_DELAY_MS, need, or, type Rule, type Rules } from '../../options/rules.js';
+import {
+  invalidOption,
+  isRecord,
+  MAX_DELAY_MS,
+  optional,
+  type Rule,
+  type Rules,
+  satisfying,
+} from '../../options/rules.js';
 
 /** The options that identify a queue on a NATS server. */
 export interface NatsOptions {
@@ -20,7 +28,7 @@ export interface NatsOptions {
 /** Consumers send several heartbeats per `ackWait`, so a shorter one would not be reliable. */
 const MIN_ACK_WAIT_MS = 500;
 
-export const ackWaitRule: Rule<number> = need(
+export const ackWaitRule: Rule<number> = satisfying(
   `a number of milliseconds from ${MIN_ACK_WAIT_MS}, up to ${MAX_DELAY_MS}`,
   (value) => typeof value === 'number' && value >= MIN_ACK_WAIT_MS && value <= MAX_DELAY_MS,
 );
@@ -43,8 +51,8 @@ const nameRule: Rule<string> = (value, option) => {
 export const natsRules = (): Rules<NatsOptions & { readonly replicas: number }> => ({
   connection: connectionRule,
   name: nameRule,
-  replicas: or(
-    need<number>('1, 3 or 5', (count) => [1, 3, 5].includes(count)),
+  replicas: optional(
+    satisfying<number>('1, 3 or 5', (count) => [1, 3, 5].includes(count)),
     1,
   ),
 });
