@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-for (const folder of ['examples', 'docs/snippets']) {
+for (const folder of ['examples', 'docs/assets/snippets']) {
   rmSync(join('build', folder), { recursive: true, force: true });
   cpSync(folder, join('build', folder), {
     recursive: true,

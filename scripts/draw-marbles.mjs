@@ -1,4 +1,4 @@
-// Draws the marble diagrams of the documentation: docs/marbles/*.txt into *.svg, for light and dark pages.
+// Draws the marble diagrams of the documentation: docs/assets/marbles/*.txt into *.svg, for light and dark pages.
 //   node scripts/draw-marbles.mjs
 //
 // A diagram is a title, an empty line, and rows that begin in the same column. A letter is a task and its capital is the result. `|` is the end, `#` an error,
@@ -202,7 +202,7 @@ function barsIn(body, frameAt) {
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
-  const folder = new URL('../docs/marbles/', import.meta.url);
+  const folder = new URL('../docs/assets/marbles/', import.meta.url);
   const names = readdirSync(folder).filter((name) => name.endsWith('.txt'));
   for (const name of names) {
     writeFileSync(
@@ -210,5 +210,5 @@ if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
       drawMarbles(readFileSync(new URL(name, folder), 'utf8')),
     );
   }
-  console.log(`${names.length} diagrams drawn into docs/marbles`);
+  console.log(`${names.length} diagrams drawn into docs/assets/marbles`);
 }

@@ -15,7 +15,7 @@ export default defineConfig({
       }),
       compatProject('package'),
       sourceProject('nats', { include: ['test/addons/nats/e2e/*.test.ts'] }),
-      compatProject('docs', { include: ['{test/compat/docs,docs/snippets}/**/*.test.ts'] }),
+      compatProject('docs', { include: ['{test/compat/docs,docs/assets/snippets}/**/*.test.ts'] }),
       compatProject('examples'),
       sourceProject('programs', {
         include: ['test/**/e2e/*.test.ts'],

@@ -76,7 +76,7 @@ const overflowRule: Rule<Overflow> = (given = {}, option) =>
  * `SourceError` if a source that can be read only once is subscribed to again.
  * @throws OptionError: `scheduler` is none of these, or an option is unknown or invalid.
  * @example
- * {@includeCode ../../docs/snippets/guides/whole-pipe.ts}
+ * {@includeCode ../../docs/assets/snippets/guides/whole-pipe.ts}
  */
 export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<NoInfer<T>>): PausableObservable<T> {
   const checked = checkAll(options, {

@@ -63,7 +63,7 @@ export interface TaskContext<T = unknown> {
    *
    * @throws DOMException: `DataCloneError`, if the value cannot be cloned.
    * @example
-   * {@includeCode ../../docs/snippets/guides/task-progress.ts}
+   * {@includeCode ../../docs/assets/snippets/guides/task-progress.ts}
    */
   reportProgress(value: unknown): void;
   /**

@@ -38,10 +38,10 @@ const registered: ThreadsJsSerializer[] = [];
  *   `threads/worker`.
  * @example
  * The file `serializer.worker.js`:
- * {@includeCode ../../docs/snippets/guides/serializer.worker.js}
+ * {@includeCode ../../docs/assets/snippets/guides/serializer.worker.js}
  * The main file:
- * {@includeCode ../../docs/snippets/guides/serializer.ts}
- * {@includeCode ../../docs/snippets/guides/serializer.out}
+ * {@includeCode ../../docs/assets/snippets/guides/serializer.ts}
+ * {@includeCode ../../docs/assets/snippets/guides/serializer.out}
  */
 export function registerSerializer(serializer: ThreadsJsSerializer): void {
   registered.push(serializer);

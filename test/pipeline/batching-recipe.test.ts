@@ -2,8 +2,8 @@ import { mapAsync, pullFrom } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import insertWorker, { type Row } from '../../docs/snippets/recipes/insert.worker.js';
-import { insertInBatches } from '../../docs/snippets/recipes/insert-in-batches.js';
+import insertWorker, { type Row } from '../../docs/assets/snippets/recipes/insert.worker.js';
+import { insertInBatches } from '../../docs/assets/snippets/recipes/insert-in-batches.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -62,7 +62,7 @@ export const natsRules = (): Rules<NatsOptions & { readonly replicas: number }> 
  * a permission is missing, or a stream no longer works. `cause` is the error of the NATS client.
  *
  * @example
- * {@includeCode ../../../docs/snippets/guides/connection-error.ts}
+ * {@includeCode ../../../docs/assets/snippets/guides/connection-error.ts}
  */
 export class ConnectionError extends RearguardError {
   override readonly name: string = 'ConnectionError';
@@ -72,7 +72,7 @@ export class ConnectionError extends RearguardError {
  * The NATS server is too old: its version is known to lose tasks after a crash.
  *
  * @example
- * {@includeCode ../../../docs/snippets/guides/connection-error.ts}
+ * {@includeCode ../../../docs/assets/snippets/guides/connection-error.ts}
  */
 export class ServerVersionError extends ConnectionError {
   override readonly name = 'ServerVersionError';

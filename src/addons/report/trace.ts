@@ -42,7 +42,7 @@ const threadIdOf = (lane: number, row: number): number => lane * MAX_ROWS + row 
  * @returns a function that ends the trace, for a pool that stays open.
  * @throws OptionError: `pool` is not a pool, or the file cannot be written.
  * @example
- * {@includeCode ../../../docs/snippets/guides/report.ts}
+ * {@includeCode ../../../docs/assets/snippets/guides/report.ts}
  */
 export function trace(pool: Reportable, file: string | URL): () => void {
   const observer = new AttemptObserver(() => new TraceWriter(openOutput(file)));

@@ -2,8 +2,8 @@ import type { DeadLetter } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { TestScheduler } from 'rxjs/testing';
 import { expect, it } from 'vitest';
-import flaky from '../../../docs/snippets/guides/flaky.worker.js';
-import { readPages } from '../../../docs/snippets/guides/pipeline.js';
+import flaky from '../../../docs/assets/snippets/guides/flaky.worker.js';
+import { readPages } from '../../../docs/assets/snippets/guides/pipeline.js';
 
 type Helpers = Parameters<Parameters<TestScheduler['run']>[0]>[0];
 

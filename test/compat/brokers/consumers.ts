@@ -14,7 +14,7 @@ export const bodyOf = (id: number): string => JSON.stringify({ id, text: 'word '
 
 /** A project with the files in the guide and their packages. */
 export function createGuideProject(): string {
-  const home = newProject(join(ROOT, 'build/docs/snippets/queues'));
+  const home = newProject(join(ROOT, 'build/docs/assets/snippets/queues'));
   symlinkSync(join(ROOT, 'node_modules/rxjs'), join(home, 'node_modules/rxjs'));
   for (const name of ['amqplib', 'ioredis', 'pg', 'pg-cursor']) {
     symlinkSync(join(ROOT, 'test/compat/node_modules', name), join(home, 'node_modules', name));

@@ -9,7 +9,7 @@ import { BROWSER, startBrowser } from './support/browsers.js';
 /** UPDATE_SCREENSHOTS regenerates the screenshot in the docs. Otherwise, screenshots are only written to `build`. */
 const screenshotOf = ({ browser, isolated }: Way): string =>
   process.env.UPDATE_SCREENSHOTS && browser === 'chromium' && isolated
-    ? join(ROOT, 'docs/images/demo.jpg')
+    ? join(ROOT, 'docs/assets/images/demo.jpg')
     : join(ROOT, `build/browser/demo-${browser}${isolated ? '' : '-not-isolated'}.jpg`);
 
 interface Way {

@@ -4,8 +4,8 @@ import { type Served, serveExample, serveExampleDev } from './support/app.js';
 import { BROWSER, startBrowser } from './support/browsers.js';
 
 const ways: [string, () => Promise<Served>][] = [
-  ['from a build', () => serveExample('docs/snippets/vite', 'build/vite')],
-  ['from a dev server', () => serveExampleDev('docs/snippets/vite')],
+  ['from a build', () => serveExample('docs/assets/snippets/vite', 'build/vite')],
+  ['from a dev server', () => serveExampleDev('docs/assets/snippets/vite')],
 ];
 
 test.each(ways)('the example in the guide counts the primes below a million, %s', async (_, serve) => {

@@ -25,7 +25,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-const DIAGRAMS = 'docs/marbles';
+const DIAGRAMS = 'docs/assets/marbles';
 
 /**
  * Runs the scenario of each diagram. `npm run test:e2e -- --project docs --update` regenerates the text and the image.

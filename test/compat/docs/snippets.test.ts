@@ -27,7 +27,7 @@ describe.each(PAGES)('%s', (page) => {
 });
 
 // If no page shows what NAME.ts prints, NAME.out has it.
-it.each(filesIn('docs/snippets', '.out'))('%s is what its example prints', async (file) => {
+it.each(filesIn('docs/assets/snippets', '.out'))('%s is what its example prints', async (file) => {
   await expect(await printedBy(file.replace(/\.out$/, '.ts'))).toMatchFileSnapshot(fileURLToPath(new URL(file, root)));
 });
 
@@ -35,10 +35,12 @@ it.each(filesIn('docs/snippets', '.out'))('%s is what its example prints', async
 const AROUND = /\/(?:flaky-server|small-site)\.ts$/;
 
 it.each([
-  ...filesIn('docs/snippets/guides', '.ts', '.js'),
-  ...filesIn('docs/snippets/recipes', '.ts', '.js', '.sh', '.ndjson', '.yaml').filter((file) => !AROUND.test(file)),
-  ...filesIn('docs/snippets/migration', '.js', '.sh'),
-  ...filesIn('docs/snippets/readme', '.ts', '.js'),
+  ...filesIn('docs/assets/snippets/guides', '.ts', '.js'),
+  ...filesIn('docs/assets/snippets/recipes', '.ts', '.js', '.sh', '.ndjson', '.yaml').filter(
+    (file) => !AROUND.test(file),
+  ),
+  ...filesIn('docs/assets/snippets/migration', '.js', '.sh'),
+  ...filesIn('docs/assets/snippets/readme', '.ts', '.js'),
 ])('%s is shown somewhere', (file) => {
   expect(shown).toContain(file);
 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { ROOT, start, temporaryFolder } from '../../../support/programs.js';
 
 const startExample = (env: Record<string, string>) =>
-  start('node', ['build/examples/distributed/main.js', 'docs/snippets/servers'], ROOT, env);
+  start('node', ['build/examples/distributed/main.js', 'docs/assets/snippets/servers'], ROOT, env);
 
 /** The files in the example's temporary folder, and the processes that have inherited it. */
 function leftovers(folder: string): string[] {
@@ -21,7 +21,7 @@ test('the distributed example compresses every file, and leaves nothing behind',
   const TMPDIR = temporaryFolder();
   const { code, stdout } = await startExample({ TMPDIR }).ended;
   const files = [...stdout.matchAll(/^consumer [12]: (\d+) files/gm)].reduce((sum, [, n]) => sum + Number(n), 0);
-  expect({ code, files }).toEqual({ code: 0, files: readdirSync(`${ROOT}/docs/snippets/servers`).length });
+  expect({ code, files }).toEqual({ code: 0, files: readdirSync(`${ROOT}/docs/assets/snippets/servers`).length });
   expect(leftovers(TMPDIR)).toEqual([]);
 });
 

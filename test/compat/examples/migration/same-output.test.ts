@@ -5,7 +5,7 @@ test.each(['piscina', 'tinypool', 'workerpool', 'poolifier', 'threads', 'p-limit
   'the program with %s and the one with rearguard print the same',
   async (name) => {
     const [before, after] = await Promise.all(
-      ['before', 'after'].map((side) => runExample(`docs/snippets/migration/${name}/${side}/main.js`)),
+      ['before', 'after'].map((side) => runExample(`docs/assets/snippets/migration/${name}/${side}/main.js`)),
     );
     // The promise of poolifier's destroy() sometimes never settles, and Node then exits with 13.
     const code = expect.toBeOneOf(name === 'poolifier' ? [0, 13] : [0]);

@@ -5,7 +5,7 @@ import { withCommand } from '../../../support/command.js';
 import { newProject, ROOT, start } from '../../../support/programs.js';
 
 test('tasks that have failed are corrected with jq and solved again', async () => {
-  const home = newProject(join(ROOT, 'docs/snippets/cli'));
+  const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
   const { code, stdout, stderr } = await start('sh', ['again.sh'], home, { PATH: withCommand().PATH as string }).ended;
   expect({ code, stdout }).toEqual({ code: 0, stdout: '' });
   expect(stderr).toMatch(/^rearguard run: .*RangeError: order 2 has a negative amount \(tax\.worker\.js:4:\d+\)\n$/);
@@ -14,7 +14,7 @@ test('tasks that have failed are corrected with jq and solved again', async () =
 });
 
 test('rerunning the command solves only the remaining tasks', async () => {
-  const home = newProject(join(ROOT, 'docs/snippets/cli'));
+  const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
   const again = () => start('sh', ['journal.sh'], home, { PATH: withCommand().PATH as string }).ended;
   expect(await again()).toMatchObject({ code: 1, stderr: expect.stringContaining('a negative amount') });
   const results = readFileSync(join(home, 'results.ndjson'), 'utf8');

@@ -5,14 +5,14 @@ import { ROOT, runExample, temporaryFolder } from '../../../support/programs.js'
 
 async function runJob(input: string) {
   const output = join(temporaryFolder(), 'clean.ndjson');
-  const { code, stdout, stderr } = await runExample('docs/snippets/recipes/etl.js', input, output);
+  const { code, stdout, stderr } = await runExample('docs/assets/snippets/recipes/etl.js', input, output);
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
   const lines = readFileSync(output, 'utf8').trimEnd().split('\n');
   return { stdout, ids: lines.map((line) => JSON.parse(line).id) };
 }
 
 test('skips an invalid record, and prints what the recipe shows', async () => {
-  const { stdout, ids } = await runJob('docs/snippets/recipes/orders.ndjson');
+  const { stdout, ids } = await runJob('docs/assets/snippets/recipes/orders.ndjson');
   expect(ids).toEqual([1, 3]);
   expect(readFileSync(join(ROOT, 'docs/recipes/etl.md'), 'utf8')).toContain(`\`\`\`text\n${stdout}\`\`\``);
 });

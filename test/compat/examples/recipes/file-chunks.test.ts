@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { pieces } from '../../../../docs/snippets/recipes/pieces.js';
+import { pieces } from '../../../../docs/assets/snippets/recipes/pieces.js';
 import { temporaryFolder } from '../../../support/programs.js';
 
 test.each([

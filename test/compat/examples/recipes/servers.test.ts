@@ -12,7 +12,7 @@ const MAX_QUEUE = 100;
 
 describe.each(['express', 'fastify'])('the %s server', (framework) => {
   async function startServer() {
-    const server = start('node', [`build/docs/snippets/recipes/${framework}.js`], ROOT, { PORT: '0' });
+    const server = start('node', [`build/docs/assets/snippets/recipes/${framework}.js`], ROOT, { PORT: '0' });
     const [, origin] = await server.until('stdout', /^listening on (http:\S+)\n/);
     return { ...server, url: `${origin}/primes` };
   }
@@ -83,7 +83,7 @@ describe.each(['express', 'fastify'])('the %s server', (framework) => {
 
 describe('the service in a pod', () => {
   test('becomes ready, drains on SIGTERM, and exits', async () => {
-    const { until, signal, ended } = startExample('docs/snippets/recipes/kubernetes/service.js', '0');
+    const { until, signal, ended } = startExample('docs/assets/snippets/recipes/kubernetes/service.js', '0');
     const [, port] = await until('stdout', /^health on port (\d+)\n/);
     for (const path of ['ready', 'alive']) {
       const response = await fetch(`http://127.0.0.1:${port}/${path}`);
@@ -97,7 +97,8 @@ describe('the service in a pod', () => {
   });
 
   test('has enough time to drain before SIGKILL', () => {
-    const read = (file: string): string => readFileSync(`${ROOT}/docs/snippets/recipes/kubernetes/${file}`, 'utf8');
+    const read = (file: string): string =>
+      readFileSync(`${ROOT}/docs/assets/snippets/recipes/kubernetes/${file}`, 'utf8');
     const number = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1]?.replace('_', ''));
     const within = number(read('service.ts'), /timeout: ([\d_]+)/);
     const stopTimeout = number(read('service.ts'), /stopTimeout: ([\d_]+)/);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT, start, temporaryFolder } from '../../../support/programs.js';
 
-const APP = join(ROOT, 'docs/snippets/vite');
+const APP = join(ROOT, 'docs/assets/snippets/vite');
 
 test('Vite bundles the app and its worker, and nothing of Node with them', async () => {
   const outDir = temporaryFolder();

@@ -1,6 +1,6 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
-import { claim, claims } from '../../../examples/crawl/claims.js';
+import { claim, claims } from '../../../../examples/crawl/claims.js';
 import type solver from './page.worker.js';
 import { smallSite } from './small-site.js';
 

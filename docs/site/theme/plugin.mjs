@@ -5,13 +5,13 @@ import { readFileSync, renameSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Application, Converter, DefaultTheme, JSX, MarkdownEvent, PageEvent, RendererEvent } from 'typedoc';
-import { drawMarbles } from '../../scripts/draw-marbles.mjs';
+import { drawMarbles } from '../../../scripts/draw-marbles.mjs';
 import { hideOpaqueDefinitions } from './opaque-types.mjs';
 import { GROUPS, PAGES } from './page-order.mjs';
 import { documented, pagesByUse, regroup } from './reference-groups.mjs';
 import { ReferenceContext } from './reference-pages.mjs';
 
-const docs = fileURLToPath(new URL('..', import.meta.url));
+const docs = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Marble diagrams in doc comments. An editor shows their text; the site shows a drawing, with the text as its alternative text. */
 const MARBLES = /^```marbles\n([\s\S]*?)^```$/gm;
@@ -25,7 +25,7 @@ const drawn = (text) => {
   return `<p><img alt="${said}" src="data:image/svg+xml;base64,${source}"></p>`;
 };
 
-/** A link to a source file with a name as its title: `[text](../../src/pool/pool.ts "Pool.run")`. */
+/** A link to a source file with a name as its title: `[text](../../../src/pool/pool.ts "Pool.run")`. */
 const TO_REFERENCE = /\]\([^\s)]+\.ts "([\w$.]+)"\)/g;
 
 function linked(project, name) {
@@ -40,7 +40,7 @@ const NAME_IN_COMMENT = /<a\b.*?<\/a>|<code>([a-z]*[A-Z][\w$.]*)<\/code>/gs;
 const AS_TEXT =
   /(media\/[^"/]+\.(?:tsx?|mjs|cjs|js|json|sh|yaml|html|vue|svelte|astro|conf|ndjson)|media\/LICENSE)(?=")/g;
 
-const SAMPLE = readFileSync(join(docs, 'snippets/readme/main.ts'), 'utf8');
+const SAMPLE = readFileSync(join(docs, 'assets/snippets/readme/main.ts'), 'utf8');
 
 /** A link within what opens and closes a section. Keyboards and screen readers cannot tell the two apart. */
 const LINK_IN_SUMMARY = /(<summary\b(?:(?!<\/summary>).)*?)<a href="#[^"]*" aria-label="Permalink".*?<\/a>/gs;

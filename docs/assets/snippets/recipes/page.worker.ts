@@ -1,6 +1,6 @@
 import { Parser } from 'htmlparser2';
 import { exposeSolver } from 'rearguard/worker';
-import { type Claims, claim } from '../../../examples/crawl/claims.js';
+import { type Claims, claim } from '../../../../examples/crawl/claims.js';
 
 let claims: Claims;
 
