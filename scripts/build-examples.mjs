@@ -8,7 +8,7 @@ for (const folder of ['examples', 'docs/assets/snippets']) {
   rmSync(join('build', folder), { recursive: true, force: true });
   cpSync(folder, join('build', folder), {
     recursive: true,
-    filter: (file) => !/\.ts$|tsconfig|node_modules|^examples.integrations/.test(file),
+    filter: (file) => !/\.ts$|tsconfig|node_modules/.test(file),
   });
   const tsc = ['node_modules/@typescript/native/bin/tsc', '--project', folder, '--noCheck'];
   execFileSync(process.execPath, tsc, { stdio: 'inherit' });

@@ -7,19 +7,19 @@ export default defineConfig({
   root: ROOT,
   resolve: { alias },
   test: {
-    ...tier('e2e', { setup: ['test/compat/install.mjs', 'test/support/nats/download.ts'], stuckMinutes: 30 }),
+    ...tier('e2e', { setup: ['compat/install.mjs', 'test/support/nats/download.ts'], stuckMinutes: 30 }),
     maxWorkers: 3,
     projects: [
       compatProject('chromium', {
-        include: ['test/compat/browser/*.test.ts', 'test/compat/browser/engines/*.test.ts'],
+        include: ['compat/browser/*.test.ts', 'compat/browser/engines/*.test.ts'],
       }),
       compatProject('package'),
       sourceProject('nats', { include: ['test/addons/nats/e2e/*.test.ts'] }),
-      compatProject('docs', { include: ['{test/compat/docs,docs/assets/snippets}/**/*.test.ts'] }),
+      compatProject('docs', { include: ['{compat/docs,docs/assets/snippets}/**/*.test.ts'] }),
       compatProject('examples'),
       sourceProject('programs', {
         include: ['test/**/e2e/*.test.ts'],
-        exclude: ['test/compat/**', 'test/addons/nats/**'],
+        exclude: ['compat/**', 'test/addons/nats/**'],
       }),
       sourceProject('journal', { include: ['test/chaos/journal-crashes.test.ts'] }),
     ],

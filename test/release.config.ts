@@ -9,22 +9,22 @@ export default defineConfig({
   resolve: { alias },
   test: {
     ...tier('release', {
-      setup: ['test/compat/install.mjs', 'test/support/nats/download.ts'],
+      setup: ['compat/install.mjs', 'test/support/nats/download.ts'],
       stuckMinutes: 30 * Math.max(1, Number(process.env.PROPERTY_RUNS ?? 1)),
     }),
     maxWorkers: 3,
     projects: [
       compatProject('runtimes'),
       compatProject('consumers'),
-      compatProject('loaders', { include: ['test/compat/loaders/*.test.ts'] }),
+      compatProject('loaders', { include: ['compat/loaders/*.test.ts'] }),
       compatProject('addons'),
       compatProject('frameworks'),
       compatProject('firefox', {
-        include: ['test/compat/browser/{demo,example,scenarios}.test.ts', 'test/compat/browser/engines/*.test.ts'],
+        include: ['compat/browser/{demo,example,scenarios}.test.ts', 'compat/browser/engines/*.test.ts'],
         env: { TEST_BROWSER: 'firefox' },
       }),
       compatProject('webkit', {
-        include: ['test/compat/browser/scenarios.test.ts', 'test/compat/browser/engines/*.test.ts'],
+        include: ['compat/browser/scenarios.test.ts', 'compat/browser/engines/*.test.ts'],
         env: { TEST_BROWSER: 'webkit' },
       }),
       compatProject('brokers'),

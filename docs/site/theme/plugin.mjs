@@ -25,7 +25,7 @@ const drawn = (text) => {
   return `<p><img alt="${said}" src="data:image/svg+xml;base64,${source}"></p>`;
 };
 
-/** A link to a source file with a name as its title: `[text](../../../src/pool/pool.ts "Pool.run")`. */
+/** A link to a source file with a name as its title: `[text](../../src/pool/pool.ts "Pool.run")`. */
 const TO_REFERENCE = /\]\([^\s)]+\.ts "([\w$.]+)"\)/g;
 
 function linked(project, name) {

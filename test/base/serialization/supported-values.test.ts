@@ -1,7 +1,7 @@
 import { createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it } from 'vitest';
-import { probeSupportedValues } from '../../compat/browser/app/supported-values.js';
+import { probeSupportedValues } from '../../../compat/browser/app/supported-values.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { open } from '../../support/pools.js';
 import { supportedValuesColumn } from '../../support/supported-values-table.js';

@@ -1,0 +1,206 @@
+import { mkdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import type { BrowserName } from '../../test/support/browsers.mjs';
+import { ROOT, type Served, serveExample } from './support/app.js';
+import { BROWSER, startBrowser } from './support/browsers.js';
+
+/** UPDATE_SCREENSHOTS regenerates the screenshot in the docs. Otherwise, screenshots are only written to `build`. */
+const screenshotOf = ({ browser, isolated }: Way): string =>
+  process.env.UPDATE_SCREENSHOTS && browser === 'chromium' && isolated
+    ? join(ROOT, 'docs/assets/images/demo.jpg')
+    : join(ROOT, `build/browser/demo-${browser}${isolated ? '' : '-not-isolated'}.jpg`);
+
+interface Way {
+  readonly browser: BrowserName;
+  readonly isolated: boolean;
+}
+const ways: Way[] = [true, false].map((isolated) => ({ browser: BROWSER, isolated }));
+
+let browser: Browser;
+let served: Served;
+let page: Page;
+let complaints: string[];
+
+const text = async (selector: string): Promise<string> => (await page.locator(selector).textContent()) ?? '';
+const drawn = async (): Promise<void> => {
+  await expect.poll(() => page.evaluate(() => document.body.dataset.picture)).toBe('complete');
+};
+const states = (): Promise<string[]> => page.locator('.member .state').allTextContents();
+const count = async (entry: string): Promise<number> => Number((await text(`.entry.${entry} dd`)).replace(',', ''));
+
+/**
+ * Performs an action and waits for a transient state. The page observes it, because polling from the test could miss
+ * it.
+ */
+async function appears(selector: string, act: () => Promise<void>): Promise<void> {
+  const watch = await page.evaluateHandle((wanted) => {
+    const state = { isSeen: false };
+    new MutationObserver(() => {
+      state.isSeen ||= document.querySelector(wanted) !== null;
+    }).observe(document.body, { attributes: true, childList: true, subtree: true });
+    return state;
+  }, selector);
+  await act();
+  await expect.poll(() => watch.evaluate(({ isSeen }) => isSeen)).toBe(true);
+}
+
+async function open(options: BrowserContextOptions): Promise<void> {
+  page = await (await browser.newContext(options)).newPage();
+  complaints = [];
+  page.on('console', (message) => complaints.push(message.text()));
+  page.on('pageerror', (error) => complaints.push(String(error)));
+  await page.goto(served.url);
+  await page.locator('.member').nth(1).waitFor();
+}
+
+/** Starts the browser and serves the demo, and opens the page for each test. */
+function useDemo(way: Way, options: BrowserContextOptions): void {
+  beforeAll(async () => {
+    [browser, served] = await Promise.all([
+      startBrowser(way.browser),
+      serveExample('examples/browser', 'build/demo', way),
+    ]);
+    expect(served.warnings).toEqual([]);
+  });
+  afterAll(async () => {
+    await served?.close();
+    await browser?.close();
+  });
+  beforeEach(() => open(options));
+  afterEach(async () => {
+    await page.context().close();
+    expect(complaints).toEqual([]);
+  });
+}
+
+describe.each(ways)('in $browser, isolated: $isolated', (way) => {
+  // Each test computes whole pictures. Only those that act in the middle of one need it large.
+  const viewport = way.isolated ? { width: 1440, height: 900 } : { width: 960, height: 600 };
+  useDemo(way, { viewport, colorScheme: 'dark' });
+
+  test('the picture is fully drawn, every member is listed, and the task counts balance', async () => {
+    await drawn();
+    await expect.poll(states).toEqual(['stopped', ...Array(await workers()).fill('idle')]);
+    await expect.poll(() => text('#progress')).toBe('complete');
+    await expect.poll(() => text('#balance')).toContain('✓');
+    const colours = await page.evaluate(() => {
+      const canvas = document.querySelector('canvas') as HTMLCanvasElement;
+      const { data } = (canvas.getContext('2d') as CanvasRenderingContext2D).getImageData(
+        0,
+        0,
+        canvas.width,
+        canvas.height,
+      );
+      const seen = new Set<number>();
+      for (let at = 0; at < data.length; at += 4 * 997) seen.add(((data[at] ?? 0) << 16) | ((data[at + 1] ?? 0) << 8));
+      return seen.size;
+    });
+    expect(colours).toBeGreaterThan(100);
+  });
+
+  test('the picture completes although a worker is killed and a poisoned tile fails', async () => {
+    await drawn();
+    await appears('.member[data-state=lost]', () => page.keyboard.press('k'));
+    await page.locator('canvas').press('+');
+    await page.keyboard.press('p');
+    await expect.poll(() => count('failed')).toBe(1);
+    await expect.poll(() => text('#log')).toContain('failed after 3 attempts');
+    await drawn();
+    await expect.poll(() => text('#balance')).toContain('✓');
+  });
+
+  // The rest does not depend on shared memory.
+  if (!way.isolated) return;
+
+  test('tiles of an outdated view are cancelled', async () => {
+    await page.locator('canvas').focus();
+    await page.keyboard.press('h');
+    await page.keyboard.press('+');
+    await expect.poll(() => count('queued')).toBeGreaterThan(0);
+    await page.keyboard.press('ArrowRight');
+    await expect.poll(() => count('cancelled')).toBeGreaterThan(0);
+    await page.keyboard.press('h');
+    await drawn();
+  });
+
+  test('while it is paused no task is dispatched, and the scheduler waits', async () => {
+    await page.locator('#pause').click();
+    expect(await page.locator('#pause').getAttribute('aria-pressed')).toBe('true');
+    await expect.poll(() => text('#pressure')).toBe('paused');
+    await page.locator('canvas').press('+');
+    await expect.poll(() => page.locator('.bar.credits [role=meter]').getAttribute('aria-valuenow')).toBe('0');
+    expect(await text('#pressure')).toBe('paused');
+    await page.locator('#pause').click();
+    await drawn();
+  });
+
+  test('drain finishes the accepted tiles, shows the progress, and the pool can start again', async () => {
+    await drawn();
+    await page.locator('canvas').focus();
+    // The pause keeps the picture from being complete too early. The drain ends it.
+    await page.keyboard.press('h');
+    await page.keyboard.press('+');
+    await page.waitForFunction(() => document.body.dataset.picture === 'drawing');
+    await expect.poll(() => count('queued')).toBeGreaterThan(0);
+    await page.keyboard.press('d');
+    await expect.poll(() => text('#progress')).toMatch(/^stopped at \d+ %$/);
+    await expect.poll(() => text('#drain')).toContain('Start again');
+    await expect.poll(() => text('#summary')).toBe('all stopped');
+    await expect.poll(() => page.workers().length).toBe(0);
+    await page.locator('#drain').click();
+    await drawn();
+  });
+
+  test('it looks as it does in the README', async () => {
+    await drawn();
+    const canvas = page.locator('canvas');
+    await canvas.hover({ position: { x: 420, y: 330 } });
+    await appears('[data-picture=drawing]', () => page.mouse.wheel(0, -420));
+    await page.keyboard.press('p');
+    // Pause about halfway, unless the machine is too fast, so that nothing moves during the screenshot.
+    await page.waitForFunction(() => {
+      const logged = (id: string): string => document.getElementById(id)?.textContent ?? '';
+      return logged('log').includes('failed after') && /^[4-9]\d %$|complete/.test(logged('progress'));
+    });
+    await page.keyboard.press('h');
+    await expect.poll(() => count('inFlight')).toBe(0);
+    await page.evaluate(() => Promise.allSettled(document.getAnimations().map(({ finished }) => finished)));
+    const path = screenshotOf(way);
+    mkdirSync(dirname(path), { recursive: true });
+    const picture = await page.screenshot({ path });
+    expect(picture.byteLength).toBeGreaterThan(50_000);
+  });
+});
+
+/** Playwright can imitate a phone only in Chromium. */
+describe.each(ways.filter(({ browser: name, isolated }) => name === 'chromium' && isolated))('on a phone', (way) => {
+  const phone = { viewport: { width: 390, height: 844 }, deviceScaleFactor: 2, hasTouch: true, isMobile: true };
+  useDemo(way, { ...phone, colorScheme: 'light', reducedMotion: 'reduce' });
+
+  test('nothing is cut off, and every button is large enough for a finger', async () => {
+    const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+    expect(wide).toBeLessThanOrEqual(0);
+    for (const button of await page.locator('button').all()) {
+      const box = await button.boundingBox();
+      expect(box?.height).toBeGreaterThanOrEqual(44);
+      expect((box?.y ?? 0) + (box?.height ?? 0)).toBeLessThanOrEqual(844);
+    }
+    await drawn();
+  });
+
+  test('respects the preference for reduced motion', async () => {
+    const moving = await page.evaluate(
+      () =>
+        [...document.querySelectorAll('*')].filter((each) => {
+          const { transitionDuration, animationName } = getComputedStyle(each);
+          return transitionDuration !== '0s' || animationName !== 'none';
+        }).length,
+    );
+    expect(moving).toBe(0);
+    await drawn();
+  });
+});
+
+const workers = (): Promise<number> => page.evaluate(() => Math.min(8, Math.max(2, navigator.hardwareConcurrency)));

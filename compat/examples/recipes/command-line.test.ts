@@ -1,0 +1,24 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { withCommand } from '../../../test/support/command.js';
+import { newProject, ROOT, start } from '../../../test/support/programs.js';
+
+test('tasks that have failed are corrected with jq and solved again', async () => {
+  const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
+  const { code, stdout, stderr } = await start('sh', ['again.sh'], home, { PATH: withCommand().PATH as string }).ended;
+  expect({ code, stdout }).toEqual({ code: 0, stdout: '' });
+  expect(stderr).toMatch(/^rearguard run: .*RangeError: order 2 has a negative amount \(tax\.worker\.js:4:\d+\)\n$/);
+  const results = readFileSync(join(home, 'results.ndjson'), 'utf8').trim().split('\n');
+  expect(results.sort()).toEqual(['{"id":1,"gross":120}', '{"id":2,"gross":6}', '{"id":3,"gross":48}']);
+});
+
+test('rerunning the command solves only the remaining tasks', async () => {
+  const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
+  const again = () => start('sh', ['journal.sh'], home, { PATH: withCommand().PATH as string }).ended;
+  expect(await again()).toMatchObject({ code: 1, stderr: expect.stringContaining('a negative amount') });
+  const results = readFileSync(join(home, 'results.ndjson'), 'utf8');
+  expect(results.split('\n')).toHaveLength(3);
+  expect(await again()).toMatchObject({ code: 1, stderr: expect.stringContaining('a negative amount') });
+  expect(readFileSync(join(home, 'results.ndjson'), 'utf8')).toBe(results);
+});
