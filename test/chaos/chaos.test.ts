@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { planOf } from '../../bench/chaos/plan.mjs';
-import { runInSubprocess } from '../../bench/chaos/subprocess.mjs';
+import { planOf } from './plan.mjs';
+import { runInSubprocess } from './subprocess.mjs';
 
 it.each([1, 2, 3, 6])(
   'accounts for every outcome of seed %i, whatever its tasks do to their workers, and leaves nothing behind',

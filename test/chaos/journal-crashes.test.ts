@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { crashJob } from '../../bench/chaos/journal/crash-job.mjs';
-import { jobOf, randomFrom } from '../../bench/chaos/journal/job.mjs';
+import { crashJob } from './journal/crash-job.mjs';
+import { jobOf, randomFrom } from './journal/job.mjs';
 
 // `npm run chaos:journal` does this with 300 kills.
 it.each([

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { judgeOutcomes } from '../../bench/chaos/nats/judge.mjs';
-import { judgeProgress } from '../../bench/chaos/nats/judge-progress.mjs';
-import { outcomeOf, paddingOf } from '../../bench/chaos/nats/workload.mjs';
+import { judgeOutcomes } from './nats/judge.mjs';
+import { judgeProgress } from './nats/judge-progress.mjs';
+import { outcomeOf, paddingOf } from './nats/workload.mjs';
 
 const GOOD = '0 0/0,0 1/0,0 2/0';
 

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { openNetwork } from '../../bench/chaos/nats/network.mjs';
+import { openNetwork } from './nats/network.mjs';
 
 test('a partitioned machine does not respond, not even to refuse a connection', async () => {
   const { machines, close } = await openNetwork(['here', 'there']);

@@ -1,6 +1,6 @@
 import { test } from 'vitest';
-import { MODES, planOf, settingsOf } from '../../bench/chaos/nats/plan.mjs';
-import { runSeed } from '../../bench/chaos/nats/run.mjs';
+import { MODES, planOf, settingsOf } from './nats/plan.mjs';
+import { runSeed } from './nats/run.mjs';
 
 // For clusters, long partitions and the limit of 15 s, run `npm run chaos:nats -- --faults all` on an idle machine.
 test.for(MODES)(

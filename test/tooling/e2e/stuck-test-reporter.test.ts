@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import StuckTestReporter from '../../../scripts/stuck-test-reporter.mjs';
+import StuckTestReporter from '../../support/stuck-test-reporter.mjs';
 
 const at = (path: string): string => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 
 it('a test that never returns to the event loop fails the run, and its file is named', { timeout: 90_000 }, () => {
   const cwd = mkdtempSync(join(tmpdir(), 'rearguard-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  const test = { globals: true, reporters: [[at('scripts/stuck-test-reporter.mjs'), { limitMs: 500 }]] };
+  const test = { globals: true, reporters: [[at('test/support/stuck-test-reporter.mjs'), { limitMs: 500 }]] };
   writeFileSync(join(cwd, 'vitest.config.mjs'), `export default ${JSON.stringify({ test })};`);
   writeFileSync(
     join(cwd, 'busy.test.js'),

@@ -1,6 +1,6 @@
 import { test } from 'vitest';
-import { MODES, planOf, settingsOf } from '../../../../bench/chaos/nats/plan.mjs';
-import { runSeed } from '../../../../bench/chaos/nats/run.mjs';
+import { MODES, planOf, settingsOf } from '../../../chaos/nats/plan.mjs';
+import { runSeed } from '../../../chaos/nats/run.mjs';
 
 // For clusters and the limit on recovery time, run `npm run chaos:nats` on an idle machine.
 test.concurrent.for(MODES)('%s survives kills of a consumer, the caller and the server', async (mode, { expect }) => {

@@ -1,4 +1,4 @@
-// Reads vitest's JSON reports and prints `N passed, N failed` as the last line: `node scripts/count-tests.mjs <exit code of the steps> <report>...`.
+// Reads vitest's JSON reports and prints `N passed, N failed` as the last line: `node test/support/count-tests.mjs <exit code of the steps> <report>...`.
 // A file that could not be loaded counts as failed. So does a run that failed for a reason outside its tests.
 import { readFileSync } from 'node:fs';
 
