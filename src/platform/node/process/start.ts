@@ -9,7 +9,7 @@ import type { ResourceLimits } from '../../../options/types.js';
 import { decodeError } from '../../../protocol/errors.js';
 import { noticeOf } from '../../../protocol/handshake.js';
 import { clearTimeout, setTimeout } from '../../../timers.js';
-import type { Killed, RawThread, ThreadEvents, ThreadOptions, ThreadSource, WorkerCarrier } from '../../types.js';
+import type { Killed, RawThread, ThreadEvents, ThreadOptions, ThreadSpec, WorkerCarrier } from '../../types.js';
 import { type DebugPort, takeDebugPort } from '../debugging.js';
 import { environmentOf, type WorkerEnvironment } from '../environment.js';
 import { DOWN, LIFELINE, UP, workerProcess } from '../marks.js';
@@ -43,7 +43,7 @@ class WorkerProcess implements WorkerCarrier {
     this.leaseFile = new PoolLeaseFile(slots);
   }
 
-  startThread(source: ThreadSource, options: ThreadOptions, events: ThreadEvents): RawThread {
+  startThread(source: ThreadSpec, options: ThreadOptions, events: ThreadEvents): RawThread {
     if (source.kind !== 'url') throw new TypeError('a worker process needs the URL of a file, not a function');
     const file = resolveWorkerFile(source.url);
     checkNestingDepth(file);
