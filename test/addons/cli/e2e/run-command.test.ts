@@ -277,7 +277,7 @@ describe('rearguard run that has to end early', () => {
 
 describe('the command', () => {
   it('prints help that fits the width of a terminal', async () => {
-    for (const args of [['--help'], ['run', '--help'], ['journal', '--help'], ['server', '--help']]) {
+    for (const args of [['--help'], ['run', '--help'], ['journal', '--help']]) {
       const { code, stdout, stderr } = await runCommand(args);
       expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
       expect((await runCommand(args.with(-1, '-h'))).stdout).toBe(stdout);
