@@ -212,7 +212,8 @@ describe('one run at a time', () => {
       JSON.stringify(options),
     ]);
     onTestFinished(() => void child.kill('SIGKILL'));
-    await waitUntil(() => existsSync(`${path}.running`));
+    // A run creates the write-ahead log only once it holds the lock.
+    await waitUntil(() => existsSync(`${path}-wal`));
     expect(String((await run()).error)).toContain('is in use by another run');
     child.kill('SIGKILL');
     await once(child, 'close');
