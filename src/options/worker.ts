@@ -34,7 +34,7 @@ export const serializerRule: Rule<Serializer | undefined> = optional(
 );
 
 /** Checks the hooks of a solver that runs on this thread. */
-export const checkHooks: Rule<object> = nested({
+export const hooksRule: Rule<object> = nested({
   setup: optional(callable()),
   teardown: optional(callable()),
   onBroadcast: optional(callable()),
@@ -97,7 +97,7 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
     } = safeOptions(worker as Record<string, unknown>);
     if (kind === 'external' && typeof links === 'function') return worker as ExternalWorker;
     if (typeof solve === 'function') {
-      checkHooks(hooks, 'worker.hooks');
+      hooksRule(hooks, 'worker.hooks');
       const { solverNames, solvers } = worker as { solverNames?: SolverNames; solvers?: object };
       return {
         kind: 'inline',

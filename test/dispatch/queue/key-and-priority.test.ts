@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { createAttributeReader, NO_KEY } from '../../../src/dispatch/types.js';
+import { createAttributeReader } from '../../../src/dispatch/task-lifecycle.js';
+import { NO_KEY } from '../../../src/dispatch/types.js';
 
 test('computes nothing if neither key nor priority is set', () => {
   expect(createAttributeReader({})).toBeUndefined();

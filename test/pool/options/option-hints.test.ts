@@ -1,7 +1,7 @@
 import { createPool, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { afterAll, expect, test } from 'vitest';
-import { optionHint } from '../../../src/options/check.js';
+import { optionHint } from '../../../src/options/hints.js';
 import { solveOn } from '../../support/solve-on.js';
 
 const worker = inlineWorker((n: number) => n);
