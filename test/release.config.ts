@@ -2,7 +2,7 @@
 import { defineConfig } from 'vitest/config';
 import { alias } from '../vitest.config.js';
 import { CACHED_NEWEST } from './support/nats/nats-server.mjs';
-import { compatProject, fullSize, ROOT, sourceProject, tier } from './support/tiers.js';
+import { compatProject, fullSize, ISOLATED_FILES, ROOT, SHARED_FILES, sourceProject, tier } from './support/tiers.js';
 
 export default defineConfig({
   root: ROOT,
@@ -30,12 +30,12 @@ export default defineConfig({
       compatProject('brokers'),
       compatProject('clients'),
       sourceProject('nats-newest', {
-        include: ['test/addons/nats/e2e/{chaos,permissions,queue}.test.ts'],
+        include: ['test/addons/nats/{chaos,permissions,queue}.e2e.test.ts'],
         env: { NATS_SERVER_BIN: CACHED_NEWEST },
       }),
       sourceProject('chaos', { include: ['test/chaos/*.test.ts'] }),
-      fullSize('properties'),
-      fullSize('isolated'),
+      fullSize('properties', SHARED_FILES),
+      fullSize('isolated', ISOLATED_FILES),
     ],
   },
 });

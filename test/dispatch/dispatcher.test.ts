@@ -1,131 +1,267 @@
-import { createPool } from 'rearguard';
+import { createPool, TaskError, WorkerLostError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { EMPTY, expand, mergeMap, of, range, takeUntil, timer } from 'rxjs';
-import { expect, test } from 'vitest';
-import { all, latest, workerCount } from '../support/pools.js';
-import { solveAll, solveOn } from '../support/solve-on.js';
+import { describe, expect, it } from 'vitest';
+import { describeOnThreads } from '../support/isolation.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
+import { all, closed, echoes, latest, open, runPool, workerCount } from '../support/pools.js';
+import { outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 import { inVirtualTime, wait } from '../support/virtual-time.js';
 
-/** A task is its duration, and its result is the time at which it ended. */
-const sleep = (ms: number) => wait(ms).then(() => Date.now());
+describeOnThreads('the dispatcher', () => {
+  /** A task is its duration, and its result is the time at which it ended. */
+  const sleep = (ms: number) => wait(ms).then(() => Date.now());
 
-test.each([5, 6])('%i tasks start at once on two workers with three slots each', (count) =>
-  inVirtualTime(async () => {
-    const pool = createPool(inlineWorker(sleep), { size: 2, concurrencyPerWorker: 3 });
-    await pool.waitUntilReady();
-    expect(Math.max(...(await solveAll(pool, Array(count).fill(100))))).toBeLessThan(200);
-    await pool.close();
-  }),
-);
-
-test.each([
-  ['their key', {}, { key: () => 'a' }],
-  ['the rate', { rate: { limit: 1, interval: 100 } }, {}],
-])('tasks that wait for %s start no further workers', (_, poolOptions, options) =>
-  inVirtualTime(async () => {
-    const pool = createPool(inlineWorker(sleep), { size: { min: 0, max: 4 }, ...poolOptions });
-    await solveAll(pool, [10, 10, 10, 10], options);
-    expect(workerCount(pool)).toBe(1);
-    await pool.close();
-  }),
-);
-
-test('a succession of short streams does not starve a long one', () =>
-  inVirtualTime(async () => {
-    const pool = createPool(inlineWorker(sleep), { size: 1 });
-    const chain$ = of(0).pipe(expand((now) => (now < 2_000 ? solveOn(pool, [10]) : EMPTY)));
-    const [ends] = await Promise.all([solveAll(pool, Array(20).fill(10)), all(range(3).pipe(mergeMap(() => chain$)))]);
-    expect(ends.at(-1)).toBeLessThan(1_200);
-    await pool.close();
-  }));
-
-test('a task that must run alone after a crash is not starved by a busy stream', () =>
-  inVirtualTime(async () => {
-    const faults = [{ worker: 1, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
-    const pool = createPool(inlineWorker(sleep, {}, { faults }), { size: 1, concurrencyPerWorker: 3 });
-    const durations = Array.from({ length: 300 }, (_, i) => 7 + (i % 5));
-    const [end] = await Promise.all([pool.run(5), solveAll(pool, durations)]);
-    expect(end).toBeLessThan(Date.now() / 2);
-    expect(latest(pool.status$).lostWorkers).toBe(1);
-    await pool.close();
-  }));
-
-test('endless generators share a small result buffer, with each other and with new tasks', () =>
-  inVirtualTime(async () => {
-    const worker = inlineWorker(function* (name: string) {
-      for (;;) yield name;
-    });
-    const pool = createPool(worker, { size: 3, queueCapacity: 1 });
-    const processResult = (name: string) => wait(10).then(() => name);
-    const names = await all(solveOn(pool, ['a', 'b', 'c'], { processResult }).pipe(takeUntil(timer(400))));
-    expect(new Set(names.slice(-10)).size).toBe(3);
-    await pool.close();
-  }));
-
-test('a call gets its own result although earlier calls have children, and cancelling one spares the others', () =>
-  inVirtualTime(async () => {
-    const worker = inlineWorker<string, string>(async (name, { enqueue }) => {
-      if (name === 'parent') for (const child of ['x', 'y']) enqueue(child);
-      await wait(10);
-      return name;
-    });
-    const pool = createPool(worker, { size: 1 });
-    await pool.run('parent');
-    const controller = new AbortController();
-    const calls = [pool.run('a'), pool.run('b', { signal: controller.signal }).catch(() => 'aborted'), pool.run('c')];
-    controller.abort();
-    expect(await Promise.all(calls)).toEqual(['a', 'aborted', 'c']);
-    await pool.close();
-    expect(latest(pool.status$)).toMatchObject({ pulled: 4, enqueued: 2, done: 5, cancelled: 1 });
-  }));
-
-test.each(['key', 'priority'])('a stream errors with what `%s` throws for a child task', async (option) => {
-  const pool = createPool(
-    inlineWorker<number, void>((depth, { enqueue }) => enqueue(depth + 1)),
-    { size: 1 },
+  it.each([5, 6])('%i tasks start at once on two workers with three slots each', (count) =>
+    inVirtualTime(async () => {
+      const pool = createPool(inlineWorker(sleep), { size: 2, concurrencyPerWorker: 3 });
+      await pool.waitUntilReady();
+      expect(Math.max(...(await solveAll(pool, Array(count).fill(100))))).toBeLessThan(200);
+      await pool.close();
+    }),
   );
-  const ofRoot = (depth: number) => {
-    if (depth > 0) throw new Error('not a root');
-    return 0;
-  };
-  await expect(all(solveOn(pool, [0, 0], option === 'key' ? { key: ofRoot } : { priority: ofRoot }))).rejects.toThrow(
-    'not a root',
+
+  it.each([
+    ['their key', {}, { key: () => 'a' }],
+    ['the rate', { rate: { limit: 1, interval: 100 } }, {}],
+  ])('tasks that wait for %s start no further workers', (_, poolOptions, options) =>
+    inVirtualTime(async () => {
+      const pool = createPool(inlineWorker(sleep), { size: { min: 0, max: 4 }, ...poolOptions });
+      await solveAll(pool, [10, 10, 10, 10], options);
+      expect(workerCount(pool)).toBe(1);
+      await pool.close();
+    }),
   );
-  await pool.close();
-  expect(latest(pool.status$)).toMatchObject({ queued: 0, inFlight: 0 });
+
+  it('a succession of short streams does not starve a long one', () =>
+    inVirtualTime(async () => {
+      const pool = createPool(inlineWorker(sleep), { size: 1 });
+      const chain$ = of(0).pipe(expand((now) => (now < 2_000 ? solveOn(pool, [10]) : EMPTY)));
+      const [ends] = await Promise.all([
+        solveAll(pool, Array(20).fill(10)),
+        all(range(3).pipe(mergeMap(() => chain$))),
+      ]);
+      expect(ends.at(-1)).toBeLessThan(1_200);
+      await pool.close();
+    }));
+
+  it('a task that must run alone after a crash is not starved by a busy stream', () =>
+    inVirtualTime(async () => {
+      const faults = [{ worker: 1, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
+      const pool = createPool(inlineWorker(sleep, {}, { faults }), { size: 1, concurrencyPerWorker: 3 });
+      const durations = Array.from({ length: 300 }, (_, i) => 7 + (i % 5));
+      const [end] = await Promise.all([pool.run(5), solveAll(pool, durations)]);
+      expect(end).toBeLessThan(Date.now() / 2);
+      expect(latest(pool.status$).lostWorkers).toBe(1);
+      await pool.close();
+    }));
+
+  it('endless generators share a small result buffer, with each other and with new tasks', () =>
+    inVirtualTime(async () => {
+      const worker = inlineWorker(function* (name: string) {
+        for (;;) yield name;
+      });
+      const pool = createPool(worker, { size: 3, queueCapacity: 1 });
+      const processResult = (name: string) => wait(10).then(() => name);
+      const names = await all(solveOn(pool, ['a', 'b', 'c'], { processResult }).pipe(takeUntil(timer(400))));
+      expect(new Set(names.slice(-10)).size).toBe(3);
+      await pool.close();
+    }));
+
+  it('a call gets its own result although earlier calls have children, and cancelling one spares the others', () =>
+    inVirtualTime(async () => {
+      const worker = inlineWorker<string, string>(async (name, { enqueue }) => {
+        if (name === 'parent') for (const child of ['x', 'y']) enqueue(child);
+        await wait(10);
+        return name;
+      });
+      const pool = createPool(worker, { size: 1 });
+      await pool.run('parent');
+      const controller = new AbortController();
+      const calls = [pool.run('a'), pool.run('b', { signal: controller.signal }).catch(() => 'aborted'), pool.run('c')];
+      controller.abort();
+      expect(await Promise.all(calls)).toEqual(['a', 'aborted', 'c']);
+      await pool.close();
+      expect(latest(pool.status$)).toMatchObject({ pulled: 4, enqueued: 2, done: 5, cancelled: 1 });
+    }));
+
+  it.each(['key', 'priority'])('a stream errors with what `%s` throws for a child task', async (option) => {
+    const pool = createPool(
+      inlineWorker<number, void>((depth, { enqueue }) => enqueue(depth + 1)),
+      { size: 1 },
+    );
+    const ofRoot = (depth: number) => {
+      if (depth > 0) throw new Error('not a root');
+      return 0;
+    };
+    await expect(all(solveOn(pool, [0, 0], option === 'key' ? { key: ofRoot } : { priority: ofRoot }))).rejects.toThrow(
+      'not a root',
+    );
+    await pool.close();
+    expect(latest(pool.status$)).toMatchObject({ queued: 0, inFlight: 0 });
+  });
+
+  it("close({ waiting: 'cancel' }) finishes running tasks, but not their retries, children or batches", () =>
+    inVirtualTime(async () => {
+      useBatchesOf(4);
+      const started: string[] = [];
+      const worker = inlineWorker<string, string>(async (name, { enqueue }) => {
+        started.push(name);
+        await wait(100);
+        if (name === 'fails') throw new Error('try again');
+        enqueue('child');
+        return name;
+      });
+      const pool = createPool(worker, { size: 1, concurrencyPerWorker: 2 });
+      const results = all(solveOn(pool, ['parent', 'fails', 'a', 'b'], { retry: 1 }));
+      await wait(50);
+      await pool.close({ waiting: 'cancel' });
+      expect(await results).toEqual(['parent']);
+      expect(started).toEqual(['parent', 'fails']);
+      expect(latest(pool.status$)).toMatchObject({ done: 1, cancelled: 4 });
+    }));
+
+  it.each([true, false])(
+    'a worker that never starts a task with a timeout is replaced (shared memory: %s)',
+    (hasSharedMemory) =>
+      inVirtualTime(
+        async () => {
+          const faults = [{ worker: 1, direction: 'to-worker', frame: 1, do: 'delay', duration: 60_000 }] as const;
+          const pool = createPool(inlineWorker(sleep, {}, { faults }), { size: 1, gracePeriod: 100 });
+          expect(await pool.run(1, { timeout: 200, retry: 1 })).toBeLessThan(500);
+          await pool.close();
+        },
+        { hasSharedMemory },
+      ),
+  );
 });
 
-test("close({ waiting: 'cancel' }) finishes running tasks, but not their retries, children or batches", () =>
-  inVirtualTime(async () => {
-    useBatchesOf(4);
-    const started: string[] = [];
-    const worker = inlineWorker<string, string>(async (name, { enqueue }) => {
-      started.push(name);
-      await wait(100);
-      if (name === 'fails') throw new Error('try again');
-      enqueue('child');
-      return name;
-    });
-    const pool = createPool(worker, { size: 1, concurrencyPerWorker: 2 });
-    const results = all(solveOn(pool, ['parent', 'fails', 'a', 'b'], { retry: 1 }));
-    await wait(50);
-    await pool.close({ waiting: 'cancel' });
-    expect(await results).toEqual(['parent']);
-    expect(started).toEqual(['parent', 'fails']);
-    expect(latest(pool.status$)).toMatchObject({ done: 1, cancelled: 4 });
-  }));
+describe('child tasks', () => {
+  expectNothingLeftBehind();
 
-test.each([true, false])(
-  'a worker that never starts a task with a timeout is replaced (shared memory: %s)',
-  (hasSharedMemory) =>
-    inVirtualTime(
-      async () => {
-        const faults = [{ worker: 1, direction: 'to-worker', frame: 1, do: 'delay', duration: 60_000 }] as const;
-        const pool = createPool(inlineWorker(sleep, {}, { faults }), { size: 1, gracePeriod: 100 });
-        expect(await pool.run(1, { timeout: 200, retry: 1 })).toBeLessThan(500);
-        await pool.close();
-      },
-      { hasSharedMemory },
-    ),
-);
+  const children = echoes(5);
+  const parent = { do: 'parent', children, value: 'parent' };
+  const all6 = [0, 1, 2, 3, 4, 'parent'];
+
+  it.each([
+    ['exits', { do: 'exit', code: 1 }],
+    ['throws an uncaught error', { do: 'uncaught', message: 'oh' }],
+  ])('are neither duplicated nor lost when their parent %s after adding them', async (_, next) => {
+    const pool = open({ size: 1 });
+    const turns = [{ do: 'parentThen', children, next }, parent];
+    const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }]));
+    expect(outcomes.map((outcome) => 'value' in outcome && outcome.value).sort()).toEqual(all6);
+    expect(await closed(pool)).toMatchObject({ pulled: 1, enqueued: 5, done: 6, lostWorkers: 1 });
+  });
+
+  it('survive if the worker crashes right after their parent has finished', async () => {
+    useBatchesOf(1);
+    const next = { do: 'exit', code: 1 };
+    const { results, status } = await runPool(
+      Array.from({ length: 2 }, () => ({ do: 'resultThenAtOnce', first: parent, next })),
+      { size: 2, deadLetters: { next: () => undefined } },
+    );
+    expect(results).toHaveLength(12);
+    expect(status).toMatchObject({ pulled: 2, enqueued: 10, done: 12 });
+  });
+
+  describeOnThreads('on threads', () => {
+    it('are discarded with each failed attempt of their parent', async () => {
+      const fails = { do: 'parentThen', children, next: { do: 'throw', message: 'no' } };
+      const { results, status } = await runPool([{ do: 'inTurn', turns: [fails, fails, parent] }], {
+        retry: 2,
+      });
+      expect(results.sort()).toEqual(all6);
+      expect(status).toMatchObject({ pulled: 1, enqueued: 5, done: 6, retried: 2 });
+    });
+
+    it('are discarded if their parent times out', async () => {
+      const pool = open({ gracePeriod: 300 });
+      const turns = [{ do: 'parentThen', children, next: { do: 'never' } }, parent];
+      const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: 1 }));
+      expect(outcomes).toHaveLength(6);
+      expect(await closed(pool)).toMatchObject({ pulled: 1, enqueued: 5, done: 6, retried: 1 });
+    });
+  });
+});
+
+describeOnThreads('transferred tasks', () => {
+  expectNothingLeftBehind();
+
+  /** Smaller buffers are copied. */
+  const LARGE = 2 ** 17;
+
+  async function failsFirst(first: object, size: number) {
+    const bytes = new Uint8Array(size);
+    const task = { do: 'inTurn', turns: [first, { do: 'echo', value: 1 }], bytes };
+    const run = await runPool([task], { size: 1, transferList: () => [bytes.buffer], retry: 1 });
+    return { ...run, left: bytes.length };
+  }
+
+  it.each([
+    ['its worker crashed', { do: 'uncaught', message: 'broken' }, WorkerLostError],
+    ['it failed', { do: 'throw', message: 'broken' }, TaskError],
+  ])('a transferred task fails with its own error when %s, and a small one runs again', async (_, first, Class) => {
+    const { failure, status } = await failsFirst(first, LARGE);
+    expect(failure?.error).toBeInstanceOf(Class);
+    expect(failure?.error).toMatchObject({ cause: { message: 'broken' } });
+    expect(status).toMatchObject({ failed: 1, retried: 0 });
+    expect(await failsFirst(first, LARGE - 1)).toMatchObject({ results: [1], left: LARGE - 1 });
+  });
+
+  it('rejects a run() whose task was already transferred', async () => {
+    await using pool = open({ size: 1 });
+    const bytes = new Uint8Array(LARGE);
+    const task = { do: 'byteLength', buffer: bytes.buffer, bytes };
+    expect(await pool.run(task, { transferList: [bytes.buffer] })).toBe(LARGE);
+    await expect(pool.run(task, { transferList: [bytes.buffer] })).rejects.toBeInstanceOf(TaskError);
+    expect(await pool.run({ do: 'echo', value: 'after' })).toBe('after');
+  });
+
+  it('fails tasks whose buffer was transferred with an earlier task', async () => {
+    useBatchesOf(11);
+    const shared = new ArrayBuffer(LARGE);
+    const bytes = new Uint8Array(shared);
+    const letters: { index: number }[] = [];
+    const tasks = [...echoes(4), ...[1, 2, 3].map((value) => ({ do: 'echo', value, bytes })), ...echoes(4)];
+    const { results, status } = await runPool(tasks, {
+      size: 1,
+      transferList: (task) => ('bytes' in task ? [shared] : []),
+      deadLetters: { next: (letter) => letters.push(letter) },
+    });
+    expect(results).toEqual([0, 1, 2, 3, 1, 0, 1, 2, 3]);
+    expect(letters).toMatchObject([
+      { index: 5, error: { name: 'TaskError' } },
+      { index: 6, error: { name: 'TaskError' } },
+    ]);
+    expect(status).toMatchObject({ done: 9, failed: 2, lostWorkers: 0 });
+  });
+
+  it('fails a task whose result was already transferred', async () => {
+    await using pool = open({ size: 1 });
+    expect(await pool.run({ do: 'sameBytes' })).toHaveLength(LARGE);
+    await expect(pool.run({ do: 'sameBytes' })).rejects.toMatchObject({
+      name: 'TaskError',
+      cause: { name: 'DataCloneError' },
+    });
+    expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
+  });
+
+  it.each([
+    [() => JSON.parse('{'), 'SyntaxError'],
+    [() => new ArrayBuffer(1), 'OptionError'],
+  ])(
+    'a transferList that throws or returns no list ends the stream, as a key does (%#)',
+    async (transferList, name) => {
+      const { failure } = await runPool(echoes(1), { transferList: transferList as never });
+      expect(failure?.error).toMatchObject({ name });
+    },
+  );
+
+  it('fails a task whose transfer list has a non-transferable value', async () => {
+    await using pool = open({ size: 1 });
+    await expect(pool.run({ do: 'echo', value: 1 }, { transferList: [{}] })).rejects.toBeInstanceOf(TaskError);
+    expect(await pool.run({ do: 'echo', value: 'after' })).toBe('after');
+  });
+});

@@ -14,6 +14,6 @@ export function describeOnProcesses(...names: string[]): void {
  * Groups tests that `describeOnProcesses` does not repeat. Use it for main-thread logic, when other tests in the file
  * already cover the part that differs between threads and processes.
  */
-export function describeOnThreads(tests: () => void): void {
-  if (isolation() === 'thread') describe('on threads', tests);
+export function describeOnThreads(name: string, tests: () => void): void {
+  if (isolation() === 'thread') describe(name, tests);
 }

@@ -2,291 +2,353 @@ import { createPool, type DeadLetter, type Pool, type PoolOptions, type SolveOpt
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { lastValueFrom, toArray } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { pass, settled } from '../support/fake-time.js';
-import { solveOn } from '../support/solve-on.js';
+import { all, typedFixture } from '../support/pools.js';
+import { outcomesOn, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 import { spyOnWarnings } from '../support/warnings.js';
-
-type Solver = (task: number, context: Pick<TaskContext, 'workerId' | 'recycleWorker'>) => unknown;
 
 declare const WebAssembly: { readonly RuntimeError: ErrorConstructor };
 
 const retry = { count: 2 };
-const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
-const fail = (error: unknown = new Error('no')): never => {
-  throw error;
-};
-let started = 0;
-let warnings: string[] = [];
-let pools: Pool<number, unknown>[] = [];
 
-beforeEach(() => {
-  vi.useFakeTimers({ now: 0 });
-  [started, warnings, pools] = [0, [], []];
-  spyOnWarnings().mockImplementation((warning) => void warnings.push(String(warning)));
-});
+describe('the circuit breaker', () => {
+  type Solver = (task: number, context: Pick<TaskContext, 'workerId' | 'recycleWorker'>) => unknown;
+  const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+  const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
+  const fail = (error: unknown = new Error('no')): never => {
+    throw error;
+  };
+  let started = 0;
+  let warnings: string[] = [];
+  let pools: Pool<number, unknown>[] = [];
 
-afterEach(async () => {
-  try {
-    await settled(...pools.map((pool) => pool.terminate()));
-    expect(vi.getTimerCount()).toBe(0);
-  } finally {
-    vi.useRealTimers();
-    vi.restoreAllMocks();
-  }
-});
-
-function open(solve: Solver, options: PoolOptions, setup: () => unknown = () => undefined): Pool<number, unknown> {
-  const hooks = { setup: () => ++started && setup() };
-  const worker = inlineWorker(solve, hooks);
-  pools.push(createPool(worker, options));
-  return pools.at(-1) as Pool<number, unknown>;
-}
-
-/** Solves the tasks from 0 up to `count`, and returns the results and the tasks that have failed. */
-async function solveAll(pool: Pool<number, unknown>, count: number, options: SolveOptions<number, unknown> = {}) {
-  const letters: DeadLetter<number>[] = [];
-  const deadLetters = { next: (letter: DeadLetter<number>) => void letters.push(letter) };
-  const [results] = await settled(
-    lastValueFrom(solveOn(pool, range(count), { ...options, deadLetters }).pipe(toArray())),
-  );
-  expect(results).toHaveLength(count - letters.length);
-  return { results, letters, failed: letters.map(({ task }) => task) };
-}
-
-const firstIsBroken =
-  (ms: number): Solver =>
-  (task, { workerId }) =>
-    workerId === 1 ? fail() : sleep(ms).then(() => task);
-
-const SHAPES: [string, PoolOptions, SolveOptions<number, unknown>, batchSize?: number][] = [
-  ['batches', {}, {}, 8],
-  ['order and keys', {}, { ordered: true, key: (task) => task % 7 }],
-  ['concurrencyPerWorker', { concurrencyPerWorker: 3 }, {}],
-];
-
-describe('a broken worker', () => {
-  it.each<(typeof SHAPES)[number]>([
-    ...SHAPES,
-    ['priorities', {}, { priority: (task) => task % 3 }],
-    ['a delay', {}, { retry: { ...retry, delay: 5_000 } }],
-    ['a rate for each key', {}, { key: (task) => task % 9, perKey: { rate: { limit: 1, interval: 30 } } }],
-  ])('fails no task: %s', async (_, ofPool, ofStream, batchSize) => {
-    if (batchSize) useBatchesOf(batchSize);
-    const pool = open(firstIsBroken(10), { size: 4, ...ofPool });
-    expect((await solveAll(pool, 60, { retry, ...ofStream })).failed).toEqual([]);
-    expect(started).toBe(4);
-    expect(warnings).toEqual([]);
+  beforeEach(() => {
+    vi.useFakeTimers({ now: 0 });
+    [started, warnings, pools] = [0, [], []];
+    spyOnWarnings().mockImplementation((warning) => void warnings.push(String(warning)));
   });
 
-  it.each([8_000, 40_000])('fails no task while the tasks of other workers take %d ms', async (ms) => {
-    expect((await solveAll(open(firstIsBroken(ms), { size: 4 }), 12, { retry })).failed).toEqual([]);
-  });
-
-  it('does not fail the first task of an ordered stream while the others wait for it', async () => {
-    const solve: Solver = (_, { workerId }) => (workerId === 1 ? sleep(10).then(fail) : range(20).values());
-    const results$ = solveOn(open(solve, { size: 3, queueCapacity: 5 }), range(4), { retry, ordered: true });
-    expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(4).flatMap(() => range(20))]);
-    expect(Date.now()).toBeLessThan(1_000);
-  });
-
-  it.each([500, 8_000])('fails no task while the others take %d ms to start', async (ms) => {
-    const pool = open(firstIsBroken(10), { size: 2 }, () => started > 1 && sleep(ms));
-    expect((await solveAll(pool, 5, { retry })).failed).toEqual([]);
-  });
-
-  it('fails no task while the other is being recycled', async () => {
-    const solve: Solver = (task, context) => {
-      if (context.workerId > 1) context.recycleWorker();
-      return firstIsBroken(10)(task, context);
-    };
-    expect(
-      (
-        await solveAll(
-          open(solve, { size: 2 }, () => sleep(50)),
-          10,
-          { retry },
-        )
-      ).failed,
-    ).toEqual([]);
-  });
-
-  it('gets every attempt if no other worker can start', async () => {
-    const pool = open(firstIsBroken(0), { size: 4 }, () => started > 1 && fail());
-    expect((await solveAll(pool, 5, { retry })).failed).toHaveLength(5);
-    expect(Date.now()).toBeLessThan(1_000);
-  });
-
-  it('fails no task of a stream that has one long task for each worker', async () => {
-    expect((await solveAll(open(firstIsBroken(40_000), { size: 4 }), 4, { retry })).failed).toEqual([]);
-  });
-
-  it.each([
-    [1, 10_000],
-    [3, 30_000],
-    [50, 300_000],
-  ])('gets the last attempts of %d calls after %d ms if the other stays busy', async (calls, ms) => {
-    const pool = open((task) => (task === 0 ? sleep(400_000) : fail(Date.now())), { size: 2 });
-    const long = pool.run(0);
-    const failedAt = range(calls).map(() => pool.run(1, { retry }).catch(({ cause }) => cause));
-    await pass(401_000);
-    await long;
-    expect(await Promise.all(failedAt)).toEqual(new Array(calls).fill(expect.closeTo(ms, -3)));
-  });
-
-  it.each([0, 20_000])('fails no task in an elastic pool of one, with %d ms between calls', async (ms) => {
-    const pool = open(firstIsBroken(0), { size: { min: 1, max: 4 } }, () => sleep(50));
-    const failed: number[] = [];
-    for (const task of range(20)) {
-      await settled(pool.run(task, { retry }).catch(() => failed.push(task)));
-      await pass(ms);
+  afterEach(async () => {
+    try {
+      await settled(...pools.map((pool) => pool.terminate()));
+      expect(vi.getTimerCount()).toBe(0);
+    } finally {
+      vi.useRealTimers();
+      vi.restoreAllMocks();
     }
-    expect(failed).toEqual([]);
-  });
-});
-
-describe('a healthy worker', () => {
-  it('finishes an ordered stream of generators if no spare worker can start', async () => {
-    const solve: Solver = (task) => (task === 0 && Date.now() < 100 ? fail() : range(600).values());
-    const pool = open(solve, { size: 1, queueCapacity: 7 }, () => started > 1 && fail());
-    const results$ = solveOn(pool, range(3), { retry: { ...retry, delay: 100 }, ordered: true });
-    expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(3).flatMap(() => range(600))]);
   });
 
-  it('gets one attempt of each task that fails everywhere', async () => {
-    const pool = open((task) => sleep(1 + (task % 5)).then(() => task < 40 && fail()), { size: 3 });
-    const { letters } = await solveAll(pool, 60, { retry });
-    expect(letters.map(({ history }) => new Set(history.map(({ workerId }) => workerId)).size)).toEqual(
-      new Array(40).fill(3),
-    );
-    expect(started).toBe(3);
-  });
-
-  it('continues with other tasks while a retry waits, and gets it if the other worker stays busy', async () => {
-    let failures = 1;
-    const pool = open((task) => (task === 0 ? sleep(60_000) : task === 1 && failures-- > 0 ? fail() : Date.now()), {
-      size: 2,
-    });
-    const long = pool.run(0);
-    expect(await settled(pool.run(1, { retry }), pool.run(2))).toEqual([
-      expect.closeTo(2_000, -2),
-      expect.closeTo(0, -2),
-    ]);
-    await pass(60_000);
-    await long;
-  });
-
-  it('gets a retry while the other keeps emitting the results of one task', async () => {
-    async function* ticks() {
-      for (const tick of range(60)) yield sleep(1_000).then(() => tick);
-    }
-    let failures = 1;
-    const pool = open((task) => (task === 0 ? ticks() : failures-- > 0 ? fail() : Date.now()), { size: 2 });
-    const long = lastValueFrom(solveOn(pool, [0]));
-    await pass(100);
-    expect(await settled(pool.run(1, { retry }), long)).toEqual([expect.closeTo(2_000, -3), 59]);
-  });
-
-  it('gets a retry immediately if it is the only one', async () => {
-    const { letters } = await solveAll(
-      open(() => fail(Date.now()), { size: 1 }),
-      20,
-      { retry },
-    );
-    expect(letters.map(({ error }) => error.cause)).toEqual(new Array(20).fill(expect.closeTo(0, -2)));
-    expect(started).toBe(1);
-  });
-});
-
-describe('a corrupt worker', () => {
-  /** Task 10 corrupts its worker, on which every later task fails. */
-  function corruptedBy(corrupt: (context: Parameters<Solver>[1]) => unknown): Solver {
-    const corrupted = new Set<number>();
-    return async (task, context) => {
-      await sleep(5);
-      if (corrupted.has(context.workerId)) fail();
-      if (task !== 10) return task;
-      corrupted.add(context.workerId);
-      return corrupt(context);
-    };
+  function open(solve: Solver, options: PoolOptions, setup: () => unknown = () => undefined): Pool<number, unknown> {
+    const hooks = { setup: () => ++started && setup() };
+    const worker = inlineWorker(solve, hooks);
+    pools.push(createPool(worker, options));
+    return pools.at(-1) as Pool<number, unknown>;
   }
-  const trap = () => fail(new WebAssembly.RuntimeError('unreachable'));
 
-  it.each(SHAPES)('fails only the task that has trapped: %s', async (_, ofPool, ofStream, batchSize) => {
-    if (batchSize) useBatchesOf(batchSize);
-    const { failed } = await solveAll(open(corruptedBy(trap), { size: 1, ...ofPool }), 30, ofStream);
-    expect([failed, started, warnings]).toEqual([[10], 2, []]);
-  });
-
-  it('fails only the generator that has trapped, and no result is duplicated', async () => {
-    const solve = corruptedBy(trap);
-    const pool = open(
-      async function* (task, context) {
-        yield `${task}a`;
-        await solve(task, context);
-        yield `${task}b`;
-      },
-      { size: 1, concurrencyPerWorker: 3 },
-    );
-    const deadLetters = { next: vi.fn() };
+  /** Solves the tasks from 0 up to `count`, and returns the results and the tasks that have failed. */
+  async function solveAll(pool: Pool<number, unknown>, count: number, options: SolveOptions<number, unknown> = {}) {
+    const letters: DeadLetter<number>[] = [];
+    const deadLetters = { next: (letter: DeadLetter<number>) => void letters.push(letter) };
     const [results] = await settled(
-      lastValueFrom(solveOn(pool, range(15), { ordered: true, deadLetters }).pipe(toArray())),
+      lastValueFrom(solveOn(pool, range(count), { ...options, deadLetters }).pipe(toArray())),
     );
-    expect(results).toEqual(range(15).flatMap((task) => (task === 10 ? '10a' : [`${task}a`, `${task}b`])));
-    expect(deadLetters.next).toHaveBeenCalledOnce();
+    expect(results).toHaveLength(count - letters.length);
+    return { results, letters, failed: letters.map(({ task }) => task) };
+  }
+
+  const firstIsBroken =
+    (ms: number): Solver =>
+    (task, { workerId }) =>
+      workerId === 1 ? fail() : sleep(ms).then(() => task);
+
+  const SHAPES: [string, PoolOptions, SolveOptions<number, unknown>, batchSize?: number][] = [
+    ['batches', {}, {}, 8],
+    ['order and keys', {}, { ordered: true, key: (task) => task % 7 }],
+    ['concurrencyPerWorker', { concurrencyPerWorker: 3 }, {}],
+  ];
+
+  describe('a broken worker', () => {
+    it.each<(typeof SHAPES)[number]>([
+      ...SHAPES,
+      ['priorities', {}, { priority: (task) => task % 3 }],
+      ['a delay', {}, { retry: { ...retry, delay: 5_000 } }],
+      ['a rate for each key', {}, { key: (task) => task % 9, perKey: { rate: { limit: 1, interval: 30 } } }],
+    ])('fails no task: %s', async (_, ofPool, ofStream, batchSize) => {
+      if (batchSize) useBatchesOf(batchSize);
+      const pool = open(firstIsBroken(10), { size: 4, ...ofPool });
+      expect((await solveAll(pool, 60, { retry, ...ofStream })).failed).toEqual([]);
+      expect(started).toBe(4);
+      expect(warnings).toEqual([]);
+    });
+
+    it.each([8_000, 40_000])('fails no task while the tasks of other workers take %d ms', async (ms) => {
+      expect((await solveAll(open(firstIsBroken(ms), { size: 4 }), 12, { retry })).failed).toEqual([]);
+    });
+
+    it('does not fail the first task of an ordered stream while the others wait for it', async () => {
+      const solve: Solver = (_, { workerId }) => (workerId === 1 ? sleep(10).then(fail) : range(20).values());
+      const results$ = solveOn(open(solve, { size: 3, queueCapacity: 5 }), range(4), { retry, ordered: true });
+      expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(4).flatMap(() => range(20))]);
+      expect(Date.now()).toBeLessThan(1_000);
+    });
+
+    it.each([500, 8_000])('fails no task while the others take %d ms to start', async (ms) => {
+      const pool = open(firstIsBroken(10), { size: 2 }, () => started > 1 && sleep(ms));
+      expect((await solveAll(pool, 5, { retry })).failed).toEqual([]);
+    });
+
+    it('fails no task while the other is being recycled', async () => {
+      const solve: Solver = (task, context) => {
+        if (context.workerId > 1) context.recycleWorker();
+        return firstIsBroken(10)(task, context);
+      };
+      expect(
+        (
+          await solveAll(
+            open(solve, { size: 2 }, () => sleep(50)),
+            10,
+            { retry },
+          )
+        ).failed,
+      ).toEqual([]);
+    });
+
+    it('gets every attempt if no other worker can start', async () => {
+      const pool = open(firstIsBroken(0), { size: 4 }, () => started > 1 && fail());
+      expect((await solveAll(pool, 5, { retry })).failed).toHaveLength(5);
+      expect(Date.now()).toBeLessThan(1_000);
+    });
+
+    it('fails no task of a stream that has one long task for each worker', async () => {
+      expect((await solveAll(open(firstIsBroken(40_000), { size: 4 }), 4, { retry })).failed).toEqual([]);
+    });
+
+    it.each([
+      [1, 10_000],
+      [3, 30_000],
+      [50, 300_000],
+    ])('gets the last attempts of %d calls after %d ms if the other stays busy', async (calls, ms) => {
+      const pool = open((task) => (task === 0 ? sleep(400_000) : fail(Date.now())), { size: 2 });
+      const long = pool.run(0);
+      const failedAt = range(calls).map(() => pool.run(1, { retry }).catch(({ cause }) => cause));
+      await pass(401_000);
+      await long;
+      expect(await Promise.all(failedAt)).toEqual(new Array(calls).fill(expect.closeTo(ms, -3)));
+    });
+
+    it.each([0, 20_000])('fails no task in an elastic pool of one, with %d ms between calls', async (ms) => {
+      const pool = open(firstIsBroken(0), { size: { min: 1, max: 4 } }, () => sleep(50));
+      const failed: number[] = [];
+      for (const task of range(20)) {
+        await settled(pool.run(task, { retry }).catch(() => failed.push(task)));
+        await pass(ms);
+      }
+      expect(failed).toEqual([]);
+    });
   });
 
-  it.each(['in a step', 'as it is closed'])(
-    'results from a generator that traps after its timeout, %s',
-    async (when) => {
+  describe('a healthy worker', () => {
+    it('finishes an ordered stream of generators if no spare worker can start', async () => {
+      const solve: Solver = (task) => (task === 0 && Date.now() < 100 ? fail() : range(600).values());
+      const pool = open(solve, { size: 1, queueCapacity: 7 }, () => started > 1 && fail());
+      const results$ = solveOn(pool, range(3), { retry: { ...retry, delay: 100 }, ordered: true });
+      expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(3).flatMap(() => range(600))]);
+    });
+
+    it('gets one attempt of each task that fails everywhere', async () => {
+      const pool = open((task) => sleep(1 + (task % 5)).then(() => task < 40 && fail()), { size: 3 });
+      const { letters } = await solveAll(pool, 60, { retry });
+      expect(letters.map(({ history }) => new Set(history.map(({ workerId }) => workerId)).size)).toEqual(
+        new Array(40).fill(3),
+      );
+      expect(started).toBe(3);
+    });
+
+    it('continues with other tasks while a retry waits, and gets it if the other worker stays busy', async () => {
+      let failures = 1;
+      const pool = open((task) => (task === 0 ? sleep(60_000) : task === 1 && failures-- > 0 ? fail() : Date.now()), {
+        size: 2,
+      });
+      const long = pool.run(0);
+      expect(await settled(pool.run(1, { retry }), pool.run(2))).toEqual([
+        expect.closeTo(2_000, -2),
+        expect.closeTo(0, -2),
+      ]);
+      await pass(60_000);
+      await long;
+    });
+
+    it('gets a retry while the other keeps emitting the results of one task', async () => {
+      async function* ticks() {
+        for (const tick of range(60)) yield sleep(1_000).then(() => tick);
+      }
+      let failures = 1;
+      const pool = open((task) => (task === 0 ? ticks() : failures-- > 0 ? fail() : Date.now()), { size: 2 });
+      const long = lastValueFrom(solveOn(pool, [0]));
+      await pass(100);
+      expect(await settled(pool.run(1, { retry }), long)).toEqual([expect.closeTo(2_000, -3), 59]);
+    });
+
+    it('gets a retry immediately if it is the only one', async () => {
+      const { letters } = await solveAll(
+        open(() => fail(Date.now()), { size: 1 }),
+        20,
+        { retry },
+      );
+      expect(letters.map(({ error }) => error.cause)).toEqual(new Array(20).fill(expect.closeTo(0, -2)));
+      expect(started).toBe(1);
+    });
+  });
+
+  describe('a corrupt worker', () => {
+    /** Task 10 corrupts its worker, on which every later task fails. */
+    function corruptedBy(corrupt: (context: Parameters<Solver>[1]) => unknown): Solver {
+      const corrupted = new Set<number>();
+      return async (task, context) => {
+        await sleep(5);
+        if (corrupted.has(context.workerId)) fail();
+        if (task !== 10) return task;
+        corrupted.add(context.workerId);
+        return corrupt(context);
+      };
+    }
+    const trap = () => fail(new WebAssembly.RuntimeError('unreachable'));
+
+    it.each(SHAPES)('fails only the task that has trapped: %s', async (_, ofPool, ofStream, batchSize) => {
+      if (batchSize) useBatchesOf(batchSize);
+      const { failed } = await solveAll(open(corruptedBy(trap), { size: 1, ...ofPool }), 30, ofStream);
+      expect([failed, started, warnings]).toEqual([[10], 2, []]);
+    });
+
+    it('fails only the generator that has trapped, and no result is duplicated', async () => {
       const solve = corruptedBy(trap);
       const pool = open(
         async function* (task, context) {
-          try {
-            if (task === 10) await sleep(200);
-            yield task === 10 && when !== 'in a step' ? task : await solve(task, context);
-          } finally {
-            if (task === 10 && when !== 'in a step') await solve(task, context);
-          }
+          yield `${task}a`;
+          await solve(task, context);
+          yield `${task}b`;
         },
-        { size: 1 },
+        { size: 1, concurrencyPerWorker: 3 },
       );
-      expect([(await solveAll(pool, 15, { timeout: 100 })).failed, started]).toEqual([[10], 2]);
-    },
-  );
-
-  it('does not rerun a concurrent task that must not run twice', async () => {
-    const pool = open(corruptedBy(trap), { size: 1, concurrencyPerWorker: 2 });
-    expect((await solveAll(pool, 14, { maxCrashes: 1 })).failed).toEqual([10, 11]);
-  });
-
-  class LibraryError extends Error {}
-  class RuntimeError extends Error {}
-  it.each<[string, Parameters<typeof corruptedBy>[0], number[]]>([
-    ['recycleWorker', ({ recycleWorker }) => recycleWorker(), []],
-    ['recycleWorker and an error', ({ recycleWorker }) => fail(recycleWorker()), [10]],
-    ['a trap as a cause', () => fail(new Error('wrapped', { cause: new WebAssembly.RuntimeError() })), [10]],
-    ['a base class', () => fail(new (class Special extends LibraryError {})()), [10]],
-    ['a code', () => fail(Object.assign(new Error(), { code: 'E_BROKEN' })), [10]],
-    ['not another class with the name of a trap', () => fail(new RuntimeError()), [10, 11, 12]],
-  ])('results from %s', async (_, corrupt, failed) => {
-    useBatchesOf(8);
-    const pool = open(corruptedBy(corrupt), { size: 1, recycle: { onErrors: ['LibraryError', 'E_BROKEN'] } });
-    expect((await solveAll(pool, 13)).failed).toEqual(failed);
-  });
-
-  it('is replaced once its other task has finished', async () => {
-    const pool = open((task) => (task === 0 ? sleep(60_000) : task === 3 ? Date.now() : trap()), {
-      size: 1,
-      concurrencyPerWorker: 2,
+      const deadLetters = { next: vi.fn() };
+      const [results] = await settled(
+        lastValueFrom(solveOn(pool, range(15), { ordered: true, deadLetters }).pipe(toArray())),
+      );
+      expect(results).toEqual(range(15).flatMap((task) => (task === 10 ? '10a' : [`${task}a`, `${task}b`])));
+      expect(deadLetters.next).toHaveBeenCalledOnce();
     });
-    const long = pool.run(0);
-    await settled(pool.run(1));
-    const next = pool.run(3);
-    await pass(61_000);
-    await long;
-    expect([await next, started]).toEqual([expect.closeTo(60_000, -3), 2]);
+
+    it.each(['in a step', 'as it is closed'])(
+      'results from a generator that traps after its timeout, %s',
+      async (when) => {
+        const solve = corruptedBy(trap);
+        const pool = open(
+          async function* (task, context) {
+            try {
+              if (task === 10) await sleep(200);
+              yield task === 10 && when !== 'in a step' ? task : await solve(task, context);
+            } finally {
+              if (task === 10 && when !== 'in a step') await solve(task, context);
+            }
+          },
+          { size: 1 },
+        );
+        expect([(await solveAll(pool, 15, { timeout: 100 })).failed, started]).toEqual([[10], 2]);
+      },
+    );
+
+    it('does not rerun a concurrent task that must not run twice', async () => {
+      const pool = open(corruptedBy(trap), { size: 1, concurrencyPerWorker: 2 });
+      expect((await solveAll(pool, 14, { maxCrashes: 1 })).failed).toEqual([10, 11]);
+    });
+
+    class LibraryError extends Error {}
+    class RuntimeError extends Error {}
+    it.each<[string, Parameters<typeof corruptedBy>[0], number[]]>([
+      ['recycleWorker', ({ recycleWorker }) => recycleWorker(), []],
+      ['recycleWorker and an error', ({ recycleWorker }) => fail(recycleWorker()), [10]],
+      ['a trap as a cause', () => fail(new Error('wrapped', { cause: new WebAssembly.RuntimeError() })), [10]],
+      ['a base class', () => fail(new (class Special extends LibraryError {})()), [10]],
+      ['a code', () => fail(Object.assign(new Error(), { code: 'E_BROKEN' })), [10]],
+      ['not another class with the name of a trap', () => fail(new RuntimeError()), [10, 11, 12]],
+    ])('results from %s', async (_, corrupt, failed) => {
+      useBatchesOf(8);
+      const pool = open(corruptedBy(corrupt), { size: 1, recycle: { onErrors: ['LibraryError', 'E_BROKEN'] } });
+      expect((await solveAll(pool, 13)).failed).toEqual(failed);
+    });
+
+    it('is replaced once its other task has finished', async () => {
+      const pool = open((task) => (task === 0 ? sleep(60_000) : task === 3 ? Date.now() : trap()), {
+        size: 1,
+        concurrencyPerWorker: 2,
+      });
+      const long = pool.run(0);
+      await settled(pool.run(1));
+      const next = pool.run(3);
+      await pass(61_000);
+      await long;
+      expect([await next, started]).toEqual([expect.closeTo(60_000, -3), 2]);
+    });
+  });
+});
+
+describe('an unhealthy real worker', () => {
+  interface Behavior {
+    /** Time until the broken worker rejects. Without it, the worker throws. */
+    readonly failMs?: number;
+    /** Number of results that each task streams. */
+    readonly results?: number;
+  }
+  const tasks = [...Array(60).keys()];
+
+  function open(behavior: Behavior, options: PoolOptions) {
+    const workerData = { ...behavior, cells: new Int32Array(new SharedArrayBuffer(8)) };
+    const pool = createPool(typedFixture<number, number>('first-is-broken.worker.mjs'), {
+      size: 4,
+      workerData,
+      ...options,
+    });
+    onTestFinished(() => pool.terminate());
+    return pool;
+  }
+
+  // The tests above cover slow workers and further options in virtual time.
+  describe('with one broken worker of four and three attempts, no task fails', () => {
+    it.each<[string, Behavior, PoolOptions, SolveOptions<number, number>]>([
+      ['it throws', {}, {}, {}],
+      [
+        'it rejects, ordered and with concurrencyPerWorker',
+        { failMs: 0 },
+        { concurrencyPerWorker: 3 },
+        { ordered: true },
+      ],
+    ])('in a stream and in calls: %s', async (_, behavior, poolOptions, options) => {
+      const pool = open(behavior, poolOptions);
+      const call = (task: number) =>
+        pool.run(task, { retry: options.retry ?? retry, key: options.key?.(task), priority: options.priority?.(task) });
+      const [streamed, called] = await Promise.all([
+        all(solveOn(pool, tasks, { retry, ...options })),
+        Promise.all(tasks.map(call)),
+      ]);
+      expect(options.ordered ? streamed : streamed.toSorted((a, b) => a - b)).toEqual(tasks);
+      expect(called).toEqual(tasks);
+    });
+
+    it.each([1, 2])(
+      'in an ordered stream of generators, with concurrencyPerWorker %d',
+      async (concurrencyPerWorker) => {
+        const pool = open({ failMs: 50, results: 30 }, { queueCapacity: 8, concurrencyPerWorker });
+        const some = tasks.slice(0, 20);
+        const results = await all(solveOn(pool, some, { retry, ordered: true }));
+        expect(results).toEqual(some.flatMap((task) => new Array(30).fill(task)));
+      },
+    );
+  });
+
+  it('a broken worker gets every attempt if it is the only one', async () => {
+    const outcomes = await all(outcomesOn(open({}, { size: 1 }), tasks, { retry }));
+    expect(outcomes).toMatchObject(tasks.map(() => ({ status: 'failed', attempts: 3 })));
   });
 });

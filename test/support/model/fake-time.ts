@@ -7,7 +7,7 @@ const MAX_DELAY_MS = 300_000;
 const IDLE_TURNS = 20;
 
 /** Resolves after the given number of virtual milliseconds. */
-export const after = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+export const elapse = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Runs `work` in fake time, which jumps to the next timer whenever nothing else can happen. Fails if it never ends. */
 export async function inFakeTime<R>(work: () => Promise<R>): Promise<R> {

@@ -1,3 +1,3 @@
 import { describeOnProcesses } from '../../support/isolation.js';
 
-describeOnProcesses('base/serialization/uncloneable', 'dispatch/child-tasks', 'pool/broadcast');
+describeOnProcesses('protocol/values', 'dispatch/dispatcher', 'pool/create-pool');

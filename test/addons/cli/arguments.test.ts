@@ -1,0 +1,122 @@
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { connectionOptions } from '../../../src/addons/cli/connection-options.js';
+import { UsageError } from '../../../src/addons/cli/flags.js';
+import { type QueueAddress, RUN_HELP, readRunArguments } from '../../../src/addons/cli/run-arguments.js';
+
+describe('the arguments of rearguard run', () => {
+  const read = (line: string) => readRunArguments(line.split(' '));
+
+  it('become options of the pool', () => {
+    const line =
+      '/w.js a b --ordered --size 2 --concurrency-per-worker 3 --isolation process --recycle 4 --retry 5 --timeout 1.5m --rate 20/m --key user.id --progress never --dead d --outcomes';
+    expect(read(line)).toMatchObject({
+      worker: new URL('file:///w.js'),
+      files: ['a', 'b'],
+      lines: false,
+      outcomes: true,
+      key: 'user.id',
+      dead: 'd',
+      progress: 'never',
+      options: {
+        ordered: true,
+        size: 2,
+        concurrencyPerWorker: 3,
+        isolation: 'process',
+        recycle: { maxTasks: 4 },
+        retry: 5,
+        timeout: 90_000,
+        rate: { limit: 20, interval: 60_000 },
+      },
+    });
+  });
+
+  it('combine --retry and --retry-delay into one option', () => {
+    expect(read('w --retry 3 --retry-delay 2s')?.options.retry).toEqual({ count: 3, delay: 2_000 });
+  });
+
+  it('can consist of only a worker', () => {
+    expect(read('file:///w.js')).toMatchObject({ files: ['-'], lines: false, outcomes: false, progress: 'auto' });
+  });
+
+  it.each([
+    ['500ms', 500],
+    ['10s', 10_000],
+    ['10', 10_000],
+    ['0.5', 500],
+    ['2h', 7_200_000],
+  ])('accept a duration such as %s', (text, timeout) => {
+    expect(read(`w --timeout ${text}`)?.options.timeout).toBe(timeout);
+  });
+
+  it.each([
+    ['--size 2', 'WORKER is missing: the file that solves the tasks'],
+    ['w --oredred', 'unknown option --oredred: did you mean --ordered?'],
+    ['w --what', 'unknown option --what'],
+    ['w -s', 'unknown option -s'],
+    ['w --size', "Option '-j, --size <value>' argument missing"],
+    ['w --size 0', '--size must be a positive integer: got "0"'],
+    ['w --timeout 5d', '--timeout must be a positive duration, such as 500ms, 10s or 5m: got "5d"'],
+    ['w --timeout 0', '--timeout must be a positive duration, such as 500ms, 10s or 5m: got "0"'],
+    ['w --rate 5', '--rate must be a number per s, m or h, such as 100/s: got "5"'],
+    ['w --rate 0/s', '--rate must be a number per s, m or h, such as 100/s: got "0/s"'],
+    ['w --isolation fork', '--isolation must be thread or process: got "fork"'],
+    ['w --progress on', '--progress must be one of auto, always, never: got "on"'],
+    ['w --lines --id a', '--key, --priority and --id name fields of JSON tasks: they cannot be used with --lines'],
+    ['w --nats n', '--nats needs --queue NAME or --serve NAME'],
+    ['w --serve s', '--serve needs --nats URL'],
+    ['w tasks --nats a --serve s', '--serve takes no FILE: its tasks come from remote() callers'],
+    [
+      'w --nats a --serve s --retry 2',
+      '--retry cannot be used with --serve, which accepts --size, --concurrency-per-worker, --isolation, --recycle, --spread, --timeout, --rate, --progress',
+    ],
+    ['w --queue q', '--queue needs --nats URL'],
+    ['w --until-empty', '--until-empty needs --queue NAME'],
+    ['w tasks --nats a --queue q', '--queue takes no FILE: fill it with rearguard queue add'],
+    [
+      'w --nats a --queue q --dead f',
+      '--dead cannot be used with --queue, which stores its own tasks and dead letters',
+    ],
+    ['w --retry-delay 1s', '--retry-delay needs --retry N'],
+    ['w --resume', '--resume needs --journal FILE'],
+  ])('are rejected: %s', (line, message) => {
+    expect(() => read(line)).toThrow(new UsageError(message));
+  });
+
+  it('are the same in the documentation and the help text', () => {
+    const page = readFileSync(new URL('../../../docs/guides/cli.md', import.meta.url), 'utf8');
+    const [, shown] = /^<!-- help: rearguard run -->\n```text\n([\s\S]*?)^```$/m.exec(page) ?? [];
+    expect(shown).toBe(`${RUN_HELP}\n`);
+  });
+
+  it('are all in the help', () => {
+    const named = [...RUN_HELP.matchAll(/(?:^ {2}|\()--([\w-]+)/gm)].map(([, name]) => name);
+    for (const name of named) expect(() => read(`w --${name}`)).not.toThrow('unknown option');
+    expect(read('--help')).toBeUndefined();
+  });
+});
+
+describe('connection options', () => {
+  function read(flags: string) {
+    const { queue } = readRunArguments(`w.js --queue q ${flags}`.split(' ')) as { queue: QueueAddress };
+    return connectionOptions(queue.servers, queue.login, { NATS_PASSWORD: 'p' });
+  }
+
+  it('converts the connection flags to options of the NATS client', () => {
+    expect(read('--nats nats://a:4222,nats://b:4222 --user u --tls-ca ca.pem --inbox-prefix _INBOX_w')).toEqual({
+      servers: ['nats://a:4222', 'nats://b:4222'],
+      user: 'u',
+      pass: 'p',
+      inboxPrefix: '_INBOX_w',
+      tls: { caFile: 'ca.pem' },
+    });
+  });
+
+  it.each([
+    ['--nats a --creds /no/such/file', '--creds: ENOENT'],
+    ['--nats=', 'the address of a NATS server is empty'],
+  ])('rejects %s', (flags, message) => {
+    expect(() => read(flags)).toThrow(UsageError);
+    expect(() => read(flags)).toThrow(message);
+  });
+});

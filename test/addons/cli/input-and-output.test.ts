@@ -1,0 +1,348 @@
+import {
+  appendFileSync,
+  closeSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { setImmediate as turn } from 'node:timers/promises';
+import fc from 'fast-check';
+import { type WorkerPoolOptions, workerPool } from 'rearguard';
+import { fileJournal, readJournal } from 'rearguard/journal';
+import { inlineWorker, type Solve } from 'rearguard/testing';
+import { lastValueFrom } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { AppendedFile, ReplayedFile } from '../../../src/addons/cli/files.js';
+import { readLines, type TaskFormat, TaskReader, UndecodableLine } from '../../../src/addons/cli/input.js';
+import { jsonLine, parseJson, plainLine, taskLine } from '../../../src/addons/cli/json.js';
+import type { RunArguments } from '../../../src/addons/cli/run-arguments.js';
+import { printingJournal, taskIdentity } from '../../../src/addons/cli/run-tasks.js';
+import { folder } from '../../support/journaled.js';
+import { temporaryFolder } from '../../support/programs.js';
+
+describe('reading lines', () => {
+  /** Reads a string in chunks whose lengths cycle through the given values. */
+  async function linesOf(bytes: Uint8Array, lengths: readonly number[]): Promise<unknown[]> {
+    const pieces: Buffer[] = [];
+    for (let at = 0, i = 0; at < bytes.length; i++) {
+      const length = lengths[i % lengths.length] as number;
+      pieces.push(Buffer.from(bytes.subarray(at, at + length)));
+      at += length;
+    }
+    const lines: unknown[] = [];
+    for await (const some of readLines(Readable.from(pieces))) lines.push(...some);
+    return lines;
+  }
+
+  it('yields the same lines regardless of chunk boundaries', async () => {
+    const line = fc.string({ unit: 'grapheme' }).filter((text) => !/[\r\n\ufeff]/.test(text));
+    const lengths = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 });
+    const text = fc.record({
+      lines: fc.array(line),
+      ending: fc.constantFrom('\n', '\r\n'),
+      isCut: fc.boolean(),
+      lengths,
+    });
+    await fc.assert(
+      fc.asyncProperty(text, async ({ lines, ending, isCut, lengths }) => {
+        const whole = lines.map((each) => each + ending).join('');
+        // The last line needs no line break, unless it is empty.
+        const input = isCut && lines.at(-1) !== '' ? whole.slice(0, whole.length - ending.length) : whole;
+        expect(await linesOf(new TextEncoder().encode(input), lengths)).toEqual(lines);
+      }),
+    );
+  });
+
+  it('marks the lines that are not UTF-8, and no others', async () => {
+    const bytes = Buffer.concat([Buffer.from('ä\n'), Buffer.from([0x61, 0xff]), Buffer.from('\r\nö')]);
+    expect(await linesOf(bytes, [100])).toEqual(['ä', new UndecodableLine('a\ufffd'), 'ö']);
+  });
+
+  it('skips a byte order mark at the beginning only', async () => {
+    expect(await linesOf(Buffer.from('\ufeffa\n\ufeffb'), [100])).toEqual(['a', '\ufeffb']);
+  });
+});
+
+describe('reading tasks', () => {
+  function open(contents: string[], format: Partial<TaskFormat> = {}) {
+    const folder = temporaryFolder();
+    const files = contents.map((content, index) => {
+      const file = join(folder, `${index}.ndjson`);
+      writeFileSync(file, content);
+      return file;
+    });
+    const events = { started: vi.fn(), broken: vi.fn(), waitForDrain: () => undefined };
+    const defaults = { lines: false, key: undefined, priority: undefined, id: undefined };
+    return { reader: new TaskReader(files, { ...defaults, ...format }, events), files, events };
+  }
+
+  it('counts lines per file, and reports the start only once', async () => {
+    const { reader, files, events } = open(['1\n2\n', '', '\n{\n3']);
+    const tasks: unknown[] = [];
+    for await (const task of reader) tasks.push(task);
+    expect(tasks).toEqual([1, 2, 3]);
+    expect(events.broken.mock.calls).toMatchObject([[{ at: `${files[2]}:2`, input: '{' }]]);
+    expect(events.started).toHaveBeenCalledOnce();
+  });
+
+  it('rejects a first task whose priority is not a number', async () => {
+    const { reader } = open(['{"rank":"high"}\n'], { priority: 'rank' });
+    await expect(reader.next()).rejects.toThrow('the field rank of the task must be a number');
+    await reader.return();
+  });
+
+  it('discards buffered lines and later files when it is closed', async () => {
+    const { reader } = open(['1\n2\n', '3\n']);
+    await reader.next();
+    await reader.return();
+    expect(await reader.next()).toMatchObject({ done: true });
+  });
+});
+
+describe('JSON', () => {
+  const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth);
+
+  describe('a line of JSON', () => {
+    it.each([
+      '9007199254740993',
+      '{"id":-1830000000000000001,"a":[9007199254740991,1.5e+300,5e-324,0.30000000000000004]}',
+      '{"__proto__":18446744073709551615,"a\\\\":"\\",12345678901234567890.123456789"}',
+      nested(1_000),
+    ])('round-trips unchanged: %.50s', (line) => {
+      expect(jsonLine(parseJson(line))).toBe(line);
+    });
+
+    it('uses a bigint only where a number would lose precision', () => {
+      expect(parseJson('[9007199254740991, 9007199254740992, 1e21]')).toEqual([2 ** 53 - 1, 2n ** 53n, 1e21]);
+    });
+
+    it('can contain any double, as printed by JavaScript or C', () => {
+      fc.assert(
+        fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (number) =>
+          [undefined, 16, 30].every((digits) => parseJson(number.toExponential(digits)) === number),
+        ),
+      );
+      // Exactly 1.00000762939453125, rounded to even.
+      expect(parseJson('[1.0000076293945312, 1.500000000000000000000, 0.0e999]')).toEqual([1 + 2 ** -17, 1.5, 0]);
+    });
+
+    it.each(['1e400', '-1e-400', '99999999999999.99', '9007199254740993.0', '0.33333333333333333333'])(
+      'is rejected if it contains %s, which parsing would alter',
+      (number) => expect(() => parseJson(`{"a": ${number}}`)).toThrow(`the number ${number} would become`),
+    );
+
+    it('is rejected if it is too deep', () => {
+      expect(() => parseJson(nested(1_001))).toThrow('nested more than 1000 levels deep');
+    });
+
+    it.each([undefined, 'id'])('gets a different id than a line with an adjacent id (field %s)', (field) => {
+      const [a, b] = [1, 2].map((last) => taskIdentity(field)(parseJson(`{"id":183000000000000000${last}}`)));
+      expect(a).not.toBe(b);
+    });
+  });
+
+  describe('a result', () => {
+    it.each([
+      [Buffer.from('hi'), '"aGk="'],
+      [new DataView(Uint8Array.of(0, 104, 105).buffer, 1), '"aGk="'],
+      [{ a: Uint8Array.of(104, 105).buffer, b: undefined }, '{"a":"aGk="}'],
+      [Float32Array.of(1.5, Number.NaN), '[1.5,"NaN"]'],
+      [BigInt64Array.of(-1n), '[-1]'],
+      [[-Infinity, undefined, Object(2n), /a/g], '["-Infinity",null,2,"/a/g"]'],
+      [new Map([[1, new Set([new Date(0)])]]), '[[1,["1970-01-01T00:00:00.000Z"]]]'],
+      [new RangeError('no'), '{"name":"RangeError","message":"no"}'],
+      [undefined, 'null'],
+    ])('keeps its meaning: %o', (value, line) => {
+      expect(jsonLine(value)).toBe(line);
+    });
+
+    it('that consists of bytes is printed unchanged in text mode', () => {
+      expect(plainLine(Uint8Array.of(0, 255).subarray(1))).toEqual(Buffer.of(255));
+    });
+
+    it('can contain a repeated reference, but not a cycle or a Blob', () => {
+      const part: unknown[] = [1n];
+      expect(jsonLine([part, part])).toBe('[[1],[1]]');
+      expect(() => jsonLine([new Blob([])])).toThrow('it contains a Blob');
+      part.push(part);
+      expect(() => jsonLine(part)).toThrow('it contains a circular reference');
+      expect(taskLine(part)).toBe('"a task that is not serializable as JSON: it contains a circular reference"');
+    });
+
+    it('has a depth limit that does not depend on the stack size', () => {
+      expect(jsonLine(JSON.parse(nested(2_000)))).toBe(nested(2_000));
+      expect(() => jsonLine(JSON.parse(nested(2_001)))).toThrow('nested more than 2000 levels deep');
+    });
+  });
+
+  it('gives equal tasks distinct ids, which do not depend on the order of the input', () => {
+    const tasks = ['a', 'a\0b', 'a\0c', 'a', '\ud800', '\ud801', '', 'a'];
+    const idsOf = (input: string[]) => new Set(input.map(taskIdentity(undefined)));
+    expect(idsOf(tasks).size).toBe(tasks.length);
+    expect(idsOf(tasks.toReversed())).toEqual(idsOf(tasks));
+  });
+});
+
+describe('output files', () => {
+  describe('a file that a resumed run appends to', () => {
+    /** A first run is killed when the file has `size` bytes. Then somebody adds `added`, and a second run writes `next`. */
+    function resumed(size: number, added = '', next: string | Uint8Array = 'three\n'): string {
+      const folder = temporaryFolder();
+      const [path, note] = [join(folder, 'results'), join(folder, 'note')];
+      writeFileSync(path, 'old\n');
+      const fd = openSync(path, 'a');
+      onTestFinished(() => closeSync(fd));
+      const first = new AppendedFile(fd, { path: note, isResumed: false });
+      first.write('one\ntwo\n');
+      const left = readFileSync(note);
+      first.close();
+      writeFileSync(note, left);
+      truncateSync(path, size);
+      appendFileSync(path, added);
+      const second = new AppendedFile(fd, { path: note, isResumed: true });
+      second.write(next);
+      second.close();
+      expect(readdirSync(folder)).toEqual(['results']);
+      return readFileSync(path, 'utf8');
+    }
+
+    it('drops a partially written record, wherever it was truncated', () => {
+      for (let size = 4; size < 12; size++) expect(resumed(size)).toBe('old\nthree\n');
+      expect(resumed(12)).toBe('old\none\ntwo\nthree\n');
+    });
+
+    it('preserves data from other writers, and starts a new line after it', () => {
+      expect(resumed(4, 'own')).toBe('old\nown\nthree\n');
+      expect(resumed(6, '!\n')).toBe('old\non!\nthree\n');
+      expect(resumed(12, 'on')).toBe('old\none\ntwo\non\nthree\n');
+    });
+
+    it('also starts a new line for a result that is bytes', () => {
+      expect(resumed(4, 'a', Buffer.from('b\n'))).toBe('old\na\nb\n');
+    });
+  });
+
+  describe('the --output file', () => {
+    const WHOLE = 'one\ntwo\n';
+
+    function opened(old: string) {
+      const path = join(temporaryFolder(), 'results');
+      writeFileSync(path, old);
+      const messages: string[] = [];
+      const file = new ReplayedFile(path, (message) => messages.push(message));
+      onTestFinished(() => file.close());
+      file.write('one\n');
+      return { path, file, messages };
+    }
+
+    it.each<readonly [string, number]>([
+      ...Array.from({ length: WHOLE.length + 1 }, (_, size) => [WHOLE.slice(0, size), 0] as const),
+      ['one\ntoo\n', 1],
+      ['two\n', 1],
+      [`${WHOLE}more`, 1],
+    ])('contains each record once if its initial content was %j', (old, messageCount) => {
+      const { path, file, messages } = opened(old);
+      file.write(Buffer.from('two\n'));
+      file.finish();
+      expect({ text: readFileSync(path, 'utf8'), messageCount: messages.length }).toEqual({
+        text: WHOLE,
+        messageCount,
+      });
+    });
+
+    it('loses nothing in a run that ends early', () => {
+      expect(readFileSync(opened(WHOLE).path, 'utf8')).toBe(WHOLE);
+    });
+
+    it('is reported as missing if it is deleted during the run', () => {
+      const { path, file } = opened('');
+      rmSync(path);
+      expect(() => file.finish()).toThrow('was changed during the run');
+    });
+  });
+});
+
+describe('printing with a journal', () => {
+  const upTo = (count: number) => [...Array(count).keys()];
+
+  /** Sets up a job in the same way as `rearguard run --output`. */
+  function printingJob(solve: Solve<number, unknown>, options: Partial<WorkerPoolOptions<number, unknown>> = {}) {
+    const path = join(folder(), 'job.journal');
+    const given = { worker: new URL('file:///w.js'), output: 'out', outcomes: false } as RunArguments;
+    const run = async (count: number) => {
+      const printed: unknown[] = [];
+      const failed: string[] = [];
+      const pool$ = workerPool({
+        worker: inlineWorker<number, unknown>(solve),
+        scheduler: upTo(count),
+        size: 2,
+        journal: printingJournal(fileJournal(path, { id: String, replay: 'results' }), given),
+        processResult: (result) => turn(printed.push(result)),
+        processConcurrency: 1_024,
+        deadLetters: ({ error }) => void failed.push(error.message),
+        ...options,
+      });
+      await lastValueFrom(pool$, { defaultValue: undefined });
+      return { printed, failed };
+    };
+    return { path, run };
+  }
+
+  describe.each([
+    { ordered: false },
+    { ordered: false, concurrencyPerWorker: 3, queueCapacity: 1 },
+    { ordered: true },
+    { ordered: true, concurrencyPerWorker: 3, queueCapacity: 1 },
+  ])('with %o', (options) => {
+    it('a resumed run starts from the previous output, which excludes failed tasks', async () => {
+      const partsOf = (task: number) => upTo((task * 5) % 7).map((part) => `${task}.${part}`);
+      const { run } = printingJob(async function* (task) {
+        for (const part of partsOf(task)) yield await turn(part);
+        if (task === 4) throw new Error('late');
+      }, options);
+      const first = await run(8);
+      const second = await run(12);
+      expect(second.printed.slice(0, first.printed.length)).toEqual(first.printed);
+      expect([first.failed.length, second.failed.length]).toEqual([1, 1]);
+      const all = upTo(12).flatMap((task) => (task === 4 ? [] : partsOf(task)));
+      expect(options.ordered ? second.printed : second.printed.sort()).toEqual(options.ordered ? all : all.sort());
+    });
+
+    it('the results of an earlier attempt are printed as stored in the journal', async () => {
+      async function* failing() {
+        yield 'early';
+        throw new Error('again');
+      }
+      const { run } = printingJob((task, { attempt }) => (attempt === 1 && task === 1 ? failing() : task), {
+        ...options,
+        retry: 1,
+      });
+      const { printed } = await run(3);
+      expect([printed.length, (await run(3)).printed]).toEqual([3, printed]);
+    });
+  });
+
+  it.each([
+    ['a result', (value: unknown) => value],
+    [
+      'a streamed result',
+      function* (value: unknown) {
+        yield value;
+      },
+    ],
+  ])('%s that cannot be printed fails its task in the journal', async (_, give) => {
+    const circle: unknown[] = [];
+    circle.push(circle);
+    const { run, path } = printingJob((task) => give(task === 0 ? circle : task));
+    expect(await run(2)).toEqual({
+      printed: [1],
+      failed: [expect.stringContaining('the result is not serializable as JSON')],
+    });
+    expect(await readJournal(path).summary()).toMatchObject({ done: 1, failed: 1 });
+  });
+});

@@ -1,0 +1,159 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { type AddressInfo, createConnection, createServer } from 'node:net';
+import { pipeline } from 'node:stream';
+import { ConnectionError, type NatsQueueOptions, ServerVersionError } from 'rearguard/nats';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { dial } from '../../../src/addons/nats/connect.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
+import { findNatsServer, freePorts, killOnExit } from '../../support/nats/nats-server.mjs';
+import { echoThroughQueue } from '../../support/nats/queue-job.js';
+import { natsServer } from '../../support/nats/server.js';
+
+describe('connecting', () => {
+  expectNothingLeftBehind();
+
+  /** Starts a fake server that reports this version and answers pings. */
+  async function startFakeServer(version: string): Promise<string> {
+    const info = {
+      server_id: 'X',
+      server_name: 'X',
+      version,
+      proto: 1,
+      go: '',
+      host: '127.0.0.1',
+      port: 0,
+      headers: true,
+      max_payload: 2 ** 20,
+      jetstream: true,
+      client_id: 1,
+    };
+    const server = createServer((socket) => {
+      socket.write(`INFO ${JSON.stringify(info)}\r\n`);
+      socket.on('data', (data) => {
+        if (data.includes('PING')) socket.write('PONG\r\n');
+      });
+      socket.on('error', () => undefined);
+    });
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    onTestFinished(() => new Promise<void>((resolve) => server.close(() => resolve())));
+    return `nats://127.0.0.1:${(server.address() as { port: number }).port}`;
+  }
+
+  /** Expects that a publisher and a consumer both fail with this message. */
+  async function expectBothToFail(connection: NatsQueueOptions['connection'], message: RegExp): Promise<void> {
+    const error = { name: 'ConnectionError', message: expect.stringMatching(message) };
+    for (const tasks of [[1], []])
+      await expect(echoThroughQueue({ connection, name: 'none' }, tasks)).rejects.toMatchObject(error);
+  }
+
+  describe('a server without JetStream', () => {
+    let port: number | undefined;
+    beforeAll(async () => {
+      [port] = await freePorts(1);
+      const { bin = 'nats-server' } = findNatsServer();
+      const child = spawn(bin, ['--addr', '127.0.0.1', '--port', `${port}`], { stdio: 'ignore' });
+      killOnExit(child);
+      return () => child.kill('SIGKILL') && once(child, 'exit');
+    });
+
+    it('is rejected', () => expectBothToFail(`127.0.0.1:${port}`, /has no JetStream: start it with --jetstream$/));
+  });
+
+  describe('a user with restricted permissions', () => {
+    const server = natsServer({
+      config: `accounts {
+      with { jetstream: enabled, users: [
+        { user: limited, password: p }
+        { user: deaf, password: p, permissions: { subscribe: { deny: "_INBOX.>" } } }
+      ] }
+      without { users: [{ user: plain, password: p }] }
+    }`,
+    });
+    const as = (user: string) => ({ servers: server().url, user, pass: 'p' });
+
+    it('gets an error that suggests inboxPrefix', () => expectBothToFail(as('deaf'), /set inboxPrefix/));
+
+    it('gets an error if the account has no JetStream', async () => {
+      const job = echoThroughQueue({ connection: as('plain'), name: 'none' }, [1]);
+      await expect(job).rejects.toThrow(/JetStream not enabled for account/i);
+    });
+
+    it('gets an error if the URL requires TLS and the server has none', () =>
+      expectBothToFail(server().url.replace('nats:', 'tls:'), /the server does not support TLS/));
+
+    it('gets an error if the server has no TLS', () =>
+      expectBothToFail({ ...as('limited'), tls: {} }, /the server does not support TLS/));
+  });
+
+  describe('a server version that is known to lose tasks', () => {
+    it('is rejected by a publisher, with its version and the required one', async () => {
+      const connection = await startFakeServer('2.9.10');
+      const job = echoThroughQueue({ connection, name: 'old' }, [1]);
+      const error = await job.catch((error: unknown) => error);
+      expect(error).toBeInstanceOf(ServerVersionError);
+      expect(error).toMatchObject({
+        version: '2.9.10',
+        message: expect.stringContaining('use 2.10.27 or later (tested: 2.10.27 to 2.15)'),
+      });
+    });
+
+    it('is rejected by a consumer', async () => {
+      const job = echoThroughQueue({ connection: await startFakeServer('2.10.26'), name: 'old' });
+      await expect(job).rejects.toThrow('nats-server 2.10.26');
+    });
+  });
+
+  describe('a server that rejects the connection', () => {
+    const server = natsServer({ config: 'authorization { user: somebody, password: secret }' });
+
+    it('is reported immediately, without the password', async () => {
+      const connection = server().url.replace('//', '//somebody:wrong@');
+      const job = echoThroughQueue({ connection, name: 'refused' }, [1]);
+      const error = await job.catch((error: unknown) => error);
+      expect(error).toBeInstanceOf(ConnectionError);
+      expect((error as Error).message).toMatch(/^no connection to NATS at nats:\/\/127\.0\.0\.1:\d+: .*Authorization/);
+    });
+  });
+});
+
+describe('a stale connection', () => {
+  const server = natsServer();
+
+  it('a connection drops an unresponsive server, although its socket is full', async () => {
+    const nc = await dial({ servers: server().url, pingInterval: 200 }, 'test', new AbortController().signal);
+    onTestFinished(() => nc.close());
+    const events = nc.status();
+
+    server().child?.kill('SIGSTOP');
+    for (let n = 0; n < 32; n++) nc.publish('nobody', new Uint8Array(1_000_000));
+
+    const seen: string[] = [];
+    for await (const { type } of events) {
+      if (type !== 'ping') seen.push(type);
+      if (type === 'disconnect') break;
+    }
+    server().child?.kill('SIGCONT');
+    expect(seen).toEqual(['staleConnection', 'disconnect']);
+  });
+
+  it('attempts to connect and to reconnect that time out leave no socket open', async () => {
+    const closed: Promise<unknown>[] = [];
+    const proxy = createServer((socket) => {
+      const attempt = closed.push(new Promise((resolve) => socket.on('close', resolve)));
+      // Every other attempt gets no greeting.
+      if (attempt % 2 === 0) pipeline(socket, createConnection(server().port, '127.0.0.1'), socket, () => undefined);
+    }).listen(0, '127.0.0.1');
+    onTestFinished(() => void proxy.close());
+    await once(proxy, 'listening');
+
+    const { port } = proxy.address() as AddressInfo;
+    const nc = await dial({ port, timeout: 200 }, 'test', new AbortController().signal);
+    const events = nc.status();
+    await nc.reconnect();
+    for await (const { type } of events) if (type === 'reconnect') break;
+    await nc.flush();
+    await nc.close();
+    expect((await Promise.all(closed)).length).toBeGreaterThanOrEqual(4);
+  });
+});

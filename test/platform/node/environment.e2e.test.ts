@@ -1,0 +1,106 @@
+import { execFile } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { describe, expect, it } from 'vitest';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
+import { fixture } from '../../support/pools.js';
+import { ROOT, start, temporaryFolder } from '../../support/programs.js';
+
+// All workers of a pool start alike, whatever the process does in between.
+describe('the environment of a worker', () => {
+  const path = (name: string): string => fileURLToPath(fixture(name));
+  const loads = (name: string): string => `(globalThis.loaded ??= []).push('${name}');`;
+
+  function project(): { home: string; away: string } {
+    const top = temporaryFolder();
+    for (const [name, text] of Object.entries({
+      'the app/.env': 'COLOUR=green',
+      'the app/a.mjs': loads('a'),
+      'the app/b.cjs': loads('b'),
+      'the app/c d.cjs': loads('c'),
+      'the app/node_modules/tool/package.json': '{ "exports": { "import": "./tool.mjs" } }',
+      'the app/node_modules/tool/tool.mjs': loads('tool'),
+      'away/given.mjs': loads('given'),
+    })) {
+      mkdirSync(dirname(join(top, name)), { recursive: true });
+      writeFileSync(join(top, name), text);
+    }
+    return { home: join(top, 'the app'), away: join(top, 'away') };
+  }
+
+  async function run(flags: string[], home: string, moves: object, pools: object[]): Promise<unknown> {
+    const args = [...flags, path('changes-directory.mjs'), JSON.stringify(moves), JSON.stringify(pools)];
+    const env = { NODE_OPTIONS: '--title=app --require "./c d.cjs"', PWD: home };
+    const { stdout, stderr } = await start('node', args, home, env).ended;
+    expect(stderr).toBe('');
+    return JSON.parse(stdout);
+  }
+
+  const twice = (seen: object): object[] => [seen, seen];
+
+  it('with relative paths in flags, and after chdir', async () => {
+    const { home, away } = project();
+    const flags = ['--env-file=.env', '--max-old-space-size=500', '--import', './a.mjs', '-r', './b.cjs'];
+    const given = { isolation: 'process', execArgv: ['--import=../away/given.mjs', '--import=./a.mjs'] };
+    expect(await run(flags, home, { away }, [{}, { isolation: 'process' }, given])).toEqual([
+      twice({ loaded: 'a,b,c', colour: 'green', cwd: away }),
+      twice({ loaded: 'a,b,c', colour: 'green', cwd: home }),
+      twice({ loaded: 'a,c,given', colour: 'green', cwd: home }),
+    ]);
+  });
+
+  it('with a package in a flag, after a chdir before the import', async () => {
+    const { home, away } = project();
+    expect(await run(['--import', 'tool'], home, { away, early: true }, [{}])).toEqual([
+      twice({ loaded: 'c,tool', cwd: away }),
+    ]);
+  });
+
+  it.each([
+    ['thread', 'in the main thread', 'solved'],
+    ['thread', 'always', 'SpawnError OptionError'],
+    ['process', 'in the main thread', 'SpawnError OptionError'],
+    ['process', 'later', 'WorkerLostError OptionError'],
+  ])('one file with isolation %s that opens its pool %s: %s', async (ISOLATION, WHEN, outcome) => {
+    const { stdout } = await start('node', [path('one-file.mjs')], ROOT, { ISOLATION, WHEN }).ended;
+    expect(stdout).toBe(`${outcome}\n`);
+  });
+
+  it('takes no option from Object.prototype', async () => {
+    const { stdout, stderr } = await start('node', [path('polluted-prototype.mjs')]).ended;
+    expect({ stdout, stderr }).toEqual({ stdout: `${'1,2,3,4,5\n'.repeat(3)}1\n`, stderr: '' });
+  });
+});
+
+describe('the output of a worker', () => {
+  expectNothingLeftBehind();
+
+  it.each(['url', 'factory'])(
+    'a worker given as a %s prints to the streams of the process, from its start to its end',
+    async (kind) => {
+      const file = fileURLToPath(new URL('../../fixtures/prints.mjs', import.meta.url));
+      const { stdout, stderr } = await promisify(execFile)('node', [file, kind]);
+      expect(stdout).toBe('loads\nsets up\nsolves task\ntears down, without a line break');
+      expect(stderr).toMatch(/^loads, to stderr\n.*Warning: be careful/);
+    },
+  );
+
+  describe.each(['thread', 'process'])('the inherited output of a %s', (isolation) => {
+    const file = fileURLToPath(new URL('../../fixtures/output-order.mjs', import.meta.url));
+
+    it.each(['result', 'error', 'partial'])('is written before the %s is delivered', async (ending) => {
+      const printed = await promisify(execFile)('node', [file, isolation, ending], { maxBuffer: 2 ** 22 });
+      for (const text of [printed.stdout, printed.stderr]) expect(text.split('\n').indexOf('delivered')).toBe(3000);
+    });
+  });
+});
+
+describe('without code generation', () => {
+  it('runs in a process that may not generate code from strings', async () => {
+    const file = fileURLToPath(fixture('records.mjs'));
+    const { ended } = start('node', ['--disallow-code-generation-from-strings', file]);
+    expect(await ended).toEqual({ code: 0, stdout: '42\n', stderr: '' });
+  });
+});

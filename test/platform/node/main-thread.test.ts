@@ -1,0 +1,286 @@
+import { execFileSync } from 'node:child_process';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { once } from 'node:events';
+import { closeSync, openSync } from 'node:fs';
+import { open as openFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import process, { getActiveResourcesInfo } from 'node:process';
+import { setTimeout as after } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
+import { afterEach, describe, expect, it } from 'vitest';
+import { background, clockOrigin, isDevelopment, now } from '#platform';
+import { cpuQuota } from '../../../src/platform/node/main.js';
+import * as workerClock from '../../../src/platform/node/worker.js';
+import { read } from '../../fixtures/shared-cells.mjs';
+import { gate, sharedCells } from '../../support/gate.js';
+import { openInline } from '../../support/inline-pool.js';
+import { expectNothingLeftBehind } from '../../support/leaks.js';
+import { all, closed, echoes, open, runPool, until, workersIn } from '../../support/pools.js';
+import { temporaryFolder } from '../../support/programs.js';
+import { solveOn } from '../../support/solve-on.js';
+
+describe('the platform', () => {
+  const timers = (): number => getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
+
+  describe('the clock of this thread', () => {
+    it('can be read from a thread that started later, even if the system time has changed', async () => {
+      const tell = `
+      const { parentPort } = require('node:worker_threads');
+      parentPort.postMessage({ now: performance.now(), origin: Number(process.hrtime.bigint()) / 1e6 - performance.now() });`;
+      const before = now();
+      const [there] = await once(new Worker(tell, { eval: true }), 'message');
+      const notified = there.now + (there.origin - clockOrigin());
+      expect(notified).toBeGreaterThan(before - 1);
+      expect(notified).toBeLessThan(now() + 1);
+    });
+
+    it('can be derived from the worker clock', () => {
+      const before = now();
+      const notified = workerClock.now() + (workerClock.clockOrigin() - clockOrigin());
+      expect(notified).toBeGreaterThan(before - 1);
+      expect(notified).toBeLessThan(now() + 1);
+    });
+  });
+
+  describe('a timer in the background', () => {
+    it('keeps no process alive', () => {
+      const before = timers();
+      const cancel = background(() => undefined, 60_000);
+      expect(timers()).toBe(before);
+      cancel();
+    });
+
+    it('fires, unless it is cancelled', async () => {
+      const fired: string[] = [];
+      background(() => fired.push('called off'), 0)();
+      await new Promise<void>((resolve) => {
+        background(() => {
+          fired.push('fired');
+          resolve();
+        }, 1);
+      });
+      expect(fired).toEqual(['fired']);
+    });
+  });
+
+  describe('development', () => {
+    const { env } = process;
+    afterEach(() => {
+      process.env = env;
+    });
+
+    it.each([
+      ['production', { NODE_ENV: 'production' }, false],
+      ['test', { NODE_ENV: 'test' }, true],
+      ['not set', {}, true],
+      [
+        'not allowed to be read',
+        {
+          get NODE_ENV(): string {
+            throw new Error('NotCapable');
+          },
+        },
+        true,
+      ],
+    ])('when NODE_ENV is %s', (_, given, expected) => {
+      process.env = given;
+      expect(isDevelopment()).toBe(expected);
+    });
+  });
+});
+
+describe('the CPU quota', () => {
+  const files =
+    (contents: Record<string, string>) =>
+    (file: string): string | undefined =>
+      contents[file.replace('/sys/fs/cgroup/', '')];
+
+  it.each([
+    ['no limit is set', { 'cpu.max': 'max 100000\n' }, undefined],
+    ['there is no control group', {}, undefined],
+    ['the limit is an integer', { 'cpu.max': '200000 100000\n' }, 2],
+    ['the limit is a fraction', { 'cpu.max': '150000 100000\n' }, 2],
+    ['the limit is less than one', { 'cpu.max': '50000 100000\n' }, 1],
+    ['cgroup v1 has a limit', { 'cpu/cpu.cfs_quota_us': '300000\n', 'cpu/cpu.cfs_period_us': '100000\n' }, 3],
+    ['cgroup v1 has no limit', { 'cpu/cpu.cfs_quota_us': '-1\n', 'cpu/cpu.cfs_period_us': '100000\n' }, undefined],
+    ['the file is malformed', { 'cpu.max': 'nonsense' }, undefined],
+  ])('when %s', (_, contents, expected) => {
+    expect(cpuQuota(files(contents as Record<string, string>))).toBe(expected);
+  });
+});
+
+describe('a blocked main thread', () => {
+  expectNothingLeftBehind();
+
+  /** Blocks the main thread, as a debugger, a long garbage collection or a busy program start does. */
+  const blockMainThread = (ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+
+  it('does not time out a starting worker', async () => {
+    const pool = open({ size: 2, startTimeout: 2_000 });
+    const call = pool.run({ do: 'echo', value: 1 });
+    blockMainThread(5_000);
+    expect(await call).toBe(1);
+    expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
+  });
+
+  it('does not time out a task that finishes in time', async () => {
+    const held = gate();
+    const pool = open({ size: 1 });
+    const call = pool.run({ do: 'gate', gate: held.cells, value: 'done' }, { timeout: 1_400 });
+    await held.arrived(1);
+    held.open();
+    blockMainThread(1_600);
+    expect(await call).toBe('done');
+    expect(await closed(pool)).toMatchObject({ done: 1, failed: 0, lostWorkers: 0 });
+  });
+
+  it('does not treat a worker with an unstarted task as stuck', async () => {
+    const pool = open({ size: 1 });
+    expect(await pool.run({ do: 'echo', value: 0 })).toBe(0);
+    const call = pool.run({ do: 'echo', value: 1 }, { timeout: 1_400 });
+    blockMainThread(1_600);
+    expect(await call).toBe(1);
+    expect(await closed(pool)).toMatchObject({ done: 2, failed: 0, lostWorkers: 0 });
+  });
+
+  it('keeps a worker whose cancelled task stops in time', async () => {
+    const held = gate();
+    const pool = open({ size: 1, gracePeriod: 1_000 });
+    const call = expect(pool.run({ do: 'untilAborted', gate: held.cells }, { timeout: 20 })).rejects.toMatchObject({
+      name: 'TaskTimeoutError',
+    });
+    await held.arrived(1);
+    await call;
+    blockMainThread(1_600);
+    expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
+    expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 0 });
+  });
+
+  it('does not forcibly terminate workers during teardown', async () => {
+    const torn = sharedCells(2);
+    const pool = open({ size: 2, stopTimeout: 100, workerData: { log: torn, teardown: { do: 'busy', ms: 60 } } });
+    await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === 2);
+    const end = pool.close();
+    blockMainThread(1_600);
+    await end;
+    expect(read(torn, 1)).toBe(2);
+  });
+
+  it('does not forcibly terminate a worker that is being recycled', async () => {
+    const onExit = gate();
+    const workerData = { onExit: onExit.cells, teardown: { do: 'busy', ms: 60 } };
+    const pool = open({ size: 1, stopTimeout: 100, recycle: { maxTasks: 1 }, workerData });
+    expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
+    await until(pool.quorum$, (quorum) => workersIn(quorum, 'stopping').includes(1));
+    blockMainThread(1_600);
+    await until(pool.quorum$, ({ members }) => !members.some(({ id }) => id === 'worker-1'));
+    expect(read(onExit.cells, 1)).toBe(1);
+    expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
+  });
+});
+
+describe('a busy thread pool', () => {
+  expectNothingLeftBehind();
+
+  it('startTimeout is extended while the libuv thread pool, which loads the worker files, is saturated', async () => {
+    // Each reader of a named pipe holds a thread until there is a writer.
+    const pipe = join(temporaryFolder(), 'pipe');
+    execFileSync('mkfifo', [pipe]);
+    const readers = Array.from({ length: 32 }, () => openFile(pipe, 'r'));
+    const startTimeout = 1_500;
+    const pool = open({ size: 1, startTimeout });
+    const result = pool.run({ do: 'echo', value: 1 });
+    const early = await Promise.race([result.catch((error: unknown) => error), after(2 * startTimeout, 'waits')]);
+    const writer = openSync(pipe, 'r+');
+    for (const reader of await Promise.all(readers)) await reader.close();
+    closeSync(writer);
+
+    expect(early).toBe('waits');
+    expect(await result).toBe(1);
+    expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
+  });
+});
+
+describe('diagnostics channels', () => {
+  expectNothingLeftBehind();
+
+  type Message = Readonly<Record<string, unknown>>;
+  const leaves: (() => void)[] = [];
+
+  afterEach(() => {
+    for (const leave of leaves.splice(0)) leave();
+  });
+
+  /** Returns a list that collects the messages of a channel from now on. */
+  function notified(name: string): Message[] {
+    const messages: Message[] = [];
+    const listener = (message: unknown): number => messages.push(message as Message);
+    subscribe(`rearguard:${name}`, listener);
+    leaves.push(() => unsubscribe(`rearguard:${name}`, listener));
+    return messages;
+  }
+
+  it('report the start and the end of every task, with its running time', async () => {
+    const starts = notified('task:start');
+    const ends = notified('task:end');
+    await runPool(echoes(50));
+    expect(starts.map(({ index }) => index).sort((a, b) => Number(a) - Number(b))).toEqual([...Array(50).keys()]);
+    expect(ends).toHaveLength(50);
+    for (const message of [...starts, ...ends]) {
+      expect(message).toMatchObject({ pool: 'any.worker.mjs', attempt: 1, task: { do: 'echo', value: message.index } });
+      expect(message.workerId).toBeGreaterThan(0);
+    }
+    for (const { waitTime } of starts) expect(waitTime).toBeGreaterThanOrEqual(0);
+    for (const { runTime } of ends) expect(runTime).toBeGreaterThanOrEqual(0);
+  });
+
+  it('report failed attempts and failed tasks', async () => {
+    const [retries, failures, ends] = [notified('task:retry'), notified('task:failed'), notified('task:end')];
+    const pool = openInline({ size: 1 });
+    await expect(pool.run({ do: 'no such action' }, { retry: 2 })).rejects.toThrow();
+    await closed(pool);
+    expect(retries.map(({ attempt, delay }) => [attempt, delay])).toEqual([
+      [1, 0],
+      [2, 0],
+    ]);
+    expect(failures).toMatchObject([{ attempt: 3, error: { name: 'TaskError' } }]);
+    expect(ends).toEqual([]);
+  });
+
+  it('report a rerun after a worker crash as a retry', async () => {
+    const retries = notified('task:retry');
+    const pool = open({ size: 1 });
+    await expect(pool.run({ do: 'exit', code: 3 }, { maxCrashes: 2 })).rejects.toThrow();
+    await closed(pool);
+    expect(retries).toMatchObject([{ workerId: 1, attempt: 1, delay: 0, error: { name: 'WorkerLostError' } }]);
+  });
+
+  it('report tasks that are cancelled', async () => {
+    const cancelled = notified('task:cancelled');
+    const pool = openInline({ size: 1 });
+    pool.pause();
+    const controller = new AbortController();
+    const call = pool.run({ do: 'echo', value: 1 }, { signal: controller.signal });
+    controller.abort('not wanted');
+    await expect(call).rejects.toBe('not wanted');
+    await closed(pool);
+    expect(cancelled).toMatchObject([{ index: 0, reason: 'not wanted' }]);
+  });
+
+  it('report worker starts, crashes and stops, and the phases of the pool', async () => {
+    const [ready, lost, stopped, phases] = [
+      notified('worker:ready'),
+      notified('worker:lost'),
+      notified('worker:stopped'),
+      notified('pool:phase'),
+    ];
+    const pool = open({ size: 1 });
+    await expect(all(solveOn(pool, [{ do: 'exit', code: 3 }], { maxCrashes: 1 }))).rejects.toThrow();
+    expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
+    await closed(pool);
+    expect(ready.map(({ workerId }) => workerId)).toEqual([1, 2]);
+    expect(lost).toMatchObject([{ pool: 'any.worker.mjs', workerId: 1, reason: 'exited with code 3', exitCode: 3 }]);
+    expect(stopped.map(({ workerId }) => workerId)).toEqual([2]);
+    expect(phases.map(({ phase }) => phase)).toEqual(['running', 'draining', 'stopped']);
+  });
+});

@@ -1,0 +1,151 @@
+import { createHook } from 'node:async_hooks';
+import { Buffer } from 'node:buffer';
+import { once } from 'node:events';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { MessageChannel, type MessagePort } from 'node:worker_threads';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { paceMessages } from '#platform';
+import { MessageReader, toBytes } from '../../../src/platform/node/process/framing.js';
+import { runs } from '../../support/property-runs.js';
+
+describe('the messages of a worker', () => {
+  /** A channel whose other end is in this thread. */
+  function open(receive: (message: number, hasMore?: boolean) => void) {
+    const { port1, port2 } = new MessageChannel();
+    const ignore = (): void => undefined;
+    const events = paceMessages({ message: receive, unreadable: ignore, error: ignore, exit: () => port1.close() });
+    port1.on('message', events.message);
+    return { exit: () => events.exit(0), remote: port2 };
+  }
+
+  it('yields to the event loop during a continuous stream of messages', async () => {
+    const turns: number[] = [];
+    let turn = 0;
+    const { exit, remote } = open(() => {
+      if (turns.push(turn) < 100) remote.postMessage(0);
+    });
+    remote.postMessage(0);
+    for (; turns.length < 100; turn++) await nextTurn();
+    exit();
+    expect(Math.max(...turns.map((each) => turns.filter((other) => other === each).length))).toBeLessThan(6);
+  });
+
+  it('keeps the order of messages, and runs the microtasks between them', async () => {
+    const seen: number[] = [];
+    const { exit, remote } = open((message) => {
+      seen.push(message);
+      queueMicrotask(() => seen.push(message + 1));
+    });
+    for (let message = 0; message < 40; message += 2) remote.postMessage(message);
+    while (seen.length < 40) await nextTurn();
+    exit();
+    expect(seen).toEqual([...Array(40).keys()]);
+  });
+
+  it.each([0, 1, 2, 3])(
+    'reports that another message with native objects is pending, after %i other messages',
+    async (count) => {
+      const notified: boolean[] = [];
+      const { exit, remote } = open((_message, hasMore = false) => notified.push(hasMore));
+      const messages = [...Array(count).fill(0), [], [], [], 0, []];
+      for (const message of messages) remote.postMessage(message);
+      while (notified.length < messages.length) await nextTurn();
+      exit();
+      expect(notified).toEqual([...Array(count).fill(false), true, true, false, false, false]);
+    },
+  );
+
+  it('delivers the waiting messages before the exit, and none twice', async () => {
+    const seen: number[] = [];
+    const drained = new Promise<number[]>((resolve) => {
+      const { exit, remote } = open((message) => {
+        // The fourth message has waited, and two more still do.
+        if (seen.push(message) !== 4) return;
+        queueMicrotask(() => {
+          exit();
+          resolve([...seen]);
+        });
+      });
+      for (let message = 0; message < 6; message++) remote.postMessage(message);
+    });
+    expect(await drained).toEqual([0, 1, 2, 3, 4, 5]);
+    await nextTurn();
+    expect(seen).toHaveLength(6);
+  });
+
+  it('closes every port that it has opened', async () => {
+    const ports: MessagePort[] = [];
+    const hook = createHook({
+      init(_id, type, _trigger, port) {
+        if (type === 'MESSAGEPORT') ports.push(port as MessagePort);
+      },
+    });
+    let count = 0;
+    hook.enable();
+    const { exit, remote } = open(() => count++);
+    for (let message = 0; message < 8; message++) remote.postMessage(message);
+    while (count < 8) await nextTurn();
+    hook.disable();
+    const closed = ports.map((port) => once(port, 'close'));
+    exit();
+    expect(await Promise.all(closed)).toHaveLength(4);
+  });
+});
+
+describe('framing', () => {
+  /** Sends messages as a byte stream in chunks of the given sizes. */
+  function arrive(messages: readonly unknown[], sizes: readonly number[] = [1e9]): unknown[] {
+    const arrived: unknown[] = [];
+    const reader = new MessageReader(
+      (message) => arrived.push(message),
+      (error) => arrived.push({ unreadable: error }),
+    );
+    const bytes = Buffer.concat(messages.map((message) => toBytes(message)));
+    for (let at = 0, turn = 0; at < bytes.length; turn++) {
+      const end = at + (sizes[turn % sizes.length] as number);
+      reader.push(bytes.subarray(at, end));
+      at = end;
+    }
+    return arrived;
+  }
+
+  const tasks = (...values: unknown[]): unknown => [7, values, 7, 0, 0];
+
+  const anything = fc.anything({
+    withBigInt: true,
+    withDate: true,
+    withMap: true,
+    withSet: true,
+    withSparseArray: true,
+    withTypedArray: true,
+    withNullPrototype: true,
+    withObjectString: true,
+    withBoxedValues: true,
+  });
+
+  it('messages arrive as structured clones, regardless of chunk boundaries', () => {
+    fc.assert(
+      fc.property(
+        fc.array(fc.oneof(fc.uint8Array(), fc.array(anything, { maxLength: 4 })), { minLength: 1, maxLength: 4 }),
+        fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 5 }),
+        (frames, sizes) => {
+          expect(arrive(frames, sizes)).toStrictEqual(structuredClone(frames));
+        },
+      ),
+      runs(2000),
+    );
+  });
+
+  it('a message that cannot be read is reported, and those after it arrive', () => {
+    const bytes = toBytes(tasks(new Date(0)));
+    bytes.fill(0, 8);
+    const arrived: unknown[] = [];
+    const reader = new MessageReader(
+      (message) => arrived.push(message),
+      () => arrived.push('unreadable'),
+    );
+    reader.push(Buffer.concat([bytes, toBytes(tasks(1))]));
+    expect(arrived).toEqual(['unreadable', tasks(1)]);
+  });
+});

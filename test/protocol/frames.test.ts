@@ -1,0 +1,298 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { packDown, unpackDown } from '../../src/protocol/binary-codec.js';
+import {
+  createFrameReader,
+  createOutbox,
+  createPoolCodec,
+  createTaskWriter,
+  serializedBytes,
+  snapshot,
+  unpackAll,
+} from '../../src/protocol/clone-codec.js';
+import { decodeError, encodeError } from '../../src/protocol/errors.js';
+import type { DownFrame, EncodedError, OutcomesFrame, TasksFrame, UpFrame } from '../../src/protocol/frames.js';
+import type { WorkerInit } from '../../src/protocol/handshake.js';
+import { createSharedBuffer, ThreadMemory } from '../../src/protocol/leases.js';
+import { BinaryOutboxReader, BufferedOutbox } from '../../src/protocol/outbox.js';
+import type { PackedMessage } from '../../src/protocol/value-format.js';
+import { ValueWriter } from '../../src/protocol/value-writer.js';
+import { runs } from '../support/property-runs.js';
+
+describe('the frame codec', () => {
+  const number = fc.maxSafeNat();
+  const maybe = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> =>
+    fc.option(arbitrary, { nil: undefined, freq: 2 });
+
+  const tasksFrame: fc.Arbitrary<TasksFrame> = fc.record({
+    type: fc.constant('tasks' as const),
+    first: number,
+    values: fc.array(fc.oneof(fc.constant(undefined), fc.jsonValue())),
+    ids: fc.oneof(number, fc.array(number)),
+    credit: number,
+    attempts: maybe(fc.array(number)),
+    timed: fc.boolean(),
+    skips: maybe(fc.array(number)),
+    solver: maybe(fc.string()),
+  });
+
+  const writer = new ValueWriter({});
+  const arrive = (frame: DownFrame): DownFrame => unpackDown(structuredClone(packDown(frame, writer)));
+
+  it('a frame with tasks round-trips, even after one that could not be sent', () => {
+    fc.assert(
+      fc.property(tasksFrame, (frame) => {
+        expect(() => arrive({ ...frame, values: [...frame.values, Symbol('a')] })).toThrow('a symbol');
+        expect(arrive(frame)).toEqual({ ...frame, isTransferred: false });
+      }),
+      runs(100),
+    );
+  });
+
+  it.each<DownFrame>([
+    { type: 'abort', leases: [1], reason: [] },
+    { type: 'stop', abort: undefined },
+    { type: 'broadcast', message: [Buffer.from('a')] },
+  ])('other frames round-trip too: $type', (frame) => {
+    expect(arrive(frame)).toStrictEqual(frame);
+  });
+});
+
+// The codec of browsers, with Node's structured clone in place of `postMessage`.
+describe('the clone codec', () => {
+  const values = fc.array(
+    fc.anything({ withMap: true, withSet: true, withDate: true, withBigInt: true, withTypedArray: true, maxDepth: 3 }),
+    { minLength: 1 },
+  );
+  const packTasks = (tasks: unknown[]) =>
+    createPoolCodec({}).pack({ type: 'tasks', values: tasks } as never, undefined);
+  const sendTasks = (tasks: unknown[]) => (createFrameReader()(structuredClone(packTasks(tasks))) as TasksFrame).values;
+
+  function connectOutbox() {
+    const results: unknown[] = [];
+    const reader = createPoolCodec({}).createReader();
+    const post = (message: unknown): void => {
+      for (const frame of reader.receive(structuredClone(message) as never))
+        results.push(...(frame as OutcomesFrame).values);
+    };
+    const outbox = createOutbox({} as never, { post, now: () => 0 } as never, undefined);
+    return { results, answer: (result: unknown) => outbox.result({ lease: 1, startedAt: 0 } as never, result, true) };
+  }
+
+  it('delivers tasks, results and the tasks of a scheduler thread as structuredClone does', () => {
+    fc.assert(
+      fc.property(values, (sent) => {
+        const { results, answer } = connectOutbox();
+        const scheduled: unknown[] = [];
+        const writer = createTaskWriter(
+          {},
+          (message) => void scheduled.push(...unpackAll(structuredClone(message) as never)),
+        );
+        for (const value of sent) {
+          answer(value);
+          writer.write(value, undefined);
+        }
+        writer.flush();
+        for (const received of [sendTasks(sent), results, scheduled]) expect(received).toEqual(structuredClone(sent));
+      }),
+    );
+  });
+
+  it('sends a view without the rest of its buffer, and leaves everything around it intact', () => {
+    const view = Uint16Array.from({ length: 1_000 }, (_, index) => index).subarray(10, 14);
+    fc.assert(
+      fc.property(values, (others) => {
+        const task = { others, view, again: new Map([[view, new Set([view])]]) };
+        const copy = snapshot('task', task, {}) as typeof task;
+        expect(copy).toEqual(structuredClone(task));
+        expect(copy.view.buffer.byteLength).toBe(8);
+        expect(copy.again.get(copy.view)?.has(copy.view)).toBe(true);
+        expect(task.view).toBe(view);
+      }),
+    );
+  });
+
+  it('gives each task of a batch its own copy of a shared object, and counts each', () => {
+    const shared = new Uint8Array(1_000);
+    const [first, second] = sendTasks([shared, shared]) as Uint8Array[];
+    first?.fill(1);
+    expect(second).toEqual(shared);
+    expect(serializedBytes(packTasks([shared, shared]))).toBeGreaterThanOrEqual(2_000);
+  });
+
+  it('names the path of a result that cannot be cloned, and sends the next one', () => {
+    const { results, answer } = connectOutbox();
+    expect(() => answer({ rows: [{ format() {} }] })).toThrow('result.rows[0].format is a function');
+    answer(2);
+    expect(results).toEqual([2]);
+  });
+});
+
+describe('the outbox', () => {
+  /** An outbox, its reader, and the messages between them. */
+  class Line {
+    now = 0;
+    readonly frames: UpFrame[] = [];
+    readonly underWay: PackedMessage[] = [];
+    readonly shared = new ThreadMemory(createSharedBuffer() as SharedArrayBuffer);
+    readonly outbox = new BufferedOutbox(
+      {} as WorkerInit,
+      { post: (message) => this.underWay.push(message as PackedMessage), now: () => this.now, memory: () => undefined },
+      this.shared,
+    );
+    private readonly reader = new BinaryOutboxReader();
+
+    attempt(lease: number, timed = false) {
+      return { lease, timed, startedAt: this.now, children: undefined };
+    }
+
+    result(lease: number, value: unknown): void {
+      this.outbox.result(this.attempt(lease), value, true);
+    }
+
+    receive(count = Number.POSITIVE_INFINITY, isTogether = false): void {
+      const messages = this.underWay.splice(0, count);
+      for (const [at, message] of messages.entries())
+        this.frames.push(...this.reader.receive(message, isTogether && at < messages.length - 1));
+    }
+
+    collect(isGone = false): void {
+      this.frames.push(...this.reader.collect(this.shared, isGone));
+    }
+
+    /** The reported outcomes, as pairs of lease and value. */
+    get entries(): unknown[] {
+      return this.frames.flatMap((frame) => {
+        if (frame.type === 'parts')
+          return frame.runs.flatMap(([lease, , values]) => values.map((each) => [lease, each]));
+        if (frame.type !== 'outcomes') return frame.type === 'progress' ? [[frame.lease, frame.value]] : [];
+        const { leases, values, failed } = frame;
+        return values.map((value, at) => [
+          typeof leases === 'number' ? leases + at : leases[at],
+          failed?.includes(at) ? decodeError(value as EncodedError) : value,
+        ]);
+      });
+    }
+  }
+
+  /** Returns the frame that an outbox sends after results with these run times. Only `timed` results report theirs. */
+  function sent(...results: readonly [runTime: number, timed: boolean][]): UpFrame | undefined {
+    const line = new Line();
+    for (const [lease, [runTime, timed]] of results.entries()) {
+      const task = line.attempt(lease, timed);
+      line.now += runTime;
+      line.outbox.result(task, 'result', true);
+    }
+    line.outbox.flush();
+    line.receive();
+    return line.frames[0];
+  }
+
+  it('reports only the total duration if per-task timing is disabled', () => {
+    expect(sent([3, false], [5, false])).toMatchObject({ runTime: 8, times: undefined });
+  });
+
+  it('times each result once any stream requests it, regardless of stream order', () => {
+    expect(sent([3, true], [5, false], [7, true])).toMatchObject({ runTime: 15, times: [3, 5, 7] });
+    expect(sent([3, false], [5, false], [7, true], [1, false])).toMatchObject({ runTime: 16, times: [4, 4, 7, 1] });
+  });
+
+  it('counts the time of a long task that follows tiny ones, which are timed in groups', () => {
+    expect(sent([0, false], [0, false], [0, false], [9, false])).toMatchObject({ runTime: 9 });
+  });
+
+  it('results that are sent separately but arrive together form one frame', () => {
+    const line = new Line();
+    for (const lease of [0, 1, 2]) line.result(lease, new ArrayBuffer(2 ** 14));
+    expect(line.underWay).toHaveLength(3);
+    line.receive(3, true);
+    expect(line.frames).toMatchObject([{ leases: 0, values: { length: 3 } }]);
+  });
+
+  it('pending results are collected on the second poll, not the first', () => {
+    const line = new Line();
+    line.result(0, 'a');
+    line.outbox.publish();
+    line.collect();
+    expect(line.entries).toEqual([]);
+    line.collect();
+    expect(line.entries).toEqual([[0, 'a']]);
+  });
+
+  it('a worker that is still adding results is not collected from until the third poll', () => {
+    const line = new Line();
+    const found = ['a', 'b', 'c'].map((value, lease) => {
+      line.result(lease, value);
+      line.outbox.publish();
+      line.collect();
+      return line.entries.length;
+    });
+    expect(found).toEqual([0, 0, 1]);
+  });
+
+  it('data that the worker overwrites during the copy is not collected', () => {
+    const line = new Line();
+    const { shared, outbox } = line;
+    line.result(0, 'a');
+    outbox.publish();
+    line.collect();
+    shared.copyOutbox = (length) => {
+      outbox.flush();
+      line.result(1, 'b');
+      return shared.outbox.slice(0, length);
+    };
+    line.collect();
+    line.receive();
+    expect(line.entries).toEqual([[0, 'a']]);
+  });
+
+  it('results that do not fit in shared memory are sent immediately', () => {
+    const line = new Line();
+    for (let lease = 0; lease < 7; lease++) line.result(lease, new Uint8Array(10_000));
+    expect(line.underWay).toHaveLength(1);
+  });
+
+  /** Records share their keys within a message. Only the shorter of the long strings can wait in the outbox. */
+  const value = fc.oneof(
+    fc.integer(),
+    fc.integer().map((id) => ({ id })),
+    fc.constantFrom(16_000, 17_000).map((length) => 'x'.repeat(length)),
+  );
+  const kind = fc.constantFrom('result', 'result', 'result', 'failure', 'part', 'progress');
+  const step = fc.oneof(
+    fc.record({ kind, value, gap: fc.constantFrom(1, 1, 1, 2) }),
+    fc.constantFrom('publish', 'publish', 'collect', 'collect', 'flush', 'receive', 'together'),
+  );
+
+  it.each(['keeps running', 'dies'])(
+    'each entry is reported once and in order, however it is found, if the worker %s',
+    (end) => {
+      const property = fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
+        const line = new Line();
+        const { outbox } = line;
+        const added: unknown[] = [];
+        let lease = 0;
+        for (const step of steps) {
+          if (step === 'collect') line.collect();
+          else if (step === 'receive') line.receive(1);
+          else if (step === 'together') line.receive(4, true);
+          else if (typeof step === 'string') outbox[step]();
+          else {
+            lease += step.gap;
+            added.push([lease, step.value]);
+            if (step.kind === 'result') line.result(lease, step.value);
+            else if (step.kind === 'failure') outbox.failure(line.attempt(lease), encodeError(step.value));
+            else if (step.kind === 'part') outbox.part(lease, 0, step.value);
+            else outbox.progress(lease, step.value);
+          }
+        }
+        if (end === 'dies') outbox.publish();
+        else outbox.flush();
+        line.receive();
+        line.collect(true);
+        expect(line.entries).toEqual(added);
+      });
+      fc.assert(property, runs(200));
+    },
+  );
+});

@@ -1,0 +1,125 @@
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { fixture } from '../pools.js';
+import { waitUntil } from '../wait-for.js';
+import { expectNoChildLeft, natsChild } from './child.js';
+import { natsCluster } from './cluster.js';
+import { findNatsServer, isOlder, MIN_VERSION, startNatsServer } from './nats-server.mjs';
+import { natsServer } from './server.js';
+
+interface Info {
+  readonly server_id: string;
+  readonly version: string;
+  readonly jetstream: boolean;
+}
+
+/** Returns the first line that a server sends to a new connection. */
+async function info(port: number): Promise<Info> {
+  const socket = connect(port, '127.0.0.1');
+  const [line] = await once(socket, 'data');
+  socket.destroy();
+  return JSON.parse(`${line}`.replace(/^INFO /, ''));
+}
+
+/** Returns the process state as `ps` reports it: `S` is sleeping, `T` is stopped. */
+const stateOf = (pid: number): string | undefined =>
+  execFileSync('ps', ['-o', 'stat=', '-p', `${pid}`], { encoding: 'utf8' })[0];
+
+describe('the server of a test file', () => {
+  const server = natsServer();
+
+  it('accepts clients, has JetStream and is a supported version', async () => {
+    const { jetstream, version } = await info(server().port);
+    expect(jetstream).toBe(true);
+    expect(isOlder(version, MIN_VERSION)).toBe(false);
+  });
+
+  it('restarts on the same port and the same store after kill -9 and after a stop', async () => {
+    const { port, folder } = server();
+    for (const end of [server().kill, server().stop]) {
+      const before = await info(port);
+      await end();
+      await expect(info(port)).rejects.toThrow('ECONNREFUSED');
+      await server().start();
+      const after = await info(port);
+      expect(after.server_id).not.toBe(before.server_id);
+      expect(server().folder).toBe(folder);
+    }
+    expect(existsSync(join(folder, 'store', 'jetstream'))).toBe(true);
+  });
+
+  it('leaves neither a process nor a folder behind', async () => {
+    const other = await startNatsServer();
+    const { pid } = other.child ?? {};
+    expect(pid).toBeGreaterThan(0);
+    await other.close();
+    expect(existsSync(other.folder)).toBe(false);
+    expect(() => process.kill(pid ?? 0, 0)).toThrow('ESRCH');
+  });
+
+  it("reports the server's output if it fails to start", async () => {
+    await expect(startNatsServer({ config: 'nonsense: [' })).rejects.toThrow(/ended with 1 at its start:[\s\S]+line 8/);
+  });
+});
+
+describe('a cluster', () => {
+  const cluster = natsCluster();
+
+  it('has three active nodes, one of which can be killed and restarted', async () => {
+    expect(new Set(cluster().urls).size).toBe(3);
+    const [first] = cluster().nodes;
+    await first?.kill();
+    await cluster().healthy();
+    await first?.start();
+    await cluster().healthy();
+  });
+});
+
+describe('a test subprocess', () => {
+  expectNoChildLeft();
+  const file = fixture('nats-child.mjs');
+
+  it('receives arguments and environment variables, and exchanges messages', async () => {
+    const child = natsChild(file, { args: ['a', 'b'], env: { WORD: 'word' } });
+    expect(await child.message(() => true)).toEqual({ args: ['a', 'b'], word: 'word' });
+    child.send({ n: 1 });
+    expect(await child.message((message: { observed?: unknown }) => 'observed' in message)).toEqual({
+      observed: { n: 1 },
+    });
+  });
+
+  it('can be suspended, resumed and killed', async () => {
+    const child = natsChild(file);
+    await child.message(() => true);
+    child.freeze();
+    await waitUntil(() => stateOf(child.pid) === 'T');
+    child.send('late');
+    child.thaw();
+    await child.message((message: { observed?: unknown }) => message.observed === 'late');
+    await child.kill();
+    expect(await child.exited).toEqual({ code: null, signal: 'SIGKILL' });
+    await expect(child.message(() => false)).rejects.toThrow('ended with SIGKILL');
+  });
+});
+
+describe('the search for a server', () => {
+  it('prefers the configured binary, and skips files that are not servers', () => {
+    const { bin } = findNatsServer();
+    expect(findNatsServer({ NATS_SERVER_BIN: bin ?? '' })).toMatchObject({ bin, deferredRetry: [] });
+    expect(findNatsServer({ NATS_SERVER_BIN: '/no/such' }).deferredRetry[0]).toBe(
+      'NATS_SERVER_BIN=/no/such: does not start',
+    );
+  });
+
+  it('compares versions by number', () => {
+    expect(isOlder('2.9.10', '2.10.27')).toBe(true);
+    expect(isOlder('2.10.27', '2.10.27')).toBe(false);
+    expect(isOlder('2.10.3', '2.10.27')).toBe(true);
+    expect(isOlder('2.15.1', '2.10.27')).toBe(false);
+    expect(isOlder('3.0.0', '2.10.27')).toBe(false);
+  });
+});

@@ -1,0 +1,210 @@
+import { type CreatePoolOptions, createPool, type Pool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { asyncScheduler, interval, take } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
+import { CircuitBreaker } from '../../src/workers/circuit-breaker.js';
+import { gate, sharedCells, valuesOf } from '../support/gate.js';
+import { openInline, runInline } from '../support/inline-pool.js';
+import { expectNothingLeftBehind } from '../support/leaks.js';
+import { all, closed, echoes, latest, open, runPool, until, workersIn } from '../support/pools.js';
+import { iterateOn, solveOn } from '../support/solve-on.js';
+import { inVirtualTime, wait } from '../support/virtual-time.js';
+
+describe('autoscaling', () => {
+  expectNothingLeftBehind();
+
+  it('grows while there are more tasks than workers, and shrinks after idleTimeout, with a teardown for each', async () => {
+    const log = sharedCells(2);
+    const held = gate();
+    const pool = open({ size: { min: 1, max: 3 }, idleTimeout: 60, workerData: { log } });
+    expect(latest(pool.quorum$).members).toHaveLength(1);
+    const calls = [1, 2, 3, 4].map((value) => pool.run({ do: 'gate', gate: held.cells, value }));
+    await held.arrived(3);
+    held.open();
+    expect(await Promise.all(calls)).toEqual([1, 2, 3, 4]);
+    await until(pool.quorum$, ({ members }) => members.length === 1);
+    expect(valuesOf(log, 2)).toEqual([3, 2]);
+    expect(await pool.run({ do: 'echo', value: 'by the last' })).toBe('by the last');
+    expect(await closed(pool)).toMatchObject({ done: 5, lostWorkers: 0 });
+    expect(valuesOf(log, 2)).toEqual([3, 3]);
+  });
+
+  it('with min: 0, has no workers before the first task or after the last', async () => {
+    const pool = openInline({ size: { min: 0, max: 2 }, idleTimeout: 40 });
+    expect(latest(pool.quorum$).members).toEqual([]);
+    expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 1 });
+    await until(pool.quorum$, ({ members }) => members.length === 0);
+    expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 2 });
+    expect(await closed(pool)).toMatchObject({ done: 2, lostWorkers: 0 });
+  });
+
+  it('closes although no worker was ever started', async () => {
+    const pool = open({ size: { min: 0, max: 2 } });
+    expect(await closed(pool)).toMatchObject({ pulled: 0, workers: [] });
+  });
+
+  it('starts no worker for a run without tasks', async () => {
+    const { results, failure, status } = await runPool([], { size: { min: 0, max: 2 } });
+    expect(failure).toBeUndefined();
+    expect(results).toEqual([]);
+    expect(status).toMatchObject({ pulled: 0, workers: [] });
+  });
+
+  it('scales from zero and back to zero during a run', async () => {
+    const { results, failure } = await runInline(echoes(200), { size: { min: 0, max: 3 } });
+    expect(failure).toBeUndefined();
+    expect(results).toHaveLength(200);
+  });
+
+  it('reports a startup failure when scaling from zero', async () => {
+    const counter = sharedCells(1);
+    const fails = { do: 'throw', message: 'no connection' };
+    const setups = Object.fromEntries(Array.from({ length: 20 }, (_, at) => [at + 1, fails]));
+    const { failure } = await runPool(echoes(3), { size: { min: 0, max: 1 }, workerData: { counter, setups } });
+    expect(failure?.error).toMatchObject({ name: 'SpawnError', cause: { message: 'no connection' } });
+  });
+
+  it('replaces a crashed worker if it is still needed', async () => {
+    const pool = open({ size: { min: 0, max: 2 }, idleTimeout: 40 });
+    const turns = [
+      { do: 'exit', code: 1 },
+      { do: 'echo', value: 'again' },
+    ];
+    expect(await all(solveOn(pool, [{ do: 'inTurn', turns }, ...echoes(20)]))).toHaveLength(21);
+    await until(pool.quorum$, ({ members }) => members.length === 0);
+    expect(await closed(pool)).toMatchObject({ done: 21, retried: 1, lostWorkers: 1 });
+  });
+
+  it('does not stop a busy worker', async () => {
+    const pool = openInline({ size: { min: 1, max: 2 }, idleTimeout: 30 });
+    const held = gate();
+    const calls = [1, 2].map(() => pool.run({ do: 'waitThere', gate: held.cells }));
+    await held.arrived(2);
+    // The timeout of a third call shows that more than `idleTimeout` has passed.
+    const signal = AbortSignal.timeout(90);
+    await expect(pool.run({ do: 'echo' }, { signal })).rejects.toMatchObject({ name: 'TimeoutError' });
+    expect(workersIn(latest(pool.quorum$), 'busy')).toEqual([1, 2]);
+    held.open();
+    expect(await Promise.all(calls)).toHaveLength(2);
+    expect(await closed(pool)).toMatchObject({ done: 2, cancelled: 1, lostWorkers: 0 });
+  });
+});
+
+describe('spare workers', () => {
+  type Task = 'rows' | 'rows after a retry' | 'lookup' | 'ticks';
+  const ROWS = [...Array(12).keys()];
+
+  function* rows() {
+    yield* ROWS;
+  }
+
+  /** Returns the times at which workers were started. */
+  const workerStarts = (options: CreatePoolOptions, use: (pool: Pool<Task, number>) => Promise<unknown>) =>
+    inVirtualTime(async () => {
+      const starts: number[] = [];
+      const worker = inlineWorker<Task, number>(
+        (task, { attempt }) => {
+          if (task === 'rows after a retry' && attempt === 1) throw new Error('try again');
+          if (task === 'ticks') return interval(100).pipe(take(100));
+          return task === 'lookup' ? 0 : rows();
+        },
+        { setup: () => void starts.push(Date.now()) },
+      );
+      const pool = createPool(worker, { size: 1, queueCapacity: 3, ...options });
+      await use(pool);
+      await pool.close();
+      return starts;
+    });
+
+  async function read(pool: Pool<Task, number>, tasks: Task[], onRow: () => unknown, options = {}): Promise<void> {
+    let count = 0;
+    for await (const _ of iterateOn(pool, tasks, options)) {
+      count++;
+      await onRow();
+    }
+    expect(count).toBe(tasks.length * ROWS.length);
+  }
+
+  it.each([
+    [10, false],
+    [900, false],
+    [900, true],
+  ])('size: 1 stays serial with consumers that take %i ms per result (ordered: %s)', async (ms, ordered) => {
+    const starts = await workerStarts({}, (pool) =>
+      Promise.all([
+        read(pool, ['rows', 'rows'], () => wait(ms), { ordered }),
+        read(pool, ['rows'], () => wait(ms), { ordered }),
+        wait(50).then(() => pool.run('lookup')),
+      ]),
+    );
+    expect(starts).toEqual([0]);
+  });
+
+  it.each([false, true])('a stalled consumer gets no spare for its own stream (ordered: %s)', async (ordered) => {
+    const starts = await workerStarts({}, (pool) =>
+      read(pool, ['rows', 'rows', 'rows'], () => wait(5_000), { ordered }),
+    );
+    expect(starts).toEqual([0]);
+  });
+
+  it('no spare starts while another worker makes progress', async () => {
+    const starts = await workerStarts({ size: 2 }, (pool) =>
+      Promise.all([
+        read(pool, ['rows'], () => wait(5_000)),
+        read(pool, ['rows'], () => wait(500)),
+        wait(50).then(() => pool.run('lookup')),
+      ]),
+    );
+    expect(starts).toEqual([0, 0]);
+  });
+
+  it.each<CreatePoolOptions>([{}, { size: { min: 0, max: 1 } }])(
+    'a consumer that waits for a call on the same pool gets one spare after a second, with %j',
+    async (options) => {
+      const starts = await workerStarts(options, async (pool) => {
+        await read(pool, ['rows', 'rows'], () => pool.run('lookup'));
+        expect(Date.now()).toBeLessThan(1_500);
+      });
+      expect(starts).toEqual([0, expect.closeTo(1_000, -2)]);
+    },
+  );
+
+  it('an Observable that keeps emitting does not hide a deadlock', async () => {
+    const starts = await workerStarts({}, async (pool) => {
+      for await (const _ of iterateOn(pool, ['ticks'])) await pool.run('lookup');
+    });
+    expect(starts[1]).toBeLessThan(2_000);
+  });
+
+  it('a long stream on another worker hides a deadlock for ten seconds at most', async () => {
+    const starts = await workerStarts({ size: 2 }, async (pool) => {
+      const readTicks = async () => {
+        for await (const _ of iterateOn(pool, ['ticks'])) await wait(500);
+      };
+      await Promise.all([readTicks(), read(pool, ['rows'], () => pool.run('lookup'))]);
+    });
+    expect(starts).toEqual([0, 0, expect.closeTo(10_000, -2)]);
+  });
+
+  it('the head of an ordered stream gets a spare immediately', async () => {
+    const options = { ordered: true, retry: { count: 1, delay: 100 } };
+    const starts = await workerStarts({}, (pool) => read(pool, ['rows after a retry', 'rows'], () => 0, options));
+    expect(starts).toEqual([0, expect.closeTo(100, -1)]);
+  });
+});
+
+describe('the warning about a shortage', () => {
+  it.each(['failed in setup', 'crashed with an uncaught error (Error: no database)'])(
+    'names the cause of a worker shortage once if the last worker %s',
+    (reason) => {
+      const warn = vi.fn<(message: string) => void>();
+      const clock = asyncScheduler;
+      const breaker = new CircuitBreaker({ clock, backgroundClock: clock, seed: 0, isOneOff: false, warn });
+      const slot = { failures: 3, downSince: 0, isSpare: false };
+      const loss = { reason, cause: new Error('no database'), exitCode: 1, atStart: true, forced: false };
+      breaker.recordFailure(slot, loss, false);
+      breaker.report(false);
+      expect(warn.mock.calls.join().match(/no database/g)).toHaveLength(1);
+    },
+  );
+});
