@@ -12,7 +12,7 @@ export interface CloneFault {
 export const faultOf = (what: string): CloneFault => ({ what, steps: [] });
 
 /** Adds a step to the front of the path. */
-export function below(step: string, fault: CloneFault): CloneFault {
+export function prependStep(step: string, fault: CloneFault): CloneFault {
   fault.steps.unshift(step);
   return fault;
 }
@@ -27,7 +27,7 @@ export const valueStep = (key: unknown): string => {
 export const keyStep = (at: number): string => `.keys()[${at}]`;
 export const entryStep = (at: number): string => `.values()[${at}]`;
 
-export const tagOf = (value: object): string => Object.prototype.toString.call(value).slice(8, -1);
+export const objectTagOf = (value: object): string => Object.prototype.toString.call(value).slice(8, -1);
 
 /** Brand checks for built-in classes. Each throws unless the object is a real instance. */
 const BRAND_CHECKS: readonly (readonly [new (...args: never[]) => object, (object: object) => unknown])[] = [
@@ -45,7 +45,7 @@ export const isUntagged = (object: object): boolean =>
 /** Like `tagOf`, but not misled by `Symbol.toStringTag`: a type of Apache Arrow calls itself `Date`. */
 export function kindOf(object: object): string {
   if (isUntagged(object)) return 'Object';
-  const tag = tagOf(object);
+  const tag = objectTagOf(object);
   if (object instanceof Error && (tag === 'Object' || !(tag in globalThis))) return 'Error';
   for (const [Class, checkBrand] of BRAND_CHECKS) {
     if (tag !== Class.name && !(object instanceof Class)) continue;
@@ -68,7 +68,7 @@ export function isPlain(value: object): boolean {
 /** The class of a value, or else its tag, with an article: `a Headers`, `an AbortSignal`. */
 export function describeClass(value: object): string {
   const name: unknown = value.constructor?.name;
-  const known = typeof name === 'string' && name !== '' && name !== 'Object' ? name : tagOf(value);
+  const known = typeof name === 'string' && name !== '' && name !== 'Object' ? name : objectTagOf(value);
   return `${/^[AEIO]/i.test(known) ? 'an' : 'a'} ${known}`;
 }
 
@@ -76,7 +76,7 @@ export function describeClass(value: object): string {
 export const ownValue = (value: object, key: string): unknown => Object.getOwnPropertyDescriptor(value, key)?.value;
 
 /** The members that cloning would visit, read without calling getters. */
-export function members(value: object): [step: string, member: unknown][] {
+export function membersWithSteps(value: object): [step: string, member: unknown][] {
   if (value instanceof Map)
     return [...value].flatMap(([key, member], at): [string, unknown][] => [
       [keyStep(at), key],
@@ -125,7 +125,7 @@ export function findCloneLoss(
 ): CloneFault | undefined {
   if (!DEVELOPMENT || !isObject(value)) return undefined;
   try {
-    return new Walk(transferred, limit).inspect(value, 0);
+    return new CloneLossSearch(transferred, limit).inspect(value, 0);
   } catch {
     // This is a proxy or an object that imitates a known type. Cloning it will report the error.
     return undefined;
@@ -136,7 +136,7 @@ export function findCloneLoss(
 export const changesAny = (objects: readonly object[], transferred?: TransferList): boolean =>
   objects.slice(0, MAX_VALUES).some((object) => findCloneLoss(object, transferred, 1));
 
-class Walk {
+class CloneLossSearch {
   private remaining: number;
   private visited: Set<object> | undefined;
   private readonly transferred: TransferList | undefined;
@@ -169,7 +169,7 @@ class Walk {
         continue;
       }
       const fault = this.inspect(each, depth + 1);
-      if (fault) return below(`[${at}]`, fault);
+      if (fault) return prependStep(`[${at}]`, fault);
     }
     return undefined;
   }
@@ -179,7 +179,7 @@ class Walk {
       if (this.remaining-- <= 0) return undefined;
       const member = ownValue(value, key);
       const fault = isObject(member) ? this.inspect(member, depth + 1) : undefined;
-      if (fault) return below(propertyStep(key), fault);
+      if (fault) return prependStep(propertyStep(key), fault);
     }
     return undefined;
   }
@@ -189,7 +189,8 @@ class Walk {
     if (tag === 'Error') return this.error(value as Error, depth);
     const keys = Object.keys(value);
     if (!CLONEABLE.includes(tag)) return keys.length > 0 ? this.fields(value, keys, depth) : checkOpaque(value, tag);
-    if (keys.length > 0) return faultOf(`is ${describeClass(value)} that arrives without its property ${show(keys)}`);
+    if (keys.length > 0)
+      return faultOf(`is ${describeClass(value)} that arrives without its property ${quoteNames(keys)}`);
     if (tag === 'Map') return this.map(value as Map<unknown, unknown>, depth);
     return tag === 'Set' ? this.set(value as Set<unknown>, depth) : undefined;
   }
@@ -199,9 +200,9 @@ class Walk {
     for (const [key, member] of Map.prototype.entries.call(map)) {
       if (this.remaining-- <= 0) return undefined;
       const inKey = isObject(key) && this.inspect(key, depth + 1);
-      if (inKey) return below(keyStep(at), inKey);
+      if (inKey) return prependStep(keyStep(at), inKey);
       const fault = isObject(member) && this.inspect(member, depth + 1);
-      if (fault) return below(valueStep(key), fault);
+      if (fault) return prependStep(valueStep(key), fault);
       at++;
     }
     return undefined;
@@ -212,7 +213,7 @@ class Walk {
     for (const member of Set.prototype.values.call(set)) {
       if (this.remaining-- <= 0) return undefined;
       const fault = isObject(member) && this.inspect(member, depth + 1);
-      if (fault) return below(entryStep(at), fault);
+      if (fault) return prependStep(entryStep(at), fault);
       at++;
     }
     return undefined;
@@ -222,17 +223,17 @@ class Walk {
     const { name } = error;
     const lost = Object.keys(error).filter((key) => !KEPT_FIELDS.includes(key));
     if (Object.hasOwn(error, 'errors') && !lost.includes('errors')) lost.push('errors');
-    const without = lost.length > 0 ? `without its ${show(lost)}` : '';
+    const without = lost.length > 0 ? `without its ${quoteNames(lost)}` : '';
     if (!KEPT_NAMES.includes(name))
-      return faultOf(`is an error named ${show([name])} that arrives as Error ${without}`);
+      return faultOf(`is an error named ${quoteNames([name])} that arrives as Error ${without}`);
     if (without) return faultOf(`is ${describeClass(error)} that arrives ${without}`);
     const cause = ownValue(error, 'cause');
     const fault = isObject(cause) && this.inspect(cause, depth + 1);
-    return fault ? below('.cause', fault) : undefined;
+    return fault ? prependStep('.cause', fault) : undefined;
   }
 }
 
-const show = (names: readonly unknown[]): string => names.map((name) => JSON.stringify(String(name))).join(', ');
+const quoteNames = (names: readonly unknown[]): string => names.map((name) => JSON.stringify(String(name))).join(', ');
 
 function checkSymbolKeys(value: object): CloneFault | undefined {
   const isKept = (key: symbol): boolean => !Object.prototype.propertyIsEnumerable.call(value, key);
@@ -252,7 +253,7 @@ function checkOpaque(value: object, tag: string): CloneFault | undefined {
     return faultOf(`is ${describeClass(value)}, which cannot be cloned`);
   }
   if (isPlain(copy)) return faultOf(`is ${describeClass(value)}, which arrives as an empty object`);
-  return tagOf(copy) === tag
+  return objectTagOf(copy) === tag
     ? undefined
     : faultOf(`is ${describeClass(value)}, which arrives as ${describeClass(copy)}`);
 }

@@ -1,4 +1,4 @@
-import { describeClass, members } from './clone-checks.js';
+import { describeClass, membersWithSteps } from './clone-checks.js';
 import { isProxy } from './value-format.js';
 
 /** The name of the checked value, with which a path begins: `task`, `result` … */
@@ -54,7 +54,7 @@ function pathTo(part: unknown, root: unknown): string | undefined {
   for (const [value, parent] of paths) {
     if (value === part) return showPath(parent);
     if (typeof value !== 'object' || value === null || isProxy?.(value)) continue;
-    for (const [step, member] of members(value)) {
+    for (const [step, member] of membersWithSteps(value)) {
       if ((member === part || typeof member === 'object') && !paths.has(member)) paths.set(member, { step, parent });
     }
   }

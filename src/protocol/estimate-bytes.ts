@@ -46,7 +46,7 @@ function contentBytes(value: object, budget: number, seen: Set<object>): number 
   const keys = Array.isArray(value) ? undefined : Object.getOwnPropertyNames(value);
   const nested: { readonly member: object; readonly weight: number }[] = [];
   let bytes = 0;
-  sample((keys ?? (value as unknown[])).length, keys?.length ?? maxMembers, (index, weight) => {
+  visitSample((keys ?? (value as unknown[])).length, keys?.length ?? maxMembers, (index, weight) => {
     const member = keys ? ownValue(value, keys[index] as string) : (value as unknown[])[index];
     if (!isObject(member)) bytes += weight * primitiveBytes(member);
     else if (binaryBytes(member) !== undefined) bytes += weight * objectBytes(member, 0, seen);
@@ -55,7 +55,7 @@ function contentBytes(value: object, budget: number, seen: Set<object>): number 
   const samples = Math.min(nested.length, budget - 1, Math.max(MIN_SAMPLES, Math.floor(budget / BUDGET_PER_SAMPLE)));
   if (samples === 0) return bytes + nested.length * WORD;
   const share = Math.floor((budget - 1) / samples);
-  sample(nested.length, samples, (index, sampleWeight) => {
+  visitSample(nested.length, samples, (index, sampleWeight) => {
     const { member, weight } = nested[index] as (typeof nested)[number];
     bytes += sampleWeight * weight * objectBytes(member, share, seen);
   });
@@ -66,7 +66,7 @@ function contentBytes(value: object, budget: number, seen: Set<object>): number 
  * Visits up to `limit` evenly spaced indices, each with the number of members that it represents. The first and the
  * last member often differ from the rest, so they represent only themselves.
  */
-function sample(length: number, limit: number, visit: (index: number, weight: number) => void): void {
+function visitSample(length: number, limit: number, visit: (index: number, weight: number) => void): void {
   const ends = length > limit && limit > 2 ? 1 : 0;
   const count = Math.min(length, limit) - 2 * ends;
   const step = (length - 2 * ends) / count;

@@ -1,14 +1,14 @@
 import { pack, snapshot, unpack } from '#codec';
 import { DEVELOPMENT } from '#development';
 import { describeThrown, OptionError } from '../errors.js';
-import type { Sample } from './frames.js';
+import type { SerializerSample } from './frames.js';
 import { decodeWith, encodeWith, type Serializer } from './serializer.js';
 import type { CloneRules } from './value-format.js';
 
 /** What a worker reports about its serializer during the handshake. */
 export interface SerializerInfo {
   /** Null if it cannot read the sample of the pool. */
-  readonly sample?: Sample | null;
+  readonly sample?: SerializerSample | null;
   /** It has called `expose` of threads.js, and has the serializers that were registered there. */
   readonly isThreadsJs?: boolean | undefined;
 }
@@ -18,7 +18,7 @@ type Side = 'pool' | 'worker';
 /**
  * Each side uses different keys, so that a stateful serializer cannot learn the other side's keys from its own sample.
  */
-const known = (side: Side): object => ({ [side]: [1, 0.5, 'é', true, null] });
+const sampleValue = (side: Side): object => ({ [side]: [1, 0.5, 'é', true, null] });
 
 /**
  * Encodes the sample twice to detect stateful serializers: if the keys are cached, the other side cannot decode the
@@ -26,10 +26,10 @@ const known = (side: Side): object => ({ [side]: [1, 0.5, 'é', true, null] });
  *
  * @throws OptionError: it cannot encode plain data
  */
-export function sampleOf(serializer: Serializer | undefined, side: Side): Sample {
+export function sampleOf(serializer: Serializer | undefined, side: Side): SerializerSample {
   try {
-    encodeWith(serializer, known(side));
-    return serializer && pack(encodeWith(serializer, known(side)));
+    encodeWith(serializer, sampleValue(side));
+    return serializer && pack(encodeWith(serializer, sampleValue(side)));
   } catch (thrown) {
     if (!DEVELOPMENT) throw thrown;
     const expected = 'serializer must synchronously encode any plain data to a cloneable value';
@@ -38,10 +38,10 @@ export function sampleOf(serializer: Serializer | undefined, side: Side): Sample
 }
 
 /** Whether the serializer can decode the other side's sample. Also true if neither side has a serializer. */
-export function canRead(serializer: Serializer | undefined, sample: Sample | null, side: Side): boolean {
+export function canRead(serializer: Serializer | undefined, sample: SerializerSample | null, side: Side): boolean {
   if (!serializer || !sample) return !serializer && sample === undefined;
   try {
-    return JSON.stringify(decodeWith(serializer, unpack(sample))) === JSON.stringify(known(side));
+    return JSON.stringify(decodeWith(serializer, unpack(sample))) === JSON.stringify(sampleValue(side));
   } catch {
     return false;
   }

@@ -120,7 +120,7 @@ export function postWithTransfer(
     port.postMessage(frame, transfer);
   } catch (error) {
     const transferables = transfer.filter(canTransfer);
-    if (transferables.length === transfer.length || transferables.some(isGone)) throw error;
+    if (transferables.length === transfer.length || transferables.some(isDetachedBuffer)) throw error;
     port.postMessage(frame, transferables);
   }
   // Node 20 copies such buffers by itself.
@@ -143,7 +143,7 @@ export function postWithTransfer(
  * @throws DOMException: `DataCloneError`.
  */
 function assertTransferable(transfer: TransferList): void {
-  const at = transfer.findIndex((item) => isGone(item) || ArrayBuffer.isView(item));
+  const at = transfer.findIndex((item) => isDetachedBuffer(item) || ArrayBuffer.isView(item));
   if (at < 0) return;
   const what = ArrayBuffer.isView(transfer[at])
     ? 'is a view: pass its .buffer'
@@ -151,13 +151,13 @@ function assertTransferable(transfer: TransferList): void {
   throw new DOMException(`item ${at} of the transfer list ${what}`, 'DataCloneError');
 }
 
-const isGone = (item: object): boolean => item instanceof ArrayBuffer && isDetached(item);
+const isDetachedBuffer = (item: object): boolean => item instanceof ArrayBuffer && isDetached(item);
 
-const READ = new Error('the value was read');
+const WAS_READ = new Error('the value was read');
 /** A value that cannot be cloned, and that tells whether cloning got that far. */
 const UNREADABLE = {
   get value(): never {
-    throw READ;
+    throw WAS_READ;
   },
 };
 
@@ -172,21 +172,21 @@ function canTransfer(item: object): boolean {
     structuredClone(UNREADABLE, { transfer: [item] });
     return true;
   } catch (error) {
-    return error === READ;
+    return error === WAS_READ;
   }
 }
 
-let keeps: boolean | undefined;
+let areBuffersKept: boolean | undefined;
 
 /** Whether buffers survive a message that cannot be sent. In Deno they are lost. */
 function keepsBuffers(): boolean {
-  if (keeps !== undefined) return keeps;
+  if (areBuffersKept !== undefined) return areBuffersKept;
   const buffer = new ArrayBuffer(1);
   try {
     structuredClone(UNREADABLE, { transfer: [buffer] });
   } catch {
     // It always throws.
   }
-  keeps = buffer.byteLength === 1;
-  return keeps;
+  areBuffersKept = buffer.byteLength === 1;
+  return areBuffersKept;
 }

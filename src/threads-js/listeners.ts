@@ -1,16 +1,16 @@
 /** The listeners that an import of threads.js adds to `process`, by a name in their code. */
-const NAMES: Readonly<Record<string, string>> = {
+const LISTENER_NAMES: Readonly<Record<string, string>> = {
   uncaughtException: 'postUncaughtErrorMessage',
   unhandledRejection: 'postUncaughtErrorMessage',
   SIGINT: 'terminateWorkersAndMaster',
   SIGTERM: 'terminateWorkersAndMaster',
 };
 
-type Listener = (...args: unknown[]) => void;
+type ProcessListener = (...args: unknown[]) => void;
 
 /** In browsers, `process` is missing or is a shim. */
 const { process } = globalThis as {
-  process?: { listeners?(event: string): Listener[]; off(event: string, listener: Listener): unknown };
+  process?: { listeners?(event: string): ProcessListener[]; off(event: string, listener: ProcessListener): unknown };
 };
 
 /**
@@ -18,7 +18,7 @@ const { process } = globalThis as {
  * ones are not found.
  */
 export function dropThreadsJsListeners(): void {
-  for (const [event, name] of Object.entries(NAMES)) {
+  for (const [event, name] of Object.entries(LISTENER_NAMES)) {
     for (const listener of process?.listeners?.(event) ?? []) {
       if (String(listener).includes(name)) process?.off(event, listener);
     }
@@ -26,4 +26,4 @@ export function dropThreadsJsListeners(): void {
 }
 
 /** Whether threads.js listens to this event. */
-export const isThreadsJsEvent = (event: string): boolean => Object.hasOwn(NAMES, event);
+export const isThreadsJsEvent = (event: string): boolean => Object.hasOwn(LISTENER_NAMES, event);

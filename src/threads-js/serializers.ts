@@ -1,5 +1,5 @@
 import type { Serializer } from '../protocol/serializer.js';
-import { errorOf, MARKER } from './foreign-worker.js';
+import { ERROR_MARKER, restoreError } from './foreign-worker.js';
 
 /** A serializer in the form that threads.js uses. Each method passes the values that it does not know to `fallback`. */
 export interface ThreadsJsSerializer {
@@ -19,9 +19,9 @@ export interface Serializers {
 const defaultSerializers: Serializers = {
   serialize: (input) =>
     input instanceof Error
-      ? { __error_marker: MARKER, name: input.name, message: input.message, stack: input.stack }
+      ? { __error_marker: ERROR_MARKER, name: input.name, message: input.message, stack: input.stack }
       : input,
-  deserialize: errorOf,
+  deserialize: restoreError,
 };
 
 const registered: ThreadsJsSerializer[] = [];
@@ -78,7 +78,7 @@ export function threadsJsSerializer(
   { serialize, deserialize }: Serializers,
   spread: boolean | undefined,
 ): PoolSerializer {
-  const argument = (value: unknown): unknown => serialize(unwrapped(value));
+  const argument = (value: unknown): unknown => serialize(withoutTransfer(value));
   return {
     isThreadsJs: true,
     encode(task) {
@@ -91,7 +91,7 @@ export function threadsJsSerializer(
   };
 }
 
-function unwrapped(value: unknown): unknown {
+function withoutTransfer(value: unknown): unknown {
   const { send, transferables } = (value ?? {}) as { send?: unknown; transferables?: unknown };
   return Array.isArray(transferables) && Object.keys(value as object).join() === 'send,transferables' ? send : value;
 }

@@ -7,11 +7,11 @@ import { SolverRuntime } from '../solver/runtime.js';
 import type { LeaseId, TransferList } from '../task.js';
 import type { ThreadsJsMessage } from '../threads-js/foreign-worker.js';
 import { foreignSolver, threadsJsCalls } from '../threads-js/foreign-worker.js';
-import type { Connection } from '../threads-js/transport.js';
+import type { ThreadConnection } from '../threads-js/transport.js';
 import { queueMicrotask } from '../timers.js';
 
 /** The worker runtime for a thread of threads.js, which has none of its own. */
-export interface Bridge extends Connection {
+export interface Bridge extends ThreadConnection {
   /** Called when the thread has ended. It sends the last outcomes, then calls back with the leases that have none. */
   close(then: (running: readonly LeaseId[]) => void): void;
 }
