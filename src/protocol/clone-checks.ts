@@ -1,119 +1,75 @@
+// Finds the parts of a value that structured clone would silently change, and warns about the first of them.
+
 import { DEVELOPMENT } from '#development';
 import type { TransferList } from '../task.js';
 import { binaryBytes, isObject } from './byte-size.js';
+import { describeClass, isPlain, kindOf, objectTagOf, ownValue } from './object-graph.js';
 
 /** A part that cloning would change or cannot copy, with the path to it from the value that is sent. */
-export interface CloneFault {
+interface CloneFault {
   /** What it is and what happens to it. It completes a sentence that begins with the path: "task.headers …". */
   readonly what: string;
   readonly steps: string[];
 }
 
-export const faultOf = (what: string): CloneFault => ({ what, steps: [] });
-
-/** Adds a step to the front of the path. */
-export function prependStep(step: string, fault: CloneFault): CloneFault {
-  fault.steps.unshift(step);
-  return fault;
+/** Carries a warning from a worker or a scheduler thread to the pool's `CloneWarning`. */
+export interface CloneLossFrame {
+  readonly type: 'clone-loss';
+  readonly loss: string;
 }
-
-export const propertyStep = (key: string): string =>
-  /^[A-Za-z_$][\w$]*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
-
-export const valueStep = (key: unknown): string => {
-  const isShown = typeof key === 'string' || typeof key === 'number' || typeof key === 'boolean';
-  return `.get(${isShown ? JSON.stringify(key) : '…'})`;
-};
-export const keyStep = (at: number): string => `.keys()[${at}]`;
-export const entryStep = (at: number): string => `.values()[${at}]`;
-
-export const objectTagOf = (value: object): string => Object.prototype.toString.call(value).slice(8, -1);
-
-/** Brand checks for built-in classes. Each throws unless the object is a real instance. */
-const BRAND_CHECKS: readonly (readonly [new (...args: never[]) => object, (object: object) => unknown])[] = [
-  [Map, (object) => Map.prototype.has.call(object, 0)],
-  [Set, (object) => Set.prototype.has.call(object, 0)],
-  [Date, (object) => Date.prototype.getTime.call(object)],
-  [RegExp, (object) => Reflect.get(RegExp.prototype, 'source', object)],
-  [ArrayBuffer, (object) => Reflect.get(ArrayBuffer.prototype, 'byteLength', object)],
-];
-
-/** Whether this is an ordinary object without a custom `Symbol.toStringTag`. */
-export const isUntagged = (object: object): boolean =>
-  !(Symbol.toStringTag in object) && Object.prototype.toString.call(object) === '[object Object]';
-
-/** Like `tagOf`, but not misled by `Symbol.toStringTag`: a type of Apache Arrow calls itself `Date`. */
-export function kindOf(object: object): string {
-  if (isUntagged(object)) return 'Object';
-  const tag = objectTagOf(object);
-  if (object instanceof Error && (tag === 'Object' || !(tag in globalThis))) return 'Error';
-  for (const [Class, checkBrand] of BRAND_CHECKS) {
-    if (tag !== Class.name && !(object instanceof Class)) continue;
-    try {
-      checkBrand(object);
-      return Class.name;
-    } catch {
-      return 'Object';
-    }
-  }
-  return tag;
-}
-
-/** Whether an object was made by `{}` or `Object.create(null)`, in any realm. */
-export function isPlain(value: object): boolean {
-  const proto: object | null = Object.getPrototypeOf(value);
-  return proto === Object.prototype || proto === null || Object.getPrototypeOf(proto) === null;
-}
-
-/** The class of a value, or else its tag, with an article: `a Headers`, `an AbortSignal`. */
-export function describeClass(value: object): string {
-  const name: unknown = value.constructor?.name;
-  const known = typeof name === 'string' && name !== '' && name !== 'Object' ? name : objectTagOf(value);
-  return `${/^[AEIO]/i.test(known) ? 'an' : 'a'} ${known}`;
-}
-
-/** The value of an own property, without calling a getter. */
-export const ownValue = (value: object, key: string): unknown => Object.getOwnPropertyDescriptor(value, key)?.value;
-
-/** The members that cloning would visit, read without calling getters. */
-export function membersWithSteps(value: object): [step: string, member: unknown][] {
-  if (value instanceof Map)
-    return [...value].flatMap(([key, member], at): [string, unknown][] => [
-      [keyStep(at), key],
-      [valueStep(key), member],
-    ]);
-  if (value instanceof Set) return [...value].map((member, at) => [entryStep(at), member]);
-  if (ArrayBuffer.isView(value)) return [];
-  if (value instanceof Error) return [['.cause', ownValue(value, 'cause')]];
-  const step = Array.isArray(value) ? listStep : propertyStep;
-  return Object.keys(value).map((key) => [step(key), ownValue(value, key)]);
-}
-
-const listStep = (key: string): string => (/^\d+$/.test(key) ? `[${key}]` : propertyStep(key));
 
 /** Maximum number of values that are checked, including members of arrays and maps. The rest is not checked. */
 const MAX_VALUES = 10_000;
-/** A longer array counts as a column of primitives, and is skipped, if its first, middle and last elements are primitive. */
+/**
+ * A longer array counts as a column of primitives, and is skipped, if its first, middle and last elements are
+ * primitive.
+ */
 const MIN_COLUMN = 64;
 const MAX_DEPTH = 100;
-/** Depth from which visited values are recorded. Checking a shallower value again in a cycle is cheaper than recording it. */
+/**
+ * Depth from which visited values are recorded. Checking a shallower value again in a cycle is cheaper than recording
+ * it.
+ */
 const RECORD_FROM = 3;
 
 /** Error names that survive cloning. */
 const KEPT_NAMES = ['Error', 'EvalError', 'RangeError', 'ReferenceError', 'SyntaxError', 'TypeError', 'URIError'];
 const KEPT_FIELDS = ['name', 'message', 'stack', 'cause'];
 
-/** Types that structured clone supports, but without properties added to them. `String` is missing because a boxed string has a property for each character. */
+/**
+ * Types that structured clone supports, but without properties added to them. `String` is missing because a boxed
+ * string has a property for each character.
+ */
 const CLONEABLE = ['Map', 'Set', 'Date', 'RegExp', 'Number', 'Boolean', 'BigInt', 'ArrayBuffer', 'SharedArrayBuffer'];
 
-const isColumn = (list: readonly unknown[]): boolean =>
-  list.length > MIN_COLUMN &&
-  !isObject(list[0]) &&
-  !isObject(list[list.length >> 1]) &&
-  !isObject(list[list.length - 1]);
+/** Reports the first value that cloning would change. Later values are not checked, so they cost nothing. */
+export class CloneWarning {
+  hasWarned = false;
+  private readonly emit: (loss: string) => void;
+
+  constructor(emit: (loss: string) => void) {
+    this.emit = emit;
+  }
+
+  check(root: string, value: unknown, transferred?: TransferList): void {
+    const fault = !this.hasWarned && findCloneLoss(value, transferred);
+    if (fault) this.report(describeLoss(root, fault));
+  }
+
+  report(loss: string): void {
+    if (this.hasWarned) return;
+    this.hasWarned = true;
+    this.emit(loss);
+  }
+}
+
+/** Creates the check for another thread. It forwards to the pool, which warns once for all of its workers. */
+export const forwardedWarning = (post: (frame: CloneLossFrame) => void): CloneWarning =>
+  new CloneWarning((loss) => post({ type: 'clone-loss', loss }));
 
 /**
- * Finds the first part of a value that structured clone would silently change. It calls no getters. Some parts that make cloning throw are reported as well.
+ * Finds the first part of a value that structured clone would silently change. It calls no getters. Some parts that
+ * make cloning throw are reported as well.
  *
  * @param transferred - objects that are transferred instead of cloned.
  * @param limit - how many values to check
@@ -135,6 +91,22 @@ export function findCloneLoss(
 /** Whether cloning would change one of these objects itself, whatever its members are. */
 export const changesAny = (objects: readonly object[], transferred?: TransferList): boolean =>
   objects.slice(0, MAX_VALUES).some((object) => findCloneLoss(object, transferred, 1));
+
+export const describeLoss = (root: string, { steps, what }: CloneFault): string => `${root}${steps.join('')} ${what}`;
+
+/** The members that cloning would visit, read without calling getters. */
+export function membersWithSteps(value: object): [step: string, member: unknown][] {
+  if (value instanceof Map)
+    return [...value].flatMap(([key, member], at): [string, unknown][] => [
+      [keyStep(at), key],
+      [valueStep(key), member],
+    ]);
+  if (value instanceof Set) return [...value].map((member, at) => [entryStep(at), member]);
+  if (ArrayBuffer.isView(value)) return [];
+  if (value instanceof Error) return [['.cause', ownValue(value, 'cause')]];
+  const step = Array.isArray(value) ? listStep : propertyStep;
+  return Object.keys(value).map((key) => [step(key), ownValue(value, key)]);
+}
 
 class CloneLossSearch {
   private remaining: number;
@@ -233,7 +205,11 @@ class CloneLossSearch {
   }
 }
 
-const quoteNames = (names: readonly unknown[]): string => names.map((name) => JSON.stringify(String(name))).join(', ');
+const isColumn = (list: readonly unknown[]): boolean =>
+  list.length > MIN_COLUMN &&
+  !isObject(list[0]) &&
+  !isObject(list[list.length >> 1]) &&
+  !isObject(list[list.length - 1]);
 
 function checkSymbolKeys(value: object): CloneFault | undefined {
   const isKept = (key: symbol): boolean => !Object.prototype.propertyIsEnumerable.call(value, key);
@@ -242,7 +218,10 @@ function checkSymbolKeys(value: object): CloneFault | undefined {
     : faultOf('has only symbols as keys, and arrives as an empty object');
 }
 
-/** Checks an instance of a class that has no own properties. Either the runtime can clone it, or its state is private and would be lost. */
+/**
+ * Checks an instance of a class that has no own properties. Either the runtime can clone it, or its state is private
+ * and would be lost.
+ */
 function checkOpaque(value: object, tag: string): CloneFault | undefined {
   // A trial copy of media would be large, and would have to be closed. Node 20 clones a `File` as a `Blob`.
   if (tag in globalThis && tag !== 'File' && binaryBytes(value) !== undefined) return undefined;
@@ -258,35 +237,23 @@ function checkOpaque(value: object, tag: string): CloneFault | undefined {
     : faultOf(`is ${describeClass(value)}, which arrives as ${describeClass(copy)}`);
 }
 
-/** Carries a warning from a worker or a scheduler thread to the pool's `CloneWarning`. */
-export interface CloneLossFrame {
-  readonly type: 'clone-loss';
-  readonly loss: string;
+const faultOf = (what: string): CloneFault => ({ what, steps: [] });
+
+/** Adds a step to the front of the path. */
+function prependStep(step: string, fault: CloneFault): CloneFault {
+  fault.steps.unshift(step);
+  return fault;
 }
 
-export const describeLoss = (root: string, { steps, what }: CloneFault): string => `${root}${steps.join('')} ${what}`;
+const propertyStep = (key: string): string => (/^[A-Za-z_$][\w$]*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`);
 
-/** Reports the first value that cloning would change. Later values are not checked, so they cost nothing. */
-export class CloneWarning {
-  hasWarned = false;
-  private readonly emit: (loss: string) => void;
+const valueStep = (key: unknown): string => {
+  const isShown = typeof key === 'string' || typeof key === 'number' || typeof key === 'boolean';
+  return `.get(${isShown ? JSON.stringify(key) : '…'})`;
+};
+const keyStep = (at: number): string => `.keys()[${at}]`;
+const entryStep = (at: number): string => `.values()[${at}]`;
 
-  constructor(emit: (loss: string) => void) {
-    this.emit = emit;
-  }
+const listStep = (key: string): string => (/^\d+$/.test(key) ? `[${key}]` : propertyStep(key));
 
-  check(root: string, value: unknown, transferred?: TransferList): void {
-    const fault = !this.hasWarned && findCloneLoss(value, transferred);
-    if (fault) this.report(describeLoss(root, fault));
-  }
-
-  report(loss: string): void {
-    if (this.hasWarned) return;
-    this.hasWarned = true;
-    this.emit(loss);
-  }
-}
-
-/** Creates the check for another thread. It forwards to the pool, which warns once for all of its workers. */
-export const forwardedWarning = (post: (frame: CloneLossFrame) => void): CloneWarning =>
-  new CloneWarning((loss) => post({ type: 'clone-loss', loss }));
+const quoteNames = (names: readonly unknown[]): string => names.map((name) => JSON.stringify(String(name))).join(', ');

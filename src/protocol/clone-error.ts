@@ -1,4 +1,7 @@
-import { describeClass, membersWithSteps } from './clone-checks.js';
+// Creates the `DataCloneError` for a value that cannot be sent, with the path to the part that is at fault.
+
+import { membersWithSteps } from './clone-checks.js';
+import { describeClass } from './object-graph.js';
 import { isProxy } from './value-format.js';
 
 /** The name of the checked value, with which a path begins: `task`, `result` … */
@@ -24,7 +27,10 @@ export function notCloneable(part: unknown, reason = 'cannot be cloned', cause?:
   });
 }
 
-/** Adds the path from `root` on to an error about a value that could not be sent. Returns `thrown` itself if it is not about cloning. */
+/**
+ * Adds the path from `root` on to an error about a value that could not be sent. Returns `thrown` itself if it is not
+ * about cloning.
+ */
 export function cloneError(root: CloneRoot, value: unknown, thrown: unknown): unknown {
   const { [DESCRIBE]: describe, name, message, cause } = Object(thrown) as Error & { [DESCRIBE]?: Describe };
   if (describe) return dataCloneError(describe(root, value), cause);

@@ -1,5 +1,7 @@
+// Estimates the size of a value at a bounded cost, without serializing it.
+
 import { binaryBytes, isObject, primitiveBytes, WORD } from './byte-size.js';
-import { ownValue } from './clone-checks.js';
+import { ownValue } from './object-graph.js';
 
 /** Tasks up to this size are pulled as far ahead as `queueCapacity` allows. */
 export const SMALL_TASK_BYTES = 2048;

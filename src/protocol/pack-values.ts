@@ -1,8 +1,9 @@
+// Serializes and copies single values with the binary codec.
+
 import type { TransferList } from '../task.js';
 import { type CloneRoot, cloneError } from './clone-error.js';
 import { encodeWith, type Serializer } from './serializer.js';
-import type { Wrapped } from './transfer.js';
-import { detach } from './transfer.js';
+import { detach, type Wrapped } from './transfer.js';
 import type { CloneRules, Packed, PackedMessage } from './value-format.js';
 import { ValueReader } from './value-reader.js';
 import { ValueWriter } from './value-writer.js';
@@ -38,7 +39,10 @@ export function snapshot(root: CloneRoot, given: unknown, rules: CloneRules, ser
   }
 }
 
-/** Like `snapshot`, but takes over the `transferred` objects. Returns the copy with the objects to transfer when it is sent. */
+/**
+ * Like `snapshot`, but takes over the `transferred` objects. Returns the copy with the objects to transfer when it is
+ * sent.
+ */
 export function snapshotWithTransfer(
   root: CloneRoot,
   value: unknown,

@@ -1,3 +1,5 @@
+// Detects serializers that do not match, and options that cannot be cloned, before any task is sent.
+
 import { pack, snapshot, unpack } from '#codec';
 import { DEVELOPMENT } from '#development';
 import { describeThrown, OptionError } from '../errors.js';
@@ -14,11 +16,6 @@ export interface SerializerInfo {
 }
 
 type Side = 'pool' | 'worker';
-
-/**
- * Each side uses different keys, so that a stateful serializer cannot learn the other side's keys from its own sample.
- */
-const sampleValue = (side: Side): object => ({ [side]: [1, 0.5, 'é', true, null] });
 
 /**
  * Encodes the sample twice to detect stateful serializers: if the keys are cached, the other side cannot decode the
@@ -79,3 +76,8 @@ export function cloneOption(option: string, value: unknown, rules: CloneRules, s
     throw new OptionError(option, value, `${option} must be cloneable: ${reason}`);
   }
 }
+
+/**
+ * Each side uses different keys, so that a stateful serializer cannot learn the other side's keys from its own sample.
+ */
+const sampleValue = (side: Side): object => ({ [side]: [1, 0.5, 'é', true, null] });

@@ -1,3 +1,5 @@
+// The interface of a custom serializer, and the functions that apply one if it is given.
+
 import { isThenable } from '../interop.js';
 
 /**
@@ -15,6 +17,12 @@ export interface Serializer {
   decode(data: unknown): unknown;
 }
 
+export const encodeWith = (serializer: Serializer | undefined, value: unknown): unknown =>
+  serializer && value !== undefined ? assertNotPromise(serializer.encode(value)) : value;
+
+export const decodeWith = (serializer: Serializer | undefined, data: unknown): unknown =>
+  serializer && data !== undefined ? assertNotPromise(serializer.decode(data)) : data;
+
 export const isSerializer = (given: unknown): given is Serializer =>
   typeof Object(given).encode === 'function' && typeof Object(given).decode === 'function';
 
@@ -24,12 +32,6 @@ export function assertNotPromise<T>(value: T, option = 'serializer'): T {
   value.then(undefined, () => undefined);
   throw new TypeError(`${option} must be synchronous, got a promise`);
 }
-
-export const encodeWith = (serializer: Serializer | undefined, value: unknown): unknown =>
-  serializer && value !== undefined ? assertNotPromise(serializer.encode(value)) : value;
-
-export const decodeWith = (serializer: Serializer | undefined, data: unknown): unknown =>
-  serializer && data !== undefined ? assertNotPromise(serializer.decode(data)) : data;
 
 /** Copies bytes that the encoder may overwrite later. `Buffer.prototype.slice` would not make a copy. */
 export const keptBytes = (data: unknown): unknown =>

@@ -1,14 +1,22 @@
+// Transfer lists: the wrappers that attach one to a value, and posting a message with one.
+
 import type { TransferList } from '../task.js';
 
 // piscina and tinypool use global symbols, so their markers can be recognized without importing them.
 const PISCINA = /* @__PURE__ */ Symbol.for('Piscina.transferable');
 const TINYPOOL = /* @__PURE__ */ Symbol.for('Tinypool.transferable');
 
-/** Marks what `transfer` returns. It is the same symbol in each copy of this library, because a worker file may load another one than the pool. */
+/**
+ * Marks what `transfer` returns. It is the same symbol in each copy of this library, because a worker file may load
+ * another one than the pool.
+ */
 const TRANSFER = Symbol.for('rearguard.transfer');
 
-/** The wrapper that `transfer` returns. */
-export const withTransfer = (value: unknown, list: TransferList): object => ({ value, list, [TRANSFER]: true });
+/** Transferring needs a separate message, which costs more than copying a buffer below this size. */
+const MIN_TRANSFER_BYTES = 128 * 1024;
+
+/** A longer array is data, not a list of arguments. */
+export const MAX_ARGUMENTS = 32;
 
 /** What `transfer` returns. */
 export interface Wrapped {
@@ -18,30 +26,22 @@ export interface Wrapped {
   readonly isEncoded?: true;
 }
 
-/** The wrapper made by `transfer`, or by its equivalent in threads.js, piscina or tinypool. Undefined for any other value. */
+/** The wrapper that `transfer` returns. */
+export const withTransfer = (value: unknown, list: TransferList): object => ({ value, list, [TRANSFER]: true });
+
+/**
+ * The wrapper made by `transfer`, or by its equivalent in threads.js, piscina or tinypool. Undefined for any other
+ * value.
+ */
 export function unwrapTransfer(result: unknown): Wrapped | undefined {
   return (result as { [TRANSFER]?: true } | null | undefined)?.[TRANSFER]
     ? (result as Wrapped)
     : unwrapForeignTransfer(result);
 }
 
-/** Transferring needs a separate message, which costs more than copying a buffer below this size. */
-const MIN_TRANSFER_BYTES = 128 * 1024;
-
 /**
- * Returns the objects of a transfer list that are worth transferring, or that cannot be copied. Undefined if there are
- * none.
+ * Unwraps what `Piscina.move`, `Tinypool.move` or `Transfer` of threads.js has returned. Undefined for any other value.
  */
-export function toTransfer(list: TransferList | undefined): TransferList | undefined {
-  const transferred = list?.filter((item) => {
-    const tag = (item as ArrayBufferLike | undefined)?.[Symbol.toStringTag];
-    if (tag === 'ArrayBuffer') return (item as ArrayBuffer).byteLength >= MIN_TRANSFER_BYTES;
-    return tag !== 'SharedArrayBuffer';
-  });
-  return transferred?.length ? [...new Set(transferred)] : undefined;
-}
-
-/** Unwraps what `Piscina.move`, `Tinypool.move` or `Transfer` of threads.js has returned. Undefined for any other value. */
 export function unwrapForeignTransfer(
   value: unknown,
 ): { readonly value: unknown; readonly list: TransferList } | undefined {
@@ -58,16 +58,6 @@ export function unwrapForeignTransfer(
   }
 }
 
-/** The marker symbol of threads.js is private, so it is recognized by its description. */
-function unwrapThreadsJs(value: object): ReturnType<typeof unwrapForeignTransfer> {
-  const { send, transferables } = value as { send: unknown; transferables: TransferList };
-  const isMarked = Object.getOwnPropertySymbols(value).some(({ description }) => description === 'thread.transferable');
-  return isMarked ? { value: send, list: transferables } : undefined;
-}
-
-/** A longer array is data, not a list of arguments. */
-export const MAX_ARGUMENTS = 32;
-
 /** Collects the transfer lists of the arguments that are wrapped in `Transfer`. Returns undefined if there are none. */
 export function transferredArguments(task: unknown): TransferList | undefined {
   try {
@@ -79,19 +69,17 @@ export function transferredArguments(task: unknown): TransferList | undefined {
   }
 }
 
-/** Clones a message and detaches its transferred objects, as posting it through a port would. */
-export function detach<M>(message: M, transferred: TransferList = []): M {
-  if ((typeof message === 'string' || ArrayBuffer.isView(message)) && transferred.length === 0) return message;
-  return structuredClone(message, { transfer: [...transferred] as never });
-}
-
-/** An empty buffer has the same length, so the test is to create a view, which throws only if it is detached. */
-export function isDetached(buffer: ArrayBuffer): boolean {
-  try {
-    return buffer.byteLength === 0 && !new Uint8Array(buffer);
-  } catch {
-    return true;
-  }
+/**
+ * Returns the objects of a transfer list that are worth transferring, or that cannot be copied. Undefined if there are
+ * none.
+ */
+export function toTransfer(list: TransferList | undefined): TransferList | undefined {
+  const transferred = list?.filter((item) => {
+    const tag = (item as ArrayBufferLike | undefined)?.[Symbol.toStringTag];
+    if (tag === 'ArrayBuffer') return (item as ArrayBuffer).byteLength >= MIN_TRANSFER_BYTES;
+    return tag !== 'SharedArrayBuffer';
+  });
+  return transferred?.length ? [...new Set(transferred)] : undefined;
 }
 
 /** A `MessagePort` of Node or of a browser. */
@@ -136,9 +124,31 @@ export function postWithTransfer(
   }
 }
 
+/** Clones a message and detaches its transferred objects, as posting it through a port would. */
+export function detach<M>(message: M, transferred: TransferList = []): M {
+  if ((typeof message === 'string' || ArrayBuffer.isView(message)) && transferred.length === 0) return message;
+  return structuredClone(message, { transfer: [...transferred] as never });
+}
+
+/** An empty buffer has the same length, so the test is to create a view, which throws only if it is detached. */
+export function isDetached(buffer: ArrayBuffer): boolean {
+  try {
+    return buffer.byteLength === 0 && !new Uint8Array(buffer);
+  } catch {
+    return true;
+  }
+}
+
+/** The marker symbol of threads.js is private, so it is recognized by its description. */
+function unwrapThreadsJs(value: object): ReturnType<typeof unwrapForeignTransfer> {
+  const { send, transferables } = value as { send: unknown; transferables: TransferList };
+  const isMarked = Object.getOwnPropertySymbols(value).some(({ description }) => description === 'thread.transferable');
+  return isMarked ? { value: send, list: transferables } : undefined;
+}
+
 /**
- * Throws if a transfer list contains a detached buffer, as browsers do: Node would send a view of such a buffer, which the receiver cannot read. Also names a view that
- * was given instead of its buffer.
+ * Throws if a transfer list contains a detached buffer, as browsers do: Node would send a view of such a buffer, which
+ * the receiver cannot read. Also names a view that was given instead of its buffer.
  *
  * @throws DOMException: `DataCloneError`.
  */

@@ -1,3 +1,5 @@
+// The binary format that `ValueWriter` and `ValueReader` share, and the writer of its numbers and strings.
+
 import type { CloneWarning } from './clone-checks.js';
 
 /**
@@ -18,7 +20,9 @@ export const isPacked = (message: unknown): message is PackedMessage =>
 /** Determines which values can be sent to the receiver. */
 export interface CloneRules {
   readonly cloneWarning?: CloneWarning | undefined;
-  /** Where the other end is, unless it is in this process. A journal gets a copy of what a view of shared memory shows. */
+  /**
+   * Where the other end is, unless it is in this process. A journal gets a copy of what a view of shared memory shows.
+   */
   readonly remote?: 'another process' | 'another machine' | 'a journal' | undefined;
 }
 
@@ -97,7 +101,10 @@ export const NodeBuffer: BufferClass | undefined = globalThis.process?.getBuilti
 const util = globalThis.process?.getBuiltinModule?.('util');
 export const isProxy: ((value: object) => boolean) | undefined = util?.types.isProxy;
 
-/** True if a long array surely has no properties beside its elements. Only `inspect` tells that without listing them all. */
+/**
+ * True if a long array surely has no properties beside its elements. Only `inspect` tells that without listing them
+ * all.
+ */
 export const hasOnlyIndexKeys = (array: readonly unknown[]): boolean =>
   util?.inspect(array, { maxArrayLength: 0, depth: 0, customInspect: false }) === `[ ... ${array.length} more items ]`;
 
@@ -204,7 +211,8 @@ export class ByteWriter {
   reset(): void {
     this.length = 0;
     if (!this.usesInitialBuffer) {
-      // A WeakRef keeps its target until the last microtask has run. A loop that packs single values would fill the memory.
+      // A WeakRef keeps its target until the last microtask has run. A loop that packs single values would fill the
+      // memory.
       if (this.isReused) this.spare = new WeakRef(this.bytes);
       this.use(this.initialBuffer);
     }
@@ -236,48 +244,5 @@ export class ByteWriter {
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.buffer = undefined;
-  }
-}
-
-/** Up to this many objects, a linear search is faster than a set. */
-const MAX_LINEAR_SEARCH = 16;
-
-/** Numbers the objects in a value in visiting order, so that repeated references and cycles can be serialized. */
-export class SeenObjects {
-  count = 0;
-  private readonly few: (object | undefined)[] = [];
-  /** Most values are trees, for which a set is sufficient and twice as fast as a map. */
-  private many: Set<object> | undefined;
-  private numbers: Map<object, number> | undefined;
-
-  /** Returns the number of an object that was visited before. Otherwise the object gets the next number. */
-  visit(object: object): number | undefined {
-    const { few, count } = this;
-    if (count < MAX_LINEAR_SEARCH) {
-      for (let at = 0; at < count; at++) if (few[at] === object) return at;
-      few[count] = object;
-    } else if (this.numbers) {
-      const number = this.numbers.get(object);
-      if (number !== undefined) return number;
-      this.numbers.set(object, count);
-    } else {
-      this.many ??= new Set(few as object[]);
-      if (this.many.add(object).size === count) return this.numberAll(this.many).get(object);
-    }
-    this.count++;
-    return undefined;
-  }
-
-  clear(): void {
-    for (let at = Math.min(this.count, MAX_LINEAR_SEARCH) - 1; at >= 0; at--) this.few[at] = undefined;
-    this.count = 0;
-    this.many = this.numbers = undefined;
-  }
-
-  private numberAll(objects: Set<object>): Map<object, number> {
-    const numbers = new Map<object, number>();
-    for (const object of objects) numbers.set(object, numbers.size);
-    this.numbers = numbers;
-    return numbers;
   }
 }

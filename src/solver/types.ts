@@ -1,13 +1,22 @@
+// The types of solvers, their context and their hooks, and the types that infer tasks and results from a worker.
+
 import type { InteropObservable, Observable } from 'rxjs';
 import type { Serializer } from '../protocol/serializer.js';
 
-/** A generator, or any other iterator that is itself iterable. */
-export interface ResultGenerator<R> {
-  /** Returns the next result. */
-  next(): IteratorResult<R, unknown>;
-  /** Returns the iterator itself. */
-  [Symbol.iterator](): unknown;
-}
+/**
+ * A solver, which is the worker's task handler. It returns a result, a stream of results, or a promise of either.
+ *
+ * **Backpressure** A solver that streams its results is asked for the next one only while the consumer keeps up. Until
+ * then the task keeps its slot in the worker. An Observable cannot be paused unless it comes from `pullFrom`: up to 256
+ * MiB of its results are buffered, then the attempt fails.
+ *
+ * **Cancellation** When the task is aborted, its generator is closed with `return()`, or its Observable is
+ * unsubscribed, exactly once.
+ */
+export type Solve<T, R> = (task: T, context: TaskContext<T>) => SolverResult<R>;
+
+/** What a solver may return: one result, a `ResultStream` for many results, or a promise of either. */
+export type SolverResult<R> = R | ResultStream<R> | PromiseLike<R | ResultStream<R>>;
 
 /**
  * Streaming results of one task: a generator, an async generator or any other async iterable, or an Observable. The
@@ -18,8 +27,13 @@ export interface ResultGenerator<R> {
  */
 export type ResultStream<R> = ResultGenerator<R> | AsyncIterable<R> | Observable<R> | InteropObservable<R>;
 
-/** What a solver may return: one result, a `ResultStream` for many results, or a promise of either. */
-export type SolverResult<R> = R | ResultStream<R> | PromiseLike<R | ResultStream<R>>;
+/** A generator, or any other iterator that is itself iterable. */
+export interface ResultGenerator<R> {
+  /** Returns the next result. */
+  next(): IteratorResult<R, unknown>;
+  /** Returns the iterator itself. */
+  [Symbol.iterator](): unknown;
+}
 
 /**
  * The second argument of a solver (task handler). It describes the current task, signals cancellation, and lets the
@@ -74,23 +88,12 @@ export interface TaskContext<T = unknown> {
   recycleWorker(): void;
 }
 
-/**
- * A solver, which is the worker's task handler. It returns a result, a stream of results, or a promise of either.
- *
- * **Backpressure** A solver that streams its results is asked for the next one only while the consumer keeps up. Until
- * then the task keeps its slot in the worker. An Observable cannot be paused unless it comes from `pullFrom`: up to 256
- * MiB of its results are buffered, then the attempt fails.
- *
- * **Cancellation** When the task is aborted, its generator is closed with `return()`, or its Observable is
- * unsubscribed, exactly once.
- */
-export type Solve<T, R> = (task: T, context: TaskContext<T>) => SolverResult<R>;
-
 /** Hooks that a worker calls before, between and after its tasks, and its serializer. */
 export interface SolverHooks {
   /**
-   * Called once before the first task, with a copy of the pool's `workerData`. May be async. If it fails or takes longer
-   * than `startTimeout`, another worker is tried. For what follows, see `PoolOptions.startTimeout`. Default: none.
+   * Called once before the first task, with a copy of the pool's `workerData`. May be async. If it fails or takes
+   * longer than `startTimeout`, another worker is tried. For what follows, see `PoolOptions.startTimeout`. Default:
+   * none.
    */
   setup?(data: unknown): unknown;
   /**

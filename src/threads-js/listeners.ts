@@ -1,3 +1,5 @@
+// Finds and removes the listeners that threads.js adds to `process` when it is imported.
+
 /** The listeners that an import of threads.js adds to `process`, by a name in their code. */
 const LISTENER_NAMES: Readonly<Record<string, string>> = {
   uncaughtException: 'postUncaughtErrorMessage',

@@ -1,3 +1,5 @@
+// Applies serializers that were written for threads.js to the tasks and results of a threads.js worker.
+
 import type { Serializer } from '../protocol/serializer.js';
 import { ERROR_MARKER, restoreError } from './foreign-worker.js';
 
@@ -8,21 +10,6 @@ export interface ThreadsJsSerializer {
   /** Restores a result, or a thrown value that is not an `Error`. */
   deserialize(message: unknown, fallback: (message: unknown) => unknown): unknown;
 }
-
-/** The combined serializers of the main thread. */
-export interface Serializers {
-  serialize(input: unknown): unknown;
-  deserialize(message: unknown): unknown;
-}
-
-/** What threads.js does if no serializer is registered. */
-const defaultSerializers: Serializers = {
-  serialize: (input) =>
-    input instanceof Error
-      ? { __error_marker: ERROR_MARKER, name: input.name, message: input.message, stack: input.stack }
-      : input,
-  deserialize: restoreError,
-};
 
 const registered: ThreadsJsSerializer[] = [];
 
@@ -45,6 +32,12 @@ const registered: ThreadsJsSerializer[] = [];
  */
 export function registerSerializer(serializer: ThreadsJsSerializer): void {
   registered.push(serializer);
+}
+
+/** The combined serializers of the main thread. */
+export interface Serializers {
+  serialize(input: unknown): unknown;
+  deserialize(message: unknown): unknown;
 }
 
 /**
@@ -90,6 +83,15 @@ export function threadsJsSerializer(
     decode: deserialize,
   };
 }
+
+/** What threads.js does if no serializer is registered. */
+const defaultSerializers: Serializers = {
+  serialize: (input) =>
+    input instanceof Error
+      ? { __error_marker: ERROR_MARKER, name: input.name, message: input.message, stack: input.stack }
+      : input,
+  deserialize: restoreError,
+};
 
 function withoutTransfer(value: unknown): unknown {
   const { send, transferables } = (value ?? {}) as { send?: unknown; transferables?: unknown };

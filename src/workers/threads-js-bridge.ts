@@ -1,3 +1,5 @@
+// Lets a plain threads.js worker serve a pool where no loader can adapt it: in a page, or with a worker factory.
+
 import { createFrameReader, discard } from '#codec';
 import { afterPendingEvents, now, warnOnce } from '#platform';
 import type { RawThread } from '../platform/types.js';
@@ -5,8 +7,7 @@ import type { StartFrame, WorkerInit } from '../protocol/handshake.js';
 import { postWithTransfer, type TransferPort, toTransfer } from '../protocol/transfer.js';
 import { SolverRuntime } from '../solver/runtime.js';
 import type { LeaseId, TransferList } from '../task.js';
-import type { ThreadsJsMessage } from '../threads-js/foreign-worker.js';
-import { foreignSolver, threadsJsCalls } from '../threads-js/foreign-worker.js';
+import { foreignSolver, type ThreadsJsMessage, threadsJsCalls } from '../threads-js/foreign-worker.js';
 import type { ThreadConnection } from '../threads-js/transport.js';
 import { queueMicrotask } from '../timers.js';
 

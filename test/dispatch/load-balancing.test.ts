@@ -11,7 +11,8 @@ import {
 } from 'rearguard';
 import { ReplaySubject, take, takeWhile, tap } from 'rxjs';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { createSharedBuffer, RevocableTasks, ThreadMemory } from '../../src/protocol/leases.js';
+import { RevocableTasks } from '../../src/protocol/leases.js';
+import { createSharedBuffer, ThreadMemory } from '../../src/protocol/shared-memory.js';
 import { type Gate, gate, sharedCells, valuesOf } from '../support/gate.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, fixture, open, type TestTask, typedFixture, until, workersIn } from '../support/pools.js';

@@ -13,8 +13,8 @@ import {
 import { decodeError, encodeError } from '../../src/protocol/errors.js';
 import type { DownFrame, EncodedError, OutcomesFrame, TasksFrame, UpFrame } from '../../src/protocol/frames.js';
 import type { WorkerInit } from '../../src/protocol/handshake.js';
-import { createSharedBuffer, ThreadMemory } from '../../src/protocol/leases.js';
 import { BinaryOutboxReader, BufferedOutbox } from '../../src/protocol/outbox.js';
+import { createSharedBuffer, ThreadMemory } from '../../src/protocol/shared-memory.js';
 import type { PackedMessage } from '../../src/protocol/value-format.js';
 import { ValueWriter } from '../../src/protocol/value-writer.js';
 import { runs } from '../support/property-runs.js';

@@ -1,21 +1,27 @@
 import { describe, expect, test } from 'vitest';
 import {
-  CLAIMED,
   createLeaseBlock,
-  createSharedBuffer,
   elapsedMs,
+  isAborted,
   type LeaseBlock,
-  MAX_REVOCATIONS,
   markAborted,
-  REVOCATIONS,
+  markEnded,
+  markStarted,
+  pauseTimer,
   RevocableTasks,
+  resumeTimer,
   runningLeases,
-  type SharedMemory,
   TaskClaims,
-  ThreadMemory,
   tagOf,
 } from '../../src/protocol/leases.js';
-import { isAborted, markEnded, markStarted, pauseTimer, resumeTimer } from '../../src/solver/task-context.js';
+import {
+  CLAIMED,
+  createSharedBuffer,
+  MAX_REVOCATIONS,
+  REVOCATIONS,
+  type SharedMemory,
+  ThreadMemory,
+} from '../../src/protocol/shared-memory.js';
 
 describe('the shared state of leases', () => {
   const MAX_INT32 = 2 ** 31 - 1;

@@ -4,15 +4,9 @@ import type { Solve } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { encodeError } from '../../src/protocol/errors.js';
 import type { TasksFrame } from '../../src/protocol/frames.js';
-import {
-  createSharedBuffer,
-  markAborted,
-  RevocableTasks,
-  runningLeases,
-  ThreadMemory,
-  tagOf,
-} from '../../src/protocol/leases.js';
-import { MicrotaskGate } from '../../src/solver/task-context.js';
+import { markAborted, RevocableTasks, runningLeases, tagOf } from '../../src/protocol/leases.js';
+import { createSharedBuffer, ThreadMemory } from '../../src/protocol/shared-memory.js';
+import { MicrotaskGate } from '../../src/solver/thread-env.js';
 import type { TaskContext } from '../../src/solver/types.js';
 import { solveAll } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';

@@ -2,11 +2,11 @@ import { asyncScheduler, firstValueFrom, type SchedulerLike, toArray } from 'rxj
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, test, vi } from 'vitest';
 import { createPool } from '../../src/pool/create-pool.js';
+import type { SchedulerUpFrame } from '../../src/protocol/frames.js';
 import { tagOf } from '../../src/protocol/leases.js';
 import type { TaskContext } from '../../src/solver/types.js';
 import * as now from '../../src/workers/eager-inline.js';
 import * as later from '../../src/workers/lazy-inline.js';
-import type { SchedulerUpFrame } from '../../src/workers/link.js';
 import { abort, broadcast, gate, settled, stop, stopNow, tasks } from '../solver/manual-solver-runtime.js';
 import { solveOn } from '../support/solve-on.js';
 import { fault, watch } from './watched-inline-link.js';

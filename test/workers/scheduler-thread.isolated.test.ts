@@ -2,10 +2,11 @@ import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import type { ThreadEvents } from '../../src/platform/types.js';
 import { encodeError } from '../../src/protocol/errors.js';
+import type { SchedulerDownFrame, SchedulerUpFrame } from '../../src/protocol/frames.js';
 import type { Notice, StartFrame } from '../../src/protocol/handshake.js';
 import { unpack } from '../../src/protocol/pack-values.js';
 import type { Packed } from '../../src/protocol/value-format.js';
-import type { SchedulerDownFrame, SchedulerThread, SchedulerUpFrame } from '../../src/workers/link.js';
+import type { SchedulerThread } from '../../src/workers/link.js';
 import { schedulerThread } from '../../src/workers/thread-link.js';
 
 /** The thread of the current test. It does nothing by itself. */

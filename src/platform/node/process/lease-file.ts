@@ -8,15 +8,17 @@ import {
   type LeaseBlock,
   type LeaseFile,
   lengthOfBlock,
+  type RunningLease,
+  runningLeases,
+} from '../../../protocol/leases.js';
+import {
   OUTBOX_BYTES,
   OUTBOX_STATE,
   PROGRESS_BYTES,
   REVOCATIONS,
-  type RunningLease,
-  runningLeases,
   SHARED_CELLS,
   type SharedMemory,
-} from '../../../protocol/leases.js';
+} from '../../../protocol/shared-memory.js';
 
 /** An in-memory file system, available only on Linux. */
 const IN_MEMORY = '/dev/shm';
