@@ -1,5 +1,5 @@
-/**
- * Whether this build includes diagnostics, which help to find mistakes and do not affect a correct program. Node always
- * has them. Browsers have them under the `development` export condition, and use `production.ts` otherwise.
- */
+// `#development` in Node, and in browsers under the `development` export condition. Other browser builds use
+// `production.ts`.
+
+/** Whether this build includes diagnostics, which help to find mistakes and do not affect a correct program. */
 export const DEVELOPMENT: boolean = true;

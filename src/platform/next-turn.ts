@@ -1,3 +1,5 @@
+// A turn of the event loop without the delay of a timer, in Node and in browsers.
+
 interface Port {
   onmessage: (() => void) | null;
   postMessage(data: unknown): void;
@@ -6,9 +8,11 @@ interface Port {
 }
 
 /**
- * Runs `work` in a new turn of the event loop, after the messages that have arrived. Returns a function that cancels it.
+ * Runs `work` in a new turn of the event loop, after the messages that have arrived. Returns a function that cancels
+ * it.
  *
- * It sends itself a message, because timers take at least 1 ms in Node and 4 ms in browsers, and seconds in hidden pages.
+ * It sends itself a message, because timers take at least 1 ms in Node and 4 ms in browsers, and seconds in hidden
+ * pages.
  */
 export function nextTurn(work: () => void): () => void {
   const { port1, port2 } = new MessageChannel() as unknown as { port1: Port; port2: Port };

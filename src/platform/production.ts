@@ -1,2 +1,4 @@
-/** Replaces `development.ts` in the production build for browsers. The build removes the code that this makes unreachable. */
+// `#development` in the production build for browsers, where it replaces `development.ts`.
+
+/** The build removes the code that this makes unreachable. */
 export const DEVELOPMENT: boolean = false;

@@ -1,4 +1,5 @@
-// threads.js is CommonJS and cannot be tree-shaken. In a separate module, it is bundled only if a page starts workers.
+// Loads threads.js in a page. It is CommonJS and cannot be tree-shaken. In a separate module, it is bundled only if the
+// page starts workers.
 
 // @ts-expect-error: threads.js has types only for `require`.
 import { registerSerializer, spawn, Thread, Transfer } from 'threads';

@@ -1,21 +1,12 @@
+// What a page and its workers both send: frames to each other, and warnings to the console.
+
 import { DEVELOPMENT } from '#development';
 import type { TransferPort } from '../../protocol/transfer.js';
 import type { TransferList } from '../../task.js';
 
-const warned = new Set<string>();
-
-/** Writes a warning to the console. */
-// biome-ignore lint/suspicious/noConsole: pages have no other place for warnings.
-export const warn = (message: string): void => console.warn(`rearguard: ${message}`);
-
-/** Warns in the console about something that is allowed but rarely intended, once for each code. */
-export function warnOnce(code: string, message: () => string): void {
-  // biome-ignore lint/suspicious/noConsole: pages have no other place for warnings.
-  if (!warned.has(code)) console.warn(`${code}: ${message()}`);
-  warned.add(code);
-}
-
-/** Posts a frame. If one of its buffers cannot be transferred, they are copied. Throws if the frame cannot be cloned. */
+/**
+ * Posts a frame. If one of its buffers cannot be transferred, they are copied. Throws if the frame cannot be cloned.
+ */
 export function postMessage(port: TransferPort, frame: unknown, transfer?: TransferList): void {
   try {
     port.postMessage(frame, transfer);
@@ -28,8 +19,22 @@ export function postMessage(port: TransferPort, frame: unknown, transfer?: Trans
       warnOnce(
         'REARGUARD_COPIED',
         () =>
-          'A buffer was copied because it cannot be transferred, like WebAssembly memory. Take it off the transfer list.',
+          'A buffer was copied because it cannot be transferred, like WebAssembly memory. ' +
+          'Take it off the transfer list.',
       );
     }
   }
+}
+
+/** Writes a warning to the console. */
+// biome-ignore lint/suspicious/noConsole: pages have no other place for warnings.
+export const warn = (message: string): void => console.warn(`rearguard: ${message}`);
+
+const warned = new Set<string>();
+
+/** Warns in the console about something that is allowed but rarely intended, once for each code. */
+export function warnOnce(code: string, message: () => string): void {
+  // biome-ignore lint/suspicious/noConsole: pages have no other place for warnings.
+  if (!warned.has(code)) console.warn(`${code}: ${message()}`);
+  warned.add(code);
 }

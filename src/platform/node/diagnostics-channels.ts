@@ -1,3 +1,5 @@
+// Publishes the events of pools on `node:diagnostics_channel`, for monitoring tools.
+
 import { type Channel, channel } from 'node:diagnostics_channel';
 import type { Observer } from '../../dispatch/observers.js';
 import type { StreamId, Task } from '../../task.js';
@@ -12,8 +14,11 @@ const lost: Channel = channel('rearguard:worker:lost');
 const stopped: Channel = channel('rearguard:worker:stopped');
 const phases: Channel = channel('rearguard:pool:phase');
 
-/** Publishes the events of a pool on `node:diagnostics_channel`, in the async context in which the pool was opened. Without subscribers, a batch costs only one check. */
-export function channels(pool: string, inContext: (work: () => void) => void): Observer {
+/**
+ * Returns an observer that publishes the events of a pool, in the async context in which the pool was opened. Without
+ * subscribers, a batch costs only one check.
+ */
+export function openChannels(pool: string, inContext: (work: () => void) => void): Observer {
   /** The last attempt of each task for which a start was published. */
   const publishedStarts = new WeakMap<Task, number>();
   let solvers: ReadonlyMap<StreamId, string> | undefined;

@@ -1,5 +1,14 @@
+// What differs between Node, Bun and Deno, and between the ways in which they are started: with permissions, without
+// code generation, or as a single executable.
+
+import { existsSync } from 'node:fs';
 import type { CompileRecord, MakeRecord } from '../../protocol/value-reader.js';
 import { setImmediate, setTimeout } from '../../timers.js';
+
+export const MIB: number = 2 ** 20;
+
+/** False in Bun and Deno, which imitate Node. */
+export const isNode = (): boolean => !process.versions.bun && !process.versions.deno;
 
 /** Returns undefined if `action` throws: a file or a package is missing, or this process may not read it. */
 export function attempt<V>(action: () => V): V | undefined {
@@ -10,21 +19,25 @@ export function attempt<V>(action: () => V): V | undefined {
   }
 }
 
-/** Runs `work` in the next turn of the event loop, after messages that have arrived. Deno calls back `setImmediate` many times before it receives a message, but a timer only once. */
-export const afterMessages: (work: () => void) => void = process.versions.deno
-  ? (work) => void setTimeout(work, 0)
-  : (work) => void setImmediate(work);
+/**
+ * Runs `work` in the next turn of the event loop, after messages that have arrived. Deno calls back `setImmediate` many
+ * times before it receives a message, but a timer only once.
+ */
+export const afterMessages: (work: () => void) => void = /* @__PURE__ */ (() =>
+  process.versions.deno ? (work) => void setTimeout(work, 0) : (work) => void setImmediate(work))();
 
-const warned = new Set<string>();
-
-/** Emits a process warning. */
-export const warn = (message: string): void => process.emitWarning(message, 'RearguardWarning');
-
-/** Emits a process warning about something that is allowed but rarely intended, once for each code and subject. `--disable-warning=CODE` hides it. */
-export function warnOnce(code: string, message: () => string, subject = ''): void {
-  if (warned.has(code + subject)) return;
-  warned.add(code + subject);
-  process.emitWarning(message(), { type: 'RearguardWarning', code });
+/**
+ * Like `require.resolve` in the module `from`, but written so that no bundler follows it.
+ *
+ * @throws Error: the package is not installed
+ */
+export function resolveInstalled(specifier: string, from: URL | string): string {
+  const required = process.getBuiltinModule('node:module').createRequire(from);
+  // Where there is no node_modules folder, Bun would download the package.
+  if (process.versions.bun && !required.resolve.paths(specifier)?.some((folder) => existsSync(folder))) {
+    throw new Error(`${specifier} is not installed`);
+  }
+  return required.resolve(specifier);
 }
 
 /**
@@ -43,28 +56,8 @@ export const compileRecord: CompileRecord = (keys) => {
   }
 };
 
-const REPLACE_INSTEAD = 'use recycle: { maxHeapMb }, which replaces a worker whose heap grows';
-
-type Option = 'resourceLimits' | 'execArgv' | 'env' | 'isolation';
-
-const IN_BUN: Partial<Record<Option, string>> = {
-  resourceLimits: `resourceLimits have no effect in Bun: ${REPLACE_INSTEAD}`,
-  execArgv: 'execArgv has no effect in Bun',
-};
-
-const IN_DENO: Partial<Record<Option, string>> = {
-  resourceLimits: `resourceLimits do not work in Deno, which does not say when a worker runs out of memory: ${REPLACE_INSTEAD}`,
-  execArgv: 'execArgv does not work in Deno',
-};
-
-const WITHOUT_PERMISSIONS =
-  'execArgv must repeat the flag --permission and the --allow- flags of this process, because it replaces them in the workers';
-
-const NO_PROGRAM =
-  "isolation: 'process' does not work in a single executable, which would start itself again: use threads, or run the program with node";
-
 /** The properties that single-executable packagers set on `process`. */
-interface Packed {
+interface PackagedProcess {
   /** Set by `@yao-pkg/pkg`. */
   readonly pkg?: unknown;
   getBuiltinModule?(id: string): { isSea?(): boolean } | undefined;
@@ -72,22 +65,44 @@ interface Packed {
 
 /** Whether `process.execPath` is this program, and not a runtime that can run another file. */
 export function isSingleExecutable(): boolean {
-  const { pkg, getBuiltinModule } = process as Packed;
+  const { pkg, getBuiltinModule } = process as PackagedProcess;
   const { Bun, Deno } = globalThis as { Bun?: { main: string }; Deno?: { build: { standalone?: boolean } } };
   return Boolean(
     pkg || getBuiltinModule?.('node:sea')?.isSea?.() || Bun?.main.includes('$bunfs') || Deno?.build.standalone,
   );
 }
 
+type RuntimeOption = 'resourceLimits' | 'execArgv' | 'env' | 'isolation';
+
+const REPLACE_INSTEAD = 'use recycle: { maxHeapMb }, which replaces a worker whose heap grows';
+
+const UNSUPPORTED_IN_BUN: Partial<Record<RuntimeOption, string>> = {
+  resourceLimits: `resourceLimits have no effect in Bun: ${REPLACE_INSTEAD}`,
+  execArgv: 'execArgv has no effect in Bun',
+};
+
+const UNSUPPORTED_IN_DENO: Partial<Record<RuntimeOption, string>> = {
+  resourceLimits: `resourceLimits do not work in Deno, which does not say when a worker runs out of memory: ${REPLACE_INSTEAD}`,
+  execArgv: 'execArgv does not work in Deno',
+};
+
+const WITHOUT_PERMISSIONS =
+  'execArgv must repeat the flag --permission and the --allow- flags of this process, ' +
+  'because it replaces them in the workers';
+
+const IN_SINGLE_EXECUTABLE =
+  "isolation: 'process' does not work in a single executable, which would start itself again: use threads, " +
+  'or run the program with node';
+
 /** Node 20 only knows the second. */
 const PERMISSION_FLAGS = ['--permission', '--experimental-permission'];
 
 /** Returns the reason why this runtime does not support an option value, or undefined if it does. */
-export function unsupportedReason(option: Option, value: unknown): string | undefined {
-  if (option === 'isolation') return value === 'process' && isSingleExecutable() ? NO_PROGRAM : undefined;
+export function unsupportedReason(option: RuntimeOption, value: unknown): string | undefined {
+  if (option === 'isolation') return value === 'process' && isSingleExecutable() ? IN_SINGLE_EXECUTABLE : undefined;
   const { bun, deno } = process.versions;
-  if (bun) return IN_BUN[option];
-  if (deno) return IN_DENO[option];
+  if (bun) return UNSUPPORTED_IN_BUN[option];
+  if (deno) return UNSUPPORTED_IN_DENO[option];
   // Only Node has this property, and only with `--permission`.
   if (option !== 'execArgv' || !('permission' in process)) return undefined;
   return PERMISSION_FLAGS.some((flag) => (value as string[]).includes(flag)) ? undefined : WITHOUT_PERMISSIONS;

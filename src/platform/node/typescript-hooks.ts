@@ -1,90 +1,17 @@
+// The module hooks of a worker that a test runner has started. Test runners compile only the modules in their own
+// sandbox, so the worker uses the compiler that is installed with them. This is a separate entry point, because
+// `Module.register` loads it again in another thread.
+
 import { readFileSync, statSync } from 'node:fs';
 import { createRequire, type LoadHook, Module, type ResolveHook } from 'node:module';
 import { dirname } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import type { TestRunner } from './flags.js';
-import { alternativePaths, isTypeScript } from './resolve.js';
 import { attempt } from './runtime.js';
-
-// Test runners compile only the modules in their own sandbox. A worker uses the compiler that is installed with them.
+import type { TestRunner } from './typescript.js';
+import { alternativePaths, isTypeScript } from './typescript.js';
 
 /** Compiles one TypeScript file, without checking its types. Throws if it has a syntax error. */
-export type Compile = (source: string, path: string) => string;
-
-interface Compiler {
-  /** A chain of packages, each a dependency of the one before. The last one is the compiler. */
-  readonly packages: readonly string[];
-  // biome-ignore lint/suspicious/noExplicitAny: The packages belong to the application, so their types are not available.
-  create(api: any, runner: TestRunner): Compile;
-}
-
-/** The options for both compilers of Vite. Vitest provides `__dirname` and `__filename` even in ES modules. */
-const vitestOptions = (path: string) => ({
-  target: `node${process.versions.node}`,
-  define: { __dirname: JSON.stringify(dirname(path)), __filename: JSON.stringify(path) },
-});
-
-/** Vite 8 and later. */
-const oxc: Compiler = {
-  packages: ['vitest/package.json', 'vite/package.json', 'rolldown/utils'],
-  create: (api) => (source, path) => {
-    const { code, errors } = api.transformSync(path, source, vitestOptions(path));
-    if (errors.length > 0) throw new SyntaxError(errors[0].message);
-    return code;
-  },
-};
-
-/** Vite 7 and earlier. Unlike `transformSync`, `buildSync` reads tsconfig.json. */
-const esbuild: Compiler = {
-  packages: ['vitest/package.json', 'vite/package.json', 'esbuild'],
-  create: (api) => (_source, path) => {
-    const options = { ...vitestOptions(path), entryPoints: [path], write: false, logLevel: 'silent' };
-    return api.buildSync(options).outputFiles[0].text;
-  },
-};
-
-const typescript: Compiler = {
-  packages: ['ts-jest', 'typescript'],
-  create(api, { from, format }) {
-    const configFile = api.findConfigFile(dirname(fileURLToPath(from)), api.sys.fileExists);
-    const compilerOptions = {
-      target: api.ScriptTarget.ES2022,
-      esModuleInterop: true,
-      ...(configFile && api.getParsedCommandLineOfConfigFile(configFile, {}, api.sys).options),
-      module: format === 'module' ? api.ModuleKind.ESNext : api.ModuleKind.CommonJS,
-    };
-    return (source, fileName) => {
-      const output = api.transpileModule(source, { fileName, compilerOptions, reportDiagnostics: true });
-      // Diagnostics without a file are about the options.
-      const error = output.diagnostics.find(({ file }: { file?: unknown }) => file);
-      if (error) throw new SyntaxError(`${fileName}: ${api.flattenDiagnosticMessageText(error.messageText, '\n')}`);
-      return output.outputText;
-    };
-  },
-};
-
-/** The default of Jest. It reads the Babel configuration of the project. */
-const babel: Compiler = {
-  packages: ['jest', '@jest/core', '@jest/transform', '@babel/core'],
-  create(api, { format }) {
-    const caller = { name: 'rearguard', supportsStaticESM: format === 'module', supportsDynamicImport: true };
-    return (source, filename) => api.transformSync(source, { filename, caller, retainLines: true })?.code ?? source;
-  },
-};
-
-const COMPILERS = { vitest: [oxc, esbuild], jest: [typescript, babel] };
-
-/** Returns a function that loads the compiler of a test runner. Undefined if none is installed. */
-export function findCompiler(runner: TestRunner): (() => Compile) | undefined {
-  for (const { packages, create } of COMPILERS[runner.name]) {
-    const path = attempt(() => packages.reduce((from, name) => createRequire(from).resolve(name), runner.from));
-    if (path) return () => create(createRequire(path)(path), runner);
-  }
-  return undefined;
-}
-
-// The module hooks of a worker that a test runner has started. This is a separate entry point, because
-// `Module.register` loads it again in another thread.
+type Compile = (source: string, path: string) => string;
 
 /** The parts of `Module` that are private, or missing in Node 20. */
 interface ModuleInternals {
@@ -92,10 +19,8 @@ interface ModuleInternals {
   _resolveFilename(specifier: string, parent: NodeJS.Module | undefined, ...rest: unknown[]): string;
 }
 
-const internals = Module as unknown as ModuleInternals;
+const moduleInternals = Module as unknown as ModuleInternals;
 let compile: Compile | undefined;
-
-const compileFile = (path: string): string | undefined => compile?.(readFileSync(path, 'utf8'), path);
 
 /** Lets this thread load TypeScript. Does nothing if the compiler of the test runner cannot be found. */
 export function installHooks(runner: TestRunner): void {
@@ -103,14 +28,15 @@ export function installHooks(runner: TestRunner): void {
   if (runner.format === 'commonjs') {
     initialize(runner);
     hookRequire();
-  } else if (internals.registerHooks) {
+  } else if (moduleInternals.registerHooks) {
     initialize(runner);
-    internals.registerHooks({ resolve, load });
+    moduleInternals.registerHooks({ resolve, load });
   } else {
     Module.register(import.meta.url, { data: runner });
   }
 }
 
+/** The hook that `Module.register` calls first, with its `data`. */
 export function initialize(runner: TestRunner): void {
   compile = findCompiler(runner)?.();
 }
@@ -131,6 +57,17 @@ export const load: LoadHook = (url, context, next) => {
   return { format: path.endsWith('.cts') ? 'commonjs' : 'module', source: compileFile(path), shortCircuit: true };
 };
 
+/** Returns a function that loads the compiler of a test runner. Undefined if none is installed. */
+export function findCompiler(runner: TestRunner): (() => Compile) | undefined {
+  for (const { packages, create } of COMPILERS[runner.name]) {
+    const path = attempt(() => packages.reduce((from, name) => createRequire(from).resolve(name), runner.from));
+    if (path) return () => create(createRequire(path)(path), runner);
+  }
+  return undefined;
+}
+
+const compileFile = (path: string): string | undefined => compile?.(readFileSync(path, 'utf8'), path);
+
 /** Returns the source of a module that exports the value in a JSON file, and each of its properties by name. */
 function jsonModule(path: string): string {
   const text = readFileSync(path, 'utf8').trim();
@@ -149,8 +86,8 @@ function hookRequire(): void {
   for (const extension of ['.ts', '.cts', '.mts', '.tsx']) {
     extensions[extension] = (module, path) => Reflect.get(module, '_compile').call(module, compileFile(path), path);
   }
-  const resolveFilename = internals._resolveFilename.bind(Module);
-  internals._resolveFilename = (specifier, parent, ...rest) => {
+  const resolveFilename = moduleInternals._resolveFilename.bind(Module);
+  moduleInternals._resolveFilename = (specifier, parent, ...rest) => {
     const parentUrl = parent?.filename ? pathToFileURL(parent.filename).href : undefined;
     return resolveFilename(completeSpecifier(specifier, parentUrl), parent, ...rest);
   };
@@ -162,3 +99,66 @@ function completeSpecifier(specifier: string, parentUrl: string | undefined): st
   const isFile = (path: string) => attempt(() => statSync(new URL(path, parentUrl)).isFile());
   return [specifier, ...alternativePaths(specifier)].find(isFile) ?? specifier;
 }
+
+interface RunnerCompiler {
+  /** A chain of packages, each a dependency of the one before. The last one is the compiler. */
+  readonly packages: readonly string[];
+  // biome-ignore lint/suspicious/noExplicitAny: The packages belong to the application, so their types are not available.
+  create(api: any, runner: TestRunner): Compile;
+}
+
+/** The options for both compilers of Vite. Vitest provides `__dirname` and `__filename` even in ES modules. */
+const vitestOptions = (path: string) => ({
+  target: `node${process.versions.node}`,
+  define: { __dirname: JSON.stringify(dirname(path)), __filename: JSON.stringify(path) },
+});
+
+/** Vite 8 and later. */
+const oxc: RunnerCompiler = {
+  packages: ['vitest/package.json', 'vite/package.json', 'rolldown/utils'],
+  create: (api) => (source, path) => {
+    const { code, errors } = api.transformSync(path, source, vitestOptions(path));
+    if (errors.length > 0) throw new SyntaxError(errors[0].message);
+    return code;
+  },
+};
+
+/** Vite 7 and earlier. Unlike `transformSync`, `buildSync` reads tsconfig.json. */
+const esbuild: RunnerCompiler = {
+  packages: ['vitest/package.json', 'vite/package.json', 'esbuild'],
+  create: (api) => (_source, path) => {
+    const options = { ...vitestOptions(path), entryPoints: [path], write: false, logLevel: 'silent' };
+    return api.buildSync(options).outputFiles[0].text;
+  },
+};
+
+const typescript: RunnerCompiler = {
+  packages: ['ts-jest', 'typescript'],
+  create(api, { from, format }) {
+    const configFile = api.findConfigFile(dirname(fileURLToPath(from)), api.sys.fileExists);
+    const compilerOptions = {
+      target: api.ScriptTarget.ES2022,
+      esModuleInterop: true,
+      ...(configFile && api.getParsedCommandLineOfConfigFile(configFile, {}, api.sys).options),
+      module: format === 'module' ? api.ModuleKind.ESNext : api.ModuleKind.CommonJS,
+    };
+    return (source, fileName) => {
+      const output = api.transpileModule(source, { fileName, compilerOptions, reportDiagnostics: true });
+      // Diagnostics without a file are about the options.
+      const error = output.diagnostics.find(({ file }: { file?: unknown }) => file);
+      if (error) throw new SyntaxError(`${fileName}: ${api.flattenDiagnosticMessageText(error.messageText, '\n')}`);
+      return output.outputText;
+    };
+  },
+};
+
+/** The default of Jest. It reads the Babel configuration of the project. */
+const babel: RunnerCompiler = {
+  packages: ['jest', '@jest/core', '@jest/transform', '@babel/core'],
+  create(api, { format }) {
+    const caller = { name: 'rearguard', supportsStaticESM: format === 'module', supportsDynamicImport: true };
+    return (source, filename) => api.transformSync(source, { filename, caller, retainLines: true })?.code ?? source;
+  },
+};
+
+const COMPILERS = { vitest: [oxc, esbuild], jest: [typescript, babel] };

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
-import { PageSlicer } from '../../../src/platform/browser/main.js';
+import { PageSlicer } from '../../../src/platform/browser/page-slicer.js';
 
 const turns = vi.hoisted((): (() => void)[] => []);
 vi.mock('../../../src/platform/next-turn.js', () => ({ nextTurn: (work: () => void) => turns.push(work) }));

@@ -1,10 +1,15 @@
+// The format of the messages on the pipes between a pool and a worker process.
+
 import { Buffer } from 'node:buffer';
 import { Deserializer, deserialize, Serializer, serialize } from 'node:v8';
 
 /** The header of a message is 4 bytes for the length of the body, and 1 byte for its encoding. */
-const HEADER = 5;
+const HEADER_BYTES = 5;
 const AS_BYTES = 0;
 const AS_CLONE = 1;
+
+/** The header of a cloned message whose length is not known yet. */
+export const EMPTY_HEADER: Buffer = Buffer.from([0, 0, 0, 0, AS_CLONE]);
 
 /** Bun has no `Serializer`, only functions that do the same for a whole value. */
 const isBun = process.versions.bun !== undefined;
@@ -13,40 +18,6 @@ const isBun = process.versions.bun !== undefined;
 export function toBytes(message: unknown): Buffer {
   return message instanceof Uint8Array ? withHeader(AS_BYTES, message) : cloneBytes(message);
 }
-
-function withHeader(kind: number, body: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(HEADER + body.length);
-  bytes.writeUInt32LE(body.length);
-  bytes[HEADER - 1] = kind;
-  bytes.set(body, HEADER);
-  return bytes;
-}
-
-/** The header of a cloned message whose length is not known yet. */
-export const EMPTY_HEADER: Buffer = Buffer.from([0, 0, 0, 0, AS_CLONE]);
-
-function cloneBytes(message: unknown): Buffer {
-  if (isBun) return withHeader(AS_CLONE, serialize(message));
-  const serializer = new Serializer();
-  serializer.writeRawBytes(EMPTY_HEADER);
-  serializer.writeHeader();
-  serializer.writeValue(message);
-  const bytes = serializer.releaseBuffer();
-  bytes.writeUInt32LE(bytes.length - HEADER);
-  return bytes;
-}
-
-function fromBytes(bytes: Buffer): unknown {
-  const body = bytes.subarray(HEADER);
-  // Copy the bytes, because the buffer is reused for the next message.
-  if (bytes[HEADER - 1] === AS_BYTES) return new Uint8Array(body);
-  if (isBun) return deserialize(body);
-  const deserializer = new Deserializer(body);
-  deserializer.readHeader();
-  return deserializer.readValue();
-}
-
-const sizeOf = (header: Buffer): number => HEADER + header.readUInt32LE();
 
 /** A reassembly buffer up to this size is reused, to reduce garbage collection. */
 const KEPT_BYTES = 2 ** 20;
@@ -58,7 +29,7 @@ export class MessageReader {
   /** Number of bytes received so far. */
   private filled = 0;
   /** Length of the message, or of its header as long as that is incomplete. */
-  private size = HEADER;
+  private size = HEADER_BYTES;
   private readonly receive: (message: unknown) => void;
   private readonly unreadable: (error: unknown) => void;
 
@@ -70,7 +41,7 @@ export class MessageReader {
   push(chunk: Buffer): void {
     let rest = chunk;
     while (rest.length > 0) {
-      const size = this.filled === 0 && rest.length >= HEADER ? sizeOf(rest) : 0;
+      const size = this.filled === 0 && rest.length >= HEADER_BYTES ? sizeOf(rest) : 0;
       if (size > 0 && size <= rest.length) {
         this.read(rest.subarray(0, size));
         rest = rest.subarray(size);
@@ -88,7 +59,7 @@ export class MessageReader {
     if (this.size > size) return count;
     const message = this.buffer.subarray(0, size);
     this.filled = 0;
-    this.size = HEADER;
+    this.size = HEADER_BYTES;
     this.read(message);
     if (this.buffer.length > KEPT_BYTES) this.buffer = Buffer.alloc(0);
     return count;
@@ -112,3 +83,34 @@ export class MessageReader {
     this.receive(message);
   }
 }
+
+function withHeader(kind: number, body: Uint8Array): Buffer {
+  const bytes = Buffer.allocUnsafe(HEADER_BYTES + body.length);
+  bytes.writeUInt32LE(body.length);
+  bytes[HEADER_BYTES - 1] = kind;
+  bytes.set(body, HEADER_BYTES);
+  return bytes;
+}
+
+function cloneBytes(message: unknown): Buffer {
+  if (isBun) return withHeader(AS_CLONE, serialize(message));
+  const serializer = new Serializer();
+  serializer.writeRawBytes(EMPTY_HEADER);
+  serializer.writeHeader();
+  serializer.writeValue(message);
+  const bytes = serializer.releaseBuffer();
+  bytes.writeUInt32LE(bytes.length - HEADER_BYTES);
+  return bytes;
+}
+
+function fromBytes(bytes: Buffer): unknown {
+  const body = bytes.subarray(HEADER_BYTES);
+  // Copy the bytes, because the buffer is reused for the next message.
+  if (bytes[HEADER_BYTES - 1] === AS_BYTES) return new Uint8Array(body);
+  if (isBun) return deserialize(body);
+  const deserializer = new Deserializer(body);
+  deserializer.readHeader();
+  return deserializer.readValue();
+}
+
+const sizeOf = (header: Buffer): number => HEADER_BYTES + header.readUInt32LE();

@@ -1,3 +1,6 @@
+// Processes cannot share memory, so a pool and a worker process share a temporary file. It tells the pool which tasks
+// were running when the worker crashed, and tells a busy worker of aborts and credit.
+
 import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,37 +22,6 @@ import {
   SHARED_CELLS,
   type SharedMemory,
 } from '../../../protocol/shared-memory.js';
-
-/** An in-memory file system, available only on Linux. */
-const IN_MEMORY = '/dev/shm';
-
-/**
- * Creates an unlinked temporary file with the given content. It disappears when its last descriptor is closed, even
- * after a crash.
- */
-export function openUnnamedFile(content: Uint8Array): number {
-  let lastError: unknown;
-  for (const folder of [IN_MEMORY, tmpdir()]) {
-    const path = join(folder, `rearguard-${crypto.randomUUID()}`);
-    try {
-      const fd = openSync(path, 'wx+', 0o600);
-      rmSync(path, { force: true });
-      try {
-        // The file system may be full, which only a write reveals.
-        let written = 0;
-        // With an explicit position, the offset of the descriptor stays at the start for its reader.
-        while (written < content.length) written += writeSync(fd, content, written, content.length - written, written);
-        return fd;
-      } catch (error) {
-        closeSync(fd);
-        throw error;
-      }
-    } catch (error) {
-      lastError = error;
-    }
-  }
-  throw new Error(`a worker process needs a temporary file (${describeThrown(lastError)})`, { cause: lastError });
-}
 
 /** Minimum interval between reads of the pool's abort and credit marks, in ms. A read takes about a microsecond. */
 const POLL_INTERVAL_MS = 0.05;
@@ -192,4 +164,35 @@ export class PoolLeaseFile extends FileCopy implements SharedMemory {
     closeSync(this.fd);
     this.fd = -1;
   }
+}
+
+/** An in-memory file system, available only on Linux. */
+const IN_MEMORY = '/dev/shm';
+
+/**
+ * Creates an unlinked temporary file with the given content. It disappears when its last descriptor is closed, even
+ * after a crash.
+ */
+export function openUnnamedFile(content: Uint8Array): number {
+  let lastError: unknown;
+  for (const folder of [IN_MEMORY, tmpdir()]) {
+    const path = join(folder, `rearguard-${crypto.randomUUID()}`);
+    try {
+      const fd = openSync(path, 'wx+', 0o600);
+      rmSync(path, { force: true });
+      try {
+        // The file system may be full, which only a write reveals.
+        let written = 0;
+        // With an explicit position, the offset of the descriptor stays at the start for its reader.
+        while (written < content.length) written += writeSync(fd, content, written, content.length - written, written);
+        return fd;
+      } catch (error) {
+        closeSync(fd);
+        throw error;
+      }
+    } catch (error) {
+      lastError = error;
+    }
+  }
+  throw new Error(`a worker process needs a temporary file (${describeThrown(lastError)})`, { cause: lastError });
 }

@@ -1,10 +1,12 @@
+// A worker process's end of the pipes to its pool. It is a separate entry point, which threads do not load.
+
 import { Buffer } from 'node:buffer';
 import { writeSync } from 'node:fs';
 import { Socket, type SocketConstructorOpts } from 'node:net';
 import { encodeError } from '../../../protocol/errors.js';
 import type { DownFrame } from '../../../protocol/frames.js';
 import type { WorkerInit } from '../../../protocol/handshake.js';
-import { DOWN, LEASES, UP, workerProcess } from '../marks.js';
+import { DOWN_FD, LEASES_FD, UP_FD, workerProcess } from '../marks.js';
 import { MessageReader, toBytes } from './framing.js';
 import { WorkerLeaseFile } from './lease-file.js';
 
@@ -13,11 +15,14 @@ export { endReportsAtLoad } from './preload.js';
 /** The maximum size of one read. */
 const READ_BYTES = 262_144;
 
+/** When the parent process exits, the worker handles this frame, which aborts its tasks and runs its teardown. */
+const STOP: DownFrame = { type: 'stop', abort: encodeError(new Error('the parent process has exited')) };
+
 /** Reads the frames that the pool sends to this worker process. */
 export function readFromPool(receive: (frame: unknown) => void, unreadable: (error: unknown) => void): Socket {
   const reader = new MessageReader(receive, unreadable);
   const socket = new Socket({
-    fd: DOWN,
+    fd: DOWN_FD,
     readable: true,
     writable: false,
     // One buffer for all reads. A message that has arrived is copied from it.
@@ -48,16 +53,18 @@ export function writeToPool(message: unknown): void {
 
 /** See `WorkerChannel.withLeaseFile`. */
 export function withLeaseFile(workerInit: WorkerInit): WorkerInit {
-  const leaseFile = new WorkerLeaseFile(LEASES, workerInit.concurrency);
+  const leaseFile = new WorkerLeaseFile(LEASES_FD, workerInit.concurrency);
   return { ...workerInit, block: leaseFile.block, leaseFile };
 }
 
-/** When the parent process exits, the worker handles this frame, which aborts its tasks and runs its teardown. */
-const STOP: DownFrame = { type: 'stop', abort: encodeError(new Error('the parent process has exited')) };
+/** Node writes less than 2 GiB at once. */
+const MAX_WRITE = 2 ** 30;
+
+const SLEEP = new Int32Array(new SharedArrayBuffer(4));
 
 function write(bytes: Uint8Array): number {
   try {
-    return writeSync(UP, bytes.subarray(0, MAX_WRITE));
+    return writeSync(UP_FD, bytes.subarray(0, MAX_WRITE));
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     // The parent has closed the pipe. That is detected separately, and ends this process.
@@ -67,8 +74,3 @@ function write(bytes: Uint8Array): number {
     return 0;
   }
 }
-
-/** Node writes less than 2 GiB at once. */
-const MAX_WRITE = 2 ** 30;
-
-const SLEEP = new Int32Array(new SharedArrayBuffer(4));

@@ -1,11 +1,37 @@
-import { LIFELINE, MARK2 as MARK, UP, WORKER_DATA } from '../marks.js';
+// The script that a worker process runs before any file of the application. It ends the process when its pool is gone,
+// and reports an error of a file that never gets to call `exposeSolver`.
+
+import { LIFELINE_FD, PROCESS_MARK, UP_FD, WORKER_DATA_FD } from '../marks.js';
+import { isNode } from '../runtime.js';
 import { EMPTY_HEADER } from './framing.js';
+
+/** Whether a worker process leads a process group, which contains its subprocesses. Windows has none. */
+export const HAS_GROUP: boolean = process.platform !== 'win32';
 
 /** Time that a worker process has to run its teardown after its parent has exited, in ms. */
 const ORPHAN_GRACE_MS = 1_000;
 
 /** Name of the listener that reports an error while the file of the worker is loaded. */
 const AT_LOAD = 'rearguardAtLoad';
+
+/**
+ * The Deno arguments that run a file as Node would. Deno's own translation of Node flags does not support a preload.
+ */
+const RUN_IN_DENO = ['run', '--allow-all', '--unstable-bare-node-builtins', '--unstable-detect-cjs'];
+
+interface PreloadOptions {
+  /** Whether the worker file is also the entry point of the parent process. */
+  readonly isProgram: boolean;
+  readonly waitsForDebugger: boolean;
+  readonly hasWorkerData: boolean;
+}
+
+/** The last flags before the file of a worker: they run the preload. */
+export const preloadFlags = (options: PreloadOptions): readonly string[] => [
+  ...(process.versions.deno ? RUN_IN_DENO : []),
+  isNode() ? '--import' : '--preload',
+  `data:text/javascript,${encodeURIComponent(preload(options))}`,
+];
 
 /** Removes the preload's error listener, because the worker runtime reports errors from now on. */
 export function endReportsAtLoad(): void {
@@ -16,9 +42,6 @@ export function endReportsAtLoad(): void {
   }
 }
 
-/** Whether a worker process leads a process group, which contains its subprocesses. Windows has none. */
-export const HAS_GROUP: boolean = process.platform !== 'win32';
-
 /** Kills a worker process from within, with its group. */
 const KILL = `process.kill(${HAS_GROUP ? '-' : ''}process.pid, 'SIGKILL')`;
 
@@ -26,15 +49,14 @@ const KILL = `process.kill(${HAS_GROUP ? '-' : ''}process.pid, 'SIGKILL')`;
 const GUARD = `
 const { Socket } = require('node:net');
 const end = () => setTimeout(() => ${KILL}, ${ORPHAN_GRACE_MS});
-new Socket({ fd: ${LIFELINE} }).on('error', () => {}).on('close', end).resume();
+new Socket({ fd: ${LIFELINE_FD} }).on('error', () => {}).on('close', end).resume();
 `;
 
 /**
- * The script that a worker process runs before any file of the application. It ends the process when its pool is gone,
- * and reports an error of a file that never gets to call `exposeSolver`. It is a string, because in a bundle there is
- * no file of this library to start with. It needs neither files nor flags of the application.
+ * The script is a string, because in a bundle there is no file of this library to start with. It needs neither files
+ * nor flags of the application.
  */
-const preload = (isProgram: boolean, waits: boolean, hasWorkerData: boolean): string => `
+const preload = ({ isProgram, waitsForDebugger, hasWorkerData }: PreloadOptions): string => `
 import { Buffer } from 'node:buffer';
 import { closeSync, readFileSync, writeSync } from 'node:fs';
 import { deserialize, serialize } from 'node:v8';
@@ -50,13 +72,14 @@ function ${AT_LOAD}(thrown) {
   const frame = serialize({ rearguard: { type: 'died', error: [part], isFatal: true } });
   const bytes = Buffer.concat([Buffer.from('${EMPTY_HEADER.toString('hex')}', 'hex'), frame]);
   bytes.writeUInt32LE(frame.length);
-  writeSync(${UP}, bytes);
+  writeSync(${UP_FD}, bytes);
   process.exit(1);
 }
 
 // The threads of this process run the preload as well.
 if (isMainThread) {
-  // The pool kills the group of a worker that has ended. Without a pool, the worker does it, after all other exit handlers.
+  // The pool kills the group of a worker that has ended. Without a pool, the worker does it, after all other exit
+  // handlers.
   let pool = process.ppid;
   const atExit = () => process.ppid === pool || ${KILL};
   process.on('exit', atExit);
@@ -64,7 +87,7 @@ if (isMainThread) {
     pool = undefined;
     process.off('exit', atExit).on('exit', atExit);
   };
-  process[Symbol.for('${MARK}')] = { isProgram: ${isProgram}, orphaned };
+  process[Symbol.for('${PROCESS_MARK}')] = { isProgram: ${isProgram}, orphaned };
   // Other processes that are started from here do not need it.
   const at = process.execArgv.findIndex((flag) => flag.startsWith('data:text/javascript,') && flag.includes('${AT_LOAD}'));
   if (at > 0) process.execArgv.splice(at - 1, 2);
@@ -83,8 +106,8 @@ if (isMainThread) {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined);
   process.once('uncaughtExceptionMonitor', ${AT_LOAD});
   if (${hasWorkerData}) {
-    threads.workerData = deserialize(readFileSync(${WORKER_DATA}));
-    closeSync(${WORKER_DATA});
+    threads.workerData = deserialize(readFileSync(${WORKER_DATA_FD}));
+    closeSync(${WORKER_DATA_FD});
     process.getBuiltinModule('node:module').syncBuiltinESMExports();
   }
   // Bun ends over a rejection without telling the listeners for errors.
@@ -92,21 +115,7 @@ if (isMainThread) {
     if (process.listenerCount('unhandledRejection') === 1) throw reason;
   });
   new Worker(${JSON.stringify(GUARD)}, { eval: true, execArgv: [], env: {}, name: 'rearguard guard' }).unref();
-  const inspector = ${waits} && process.getBuiltinModule('node:inspector');
+  const inspector = ${waitsForDebugger} && process.getBuiltinModule('node:inspector');
   if (inspector && !inspector.url()) inspector.open(undefined, undefined, true);
 }
 `;
-
-const { bun, deno } = process.versions;
-
-/**
- * The Deno arguments that run a file as Node would. Deno's own translation of Node flags does not support a preload.
- */
-const RUN_IN_DENO = ['run', '--allow-all', '--unstable-bare-node-builtins', '--unstable-detect-cjs'];
-
-/** The last flags before the file of a worker: they run the preload. With `waits`, it waits for a debugger. */
-export const preloadFlags = (isProgram: boolean, waits = false, hasWorkerData = false): readonly string[] => [
-  ...(deno ? RUN_IN_DENO : []),
-  bun || deno ? '--preload' : '--import',
-  `data:text/javascript,${encodeURIComponent(preload(isProgram, waits, hasWorkerData))}`,
-];

@@ -1,3 +1,5 @@
+// Starts a worker process for `isolation: 'process'`, and presents it to the pool as a thread.
+
 import type { Buffer } from 'node:buffer';
 import type { ChildProcess, SpawnOptions } from 'node:child_process';
 import { closeSync } from 'node:fs';
@@ -12,7 +14,7 @@ import { clearTimeout, setTimeout } from '../../../timers.js';
 import type { Killed, RawThread, ThreadEvents, ThreadOptions, ThreadSpec, WorkerCarrier } from '../../types.js';
 import { type DebugPort, takeDebugPort } from '../debugging.js';
 import { environmentOf, type WorkerEnvironment } from '../environment.js';
-import { DOWN, LIFELINE, UP, workerProcess } from '../marks.js';
+import { DOWN_FD, LIFELINE_FD, UP_FD, workerProcess } from '../marks.js';
 import {
   checkNestingDepth,
   findLoader,
@@ -27,6 +29,8 @@ import { HAS_GROUP, preloadFlags } from './preload.js';
 
 /** Time that a worker process may live on after it has closed its pipe to the pool, in ms. */
 const CLOSED_MS = 500;
+
+const CLOSED_PIPE = 'closed its connection to the pool';
 
 /** Prepares a worker process, which starts when its link asks for a thread. */
 export const openProcess = (slots: number): WorkerCarrier => new WorkerProcess(slots);
@@ -47,12 +51,12 @@ class WorkerProcess implements WorkerCarrier {
     if (source.kind !== 'url') throw new TypeError('a worker process needs the URL of a file, not a function');
     const file = resolveWorkerFile(source.url);
     checkNestingDepth(file);
-    const environment = environmentOf(options, true);
+    const environment = environmentOf(options, 'process');
     const leases = this.leaseFile.open();
     this.debugPort = takeDebugPort(environment);
     let child: ChildProcess;
     try {
-      child = start(file, options, environment, leases, this.debugPort);
+      child = spawnWorker(file, options, environment, leases, this.debugPort);
     } catch (error) {
       this.release();
       throw error;
@@ -85,7 +89,7 @@ class WorkerProcess implements WorkerCarrier {
 
   private post(message: unknown): void {
     const bytes = toBytes(message);
-    const down = this.child?.stdio[DOWN] as Writable | undefined;
+    const down = this.child?.stdio[DOWN_FD] as Writable | undefined;
     if (down?.writable) down.write(bytes);
   }
 
@@ -101,7 +105,7 @@ class WorkerProcess implements WorkerCarrier {
       for (const pipe of this.child?.stdio ?? []) pipe?.destroy();
       if (this.fatal) events.error(this.fatal.error);
       const killed = killedBy(end.signal);
-      events.exit(end.code ?? undefined, undefined, killed && hasClosed ? { ...killed, what: CLOSED } : killed);
+      events.exit(end.code ?? undefined, undefined, killed && hasClosed ? { ...killed, what: CLOSED_PIPE } : killed);
     };
     child.on('error', (error) => {
       // It did not start, so there is no `exit`.
@@ -111,7 +115,7 @@ class WorkerProcess implements WorkerCarrier {
       finish();
     });
     if (!this.child) return;
-    const up = child.stdio[UP] as Readable;
+    const up = child.stdio[UP_FD] as Readable;
     const reader = new MessageReader((message) => {
       const notice = noticeOf(message);
       if (notice?.type === 'no-solver') warnOfMissingSolver(notice.file, notice.reason);
@@ -120,7 +124,7 @@ class WorkerProcess implements WorkerCarrier {
     }, events.unreadable);
     up.on('data', (chunk: Buffer) => reader.push(chunk));
     // A pipe can fail when the process exits. The exit itself is reported separately.
-    for (const fd of [DOWN, UP, LIFELINE]) child.stdio[fd]?.on('error', () => undefined);
+    for (const fd of [DOWN_FD, UP_FD, LIFELINE_FD]) child.stdio[fd]?.on('error', () => undefined);
 
     child.once('exit', (code, signal) => {
       end = { code, signal };
@@ -142,7 +146,7 @@ class WorkerProcess implements WorkerCarrier {
   }
 }
 
-function start(
+function spawnWorker(
   file: URL,
   options: ThreadOptions,
   { flags, env, cwd }: WorkerEnvironment,
@@ -151,11 +155,12 @@ function start(
 ): ChildProcess {
   // Only the main process counts as the program, not a worker that runs the same file.
   const isProgram = !workerProcess() && isMainThread && isOwnEntry(file);
+  const hasWorkerData = options.workerData !== undefined;
   const loader = findLoader(file);
   const args = [
     ...[...flags, ...(debugPort?.flags ?? [])].flat(),
     ...limitFlags(options.resourceLimits),
-    ...preloadFlags(isProgram, debugPort?.waits, options.workerData !== undefined),
+    ...preloadFlags({ isProgram, waitsForDebugger: debugPort?.waits ?? false, hasWorkerData }),
     ...(loader ? [fileURLToPath(loader), loadRequest(file, options)] : [fileURLToPath(file)]),
   ];
   // The Electron executable behaves as Node only with this variable.
@@ -163,7 +168,7 @@ function start(
   // Loaded only now, because most pools have no processes.
   const { spawn } = process.getBuiltinModule('node:child_process');
   const { serialize } = process.getBuiltinModule('node:v8');
-  const dataFds = options.workerData === undefined ? [] : [openUnnamedFile(serialize(options.workerData))];
+  const dataFds = hasWorkerData ? [openUnnamedFile(serialize(options.workerData))] : [];
   try {
     return spawn(process.execPath, args, {
       __proto__: null,
@@ -192,16 +197,14 @@ function killGroup({ pid }: ChildProcess): void {
   }
 }
 
-const CLOSED = 'closed its connection to the pool';
-
 /** Likely causes of these signals, for error messages. */
-const HINTS: Partial<Record<NodeJS.Signals, string>> = {
+const SIGNAL_HINTS: Partial<Record<NodeJS.Signals, string>> = {
   SIGABRT: ', as after process.abort() or when its heap is full',
   SIGKILL: ', as when the memory of the machine or container is full',
 };
 
 const killedBy = (signal: NodeJS.Signals | null): Killed | undefined =>
-  signal ? { signal, what: `was killed by ${signal}${HINTS[signal] ?? ''}` } : undefined;
+  signal ? { signal, what: `was killed by ${signal}${SIGNAL_HINTS[signal] ?? ''}` } : undefined;
 
 /** Converts `resourceLimits` to the equivalent V8 flags. */
 function limitFlags(limits: ResourceLimits | undefined): string[] {

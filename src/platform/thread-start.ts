@@ -1,3 +1,6 @@
+// The steps of starting a thread that Node and browsers share: the thread accepts its role, and the pool disposes of a
+// worker that it cannot use.
+
 import { isThenable } from '../interop.js';
 import { encodeError } from '../protocol/errors.js';
 import type { Notice, StartFrame } from '../protocol/handshake.js';
@@ -31,19 +34,6 @@ export function acceptStart(control: Control, transport: Omit<WorkerChannel, 'li
   return (frame) => receive(frame);
 }
 
-/** A worker of Node, of the browser, or of a library that imitates one of them. */
-interface WorkerThread {
-  postMessage(data: unknown): void;
-  terminate(): unknown;
-  on?(event: 'error', listener: () => void): unknown;
-}
-
-function isWorkerThread(value: unknown): value is WorkerThread {
-  if (typeof value !== 'object' || value === null) return false;
-  const { postMessage, terminate } = value as Partial<WorkerThread>;
-  return typeof postMessage === 'function' && typeof terminate === 'function';
-}
-
 /**
  * Terminates a worker that was created by mistake, and returns whether the value was one. For a promise it returns
  * false, and terminates the worker once it is there.
@@ -58,4 +48,17 @@ export function terminateStrayWorker(created: unknown): boolean {
   created.on?.('error', () => undefined);
   new Promise((resolve) => resolve(created.terminate())).catch(() => undefined);
   return true;
+}
+
+/** A worker of Node, of the browser, or of a library that imitates one of them. */
+interface WorkerThread {
+  postMessage(data: unknown): void;
+  terminate(): unknown;
+  on?(event: 'error', listener: () => void): unknown;
+}
+
+function isWorkerThread(value: unknown): value is WorkerThread {
+  if (typeof value !== 'object' || value === null) return false;
+  const { postMessage, terminate } = value as Partial<WorkerThread>;
+  return typeof postMessage === 'function' && typeof terminate === 'function';
 }
