@@ -6,7 +6,7 @@ export { drainOnSignals } from '../pool/drain-on-signals.js';
 export { mapAsync } from '../pool/map-async.js';
 export { createPool } from '../pool/create-pool.js';
 export type { Pool } from '../pool/pool.js';
-export { namedSolver, spreadArgs, withPayload } from '../pool/solve-with.js';
+export { namedSolver, spreadArgs, withPayload } from '../pool/worker-adapters.js';
 export { workerPool } from '../pool/worker-pool.js';
 export { PoolObservable } from '../pool/worker-pool.js';
 
@@ -17,7 +17,7 @@ export type {
   StreamInfo,
   StreamMiddleware,
   StreamOptions,
-} from '../pool/stream-definition.js';
+} from '../pool/middleware.js';
 export { type ResultConsumer, type ResultSink, type SinkEvents, withNext } from '../results/sink.js';
 export { plainSource, SOURCE } from '../pool/stream-definition.js';
 export { taskError } from '../dispatch/task-lifecycle.js';

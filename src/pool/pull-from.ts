@@ -1,3 +1,5 @@
+// `pullFrom`: the head of a pipeline with backpressure.
+
 import { asapScheduler } from 'rxjs';
 import { captureContext } from '#platform';
 import { Outlet } from '../backpressure/outlet.js';
@@ -6,40 +8,6 @@ import { PausableEmitter } from '../scheduler/pausable-emitter.js';
 import type { Overflow, Scheduler } from '../scheduler/types.js';
 import { PausableObservable } from './pausable-observable.js';
 import { SOURCE, sourceFor } from './stream-definition.js';
-
-/** Options of `pullFrom`. */
-export interface PullFromOptions<T = unknown> {
-  /**
-   * What to do when an Observable that cannot be paused emits faster than its values are taken. Default: they are
-   * buffered, with a warning if the backlog grows large.
-   *
-   * ```marbles
-   * overflow: 'drop-oldest', limit 1
-   *
-   * scheduler  abcdefg(h|)
-   * worker 1   a====e=======h====----
-   * pool$      -----A-------E----(H|)
-   * ```
-   */
-  readonly overflow?: Overflow | undefined;
-  /**
-   * Receives each value that was taken from the source but never passed on, so that you can put it back: those that
-   * `overflow` drops, and those that are left when the stream ends early. It may be called after the end, if a pending
-   * read takes that long. Default: a graceful shutdown that leaves such values warns.
-   *
-   * If a pool follows directly, this receives every task that never entered the pool's queue, `PoolStatus.dropped` counts
-   * them, and an exception errors the stream while it is active. Otherwise, an exception becomes a warning. To include
-   * the values of other operators, wrap them too: `pullFrom(source$.pipe(map(parse)), { onDropped })`.
-   */
-  onDropped?(value: T): void;
-}
-
-const overflowRule: Rule<Overflow> = (given = {}, option) =>
-  nested<Overflow>({
-    strategy: optional(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer')),
-    bytes: optional(byteCount),
-    limit: optional(integerAtLeast(0)),
-  })(given, option);
 
 /**
  * Creates an Observable with backpressure: it reads a value from its source only when downstream has capacity. Use it
@@ -99,3 +67,37 @@ export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<N
     values$[Symbol.asyncIterator] = () => scheduler[Symbol.asyncIterator]();
   return Object.defineProperty(values$, SOURCE, { value: source });
 }
+
+/** Options of `pullFrom`. */
+export interface PullFromOptions<T = unknown> {
+  /**
+   * What to do when an Observable that cannot be paused emits faster than its values are taken. Default: they are
+   * buffered, with a warning if the backlog grows large.
+   *
+   * ```marbles
+   * overflow: 'drop-oldest', limit 1
+   *
+   * scheduler  abcdefg(h|)
+   * worker 1   a====e=======h====----
+   * pool$      -----A-------E----(H|)
+   * ```
+   */
+  readonly overflow?: Overflow | undefined;
+  /**
+   * Receives each value that was taken from the source but never passed on, so that you can put it back: those that
+   * `overflow` drops, and those that are left when the stream ends early. It may be called after the end, if a pending
+   * read takes that long. Default: a graceful shutdown that leaves such values warns.
+   *
+   * If a pool follows directly, this receives every task that never entered the pool's queue, `PoolStatus.dropped` counts
+   * them, and an exception errors the stream while it is active. Otherwise, an exception becomes a warning. To include
+   * the values of other operators, wrap them too: `pullFrom(source$.pipe(map(parse)), { onDropped })`.
+   */
+  onDropped?(value: T): void;
+}
+
+const overflowRule: Rule<Overflow> = (given = {}, option) =>
+  nested<Overflow>({
+    strategy: optional(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer')),
+    bytes: optional(byteCount),
+    limit: optional(integerAtLeast(0)),
+  })(given, option);

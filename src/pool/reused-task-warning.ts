@@ -1,14 +1,16 @@
+// The development warning for a task that is modified while it is queued.
+
 import { warnOnce } from '#platform';
 import type { HandoverWatch } from '../scheduler/types.js';
 import type { Task } from '../task.js';
 
 /** Every object is tracked until this many have been seen. */
-const FIRST = 128;
+const ALWAYS_TRACKED = 128;
 /**
  * After that, one object in this many is tracked for the next `ROTATION` tasks. Looking up every task would cost 30 ns
  * each.
  */
-const SAMPLE = 1024;
+const TRACK_ONE_IN = 1024;
 const ROTATION = 32;
 /** The approximate maximum number of values in a fingerprint. */
 const MAX_VALUES = 256;
@@ -34,8 +36,8 @@ export class ReuseWatch implements HandoverWatch {
 
   handed(value: unknown): void {
     if (typeof value !== 'object' || value === null || this.hasWarned) return;
-    const isFirst = ++this.count <= FIRST;
-    const sinceSample = this.count % SAMPLE;
+    const isFirst = ++this.count <= ALWAYS_TRACKED;
+    const sinceSample = this.count % TRACK_ONE_IN;
     if (!isFirst && sinceSample > ROTATION) return this.forget();
     const before = this.watched?.get(value);
     if (isFirst || sinceSample === 0 || before) this.compare(value, before);
@@ -60,7 +62,7 @@ export class ReuseWatch implements HandoverWatch {
       this.hasWarned = true;
       this.forget();
       warnOnce('REARGUARD_REUSED_TASK', () => REUSED);
-    } else if (before && this.count > FIRST) this.watched.delete(value);
+    } else if (before && this.count > ALWAYS_TRACKED) this.watched.delete(value);
     else this.watched.set(value, { fingerprint, pending: (before?.pending ?? 0) + 1, task: undefined });
   }
 }

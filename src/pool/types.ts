@@ -1,3 +1,5 @@
+// What a pool is made of. These types are separate so that its components need not import each other.
+
 import type { Observable, SchedulerLike } from 'rxjs';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observers.js';

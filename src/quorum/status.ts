@@ -1,36 +1,6 @@
+// The public types of `status$`.
+
 import type { MemberState } from './quorum.js';
-
-/**
- * Lifecycle phase of a pool: `new` (not started), `running`, `draining` (accepts no new tasks), then `stopped` or
- * `failed`. A pool never returns to an earlier phase, but each run of a `workerPool` starts from the beginning.
- */
-export type Phase = 'new' | 'running' | 'draining' | 'stopped' | 'failed';
-
-/** Status of one worker. */
-export interface WorkerStatus {
-  readonly id: number;
-  readonly state: MemberState;
-  /** Number of attempts that have ended, including those of tasks that were cancelled in the meantime. */
-  readonly tasks: number;
-  /** Milliseconds that the worker has spent running tasks. */
-  readonly busyTime: number;
-  /**
-   * Fraction of time that the worker recently spent running tasks, from 0 to 1. Measured over about three seconds, or
-   * longer if few tasks finish.
-   */
-  readonly utilization: number;
-}
-
-/**
- * Percentiles of a duration in milliseconds: 50, 90 and 99 % of the tasks took at most `p50`, `p90` and `p99`. These
- * are up to 5 % too high. `max` is the longest duration.
- */
-export interface Percentiles {
-  readonly p50: number;
-  readonly p90: number;
-  readonly p99: number;
-  readonly max: number;
-}
 
 /**
  * A snapshot of a pool's counters and metrics.
@@ -97,6 +67,38 @@ export interface PoolStatus {
   readonly utilization: number;
   /** Returns a one-line summary for logs, as in `String(status)`. A copy of the status does not have this method. */
   toString(): string;
+}
+
+/**
+ * Lifecycle phase of a pool: `new` (not started), `running`, `draining` (accepts no new tasks), then `stopped` or
+ * `failed`. A pool never returns to an earlier phase, but each run of a `workerPool` starts from the beginning.
+ */
+export type Phase = 'new' | 'running' | 'draining' | 'stopped' | 'failed';
+
+/** Status of one worker. */
+export interface WorkerStatus {
+  readonly id: number;
+  readonly state: MemberState;
+  /** Number of attempts that have ended, including those of tasks that were cancelled in the meantime. */
+  readonly tasks: number;
+  /** Milliseconds that the worker has spent running tasks. */
+  readonly busyTime: number;
+  /**
+   * Fraction of time that the worker recently spent running tasks, from 0 to 1. Measured over about three seconds, or
+   * longer if few tasks finish.
+   */
+  readonly utilization: number;
+}
+
+/**
+ * Percentiles of a duration in milliseconds: 50, 90 and 99 % of the tasks took at most `p50`, `p90` and `p99`. These
+ * are up to 5 % too high. `max` is the longest duration.
+ */
+export interface Percentiles {
+  readonly p50: number;
+  readonly p90: number;
+  readonly p99: number;
+  readonly max: number;
 }
 
 /** The counts and durations of one named solver. They mean the same as those of the whole pool. */

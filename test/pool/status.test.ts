@@ -3,14 +3,8 @@ import { createPool, type PoolStatus, pullFrom, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { ignoreElements, lastValueFrom, merge, NEVER, of, retry, Subject, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import {
-  INITIAL_STATUS,
-  type PlainStatus,
-  statusStream,
-  statusText,
-  ThroughputMeter,
-  withText,
-} from '../../src/pool/status.js';
+import { type PlainStatus, ThroughputMeter } from '../../src/pool/metrics.js';
+import { INITIAL_STATUS, statusStream, statusText, withText } from '../../src/pool/status.js';
 import type { Phase } from '../../src/quorum/status.js';
 import { all } from '../support/pools.js';
 

@@ -3,7 +3,8 @@ import { asyncScheduler, concat, EMPTY, NEVER, Observable, of, range, Subject, s
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { OverflowError } from '../../src/errors.js';
 import { fromDemand, openDemand } from '../../src/scheduler/from-demand.js';
-import { fromObservable, OverflowBuffer } from '../../src/scheduler/from-observable.js';
+import { fromObservable } from '../../src/scheduler/from-observable.js';
+import { OverflowBuffer } from '../../src/scheduler/overflow-buffer.js';
 import type { Overflow } from '../../src/scheduler/types.js';
 import { runs } from '../support/property-runs.js';
 import { waitFor } from '../support/wait-for.js';

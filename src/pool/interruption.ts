@@ -1,0 +1,50 @@
+// The reasons for a graceful shutdown, and the error that reports what it has left undone.
+
+import type { EarlyEnd } from '../backpressure/types.js';
+import { PoolClosedError, type StreamCounts } from '../errors.js';
+
+export const CLOSED: EarlyEnd = { description: 'the pool was closed' };
+
+export const DRAIN_CALLED: EarlyEnd = { description: 'drain() was called', isWanted: true };
+
+/** Adds to a shutdown request the error with which waiting tasks are cancelled. */
+export const withCause = ({
+  description,
+}: Pick<EarlyEnd, 'description'>): Required<Pick<EarlyEnd, 'description' | 'cause'>> => ({
+  description,
+  cause: new PoolClosedError(`${description} before this task started`),
+});
+
+/** The progress of an interrupted stream, and the work that it left unfinished. */
+export interface Shortfall {
+  readonly counts: StreamCounts;
+  /** Whether the scheduler has ended. */
+  readonly isAtEnd: boolean;
+  readonly cancelledTasks: readonly unknown[];
+}
+
+/** Returns the error of a stream that was ended early, or undefined if the stream is complete. */
+export function incompleteError(
+  { description, cause }: EarlyEnd,
+  { counts, isAtEnd, cancelledTasks }: Shortfall,
+): PoolClosedError | undefined {
+  const { pulled, enqueued, done, failed, cancelled } = counts;
+  if (isAtEnd && cancelled === 0) return undefined;
+  const before = isAtEnd
+    ? 'before all tasks of this stream were done'
+    : 'before the scheduler of this stream had finished';
+  const of = `${formatTasks(pulled)} pulled${enqueued > 0 ? ` and ${formatTasks(enqueued)} enqueued` : ''}`;
+  return new PoolClosedError(
+    `${description} ${before}: of ${of}, ${formatCount(done)} done, ${formatCount(failed)} failed, ${formatCount(cancelled)} cancelled`,
+    {
+      counts,
+      cancelledTasks,
+      ...(cause && { cause }),
+    },
+  );
+}
+
+export const interruptionWarning = ({ message }: PoolClosedError): string =>
+  `${message}. To handle this, set the onInterrupted option.`;
+const formatCount = (count: number): string => count.toLocaleString('en-US');
+const formatTasks = (count: number): string => `${formatCount(count)} ${count === 1 ? 'task' : 'tasks'}`;

@@ -1,0 +1,53 @@
+// The interface through which the journal and the NATS queue take part in a stream:
+//
+//   scheduler → session.open → dispatcher and workers → session.sink → ordering, processResult → consumer
+//
+// To learn when the consumer has finished with a result, a session attaches a `Ticket` to it.
+
+import type { CheckedSolveOptions } from '../options/schema.js';
+import type { Adapters, CheckedWorker } from '../options/worker.js';
+import type { Serializer } from '../protocol/serializer.js';
+import type { ResultConsumer, ResultSink, SinkEvents } from '../results/sink.js';
+import type { OpenSource, Overflow } from '../scheduler/types.js';
+
+/** Wraps both ends of a stream. It is the `journal` option or, without one, the `SOURCE` of the scheduler. */
+export interface StreamMiddleware {
+  /**
+   * Called once, when the stream is defined. It must not acquire resources, because the stream may never run.
+   *
+   * @throws OptionError: the middleware does not support the stream.
+   */
+  wrapStream(stream: StreamInfo): CreateSession;
+}
+
+/** Called for each subscription to the stream. */
+export type CreateSession = () => MiddlewareSession;
+
+/** The part of a middleware that belongs to one subscription. */
+export interface MiddlewareSession {
+  /** Called first. Returns the sink that receives all outcomes, and passes them on to the one that `make` creates. */
+  sink(make: MakeSink, target: ResultConsumer, events: SinkEvents): ResultSink;
+  /** Called in place of `StreamInfo.open`, so that the session can skip tasks or add some. */
+  readonly open: OpenSource<unknown>;
+}
+
+/** Creates the pool's own sink, which orders, processes and buffers the results for `target`. */
+export type MakeSink = (target: ResultConsumer, options: StreamOptions, events: SinkEvents) => ResultSink;
+
+export type StreamOptions = CheckedSolveOptions<unknown, unknown> & Pick<Adapters, 'solver' | 'payload'>;
+
+/** A scheduler with its validated options. */
+export interface StreamInfo {
+  /** The scheduler as it was given. */
+  readonly scheduler: unknown;
+  readonly open: OpenSource<unknown>;
+  readonly overflow: Overflow | undefined;
+  readonly options: StreamOptions;
+  readonly poolOptions: {
+    readonly worker: CheckedWorker;
+    readonly serializer?: Serializer | undefined;
+    readonly queueCapacity: number | undefined;
+  };
+  /** Number of results that may wait for the consumer before the stream slows down. */
+  readonly maxWaitingResults: number;
+}
