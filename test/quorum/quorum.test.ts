@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Worker } from 'node:worker_threads';
-import { workerPool } from 'rearguard';
+import { type Quorum, workerPool } from 'rearguard';
 import { BehaviorSubject, type Observable, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Member, type MemberState, Members, quorumOf } from '../../src/quorum/quorum.js';
@@ -119,4 +119,33 @@ describe('members', () => {
     worker$.next('idle');
     expect(quorums.at(-1)?.members).toMatchObject([{ state: 'stopping' }]);
   });
+});
+
+it.each(['early', 'late'])('completes only after a subscriber that came %s has seen all stopped', async (when) => {
+  const pool$ = workerPool({ scheduler: echoes(4), worker: anyWorker, size: 2 });
+  let latest: Quorum | undefined;
+  let atTheEnd: string[] | undefined;
+  const watch = () => pool$.quorum$.subscribe((quorum) => (latest = quorum));
+  const isStopping = until(pool$.quorum$, (quorum) => workersIn(quorum, 'stopping').length > 0);
+  const watching = when === 'early' ? watch() : isStopping.then(watch);
+  const complete = (): void => {
+    atTheEnd = latest?.allStopped ? latest.members.map(({ id, state }) => `${id} ${state}`) : undefined;
+  };
+  await Promise.all([all(pool$.pipe(tap({ complete }))), watching]);
+  expect(atTheEnd).toEqual(['worker-1 stopped', 'worker-2 stopped', 'scheduler-1 stopped']);
+});
+
+it('does not close while a member of the quorum has not stopped', async () => {
+  const pool = open({ size: 1 });
+  const { members, changed } = pool.core.parts;
+  const member$ = new BehaviorSubject<MemberState>('stopping');
+  members.add('scheduler', 99, member$);
+  const closing = closed(pool);
+  await until(pool.quorum$, (quorum) =>
+    quorum.members.every(({ kind, state }) => kind !== 'worker' || state === 'stopped'),
+  );
+  expect(pool.core.hasStopped).toBe(false);
+  member$.next('stopped');
+  changed();
+  await closing;
 });
