@@ -1,32 +1,49 @@
 // Import rules for src, checked by `npm run arch`. docs/architecture.md explains them.
 
-/** The folders that each core folder may import code or only types from, in addition to `base` and `platform`. */
-const CORE = {
-  platform: {},
-  worker: {},
-  pipeline: {},
-  quorum: {},
-  workers: { code: ['worker'] },
-  results: { types: ['pipeline'] },
-  scheduler: { code: ['workers', 'pipeline'], types: ['results'] },
-  dispatch: { types: ['workers', 'results'] },
-  pool: { code: ['scheduler', 'dispatch', 'workers', 'quorum', 'results', 'worker', 'pipeline'] },
+/**
+ * The folders from which each folder of the core may import code. Types may come from any folder.
+ * A row names only rows below it, so the folders form no cycle.
+ */
+// biome-ignore format: a table
+const CODE_IMPORTS = {
+  pool:         ['scheduler', 'dispatch', 'results', 'backpressure', 'workers', 'quorum', 'options', 'platform', 'threads-js', 'protocol'],
+  scheduler:    ['backpressure', 'workers', 'options', 'platform', 'protocol'],
+  dispatch:     ['options', 'platform', 'protocol'],
+  results:      ['backpressure', 'platform', 'protocol'],
+  backpressure: ['platform', 'protocol'],
+  workers:      ['solver', 'platform', 'threads-js', 'protocol'],
+  solver:       ['platform', 'protocol'],
+  quorum:       [],
+  options:      ['platform', 'protocol'],
+  platform:     ['threads-js', 'protocol'],
+  'threads-js': ['protocol'],
+  protocol:     [],
 };
-const EXTENSION = '^src/pool/(extension|internals)\\.ts$';
 
-const folders = (...names) => `^src/(${names.join('|')})/`;
-const outside = (...paths) => ({ path: '^src/', pathNot: paths });
+/** The folders from which add-ons may import code directly. The rest of the core is behind `ADDON_API`. */
+const OPEN_TO_ADDONS = ['options', 'platform', 'protocol'];
+const ADDON_API = '^src/addons/(core|internals)\\.ts$';
+
+/** Modules that every folder may use, and that use no folder themselves. The last two are `#development`. */
+const SHARED = '^src/(collections|errors|interop|task|timers|platform/development|platform/production)\\.ts$';
+const ENTRY_POINTS = '^src/(|solver/|addons/[^/]+/)index\\.ts$';
+
+const pathOf = (folder) => (folder === 'pool' ? '^src/(pool/|topology\\.ts$)' : `^src/${folder}/`);
+const folders = (...names) => names.map(pathOf);
+const outside = (...paths) => ({ path: '^src/', pathNot: paths.flat() });
+const code = (to) => ({ ...to, dependencyTypesNot: ['type-only'] });
 const forbid = (name, from, to) => ({ name, severity: 'error', from, to });
 const SRC = { path: '^src/' };
 
 /** @type {import('dependency-cruiser').IConfiguration} */
 module.exports = {
   forbidden: [
+    // This includes cycles of type imports.
     forbid('no-cycles', SRC, { circular: true }),
     forbid('no-unresolved-imports', SRC, { couldNotResolve: true }),
-    forbid('no-entry-point-imports', SRC, { path: '^src/[^/]+$' }),
+    forbid('no-entry-point-imports', SRC, { path: ENTRY_POINTS }),
     forbid('no-development-files', SRC, {
-      path: '^(test|bench|examples|scripts|build|dist)/',
+      path: '^(test|compat|bench|docs|examples|scripts|build|dist)/',
       pathNot: '^dist/report/',
     }),
     // The package.json of this folder only sets the module type, and lists no dependencies.
@@ -35,49 +52,51 @@ module.exports = {
       dependencyTypesNot: ['npm', 'npm-peer'],
     }),
 
-    forbid('unlisted-folder', { path: '^src/.+/', pathNot: folders('base', 'addons', ...Object.keys(CORE)) }, {}),
-    forbid('base-imports', { path: folders('base') }, outside(folders('base'))),
-    ...Object.entries(CORE).flatMap(([name, { code = [], types = [] }]) => [
-      forbid(`${name}-imports`, { path: folders(name) }, outside(folders('base', 'platform', name, ...code, ...types))),
-      forbid(
-        `${name}-type-imports`,
-        { path: folders(name) },
-        { path: folders('base/types', ...types), dependencyTypesNot: ['type-only'] },
-      ),
-    ]),
-    forbid('worker-code-only-inline', { path: folders('workers'), pathNot: '/inline/' }, { path: folders('worker') }),
-
-    forbid(
-      'addons-use-extension',
-      { path: folders('addons') },
-      outside(folders('base', 'platform', 'addons'), EXTENSION),
+    // The core.
+    forbid('unlisted-folder', outside(SHARED, ENTRY_POINTS, folders('addons', ...Object.keys(CODE_IMPORTS))), {}),
+    forbid('shared-imports', { path: SHARED }, code(outside(SHARED))),
+    ...Object.entries(CODE_IMPORTS).map(([name, allowed]) =>
+      forbid(`${name}-imports`, { path: pathOf(name) }, code(outside(SHARED, folders(name, ...allowed)))),
     ),
-    forbid('extension-only-for-addons', outside(folders('addons')), { path: EXTENSION }),
-    forbid('internals-are-private', outside(folders('addons/(cli|testing|threads)')), {
-      path: '^src/pool/internals\\.ts$',
+    // These two run a solver on the main thread.
+    forbid(
+      'solver-code-only-inline',
+      { path: pathOf('workers'), pathNot: '/(inline-link|threads-js-bridge)\\.ts$' },
+      code({ path: pathOf('solver') }),
+    ),
+
+    // Add-ons.
+    forbid('core-needs-no-addon', outside(folders('addons')), { path: pathOf('addons') }),
+    forbid(
+      'addons-use-their-api',
+      { path: pathOf('addons'), pathNot: ADDON_API },
+      code(outside(SHARED, folders('addons', ...OPEN_TO_ADDONS))),
+    ),
+    forbid('internals-are-private', outside(folders('addons/cli', 'addons/testing')), {
+      path: '^src/addons/internals\\.ts$',
     }),
     forbid(
       'independent-addons',
-      { path: '^src/addons/([^/]+)/', pathNot: folders('addons/cli') },
-      { path: folders('addons'), pathNot: '^src/addons/$1/' },
-    ),
-    forbid('nats-is-optional', outside('^src/nats\\.ts$', folders('addons/(nats|cli)')), {
-      path: [folders('addons/nats'), '@nats-io/'],
-    }),
-    forbid(
-      'threads-js-is-wrapped',
-      outside('^src/threads\\.ts$', folders('platform/(browser|node/require-threads)', 'addons/threads')),
-      {
-        path: 'node_modules/threads/',
-      },
+      { path: '^src/addons/([^/]+)/', pathNot: pathOf('addons/cli') },
+      { path: '^src/addons/[^/]+/', pathNot: '^src/addons/$1/' },
     ),
 
-    // These keep Node out of browser bundles.
-    forbid('no-node-builtins', outside(folders('platform/node', 'addons/(journal|nats|monitor/report|plugin|cli)')), {
-      dependencyTypes: ['core'],
+    // Third-party packages.
+    forbid('nats-is-optional', outside(folders('addons/nats', 'addons/cli')), {
+      path: [pathOf('addons/nats'), '@nats-io/'],
     }),
+    forbid('threads-js-is-wrapped', outside(folders('platform/browser', 'platform/node/require-threads')), {
+      path: 'node_modules/threads/',
+    }),
+
+    // These keep Node out of browser bundles.
+    forbid(
+      'no-node-builtins',
+      outside(folders('platform/node', 'addons/(cli|journal|nats|plugin|report)'), '^src/addons/require-package\\.ts$'),
+      { dependencyTypes: ['core'] },
+    ),
     forbid('use-platform-alias', outside(folders('platform')), {
-      path: '^src/platform/[^/]+/(node|browser)-(main|worker)\\.ts$',
+      path: '^src/platform/(node|browser)/(main|worker)\\.ts$',
       dependencyTypesNot: ['aliased', 'type-only'],
     }),
   ],
@@ -87,7 +106,7 @@ module.exports = {
     doNotFollow: { path: 'node_modules' },
     enhancedResolveOptions: {
       exportsFields: ['exports'],
-      conditionNames: ['import', 'require', 'node', 'default', 'types'],
+      conditionNames: ['@rearguard/source', 'import', 'require', 'node', 'default', 'types'],
       mainFields: ['module', 'main', 'types'],
     },
   },
