@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { createPool, fromDemand, mapAsync, pullFrom, type Scheduler, solveWith, workerPool } from 'rearguard';
 import { concatMap, delay, filter, from, take, tap } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { drawMarbles } from '../../scripts/draw-marbles.mjs';
+import { drawMarbles } from '../../docs/site/draw-marbles.mjs';
 import { FRAME_MS, letters, MarbleRecorder, pulled, type Script } from './marbles/recorder.js';
 import { referenceDiagrams } from './marbles/reference-diagrams.js';
 import { filesIn, PAGES, read, root } from './pages.js';
@@ -205,10 +205,18 @@ const diagrams: Record<string, (recorder: MarbleRecorder) => Promise<string>> = 
   },
 };
 
+/** The diagrams that pages embed. Only these have an image in the repository, because the site draws the others. */
+const embedded = new Set(
+  PAGES.flatMap((page) =>
+    [...read(page).matchAll(/!\[[^\]]+\]\(\S*marbles\/([\w-]+)\.svg\)/g)].map(([, name]) => name),
+  ),
+);
+
 describe.each(Object.entries(diagrams))('the marble diagram %s', (name, shoot) => {
   it('shows what happens, frame by frame', async () => {
     const text = await shoot(new MarbleRecorder());
     await expect(text).toMatchFileSnapshot(fileURLToPath(new URL(`${DIAGRAMS}/${name}.txt`, root)));
+    if (!embedded.has(name)) return;
     await expect(drawMarbles(text)).toMatchFileSnapshot(fileURLToPath(new URL(`${DIAGRAMS}/${name}.svg`, root)));
   });
 });
@@ -220,15 +228,12 @@ const comments = filesIn('src', '.ts').flatMap((file) =>
   })),
 );
 
-it('every diagram source has an image, and is used somewhere', () => {
+it('every diagram is used somewhere, and has an image if a page embeds it', () => {
   const names = Object.keys(diagrams).sort();
   expect(filesIn(DIAGRAMS, '.txt')).toEqual(names.map((name) => `${DIAGRAMS}/${name}.txt`).sort());
-  expect(filesIn(DIAGRAMS, '.svg')).toEqual(names.map((name) => `${DIAGRAMS}/${name}.svg`).sort());
-  const shown = PAGES.flatMap((page) =>
-    [...read(page).matchAll(/!\[[^\]]+\]\(\S*marbles\/([\w-]+)\.svg\)/g)].map(([, name]) => name),
-  );
+  expect(filesIn(DIAGRAMS, '.svg')).toEqual([...embedded].map((name) => `${DIAGRAMS}/${name}.svg`).sort());
   const inComments = names.filter((name) => comments.some(({ text }) => text === read(`${DIAGRAMS}/${name}.txt`)));
-  expect([...new Set([...shown, ...inComments])].sort()).toEqual(names);
+  expect([...new Set([...embedded, ...inComments])].sort()).toEqual(names);
 });
 
 it('has diagrams in doc comments', () => {

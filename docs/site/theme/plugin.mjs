@@ -5,7 +5,7 @@ import { readFileSync, renameSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Application, Converter, DefaultTheme, JSX, MarkdownEvent, PageEvent, RendererEvent } from 'typedoc';
-import { drawMarbles } from '../../../scripts/draw-marbles.mjs';
+import { drawMarbles } from '../draw-marbles.mjs';
 import { hideOpaqueDefinitions } from './opaque-types.mjs';
 import { GROUPS, PAGES } from './page-order.mjs';
 import { documented, pagesByUse, regroup } from './reference-groups.mjs';

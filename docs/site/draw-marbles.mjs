@@ -1,10 +1,9 @@
-// Draws the marble diagrams of the documentation: docs/assets/marbles/*.txt into *.svg, for light and dark pages.
-//   node scripts/draw-marbles.mjs
+// Draws a marble diagram as SVG, for light and dark pages. The site draws those of doc comments while it is built.
+// Only the pictures that Markdown pages embed are committed, so that a Git host can show them.
 //
-// A diagram is a title, an empty line, and rows that begin in the same column. A letter is a task and its capital is the result. `|` is the end, `#` an error,
-// `!` a call, and `(…)` groups events of one moment. In a row with `=` a letter begins a bar, which ends before `-`, at the next letter, or in failure at `!`.
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { pathToFileURL } from 'node:url';
+// A diagram is a title, an empty line, and rows that begin in the same column. A letter is a task and its capital is
+// the result. `|` is the end, `#` an error, `!` a call, and `(…)` groups events of one moment. In a row with `=` a
+// letter begins a bar, which ends before `-`, at the next letter, or in failure at `!`.
 
 const COLUMN = 20;
 const ROW = 40;
@@ -199,16 +198,4 @@ function barsIn(body, frameAt) {
   });
   if (open) bars.push({ ...open, to: frameAt[body.length], failed: false });
   return bars;
-}
-
-if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
-  const folder = new URL('../docs/assets/marbles/', import.meta.url);
-  const names = readdirSync(folder).filter((name) => name.endsWith('.txt'));
-  for (const name of names) {
-    writeFileSync(
-      new URL(name.replace(/txt$/, 'svg'), folder),
-      drawMarbles(readFileSync(new URL(name, folder), 'utf8')),
-    );
-  }
-  console.log(`${names.length} diagrams drawn into docs/assets/marbles`);
 }
