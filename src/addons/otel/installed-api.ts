@@ -1,7 +1,9 @@
+// `#opentelemetry` in Node, which says what to install if the package is missing. Bundlers and browsers load the
+// package itself.
+
 import type * as Api from '@opentelemetry/api';
 import { requirePackage } from '../require-package.js';
 
-// Node loads this module for `#opentelemetry`. Bundlers and browsers load the package itself.
 const api = requirePackage('rearguard/otel', '@opentelemetry/api') as typeof Api;
 
 export const context: typeof Api.context = api.context;

@@ -1,30 +1,17 @@
+// `trace`: streams the attempts of a run into a file that Perfetto and Chrome can show.
+
 import { closeSync, writeSync } from 'node:fs';
 import { describeThrown, originalError } from '../../errors.js';
 import type { Phase } from '../../quorum/status.js';
 import {
-  type Attempt,
   AttemptObserver,
   observeInto,
   openOutput,
   type Reportable,
   type RunEvents,
+  type TimedAttempt,
   taskText,
 } from './attempts.js';
-
-/** Maximum number of attempts written as individual events. Trace viewers become slow with more. */
-const MAX_INDIVIDUAL_EVENTS = 500_000;
-/** The length in ms at which an event for merged attempts is written. */
-const SUMMARY_MS = 10;
-const CHUNK = 64 * 1024;
-/**
- * Attempts that follow each other may seem to overlap by this much, in µs, because their times come from two clocks. Viewers
- * would draw them as one inside the other.
- */
-const OVERLAP_US = 500;
-/** Maximum number of rows for a worker that runs tasks concurrently. */
-const MAX_ROWS = 1_000;
-
-const threadIdOf = (lane: number, row: number): number => lane * MAX_ROWS + row + 1;
 
 /**
  * Writes a timeline of a run in the Trace Event Format: open the file with https://ui.perfetto.dev, or in Chrome with
@@ -53,6 +40,20 @@ export function trace(pool: Reportable, file: string | URL): () => void {
   };
 }
 
+/** Maximum number of attempts written as individual events. Trace viewers become slow with more. */
+const MAX_INDIVIDUAL_EVENTS = 500_000;
+/** The length in ms at which an event for merged attempts is written. */
+const SUMMARY_MS = 10;
+/** The text is written once it is longer than this. */
+const FLUSH_LENGTH = 64 * 1024;
+/**
+ * Attempts that follow each other may seem to overlap by this much, in µs, because their times come from two clocks.
+ * Viewers would draw them as one inside the other.
+ */
+const OVERLAP_US = 500;
+/** Maximum number of rows for a worker that runs tasks concurrently. */
+const MAX_ROWS = 1_000;
+
 interface Summary {
   readonly from: number;
   to: number;
@@ -64,7 +65,7 @@ export class TraceWriter implements RunEvents {
   private readonly file: number;
   private readonly maxIndividualEvents: number;
   private text = '[\n{"name":"process_name","ph":"M","pid":1,"args":{"name":"rearguard"}}';
-  private single = 0;
+  private individualEvents = 0;
   /** For each row of each lane, when its last event has ended, in µs. */
   private readonly rows: number[][] = [];
   private readonly summaries: (Summary | undefined)[] = [];
@@ -74,11 +75,11 @@ export class TraceWriter implements RunEvents {
     this.maxIndividualEvents = maxIndividualEvents;
   }
 
-  readonly attempt = (attempt: Attempt): void => {
+  readonly attempt = (attempt: TimedAttempt): void => {
     const { lane, from, to, end, task, failure } = attempt;
-    if (this.single >= this.maxIndividualEvents && end === 'done' && to - from < SUMMARY_MS)
+    if (this.individualEvents >= this.maxIndividualEvents && end === 'done' && to - from < SUMMARY_MS)
       return this.summarize(lane, from, to);
-    this.single++;
+    this.individualEvents++;
     const args = {
       task: taskText(task.value),
       attempt: failure?.attempt ?? task.attempts + 1,
@@ -127,8 +128,8 @@ export class TraceWriter implements RunEvents {
   }
 
   /**
-   * Returns the row of an event, and its times in whole microseconds. Events of one row may not overlap, so tasks that run at
-   * the same time get rows of their own.
+   * Returns the row of an event, and its times in whole microseconds. Events of one row may not overlap, so tasks that
+   * run at the same time get rows of their own.
    */
   private placeOf(lane: number, from: number, to: number): { ts: number; dur: number; tid: number } {
     this.rows[lane] ??= [];
@@ -148,7 +149,7 @@ export class TraceWriter implements RunEvents {
 
   private write(event: object): void {
     this.text += `,\n${JSON.stringify(event)}`;
-    if (this.text.length > CHUNK) this.flush('');
+    if (this.text.length > FLUSH_LENGTH) this.flush('');
   }
 
   private flush(end: string): void {
@@ -156,3 +157,5 @@ export class TraceWriter implements RunEvents {
     this.text = '';
   }
 }
+
+const threadIdOf = (lane: number, row: number): number => lane * MAX_ROWS + row + 1;

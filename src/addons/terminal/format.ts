@@ -1,3 +1,5 @@
+// Formats numbers, rates and durations for the progress display and the command line.
+
 import prettyMs from 'pretty-ms';
 
 const grouped = new Intl.NumberFormat('en');

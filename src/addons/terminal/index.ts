@@ -13,10 +13,10 @@ export type {
   SolverStatus,
   WorkerStatus,
 } from '../../quorum/status.js';
-export type { ProgressScreen } from './show-progress.js';
 export {
   type Progress,
   type ProgressOptions,
+  type ProgressScreen,
   showProgress,
   type Watchable,
 } from './show-progress.js';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { type Attempt, AttemptObserver, type RunEvents } from '../../../src/addons/report/attempts.js';
+import { AttemptObserver, type RunEvents, type TimedAttempt } from '../../../src/addons/report/attempts.js';
 import { errorLocation, withLocation } from '../../../src/addons/report/error-location.js';
 import { type RunRecord, RunRecorder, TimeSeries } from '../../../src/addons/report/report.js';
 import { TaskError } from '../../../src/errors.js';
@@ -12,7 +12,7 @@ describe('the timeline of attempts', () => {
   afterEach(() => void vi.useRealTimers());
 
   interface Run {
-    readonly attempts: Pick<Attempt, 'lane' | 'from' | 'to' | 'end'>[];
+    readonly attempts: Pick<TimedAttempt, 'lane' | 'from' | 'to' | 'end'>[];
     readonly losses: [lane: number, from: number, at: number, reason: string][];
     phase: string | undefined;
   }
@@ -117,7 +117,7 @@ describe('the timeline of attempts', () => {
 
 describe('the recorder', () => {
   const taskOf = (value: unknown): Task => ({ value }) as Task;
-  const attempt = (from: number, ms: number, rest: Partial<Attempt> = {}): Attempt => ({
+  const attempt = (from: number, ms: number, rest: Partial<TimedAttempt> = {}): TimedAttempt => ({
     lane: 0,
     from,
     to: from + ms,
@@ -126,7 +126,7 @@ describe('the recorder', () => {
     ...rest,
   });
 
-  function recordOf(attempts: Iterable<Attempt>, ms: number): RunRecord {
+  function recordOf(attempts: Iterable<TimedAttempt>, ms: number): RunRecord {
     const records: RunRecord[] = [];
     const recorder = new RunRecorder((record) => records.push(record));
     for (const each of attempts) recorder.attempt(each);
@@ -156,7 +156,7 @@ describe('the recorder', () => {
 
     it('does not grow with the number of tasks', () => {
       const error = new Error('x'.repeat(10_000));
-      function* many(): Generator<Attempt> {
+      function* many(): Generator<TimedAttempt> {
         for (let n = 0; n < 50_000; n++) {
           const isSlow = n % 100 === 0;
           yield attempt(n, isSlow ? 5 + n / 1_000 : 0.5, { lane: n % 4, task: taskOf('task '.repeat(1_000)) });
