@@ -1,4 +1,4 @@
-// All that add-ons may use of the core, apart from `base` and `platform`. `npm run arch` enforces this.
+// The parts of the pool that add-ons may use, gathered in one place. `npm run arch` keeps them from importing others.
 // biome-ignore-all assist/source/organizeImports: the exports are grouped by purpose.
 
 // The public API, which add-ons cannot import from an entry point.
@@ -7,10 +7,9 @@ export { mapAsync } from '../pool/map-async.js';
 export { createPool } from '../pool/create-pool.js';
 export type { Pool } from '../pool/pool.js';
 export { namedSolver, spreadArgs, withPayload } from '../pool/worker-adapters.js';
-export { workerPool } from '../pool/worker-pool.js';
-export { PoolObservable } from '../pool/worker-pool.js';
+export { PoolObservable, workerPool } from '../pool/worker-pool.js';
 
-// Wrapping a stream (`journal`, `nats`, `cli`). Start with `streams/middleware.ts`.
+// Wrapping a stream (`journal`, `nats`, `cli`). Start with `StreamMiddleware`.
 export type {
   MakeSink,
   MiddlewareSession,
@@ -23,9 +22,8 @@ export { plainSource, SOURCE } from '../pool/stream-definition.js';
 export { taskError } from '../dispatch/task-lifecycle.js';
 export { serializerRule } from '../options/worker.js';
 
-// Providing workers (`nats`). Start with `workers/link/link.ts`.
-export type { ExternalWorker } from '../workers/link.js';
-export type { Link, LinkEvents, Loss } from '../workers/link.js';
+// Providing workers (`nats`). Start with `Link`.
+export type { ExternalWorker, Link, LinkEvents, Loss } from '../workers/link.js';
 
 // Running tasks for a caller in another process (`nats`).
 export { CHILD_TASK_ERROR } from '../pool/calls.js';

@@ -1,3 +1,5 @@
+// Stores any cloneable value as JSON text, which stays readable in SQL wherever JSON can represent the value.
+
 import { deserialize, serialize } from 'node:v8';
 import { loadedSerializers } from '#platform';
 import { describeThrown, RearguardError } from '../../errors.js';
@@ -18,10 +20,6 @@ type SerializedText = readonly [value: unknown, positions?: readonly number[]];
 
 /** The key of a wrapper for the output of the `serializer` option. */
 const ENCODED = '$encoded';
-
-let serializers: Serializers | undefined;
-const threadsJs = (): Serializers => (serializers ??= loadedSerializers());
-
 /** Deeper values are packed, because parsers of JSON have limits. */
 const MAX_DEPTH = 24;
 /** From this length, listing the keys of an array takes longer than `hasOnlyIndexKeys`. */
@@ -40,6 +38,31 @@ export function toText(value: unknown, serializer?: Serializer): string {
   if (serializer) return `{"${ENCODED}":${packedText(encodeWith(serializer, value))}}`;
   return serializedText(value) ?? packedText(value);
 }
+
+/** Restores a value from the parsed text of `toText`. */
+export function fromText(parsed: unknown, serializer?: Serializer): unknown {
+  if (isEncoded(parsed)) {
+    try {
+      if (serializer) return decodeWith(serializer, fromText(parsed[ENCODED]));
+    } catch (cause) {
+      const message = `the serializer cannot decode a value in the journal: ${describeThrown(cause)}`;
+      throw new RearguardError(message, { cause });
+    }
+    throw new RearguardError('the journal was written with a serializer: use readJournal(path, { serializer })');
+  }
+  if (isSerialized(parsed)) {
+    const [text, positions] = parsed[SERIALIZED];
+    const encoded = fromText(text) as unknown[];
+    for (const at of positions ?? []) encoded[at] = threadsJs().deserialize(encoded[at]);
+    return positions ? encoded : threadsJs().deserialize(encoded);
+  }
+  if (!isPacked(parsed)) return parsed;
+  const [bytes, natives] = parsed[PACKED].map((text) => Buffer.from(text as string, 'base64'));
+  return bytes && unpack(natives ? [bytes, ...(deserialize(natives) as unknown[])] : bytes);
+}
+
+let serializers: Serializers | undefined;
+const threadsJs = (): Serializers => (serializers ??= loadedSerializers());
 
 function packedText(value: unknown): string {
   const packed = pack(value, { remote: 'a journal' });
@@ -65,28 +88,6 @@ function serializedText(value: unknown): string | undefined {
   const encoded = value.map(serialized);
   const positions = [...encoded.keys()].filter((at) => !Object.is(encoded[at], value[at]));
   return positions.length > 0 ? `{"${SERIALIZED}":[${packedText(encoded)},[${positions}]]}` : undefined;
-}
-
-/** Restores a value from the parsed text of `toText`. */
-export function fromText(parsed: unknown, serializer?: Serializer): unknown {
-  if (isEncoded(parsed)) {
-    try {
-      if (serializer) return decodeWith(serializer, fromText(parsed[ENCODED]));
-    } catch (cause) {
-      const message = `the serializer cannot decode a value in the journal: ${describeThrown(cause)}`;
-      throw new RearguardError(message, { cause });
-    }
-    throw new RearguardError('the journal was written with a serializer: use readJournal(path, { serializer })');
-  }
-  if (isSerialized(parsed)) {
-    const [text, positions] = parsed[SERIALIZED];
-    const encoded = fromText(text) as unknown[];
-    for (const at of positions ?? []) encoded[at] = threadsJs().deserialize(encoded[at]);
-    return positions ? encoded : threadsJs().deserialize(encoded);
-  }
-  if (!isPacked(parsed)) return parsed;
-  const [bytes, natives] = parsed[PACKED].map((text) => Buffer.from(text as string, 'base64'));
-  return bytes && unpack(natives ? [bytes, ...(deserialize(natives) as unknown[])] : bytes);
 }
 
 const base64 = ({ buffer, byteOffset, length }: Uint8Array): string =>

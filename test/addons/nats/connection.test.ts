@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { warnOfOutages } from '../../../src/addons/nats/connect.js';
-import { checkServerVersion } from '../../../src/addons/nats/options.js';
+import { checkServerVersion } from '../../../src/addons/nats/errors.js';
 import { pass } from '../../support/fake-time.js';
 import { warnings } from '../../support/warnings.js';
 

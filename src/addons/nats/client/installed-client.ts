@@ -1,7 +1,8 @@
+// Node loads this module for `#nats-client`. Bundlers load the package itself.
+
 import type * as Transport from '@nats-io/transport-node';
 import { requireClient } from './require-client.js';
 
-// Node loads this module for `#nats-client`. Bundlers load the package itself.
 const transport = requireClient('@nats-io/transport-node') as typeof Transport;
 
 export const connect: typeof Transport.connect = transport.connect;

@@ -1,7 +1,8 @@
+// Node loads this module for `#nats-jetstream`. Bundlers load the package itself.
+
 import type * as JetStream from '@nats-io/jetstream';
 import { requireClient } from './require-client.js';
 
-// Node loads this module for `#nats-jetstream`. Bundlers load the package itself.
 const client = requireClient('@nats-io/jetstream') as typeof JetStream;
 
 export const jetstream: typeof JetStream.jetstream = client.jetstream;

@@ -1,7 +1,8 @@
+// Node loads this module for `#nats-obj`. Bundlers load the package itself.
+
 import type * as Obj from '@nats-io/obj';
 import { requireClient } from './require-client.js';
 
-// Node loads this module for `#nats-obj`. Bundlers load the package itself.
 const client = requireClient('@nats-io/obj') as typeof Obj;
 
 export const Objm: typeof Obj.Objm = client.Objm;

@@ -1,3 +1,5 @@
+// Loads the packages of the NATS client, which are optional.
+
 import { requirePackage } from '../../require-package.js';
 
 const PACKAGES = ['@nats-io/transport-node', '@nats-io/jetstream', '@nats-io/obj'] as const;

@@ -1,3 +1,6 @@
+// The transport of a remote pool: a stream for chunks, subjects for reports and broadcasts, and an object store for
+// messages that exceed the server's limit.
+
 import { randomUUID } from 'node:crypto';
 import { deserialize, serialize } from 'node:v8';
 import type { ObjectStore } from '@nats-io/obj';
@@ -6,200 +9,37 @@ import { noop, Subscription } from 'rxjs';
 import { Objm } from '#nats-obj';
 import { warnOnce } from '#platform';
 import { describeThrown } from '../../../errors.js';
-import { cloneError } from '../../../protocol/clone-error.js';
-import { encodeError } from '../../../protocol/errors.js';
-import type { EncodedError } from '../../../protocol/frames.js';
-import { pack, snapshot } from '../../../protocol/pack-values.js';
-import { detach } from '../../../protocol/transfer.js';
-import type { CloneRules, Packed } from '../../../protocol/value-format.js';
-import { type Clients, Connection, REQUEST_TIMEOUT_MS } from '../connection.js';
-import { FetchLoop } from '../fetch-loop.js';
-import { ConnectionError, type NatsOptions } from '../options.js';
+import { type Clients, JetStreamConnection, REQUEST_TIMEOUT_MS } from '../connection.js';
+import { ConnectionError } from '../errors.js';
+import { FetchLoop, type MessageLease } from '../fetch-loop.js';
+import type { NatsOptions } from '../options.js';
+import { ensureConsumer, ManagedStream, maxBodyBytes, NANOS_PER_MS, publish, publishTimeout } from '../streams.js';
 import {
-  ensureConsumer,
-  type Lease,
-  ManagedStream,
-  maxBodyBytes,
-  NANOS_PER_MS,
-  publish,
-  publishTimeout,
-} from '../streams.js';
+  type Broadcasts,
+  type CallerReply,
+  type ChunkAddress,
+  type MachineReport,
+  PROTOCOL_VERSION,
+  type WireTask,
+} from './protocol.js';
 
-interface Bucket {
-  readonly name: string;
-  readonly replicas: number;
-  /** In nanoseconds. */
-  readonly ttl: number;
-}
-
-/** Holds messages above the server's `max_payload` in an object store, which is created on first use. */
-export class LargeMessages {
-  private store: ObjectStore | undefined;
-  private readonly connection: Connection;
-  private readonly bucket: Bucket;
-
-  constructor(connection: Connection, bucket: Bucket) {
-    this.connection = connection;
-    this.bucket = bucket;
-  }
-
-  /** Returns the name of the new object. */
-  async put(body: Uint8Array): Promise<string> {
-    const name = randomUUID();
-    await this.connection.request('store a large value for', async (clients, isRetry) => {
-      const store = await this.open(clients, isRetry);
-      await store.putBlob({ name }, body);
-    });
-    return name;
-  }
-
-  /** Returns undefined if the object was deleted or has expired. */
-  get(name: string): Promise<Uint8Array | undefined> {
-    return this.connection.request('read a large value for', async (clients, isRetry) => {
-      const store = await this.open(clients, isRetry);
-      const object = await store.get(name);
-      // The stream reports the same error.
-      object?.error.catch(() => undefined);
-      return object ? readAll(object.data) : undefined;
-    });
-  }
-
-  async delete(name: string): Promise<void> {
-    await this.store?.delete(name);
-  }
-
-  private async open({ js }: Clients, isRetry: boolean): Promise<ObjectStore> {
-    const { name, ...options } = this.bucket;
-    if (isRetry || !this.store) this.store = await new Objm(js).create(name, options);
-    return this.store;
-  }
-}
-
-/** Unlike `getBlob`, this gives up if the data stops, as it does when the object is deleted during the download. */
-async function readAll(data: ReadableStream<Uint8Array>): Promise<Uint8Array> {
-  const parts: Uint8Array[] = [];
-  const stalled = new AbortController();
-  const watchdog = setTimeout(() => stalled.abort(new Error('the download has stalled')), REQUEST_TIMEOUT_MS);
-  const write = (part: Uint8Array): void => {
-    parts.push(part);
-    watchdog.refresh();
-  };
-  await data.pipeTo(new WritableStream({ write }), { signal: stalled.signal }).finally(() => clearTimeout(watchdog));
-  return Buffer.concat(parts);
-}
-
-// The messages between a caller (`remote`) and the machines (`serve`).
-//
-//   caller ── chunk of tasks ──► JetStream ──► machine     at least once
-//   caller ◄────────────── claim ───────────── machine     before it starts a task
-//   caller ◄────────────── reports ─────────── machine     then it acknowledges the chunk
-//
-// JetStream shares the chunks out, and redelivers those of a dead machine. The caller alone knows which tasks are still
-// wanted. So a chunk that is delivered again, was cancelled or has outlived its caller starts nothing that it should not.
-
-/** How often a machine announces itself and reports on each chunk, and how often a caller checks its chunks. */
-export const HEARTBEAT_MS = 1_000;
-
-/** Identifies a chunk. */
-export interface ChunkAddress {
-  readonly caller: string;
-  readonly chunk: number;
-  /** Its task may have crashed machines, so nothing may run beside it. */
-  readonly isExclusive: boolean;
-}
-
-/** A task in a chunk. Its id is unique within its caller. */
-export type WireTask = [id: number, value: Packed, solver: string | undefined];
-
-export type WireResult = [id: number, value: Packed, runTime: number];
-export type WireFailure = [id: number, error: EncodedError, runTime: number];
-
-export interface MachineStatus {
-  readonly id: string;
-  /** Number of tasks that it runs at a time; 0 while it is closing, paused or without workers. */
-  readonly slots: number;
-  /** Number of tasks that it would like in one chunk. */
-  readonly chunkSize: number;
-  /** It has started and solved a task since its last failure. */
-  readonly isHealthy: boolean;
-}
-
-/** A request from a machine to a caller. It is idempotent. */
-export interface Report {
-  /** Only the machine that has claimed a chunk may run its tasks and send updates. */
-  readonly type: 'claim' | 'update';
-  readonly chunk: number;
-  readonly machine: MachineStatus;
-  readonly results: readonly WireResult[];
-  readonly failures: readonly WireFailure[];
-  /** Tasks that the machine will not run. */
-  readonly returned: readonly number[];
-}
-
-/** The caller's answer to a report. */
-export interface Reply {
-  /** The tasks of the chunk that the caller still expects from this machine. */
-  readonly wanted: readonly number[];
-  /** Another machine has to finish the chunk, so this one must not acknowledge it. */
-  readonly isForOthers: boolean;
-  /** Milliseconds for which the machine should not fetch, because tasks that failed on it have succeeded elsewhere. */
-  readonly backoff: number;
-}
-
-/** Best-effort messages to all callers or all machines. Heartbeats make up for those that are lost. */
-export interface Broadcasts {
-  readonly callers: MachineStatus;
-  readonly machines:
-    | { readonly type: 'discover' }
-    | { readonly type: 'cancel'; readonly caller: string; readonly ids: readonly number[] }
-    | { readonly type: 'closed'; readonly caller: string };
-}
-
-const REMOTE = 'another machine';
-
-/**
- * Serializes a value as it is at this moment, by the same rules as for a worker process.
- *
- * @throws DOMException: `DataCloneError`, with the path of the part that cannot be cloned.
- */
-export function packValue(root: 'task' | 'result', value: unknown, cloneWarning?: CloneRules['cloneWarning']): Packed {
-  try {
-    return detach(pack(value, { cloneWarning, remote: REMOTE }, undefined, root));
-  } catch (thrown) {
-    throw cloneError(root, value, thrown);
-  }
-}
-
-export const packError = (thrown: unknown): EncodedError =>
-  encodeError(thrown, (field) => snapshot('error', field, { remote: REMOTE }));
-
-/** Must change with the messages in protocol.ts and with the format of packed values. */
-const PROTOCOL_VERSION = 1;
 /** What a dead process has left on the server expires after this time. A live caller sends its chunks again. */
 const MAX_AGE_MS = 3_600_000;
 /** The server keeps each message id in memory for this long. A duplicate that comes later is harmless. */
 const DUPLICATE_WINDOW_MS = 10_000;
 
 /** A chunk that the server has delivered to this machine. */
-export interface Delivery extends ChunkAddress {
-  readonly lease: Pick<Lease, 'deliveries' | 'ack' | 'nak'>;
+export interface ChunkDelivery extends ChunkAddress {
+  readonly lease: Pick<MessageLease, 'deliveries' | 'ack' | 'nak'>;
   /** Returns undefined if the tasks are no longer available. */
   read(): Promise<readonly WireTask[] | undefined>;
 }
 
-/** Holds either a message or the name of the object that contains it. */
-interface Envelope<M> {
-  readonly message?: M;
-  readonly object?: string;
-}
-
-const encode = (envelope: Envelope<unknown>): Uint8Array => serialize([PROTOCOL_VERSION, envelope]);
-
-/** Carries the messages of protocol.ts over NATS. */
-export class Broker {
+/** Carries the messages between callers and machines over NATS. */
+export class ChunkBroker {
   readonly name: string;
   private readonly prefix: string;
-  private readonly connection: Connection;
+  private readonly connection: JetStreamConnection;
   private readonly stream: ManagedStream;
   private readonly large: LargeMessages;
   private readonly subscriptions = new Subscription();
@@ -214,7 +54,7 @@ export class Broker {
     const ttl = MAX_AGE_MS * NANOS_PER_MS;
     this.name = name;
     this.prefix = `rearguard.remote.${name}`;
-    this.connection = new Connection(connection, `the remote pool ${name}`);
+    this.connection = new JetStreamConnection(connection, `the remote pool ${name}`);
     this.stream = new ManagedStream(this.connection, {
       name: `rearguard-remote-${name}`,
       subjects: [`${this.prefix}.tasks.*.*.*`],
@@ -243,7 +83,7 @@ export class Broker {
     isWanted: () => boolean,
   ): Promise<() => void> {
     const subject = `${this.prefix}.tasks.${caller}.${chunk}.${isExclusive ? 'exclusive' : 'shared'}`;
-    const { body, release } = await this.fit(encode({ message: tasks }));
+    const { body, release } = await this.fit(encodeEnvelope({ message: tasks }));
     await this.connection.request('send tasks to', async (clients, isRetry) => {
       if (!isWanted()) return;
       if (isRetry) await this.stream.ensure(clients);
@@ -265,7 +105,7 @@ export class Broker {
     if (this.clients) this.cleanUp(this.clients.jsm.streams.purge(this.stream.name, { filter }));
   }
 
-  consume(ackWait: number | undefined, demand: () => number, receive: (delivery: Delivery) => void): FetchLoop {
+  consume(ackWait: number | undefined, demand: () => number, receive: (delivery: ChunkDelivery) => void): FetchLoop {
     return new FetchLoop(this.connection, {
       setup: async (clients) => {
         await this.stream.ensure(clients);
@@ -279,13 +119,13 @@ export class Broker {
   }
 
   /** Sends a report once. `not connected` means that the server knows no such caller. */
-  async report(caller: string, report: Report): Promise<Reply | 'not connected' | 'no answer'> {
+  async report(caller: string, report: MachineReport): Promise<CallerReply | 'not connected' | 'no answer'> {
     const { nc } = this.clients as Clients;
-    const encoded = encode({ message: report });
+    const encoded = encodeEnvelope({ message: report });
     const { body, release } = await this.fit(encoded);
     try {
       const { data } = await nc.request(`${this.prefix}.reports.${caller}`, body, { timeout: publishTimeout(encoded) });
-      return this.decode<Reply>(data).message ?? 'no answer';
+      return this.decode<CallerReply>(data).message ?? 'no answer';
     } catch (error) {
       return (error as { isNoResponders?(): boolean }).isNoResponders?.() ? 'not connected' : 'no answer';
     } finally {
@@ -293,16 +133,16 @@ export class Broker {
     }
   }
 
-  answerReports(caller: string, answer: (report: Report) => Reply): void {
-    this.subscribe<Report>(`reports.${caller}`, (report, request) => {
+  answerReports(caller: string, answer: (report: MachineReport) => CallerReply): void {
+    this.subscribe<MachineReport>(`reports.${caller}`, (report, request) => {
       this.lastReplySubject = request.reply;
-      request.respond(encode({ message: answer(report) }));
+      request.respond(encodeEnvelope({ message: answer(report) }));
     });
   }
 
   broadcast<To extends keyof Broadcasts>(to: To, message: Broadcasts[To]): void {
     try {
-      this.clients?.nc.publish(`${this.prefix}.${to}`, encode({ message }));
+      this.clients?.nc.publish(`${this.prefix}.${to}`, encodeEnvelope({ message }));
     } catch {
       // Broadcasts are best-effort, and the next request reports a closed connection.
     }
@@ -352,7 +192,7 @@ export class Broker {
   private async fit(body: Uint8Array): Promise<{ body: Uint8Array; release(): void }> {
     if (body.length <= this.maxBodyBytes) return { body, release: noop };
     const object = await this.large.put(body);
-    return { body: encode({ object }), release: () => this.cleanUp(this.large.delete(object)) };
+    return { body: encodeEnvelope({ object }), release: () => this.cleanUp(this.large.delete(object)) };
   }
 
   private async read<M>(body: Uint8Array): Promise<M | undefined> {
@@ -362,13 +202,15 @@ export class Broker {
     return stored && this.decode<M>(stored).message;
   }
 
-  private decode<M>(body: Uint8Array): Envelope<M> {
+  private decode<M>(body: Uint8Array): BrokerEnvelope<M> {
     try {
-      const [version, envelope] = deserialize(body) as [number, Envelope<M>];
+      const [version, envelope] = deserialize(body) as [number, BrokerEnvelope<M>];
       if (version !== PROTOCOL_VERSION) throw new Error(`its protocol version is ${version}, not ${PROTOCOL_VERSION}`);
       return envelope;
     } catch (error) {
-      const warning = `${this.connection.label} ignores a message that it cannot read: use the same version of rearguard on all machines (${describeThrown(error)})`;
+      const warning =
+        `${this.connection.label} ignores a message that it cannot read: use the same version of rearguard ` +
+        `on all machines (${describeThrown(error)})`;
       warnOnce('REARGUARD_UNREADABLE_MESSAGE', () => warning, this.name);
       return {};
     }
@@ -380,6 +222,77 @@ export class Broker {
     this.cleanups.add(settled);
   }
 }
+
+interface Bucket {
+  readonly name: string;
+  readonly replicas: number;
+  /** In nanoseconds. */
+  readonly ttl: number;
+}
+
+/** Holds messages above the server's `max_payload` in an object store, which is created on first use. */
+class LargeMessages {
+  private store: ObjectStore | undefined;
+  private readonly connection: JetStreamConnection;
+  private readonly bucket: Bucket;
+
+  constructor(connection: JetStreamConnection, bucket: Bucket) {
+    this.connection = connection;
+    this.bucket = bucket;
+  }
+
+  /** Returns the name of the new object. */
+  async put(body: Uint8Array): Promise<string> {
+    const name = randomUUID();
+    await this.connection.request('store a large value for', async (clients, isRetry) => {
+      const store = await this.open(clients, isRetry);
+      await store.putBlob({ name }, body);
+    });
+    return name;
+  }
+
+  /** Returns undefined if the object was deleted or has expired. */
+  get(name: string): Promise<Uint8Array | undefined> {
+    return this.connection.request('read a large value for', async (clients, isRetry) => {
+      const store = await this.open(clients, isRetry);
+      const object = await store.get(name);
+      // The stream reports the same error.
+      object?.error.catch(() => undefined);
+      return object ? readAll(object.data) : undefined;
+    });
+  }
+
+  async delete(name: string): Promise<void> {
+    await this.store?.delete(name);
+  }
+
+  private async open({ js }: Clients, isRetry: boolean): Promise<ObjectStore> {
+    const { name, ...options } = this.bucket;
+    if (isRetry || !this.store) this.store = await new Objm(js).create(name, options);
+    return this.store;
+  }
+}
+
+/** Unlike `getBlob`, this gives up if the data stops, as it does when the object is deleted during the download. */
+async function readAll(data: ReadableStream<Uint8Array>): Promise<Uint8Array> {
+  const parts: Uint8Array[] = [];
+  const stalled = new AbortController();
+  const watchdog = setTimeout(() => stalled.abort(new Error('the download has stalled')), REQUEST_TIMEOUT_MS);
+  const write = (part: Uint8Array): void => {
+    parts.push(part);
+    watchdog.refresh();
+  };
+  await data.pipeTo(new WritableStream({ write }), { signal: stalled.signal }).finally(() => clearTimeout(watchdog));
+  return Buffer.concat(parts);
+}
+
+/** Holds either a message or the name of the object that contains it. */
+interface BrokerEnvelope<M> {
+  readonly message?: M;
+  readonly object?: string;
+}
+
+const encodeEnvelope = (envelope: BrokerEnvelope<unknown>): Uint8Array => serialize([PROTOCOL_VERSION, envelope]);
 
 function addressOf(subject: string): ChunkAddress {
   const [caller = '', chunk, mode] = subject.split('.').slice(-3);
