@@ -19,8 +19,8 @@ type Binary = Record<'byteLength' | 'size' | Dimension, number> & { readonly dat
  * pixel or an audio sample counts as four bytes.
  */
 export function binaryBytes(value: object): number | undefined {
-  // Views of one buffer usually follow each other, so each counts with its part.
-  if (ArrayBuffer.isView(value)) return binaryBytes(value.buffer) && value.byteLength;
+  // Views of one buffer usually follow each other, so each counts with its part. Shared memory has no size.
+  if (ArrayBuffer.isView(value)) return binaryBytes(value.buffer) ? value.byteLength : 0;
   const binary = value as Binary;
   switch (platformClassOf(value)) {
     case 'ArrayBuffer':

@@ -43,7 +43,8 @@ function contentBytes(value: object, budget: number, seen: Set<object>): number 
     const entries = value[Symbol.iterator]();
     const first = Array.from({ length: Math.min(value.size, maxMembers) }, () => entries.next().value);
     const members = value instanceof Map ? first.flat() : first;
-    return first.length && (contentBytes(members, budget, seen) * value.size) / first.length;
+    if (first.length === 0) return 0;
+    return (contentBytes(members, budget, seen) * value.size) / first.length;
   }
   const keys = Array.isArray(value) ? undefined : Object.getOwnPropertyNames(value);
   const nested: { readonly member: object; readonly weight: number }[] = [];

@@ -46,15 +46,8 @@ export function canRead(serializer: Serializer | undefined, sample: SerializerSa
 
 /** Returns the error to report if the serializers of the pool and the worker do not match. */
 export function serializerMismatch(serializer: Serializer | undefined, info: SerializerInfo): OptionError | undefined {
-  const { sample, isThreadsJs } = info;
-  if (canRead(serializer, sample, 'worker')) return undefined;
-  let reason = !serializer
-    ? 'is missing: the worker has one, and the pool needs the same'
-    : isThreadsJs
-      ? 'must be omitted, because the worker calls expose of threads.js: use registerSerializer, or exposeSolver'
-      : sample === undefined
-        ? 'is missing in the worker file: write exposeSolver(solve, { serializer }), or export it from a plain module'
-        : 'differs from that of the worker, or keeps state between values, as with structures or sequential of msgpackr: give both the same one, synchronous and without state';
+  if (canRead(serializer, info.sample, 'worker')) return undefined;
+  let reason = mismatchReason(serializer, info);
   try {
     if (serializer) decodeWith(serializer, unpack(sampleOf(serializer, 'pool')));
   } catch (thrown) {
@@ -81,3 +74,15 @@ export function cloneOption(option: string, value: unknown, rules: CloneRules, s
  * Each side uses different keys, so that a stateful serializer cannot learn the other side's keys from its own sample.
  */
 const sampleValue = (side: Side): object => ({ [side]: [1, 0.5, 'é', true, null] });
+
+function mismatchReason(serializer: Serializer | undefined, { sample, isThreadsJs }: SerializerInfo): string {
+  if (!serializer) return 'is missing: the worker has one, and the pool needs the same';
+  if (isThreadsJs)
+    return 'must be omitted, because the worker calls expose of threads.js: use registerSerializer, or exposeSolver';
+  if (sample === undefined)
+    return 'is missing in the worker file: write exposeSolver(solve, { serializer }), or export it from a plain module';
+  return (
+    'differs from that of the worker, or keeps state between values, as with structures or sequential of msgpackr: ' +
+    'give both the same one, synchronous and without state'
+  );
+}

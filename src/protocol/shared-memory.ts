@@ -14,7 +14,7 @@ export interface SharedCells {
 export interface SharedMemory extends SharedCells {
   /** Where the worker writes its outbox. */
   readonly outbox: Uint8Array;
-  /** Creates the outbox bytes starting at `from`, and the new state, visible to the main thread. */
+  /** Makes the outbox bytes starting at `from`, and the new state, visible to the main thread. */
   publish(from: number, state: number): void;
   /** Copies the first bytes of the outbox. */
   copyOutbox(length: number): Uint8Array;
