@@ -1,5 +1,8 @@
 import type { EventLoop } from './scheduler/types.js';
 
+/** A longer delay overflows the 32 bits of a timer, which then fires at once. */
+export const MAX_DELAY_MS: number = 2 ** 31 - 1;
+
 /**
  * Returns the original of a global that a test may already have replaced. Sinon, Jest and Vitest all use
  * `@sinonjs/fake-timers`, whose fakes refer to a clock that keeps the originals.

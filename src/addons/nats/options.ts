@@ -2,15 +2,8 @@
 
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
 import { OptionError } from '../../errors.js';
-import {
-  invalidOption,
-  isRecord,
-  MAX_DELAY_MS,
-  optional,
-  type Rule,
-  type Rules,
-  satisfying,
-} from '../../options/rules.js';
+import { invalidOption, isRecord, optional, type Rule, type Rules, satisfying } from '../../options/rules.js';
+import { MAX_DELAY_MS } from '../../timers.js';
 
 /** The options that identify a queue on a NATS server. */
 export interface NatsOptions {
