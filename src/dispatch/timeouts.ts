@@ -20,29 +20,26 @@ const DEBUGGER_POLL_MS = 1_000;
 /** Rounding can leave a remainder so small that the next check would come at the same time. */
 const EPSILON_MS = 0.001;
 
-/**
- * The leases (task assignments) that a worker is running, by their tags in shared memory. They are unknown without
- * shared memory.
- */
-type Running = ReadonlyMap<number, RunningLease> | undefined;
-
-const findLease = (running: Running, lease: LeaseId): RunningLease | undefined => running?.get(tagOf(lease));
-
-/** What terminating a worker would mean for its tasks that were not aborted. */
-interface OtherTasks {
-  readonly canRerun: boolean;
+/** What one check has found out about a worker. */
+interface Inspection {
+  readonly worker: WorkerLeases;
+  /** The leases (task assignments) that it is running, by their tags in shared memory. Unknown without that. */
+  readonly running: ReadonlyMap<number, RunningLease> | undefined;
+  /** Whether its tasks that were not aborted could run again if it were terminated. */
+  readonly canRerunOthers: boolean;
+  /** Whether one of those tasks may not have started. */
   readonly hasUnstarted: boolean;
-  /** The highest lease that may be running. */
+  /** The highest lease of those tasks that may be running. */
   readonly lastStarted: LeaseId | undefined;
 }
 
-function otherTasks(state: DispatchState, { tasks }: WorkerLeases, running: Running): OtherTasks {
-  const started = tasks.filter(({ lease }) => (running ? findLease(running, lease) : state.concurrency > 1));
-  return {
-    canRerun: tasks.every(canRerun),
-    hasUnstarted: tasks.some(({ lease }) => !findLease(running, lease)),
-    lastStarted: started.at(-1)?.lease,
-  };
+/** A time at which a worker is terminated, unless it has stopped an aborted task by then. */
+interface Deadline {
+  /** 0 once it has passed. */
+  readonly leftMs: number;
+  readonly reason: string;
+  /** It holds only if the worker does not answer a ping either. */
+  readonly needsPing?: boolean;
 }
 
 /** Fails attempts that exceed their timeout, and terminates workers that do not stop an aborted task. */
@@ -91,107 +88,118 @@ export class Watchdog {
 
   /** Returns why the worker must be terminated, if it must. */
   private checkWorker(worker: WorkerLeases): string | undefined {
-    const leases = this.state.control.running(worker.id);
-    const running = leases && new Map(leases.map((lease) => [lease.tag, lease]));
-    const others = otherTasks(this.state, worker, running);
+    const inspection = inspect(this.state, worker);
+    const { running } = inspection;
     let violation: string | undefined;
-    for (const [lease, abandoned] of worker.abandoned)
-      violation ??= this.checkAbandoned(worker, lease, abandoned, running, others);
-    for (const task of [...worker.tasks])
-      if (task.timeout !== undefined) violation ??= this.checkTask(worker, task, task.timeout, running);
+    for (const [lease, abandoned] of worker.abandoned) violation ??= this.checkAbandoned(inspection, lease, abandoned);
+    for (const task of [...worker.tasks]) {
+      if (violation || task.timeout === undefined) continue;
+      const started = findLease(running, task.lease);
+      if (running && !started) violation = this.checkUnstarted(inspection, task, task.timeout);
+      else this.checkTimeout(worker, task, task.timeout, started);
+    }
     return violation;
   }
 
-  private checkTask(worker: WorkerLeases, task: Task, timeout: number, running: Running): string | undefined {
+  /** If a worker runs nothing and yet does not start a task, something else blocks its thread. */
+  private checkUnstarted({ worker, running }: Inspection, task: Task, timeout: number): string | undefined {
+    this.checkAgainIn(timeout);
+    if (running?.size) return undefined;
+    const limit = Math.max(timeout, this.graceMs);
+    const leftMs = this.timeLeftUnlessDebugging(limit, Math.max(task.leasedAt, worker.lastFrameAt));
+    if (leftMs === 0) return `it did not start a task within ${limit} ms`;
+    this.checkAgainIn(leftMs);
+    return undefined;
+  }
+
+  /** Ends an attempt that has exceeded its timeout. */
+  private checkTimeout(worker: WorkerLeases, task: Task, timeout: number, started: RunningLease | undefined): void {
     const { state } = this;
-    const started = findLease(running, task.lease);
-    if (running && !started) {
-      state.checkTimeoutsBy(state.now + timeout);
-      // If the worker runs nothing and yet does not start the task, something else blocks its thread.
-      const limit = Math.max(timeout, this.graceMs);
-      const isStarved = running.size === 0 && this.hasElapsed(limit, Math.max(task.leasedAt, worker.lastFrameAt));
-      return isStarved && !this.isDebugging() ? `it did not start a task within ${limit} ms` : undefined;
-    }
     const runTime = this.runTime(task.leasedAt, started);
     // The clock of a task stops while it waits for credit.
-    if (started?.waitsAfterMs !== undefined && runTime < timeout)
-      state.checkTimeoutsBy(state.now + Math.max(10, timeout / 8));
-    else if (this.hasElapsed(timeout, state.now - runTime) && !this.isDebugging()) {
-      const error = timeoutError(task);
-      abort(state, worker, [task], 'timeout', error);
-      retryOrFail(state, task, error, error, runTime);
+    if (started?.waitsAfterMs !== undefined && runTime < timeout) return this.checkAgainIn(Math.max(10, timeout / 8));
+    const leftMs = this.timeLeftUnlessDebugging(timeout, state.now - runTime);
+    if (leftMs > 0) return this.checkAgainIn(leftMs);
+    const error = timeoutError(task);
+    abort(state, worker, [task], 'timeout', error);
+    retryOrFail(state, task, error, error, runTime);
+  }
+
+  /** Returns the reason of a deadline that an aborted task has missed. Otherwise, it waits for the next one. */
+  private checkAbandoned(inspection: Inspection, lease: LeaseId, abandoned: AbandonedLease): string | undefined {
+    const isQueued = isQueuedInWorker(inspection, lease, this.state.concurrency);
+    if (isQueued || abandoned.cause === 'cancel') this.checkAgainIn(POLL_MS);
+    // The worker will skip this task when it reaches it, and the tasks ahead of it have their own timeouts.
+    if (isQueued) return undefined;
+    const deadlines = this.deadlinesOf(inspection, lease, abandoned);
+    const missed = deadlines.find(({ leftMs }) => leftMs === 0);
+    if (missed) return missed.reason;
+    for (const { leftMs, needsPing } of deadlines) {
+      if (needsPing) this.ping(inspection.worker);
+      this.checkAgainIn(leftMs);
     }
     return undefined;
   }
 
-  private checkAbandoned(
-    worker: WorkerLeases,
-    lease: LeaseId,
-    { task, leasedAt, at, cause }: AbandonedLease,
-    running: Running,
-    others: OtherTasks,
-  ): string | undefined {
+  /** Lists the deadlines that apply to an aborted task now. It changes nothing. */
+  private deadlinesOf(inspection: Inspection, lease: LeaseId, abandoned: AbandonedLease): Deadline[] {
     const { state, graceMs, cancelGraceMs } = this;
+    const { worker, running, canRerunOthers, lastStarted } = inspection;
+    const { task, leasedAt, at, cause } = abandoned;
+    const isCancelled = cause === 'cancel';
     const started = findLease(running, lease);
-    const isQueued = running
-      ? !started && running.size > 0
-      : (worker.tasks[state.concurrency - 1]?.lease ?? Infinity) < lease;
-    if (isQueued || cause === 'cancel') state.checkTimeoutsBy(state.now + POLL_MS);
-    // The worker will skip this task when it reaches it, and the tasks ahead of it have their own timeouts.
-    if (isQueued) return undefined;
-
+    const mayBeRunning = started !== undefined || !running;
     // Without shared memory, it has started at the latest when the task before it ended.
-    const runTime = !running && state.concurrency === 1 ? state.now - worker.activeAt : this.runTime(leasedAt, started);
-    const isRunning = started !== undefined || !running;
-    const since = Math.max(at, isRunning ? state.now - runTime : worker.lastFrameAt);
-    const overdue = (ms: number): string => `it did not stop an aborted task within ${ms} ms`;
-    const limit = cause === 'cancel' ? state.options.stopTimeout : graceMs;
-    if (this.hasElapsed(limit, since)) return overdue(limit);
-    if (!isRunning) return undefined;
-    if (
-      cause === 'cancel' &&
-      task.timeout !== undefined &&
-      this.hasElapsed(task.timeout + graceMs, state.now - runTime)
-    )
-      return overdue(graceMs);
+    const startedAt =
+      !running && state.concurrency === 1 ? worker.activeAt : state.now - this.runTime(leasedAt, started);
+    const since = Math.max(at, mayBeRunning ? startedAt : worker.lastFrameAt);
 
+    const limit = isCancelled ? state.options.stopTimeout : graceMs;
+    const deadlines = [stopWithin(limit, this.timeLeft(limit, since))];
+    if (mayBeRunning && isCancelled && task.timeout !== undefined)
+      deadlines.push(stopWithin(graceMs, this.timeLeft(task.timeout + graceMs, startedAt)));
     // The shorter limits are not worth failing another task.
-    if (!others.canRerun) return undefined;
-    const isUnabortable = started && worker.ignoresAbort && !worker.closable.has(lease);
-    if (isUnabortable && this.hasElapsed(UNABORTABLE_GRACE_MS, since)) return 'its task was aborted';
+    if (!mayBeRunning || !canRerunOthers) return deadlines;
+
+    if (started && worker.ignoresAbort && !worker.closable.has(lease))
+      deadlines.push({ leftMs: this.timeLeft(UNABORTABLE_GRACE_MS, since), reason: 'its task was aborted' });
     // Without shared memory, a busy solver cannot see the abort, and would take a core from the pool that follows.
-    if (!running && this.hasRealWorkers && state.control.isStopping && this.ignoresPing(worker, cancelGraceMs))
-      return overdue(cancelGraceMs);
-    const blocksOtherTasks =
-      cause === 'cancel' && this.delaysWork(task, others) && this.isBlocked(worker, lease, running, others);
-    return blocksOtherTasks && this.hasElapsed(cancelGraceMs, since) ? overdue(cancelGraceMs) : undefined;
+    if (!running && this.hasRealWorkers && state.control.isStopping)
+      deadlines.push(this.unlessResponsive(stopWithin(cancelGraceMs, 0), worker, cancelGraceMs));
+    if (isCancelled && this.delaysWork(task, inspection)) {
+      const deadline = stopWithin(cancelGraceMs, this.timeLeft(cancelGraceMs, since));
+      // Terminating a worker repeats its other running tasks. So it must have none, or its event loop must be blocked.
+      // A task that has started later may be the one that blocks, so it gets more time to finish.
+      if (lastStarted === undefined) deadlines.push(deadline);
+      else
+        deadlines.push(
+          this.unlessResponsive(deadline, worker, running && lastStarted > lease ? graceMs : cancelGraceMs),
+        );
+    }
+    return deadlines;
+  }
+
+  /** Puts a deadline off until the worker has also ignored a ping for `graceMs`. */
+  private unlessResponsive({ leftMs, reason }: Deadline, { pingedAt }: WorkerLeases, graceMs: number): Deadline {
+    const leftToAnswer = this.timeLeft(Math.max(graceMs, POLL_MS), pingedAt ?? this.state.now);
+    return { leftMs: Math.max(leftMs, leftToAnswer), reason, needsPing: true };
   }
 
   /** Whether a task waits for any worker, in this worker, or for the key of the cancelled task. */
-  private delaysWork(cancelled: Task, others: OtherTasks): boolean {
+  private delaysWork(cancelled: Task, { hasUnstarted }: Inspection): boolean {
     const { state } = this;
     return (
       state.hasWaitingTask ||
       state.retryQueues.size > 0 ||
-      others.hasUnstarted ||
+      hasUnstarted ||
       (cancelled.key !== NO_KEY && state.streams.get(cancelled.streamId)?.queue.awaitsKey?.(cancelled.key) === true)
     );
   }
 
-  /** Terminating a worker repeats its other running tasks. So it must have none, or its event loop must be blocked. */
-  private isBlocked(worker: WorkerLeases, cancelled: LeaseId, running: Running, { lastStarted }: OtherTasks): boolean {
-    if (lastStarted === undefined) return true;
-    // A task that has started later may be the one that blocks, so it gets more time to finish.
-    return this.ignoresPing(worker, running && lastStarted > cancelled ? this.graceMs : this.cancelGraceMs);
-  }
-
-  private ignoresPing(worker: WorkerLeases, graceMs: number): boolean {
-    const { state } = this;
-    if (worker.pingedAt === undefined) {
-      worker.pingedAt = state.now;
-      state.control.send(worker.id, { type: 'return', count: 0 });
-    }
-    return this.hasElapsed(Math.max(graceMs, POLL_MS), worker.pingedAt);
+  private ping(worker: WorkerLeases): void {
+    if (worker.pingedAt !== undefined) return;
+    worker.pingedAt = this.state.now;
+    this.state.control.send(worker.id, { type: 'return', count: 0 });
   }
 
   /** Without shared memory, a task counts as started when it was sent. */
@@ -201,19 +209,50 @@ export class Watchdog {
   }
 
   /**
-   * Schedules another check if the time has not elapsed. Time in which the main thread was blocked does not count,
+   * Returns how much remains of `ms`; 0 if they have elapsed. Time in which the main thread was blocked does not count,
    * because the whole machine may have been suspended.
    */
-  private hasElapsed(ms: number, since: number): boolean {
-    const { state } = this;
-    const left = since + ms - state.now + (this.hasRealWorkers ? lagCompensatedClock.blockedTime(since, state.now) : 0);
-    if (left >= EPSILON_MS) state.checkTimeoutsBy(state.now + left);
-    return left < EPSILON_MS;
+  private timeLeft(ms: number, since: number): number {
+    const { now } = this.state;
+    const left = since + ms - now + (this.hasRealWorkers ? lagCompensatedClock.blockedTime(since, now) : 0);
+    return left < EPSILON_MS ? 0 : left;
   }
 
-  private isDebugging(): boolean {
-    const isAttached = this.hasRealWorkers && debugging?.suspends('timeout') === true;
-    if (isAttached) this.state.checkTimeoutsBy(this.state.now + DEBUGGER_POLL_MS);
-    return isAttached;
+  /** Like `timeLeft`, but the time does not run out while a debugger is attached. */
+  private timeLeftUnlessDebugging(ms: number, since: number): number {
+    const left = this.timeLeft(ms, since);
+    return left === 0 && this.hasRealWorkers && debugging?.suspends('timeout') ? DEBUGGER_POLL_MS : left;
+  }
+
+  private checkAgainIn(ms: number): void {
+    this.state.checkTimeoutsBy(this.state.now + ms);
   }
 }
+
+function inspect({ control, concurrency }: DispatchState, worker: WorkerLeases): Inspection {
+  const { tasks } = worker;
+  const leases = control.running(worker.id);
+  const running = leases && new Map(leases.map((lease) => [lease.tag, lease]));
+  const started = tasks.filter(({ lease }) => (running ? findLease(running, lease) : concurrency > 1));
+  return {
+    worker,
+    running,
+    canRerunOthers: tasks.every(canRerun),
+    hasUnstarted: tasks.some(({ lease }) => !findLease(running, lease)),
+    lastStarted: started.at(-1)?.lease,
+  };
+}
+
+const findLease = (running: Inspection['running'], lease: LeaseId): RunningLease | undefined =>
+  running?.get(tagOf(lease));
+
+/** Whether a lease waits in its worker behind others. */
+function isQueuedInWorker({ worker, running }: Inspection, lease: LeaseId, concurrency: number): boolean {
+  if (running) return running.size > 0 && !findLease(running, lease);
+  return (worker.tasks[concurrency - 1]?.lease ?? Infinity) < lease;
+}
+
+const stopWithin = (ms: number, leftMs: number): Deadline => ({
+  leftMs,
+  reason: `it did not stop an aborted task within ${ms} ms`,
+});
