@@ -1,5 +1,7 @@
-/** The array is compacted only after at least this many entries have been dequeued. */
-const COMPACT_THRESHOLD = 1024;
+// A queue and a heap for the hot paths, where `Array.shift` and sorting would cost too much.
+
+/** The array of a queue is not compacted while it has fewer unused entries than this. */
+export const COMPACT_THRESHOLD = 1024;
 
 /** A FIFO queue whose operations take amortized constant time. */
 export class ArrayQueue<V> {

@@ -1,7 +1,21 @@
+// Access to the event loop: timers that test doubles do not affect, the zones of Angular, and the time slices in which
+// a long series of pulls yields.
+
 import type { EventLoop } from './scheduler/types.js';
 
 /** A longer delay overflows the 32 bits of a timer, which then fires at once. */
 export const MAX_DELAY_MS: number = 2 ** 31 - 1;
+
+// Threads and processes run in real time, so the timers that watch them must too. Reading the functions at import
+// protects them from fake timers that are installed later.
+export const setTimeout: typeof globalThis.setTimeout = /* @__PURE__ */ realTimer('setTimeout');
+export const clearTimeout: typeof globalThis.clearTimeout = /* @__PURE__ */ realTimer('clearTimeout');
+export const setInterval: typeof globalThis.setInterval = /* @__PURE__ */ realTimer('setInterval');
+export const clearInterval: typeof globalThis.clearInterval = /* @__PURE__ */ realTimer('clearInterval');
+export const queueMicrotask: typeof globalThis.queueMicrotask = /* @__PURE__ */ realTimer('queueMicrotask');
+// Browsers do not have these two.
+export const setImmediate: typeof globalThis.setImmediate = /* @__PURE__ */ realTimer('setImmediate');
+export const clearImmediate: typeof globalThis.clearImmediate = /* @__PURE__ */ realTimer('clearImmediate');
 
 /**
  * Returns the original of a global that a test may already have replaced. Sinon, Jest and Vitest all use
@@ -16,17 +30,6 @@ function realTimer<Name extends keyof typeof globalThis>(name: Name): (typeof gl
   const timers = globalThis.process?.getBuiltinModule?.('timers') as Partial<typeof globalThis> | undefined;
   return unfaked(name, timers?.[name] ?? globalThis[name]);
 }
-
-// Threads and processes run in real time, so the timers that watch them must too. Reading the functions at import
-// protects them from fake timers that are installed later.
-export const setTimeout: typeof globalThis.setTimeout = /* @__PURE__ */ realTimer('setTimeout');
-export const clearTimeout: typeof globalThis.clearTimeout = /* @__PURE__ */ realTimer('clearTimeout');
-export const setInterval: typeof globalThis.setInterval = /* @__PURE__ */ realTimer('setInterval');
-export const clearInterval: typeof globalThis.clearInterval = /* @__PURE__ */ realTimer('clearInterval');
-export const queueMicrotask: typeof globalThis.queueMicrotask = /* @__PURE__ */ realTimer('queueMicrotask');
-// Browsers do not have these two.
-export const setImmediate: typeof globalThis.setImmediate = /* @__PURE__ */ realTimer('setImmediate');
-export const clearImmediate: typeof globalThis.clearImmediate = /* @__PURE__ */ realTimer('clearImmediate');
 
 // Angular runs change detection whenever code leaves its zone, and is not stable while that zone has a timer. So user
 // code is called in the zone that it came from, and timers and listeners of the library belong to the root zone.
@@ -66,12 +69,20 @@ export const isInFakeAsync = (): boolean => Boolean(zoneJs()?.current?.get?.('Fa
 const SLICE_MS = 4;
 /** If this much time has passed since the last clock reading, the clock is read after each value again. */
 const SLOW_MS = 0.5;
-/** Maximum number of values between two clock readings. It reduces the cost for a fast iterator to about a nanosecond per value. It is prime, so that values which are sampled along with the clock follow no short pattern. */
+/**
+ * Maximum number of values between two clock readings. It reduces the cost for a fast iterator to about a nanosecond
+ * per value. It is prime, so that values which are sampled along with the clock follow no short pattern.
+ */
 const MAX_STRIDE = 31;
-/** Maximum number of values in a slice. They are processed after the slice, which takes about a microsecond for each. */
+/**
+ * Maximum number of values in a slice. They are processed after the slice, which takes about a microsecond for each.
+ */
 const MAX_VALUES = 4096;
 
-/** Limits one uninterrupted series of pulls. It reads the clock after the 1st, 3rd and 7th value and so on, later after every 31st. */
+/**
+ * Limits one uninterrupted series of pulls. It reads the clock after the 1st, 3rd and 7th value and so on, later after
+ * every 31st.
+ */
 export class TimeSlice {
   private readonly env: Pick<EventLoop, 'now'>;
   private startedAt = 0;

@@ -1,9 +1,11 @@
+// The queue of a stream whose tasks have keys: per-key order, concurrency, rate and fairness.
+
 import { ArrayQueue, Heap } from '../collections.js';
 import type { Task } from '../task.js';
 import { type KeyRules, LEVEL_MS, NO_KEY, type QueueContext, type SendTime, type TaskQueue } from './types.js';
 
 /** What a keyed queue knows about a task, from when it is queued until it settles and releases its key. */
-export interface Entry {
+interface QueueEntry {
   readonly task: Task;
   readonly group: KeyGroup;
   /** False once the task has been taken from the queue. */
@@ -20,229 +22,28 @@ export interface Entry {
 }
 
 /** The waiting tasks of one key, and how much of its limits is in use. */
-export interface KeyGroup {
+interface KeyGroup {
   readonly key: unknown;
   /** Most keys have one task, which needs no heap. */
-  first: Entry | undefined;
-  rest: Heap<Entry> | undefined;
+  first: QueueEntry | undefined;
+  rest: Heap<QueueEntry> | undefined;
   /** Tasks that hold the key, and how many of them wait in this group. */
   holders: number;
   waitingHolders: number;
   /** Attempts that were dispatched in the current period of the rate. */
   starts: number;
-  /** Number of waiting tasks that the limits would let start now. While it is above 0, `first` is offered to workers. */
+  /**
+   * Number of waiting tasks that the limits would let start now. While it is above 0, `first` is offered to workers.
+   */
   ready: number;
   /** Whether tasks are waiting because the rate limit has been reached. */
   isThrottled: boolean;
 }
 
-export const byRank = (a: Entry, b: Entry): boolean => (a.rank === b.rank ? a.turn < b.turn : a.rank > b.rank);
-
-/**
- * A requeued task goes first, because it may hold the last slot in the result buffer, without which no other task can
- * start.
- */
-export const byArrival = (a: Entry, b: Entry): boolean =>
-  a.isReturned === b.isReturned ? a.task.id < b.task.id : a.isReturned;
-
-function setQueueIndex(value: { queueIndex: number }, at: number): void {
-  value.queueIndex = at;
-}
-
-export const entryHeap = (before: typeof byRank): Heap<Entry> => new Heap<Entry>(before, setQueueIndex);
-
 /** Receives the first task of each key, for as long as the limits let it start. */
-export interface ReadyQueue {
-  addReady(entry: Entry): void;
-  withdraw(entry: Entry): void;
-}
-
-/**
- * Keeps each key within its concurrency and its rate. Only the first task of a key is ready, so tasks of one key start
- * in order, and a key with many tasks weighs as much as any other.
- */
-export class KeyLimits {
-  /** Number of waiting tasks that the limits would let start now. */
-  ready = 0;
-  /** Keys whose tasks may not start. After changing this set, call `update` for the affected groups. */
-  readonly backingOff: Set<unknown> = new Set();
-  private throttled = 0;
-  readonly groups: Map<unknown, KeyGroup> = new Map();
-  /** The attempts that count against a rate, oldest first: their keys, and their times. */
-  private readonly started = new ArrayQueue<KeyGroup>();
-  private readonly startedAt = new ArrayQueue<SendTime>();
-  private readonly rules: KeyRules;
-  private readonly readyQueue: ReadyQueue;
-
-  constructor(rules: KeyRules, readyQueue: ReadyQueue) {
-    this.rules = rules;
-    this.readyQueue = readyQueue;
-  }
-
-  /** When a task that waits for its rate may be able to start; undefined if none waits. */
-  get wakeAt(): number | undefined {
-    return this.throttled > 0 ? this.nextExpiry() : undefined;
-  }
-
-  /** Returns the group for a new task. A task without a key has one to itself. */
-  groupOf(key: unknown): KeyGroup {
-    const known = this.groups.get(key);
-    if (known) return known;
-    const group = {
-      key,
-      first: undefined,
-      rest: undefined,
-      holders: 0,
-      waitingHolders: 0,
-      starts: 0,
-      ready: 0,
-      isThrottled: false,
-    };
-    if (key !== NO_KEY) this.groups.set(key, group);
-    return group;
-  }
-
-  add(entry: Entry): void {
-    const { group } = entry;
-    let behind: Entry | undefined = entry;
-    entry.isWaiting = true;
-    if (entry.holdsKey) group.waitingHolders++;
-    if (!group.first || byArrival(entry, group.first)) {
-      this.setReady(group, 0);
-      behind = group.first;
-      group.first = entry;
-    }
-    if (behind) {
-      group.rest ??= entryHeap(byArrival);
-      group.rest.push(behind);
-    }
-    this.update(group);
-  }
-
-  /**
-   * Takes a ready task out of its group. It holds its key until `release`. Without a `sendTime`, it does not count
-   * against the rate.
-   */
-  start(entry: Entry, sendTime: SendTime | undefined): void {
-    const { group } = entry;
-    this.leave(entry);
-    if (!entry.holdsKey) group.holders++;
-    entry.holdsKey = true;
-    entry.isWaiting = false;
-    if (sendTime && this.rules.rate && group.key !== NO_KEY) {
-      group.starts++;
-      this.started.push(group);
-      this.startedAt.push(sendTime);
-      // The queue may not have been advanced in this round, so expire old attempts first.
-      this.expire(sendTime.at);
-    }
-    this.update(group);
-  }
-
-  /** Takes a task out of its group if it waits there, and frees its key. */
-  release(entry: Entry): void {
-    const { isWaiting } = entry;
-    if (!isWaiting && !entry.holdsKey) return;
-    if (isWaiting) this.leave(entry);
-    if (entry.holdsKey) entry.group.holders--;
-    entry.holdsKey = false;
-    this.update(entry.group);
-  }
-
-  /** Forgets the attempts whose period is over. */
-  expire(now: number): void {
-    while (this.nextExpiry() <= now) {
-      this.startedAt.take();
-      const group = this.started.take();
-      group.starts--;
-      this.update(group);
-    }
-  }
-
-  /** Offers or withdraws the first task of a group, and forgets a key that is not in use. */
-  update(group: KeyGroup): void {
-    const { concurrency, rate } = this.rules;
-    const waiting = group.first ? 1 + (group.rest?.size ?? 0) : 0;
-    const allowed = rate ? rate.limit - group.starts : waiting;
-    const isBackingOff = this.backingOff.size > 0 && this.backingOff.has(group.key);
-    this.setReady(
-      group,
-      isBackingOff ? 0 : Math.min(waiting, allowed, concurrency - group.holders + group.waitingHolders),
-    );
-    const isThrottled = waiting > 0 && allowed === 0;
-    this.throttled += Number(isThrottled) - Number(group.isThrottled);
-    group.isThrottled = isThrottled;
-    if (waiting + group.holders + group.starts === 0) this.groups.delete(group.key);
-  }
-
-  private nextExpiry(): number {
-    return (this.startedAt.peek()?.at ?? Number.POSITIVE_INFINITY) + (this.rules.rate?.interval ?? 0);
-  }
-
-  private leave(entry: Entry): void {
-    const { group } = entry;
-    if (entry.holdsKey) group.waitingHolders--;
-    if (entry === group.first) {
-      this.setReady(group, 0);
-      group.first = group.rest?.pop();
-    } else group.rest?.removeAt(entry.queueIndex);
-  }
-
-  private setReady(group: KeyGroup, ready: number): void {
-    if (group.ready === 0 && ready > 0) this.readyQueue.addReady(group.first as Entry);
-    else if (group.ready > 0 && ready === 0) this.readyQueue.withdraw(group.first as Entry);
-    this.ready += ready - group.ready;
-    group.ready = ready;
-  }
-}
-
-/**
- * Tracks the slots reserved in an ordered result buffer: one for every task up to the highest `seq` that was dequeued.
- *
- * An overtaken task also keeps a slot. Otherwise, later results could fill the buffer while they wait for it, and the
- * stream would deadlock.
- */
-export class ResultSlots {
-  /** The highest `seq` that was taken from the queue. */
-  private highest = -1;
-  /** Removed tasks beyond `highest`, in order. They need no slot. */
-  private readonly removed: number[] = [];
-
-  /** Whether the task already has a slot. */
-  has(seq: number): boolean {
-    return seq <= this.highest;
-  }
-
-  /**
-   * Returns how many more slots are reserved once `seq` is taken: one for the task itself and one for each task that it
-   * overtakes.
-   */
-  cost(seq: number): number {
-    return this.has(seq) ? 0 : seq - this.highest - this.removedBefore(seq);
-  }
-
-  take(seq: number): void {
-    if (this.has(seq)) return;
-    this.highest = seq;
-    this.removed.splice(0, this.removedBefore(seq));
-  }
-
-  /** Records that a task was removed and will never be taken. */
-  remove(seq: number): void {
-    if (seq === this.highest + 1) this.highest = seq;
-    else if (!this.has(seq)) this.removed.splice(this.removedBefore(seq), 0, seq);
-  }
-
-  private removedBefore(seq: number): number {
-    let low = 0;
-    let high = this.removed.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.removed[middle] as number) < seq) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
+interface ReadyQueue {
+  addReady(entry: QueueEntry): void;
+  withdraw(entry: QueueEntry): void;
 }
 
 /**
@@ -253,7 +54,7 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
   size = 0;
   returned = 0;
   private readonly context: QueueContext;
-  private readonly entries = new Map<number, Entry>();
+  private readonly entries = new Map<number, QueueEntry>();
   private readonly limits: KeyLimits;
   private readonly candidates = entryHeap(byRank);
   private readonly returnedCandidates = entryHeap(byRank);
@@ -290,7 +91,7 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
   }
 
   push(task: Task): void {
-    const entry: Entry = {
+    const entry: QueueEntry = {
       task,
       group: this.limits.groupOf(task.key),
       isWaiting: true,
@@ -307,7 +108,7 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
 
   putBack(tasks: readonly Task[]): void {
     for (const task of tasks) {
-      const entry = this.entries.get(task.id) as Entry;
+      const entry = this.entries.get(task.id) as QueueEntry;
       entry.isReturned = !this.resultSlots;
       this.size++;
       this.returned++;
@@ -365,7 +166,7 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
     return [...this.entries.values()].map(({ task }) => task).filter((task) => this.remove(task));
   }
 
-  addReady(entry: Entry): void {
+  addReady(entry: QueueEntry): void {
     const { task, holdsKey } = entry;
     // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
     // round-robin.
@@ -376,22 +177,22 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
     this.candidates.push(entry);
   }
 
-  withdraw(entry: Entry): void {
+  withdraw(entry: QueueEntry): void {
     (entry.isReturned ? this.returnedCandidates : this.candidates).removeAt(entry.queueIndex);
   }
 
-  private next(fresh: number): Entry | undefined {
+  private next(fresh: number): QueueEntry | undefined {
     const first = this.candidates.peek();
     const again = this.returnedCandidates.peek();
     return !first || this.cost(first) > fresh || (again && byRank(again, first)) ? again : first;
   }
 
   /** Returns how many additional slots in the result buffer a task needs. */
-  private cost({ task, isReturned }: Entry): number {
+  private cost({ task, isReturned }: QueueEntry): number {
     return this.resultSlots ? this.resultSlots.cost(task.seq) : Number(!isReturned);
   }
 
-  private start(entry: Entry): Task {
+  private start(entry: QueueEntry): Task {
     this.size--;
     // The task takes one slot with it. The others are reserved for the tasks that it overtakes.
     this.returned += this.cost(entry) - 1;
@@ -401,8 +202,211 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
     return entry.task;
   }
 
-  private forget(entry: Entry): void {
+  private forget(entry: QueueEntry): void {
     this.limits.release(entry);
     this.entries.delete(entry.task.id);
   }
 }
+
+/**
+ * Keeps each key within its concurrency and its rate. Only the first task of a key is ready, so tasks of one key start
+ * in order, and a key with many tasks weighs as much as any other.
+ */
+class KeyLimits {
+  /** Number of waiting tasks that the limits would let start now. */
+  ready = 0;
+  /** Keys whose tasks may not start. After changing this set, call `update` for the affected groups. */
+  readonly backingOff: Set<unknown> = new Set();
+  private throttled = 0;
+  readonly groups: Map<unknown, KeyGroup> = new Map();
+  /** The attempts that count against a rate, oldest first: their keys, and their times. */
+  private readonly started = new ArrayQueue<KeyGroup>();
+  private readonly startedAt = new ArrayQueue<SendTime>();
+  private readonly rules: KeyRules;
+  private readonly readyQueue: ReadyQueue;
+
+  constructor(rules: KeyRules, readyQueue: ReadyQueue) {
+    this.rules = rules;
+    this.readyQueue = readyQueue;
+  }
+
+  /** When a task that waits for its rate may be able to start; undefined if none waits. */
+  get wakeAt(): number | undefined {
+    return this.throttled > 0 ? this.nextExpiry() : undefined;
+  }
+
+  /** Returns the group for a new task. A task without a key has one to itself. */
+  groupOf(key: unknown): KeyGroup {
+    const known = this.groups.get(key);
+    if (known) return known;
+    const group = {
+      key,
+      first: undefined,
+      rest: undefined,
+      holders: 0,
+      waitingHolders: 0,
+      starts: 0,
+      ready: 0,
+      isThrottled: false,
+    };
+    if (key !== NO_KEY) this.groups.set(key, group);
+    return group;
+  }
+
+  add(entry: QueueEntry): void {
+    const { group } = entry;
+    let behind: QueueEntry | undefined = entry;
+    entry.isWaiting = true;
+    if (entry.holdsKey) group.waitingHolders++;
+    if (!group.first || byArrival(entry, group.first)) {
+      this.setReady(group, 0);
+      behind = group.first;
+      group.first = entry;
+    }
+    if (behind) {
+      group.rest ??= entryHeap(byArrival);
+      group.rest.push(behind);
+    }
+    this.update(group);
+  }
+
+  /**
+   * Takes a ready task out of its group. It holds its key until `release`. Without a `sendTime`, it does not count
+   * against the rate.
+   */
+  start(entry: QueueEntry, sendTime: SendTime | undefined): void {
+    const { group } = entry;
+    this.leave(entry);
+    if (!entry.holdsKey) group.holders++;
+    entry.holdsKey = true;
+    entry.isWaiting = false;
+    if (sendTime && this.rules.rate && group.key !== NO_KEY) {
+      group.starts++;
+      this.started.push(group);
+      this.startedAt.push(sendTime);
+      // The queue may not have been advanced in this round, so expire old attempts first.
+      this.expire(sendTime.at);
+    }
+    this.update(group);
+  }
+
+  /** Takes a task out of its group if it waits there, and frees its key. */
+  release(entry: QueueEntry): void {
+    const { isWaiting } = entry;
+    if (!isWaiting && !entry.holdsKey) return;
+    if (isWaiting) this.leave(entry);
+    if (entry.holdsKey) entry.group.holders--;
+    entry.holdsKey = false;
+    this.update(entry.group);
+  }
+
+  /** Forgets the attempts whose period is over. */
+  expire(now: number): void {
+    while (this.nextExpiry() <= now) {
+      this.startedAt.take();
+      const group = this.started.take();
+      group.starts--;
+      this.update(group);
+    }
+  }
+
+  /** Offers or withdraws the first task of a group, and forgets a key that is not in use. */
+  update(group: KeyGroup): void {
+    const { concurrency, rate } = this.rules;
+    const waiting = group.first ? 1 + (group.rest?.size ?? 0) : 0;
+    const allowed = rate ? rate.limit - group.starts : waiting;
+    const isBackingOff = this.backingOff.size > 0 && this.backingOff.has(group.key);
+    this.setReady(
+      group,
+      isBackingOff ? 0 : Math.min(waiting, allowed, concurrency - group.holders + group.waitingHolders),
+    );
+    const isThrottled = waiting > 0 && allowed === 0;
+    this.throttled += Number(isThrottled) - Number(group.isThrottled);
+    group.isThrottled = isThrottled;
+    if (waiting + group.holders + group.starts === 0) this.groups.delete(group.key);
+  }
+
+  private nextExpiry(): number {
+    return (this.startedAt.peek()?.at ?? Number.POSITIVE_INFINITY) + (this.rules.rate?.interval ?? 0);
+  }
+
+  private leave(entry: QueueEntry): void {
+    const { group } = entry;
+    if (entry.holdsKey) group.waitingHolders--;
+    if (entry === group.first) {
+      this.setReady(group, 0);
+      group.first = group.rest?.pop();
+    } else group.rest?.removeAt(entry.queueIndex);
+  }
+
+  private setReady(group: KeyGroup, ready: number): void {
+    if (group.ready === 0 && ready > 0) this.readyQueue.addReady(group.first as QueueEntry);
+    else if (group.ready > 0 && ready === 0) this.readyQueue.withdraw(group.first as QueueEntry);
+    this.ready += ready - group.ready;
+    group.ready = ready;
+  }
+}
+
+/**
+ * Tracks the slots reserved in an ordered result buffer: one for every task up to the highest `seq` that was dequeued.
+ *
+ * An overtaken task also keeps a slot. Otherwise, later results could fill the buffer while they wait for it, and the
+ * stream would deadlock.
+ */
+class ResultSlots {
+  /** The highest `seq` that was taken from the queue. */
+  private highest = -1;
+  /** Removed tasks beyond `highest`, in order. They need no slot. */
+  private readonly removed: number[] = [];
+
+  /** Whether the task already has a slot. */
+  has(seq: number): boolean {
+    return seq <= this.highest;
+  }
+
+  /**
+   * Returns how many more slots are reserved once `seq` is taken: one for the task itself and one for each task that it
+   * overtakes.
+   */
+  cost(seq: number): number {
+    return this.has(seq) ? 0 : seq - this.highest - this.removedBefore(seq);
+  }
+
+  take(seq: number): void {
+    if (this.has(seq)) return;
+    this.highest = seq;
+    this.removed.splice(0, this.removedBefore(seq));
+  }
+
+  /** Records that a task was removed and will never be taken. */
+  remove(seq: number): void {
+    if (seq === this.highest + 1) this.highest = seq;
+    else if (!this.has(seq)) this.removed.splice(this.removedBefore(seq), 0, seq);
+  }
+
+  private removedBefore(seq: number): number {
+    let low = 0;
+    let high = this.removed.length;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.removed[middle] as number) < seq) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+const byRank = (a: QueueEntry, b: QueueEntry): boolean => (a.rank === b.rank ? a.turn < b.turn : a.rank > b.rank);
+
+/**
+ * A requeued task goes first, because it may hold the last slot in the result buffer, without which no other task can
+ * start.
+ */
+const byArrival = (a: QueueEntry, b: QueueEntry): boolean =>
+  a.isReturned === b.isReturned ? a.task.id < b.task.id : a.isReturned;
+
+function setQueueIndex(value: { queueIndex: number }, at: number): void {
+  value.queueIndex = at;
+}
+
+const entryHeap = (before: typeof byRank): Heap<QueueEntry> => new Heap<QueueEntry>(before, setQueueIndex);

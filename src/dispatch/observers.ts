@@ -1,12 +1,7 @@
+// The events of a pool, for tracing, metrics and progress displays.
+
 import type { Phase } from '../quorum/status.js';
 import type { FailedAttempt, StreamId, Task, WorkerId } from '../task.js';
-
-/** Why a worker was lost, as reported to observers. */
-export interface ObservedLoss {
-  readonly reason: string;
-  readonly exitCode: number | undefined;
-  readonly cause: unknown;
-}
 
 /**
  * Watches a pool. Task events are reported once per batch, just before the pool acts on them. Methods must not throw.
@@ -16,7 +11,9 @@ export interface Observer {
   readonly wantsTimes?: boolean;
   /** Called first, with the name of the solver of each open stream that has one. The pool keeps the map up to date. */
   attached?(solvers: ReadonlyMap<StreamId, string>): void;
-  /** A stream was opened, for a scheduler or for `run()` calls. Called in the async context of the code that opened it. */
+  /**
+   * A stream was opened, for a scheduler or for `run()` calls. Called in the async context of the code that opened it.
+   */
   opened?(stream: StreamId, isCallStream?: boolean): void;
   /** `run()` was called; its task gets number `index` in the stream. Called in the async context of the caller. */
   called?(stream: StreamId, index: number): void;
@@ -32,7 +29,10 @@ export interface Observer {
    */
   readonly deferFailure?: (error: Error, end: (reason?: Error) => void) => void;
   failed?(task: Task, last: FailedAttempt, at: number): void;
-  /** An attempt failed or threw a `RetryAfterError`, and the task is retried after `delay`; undefined: when a notifier emits. */
+  /**
+   * An attempt failed or threw a `RetryAfterError`, and the task is retried after `delay`; undefined: when a notifier
+   * emits.
+   */
   retried?(task: Task, last: FailedAttempt, delay: number | undefined, at: number): void;
   cancelled?(tasks: readonly Task[], reason: unknown, at: number): void;
   over?(stream: StreamId): void;
@@ -41,6 +41,13 @@ export interface Observer {
   /** The worker stopped because the pool told it to. */
   workerStopped?(worker: WorkerId): void;
   phase?(phase: Phase): void;
+}
+
+/** Why a worker was lost, as reported to observers. */
+export interface ObservedLoss {
+  readonly reason: string;
+  readonly exitCode: number | undefined;
+  readonly cause: unknown;
 }
 
 /** Passes the events of a pool on to its observers. */

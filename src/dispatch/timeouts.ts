@@ -1,3 +1,5 @@
+// Enforces the `timeout` of tasks, and the time that a worker has to stop an aborted one.
+
 import { debugging } from '#platform';
 import { DEFAULT_GRACE_MS } from '../options/rules.js';
 import { lagCompensatedClock, wallClock } from '../platform/clocks.js';

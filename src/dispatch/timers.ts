@@ -1,3 +1,5 @@
+// The dispatcher's bookkeeping of time: many deadlines on one timer, and the pool's rate limit.
+
 import type { SchedulerLike, Subscription } from 'rxjs';
 import { ArrayQueue, Heap } from '../collections.js';
 import type { Rate } from '../options/types.js';

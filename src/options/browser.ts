@@ -1,3 +1,5 @@
+// Stands in for `node.ts` in browser builds, through the alias `#node-option-rules`.
+
 import type { nodeRules as inNode } from './node.js';
 
 /** Browsers ignore these options, so that one program can run everywhere. */

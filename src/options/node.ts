@@ -1,3 +1,5 @@
+// The rules for the options that only Node, Bun and Deno support. Browser builds use `browser.ts` instead.
+
 import { unsupportedReason } from '#platform';
 import { OptionError } from '../errors.js';
 import { isPolluted } from '../interop.js';
@@ -22,11 +24,11 @@ export type CheckedNodeOptions = Checked<
   'isolation'
 > & { readonly env: Readonly<Record<string, string>> | undefined };
 
-const stack: Rule<number | undefined> = optional(
+const stackSize: Rule<number | undefined> = optional(
   satisfying('a number of at least 0.5', (input) => Number.isFinite(input) && input >= 0.5),
 );
 
-const env: Rule<Record<string, string>> = (input, option) => {
+const environment: Rule<Record<string, string>> = (input, option) => {
   if (!isRecord(input)) throw invalidOption(option, input, 'an object of strings');
   // A Map or a promise has no properties, so the workers would have no variables.
   if (Object.prototype.toString.call(input) !== '[object Object]' || Symbol.iterator in input) {
@@ -59,7 +61,6 @@ const ifSupported =
     return value;
   };
 
-/** The rules for these options. The browser build uses `no-node-option-rules.ts`. */
 export const nodeRules: Rules<CheckedNodeOptions> = {
   isolation: optional(ifSupported(oneOf('thread', 'process')), 'thread'),
   resourceLimits: optional(
@@ -69,11 +70,11 @@ export const nodeRules: Rules<CheckedNodeOptions> = {
         maxYoungGenerationSizeMb: megabytes,
         codeRangeSizeMb: megabytes,
         // A stack that is too small makes Node crash the whole process.
-        stackSizeMb: stack,
+        stackSizeMb: stackSize,
       }),
     ),
   ),
-  env: optional(ifSupported(env)),
+  env: optional(ifSupported(environment)),
   // A copy, so that later workers get the same flags.
   execArgv: optional(ifSupported((input, option) => [...strings(input, option)])),
 };

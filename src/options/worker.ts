@@ -1,3 +1,5 @@
+// Checks the `worker` argument, which may be a URL, a factory or an inline solver, and separates it from its adapters.
+
 import { DEVELOPMENT } from '#development';
 import { suggestForString, WORKER_EXAMPLE, WORKER_FORMS } from '#platform';
 import { OptionError } from '../errors.js';
@@ -21,45 +23,13 @@ export type CheckedWorker<T = unknown, R = unknown> =
       readonly solve: Solve<T, R>;
       readonly hooks: SolverHooks;
       readonly solverNames?: SolverNames;
-      /** With an `solverNames`: the functions of the user that `solve` calls. */
+      /** With `solverNames`: the functions of the user that `solve` calls. */
       readonly functions?: readonly unknown[];
       /** Faults to inject into its messages. */
       readonly faults: readonly LinkFault[];
       /** Starts the worker; `undefined`: the default of this platform. */
       readonly links?: InlineLinks;
     };
-
-export const serializerRule: Rule<Serializer | undefined> = optional(
-  satisfying('an object with the functions encode and decode, such as new Packr() of msgpackr', isSerializer),
-);
-
-/** Checks the hooks of a solver that runs on this thread. */
-export const hooksRule: Rule<object> = nested({
-  setup: optional(callable()),
-  teardown: optional(callable()),
-  onBroadcast: optional(callable()),
-  serializer: serializerRule,
-});
-
-/** Whether the function must be called with `new`. Bundlers generate functions that return workers, but no classes. */
-export const isClass = (given: object): boolean =>
-  Object.getOwnPropertyDescriptor(given, 'prototype')?.writable === false;
-
-/** The correct form to suggest if a worker class was given. */
-export const suggestFactory = ({ name }: { readonly name: string }): string =>
-  `a function that creates a worker: () => new ${name || 'Worker'}(…), not the class itself`;
-
-/** Returns the given URL, or `undefined` if it is not a URL. Throws if no worker can be started from it. */
-export function checkWorkerUrl(option: string, given: unknown, allowedProtocols: readonly string[]): URL | undefined {
-  const { href, protocol } = given as Record<string, unknown>;
-  // Not `instanceof URL`, because jsdom and other realms have their own URL class.
-  if (typeof href !== 'string' || typeof protocol !== 'string') return undefined;
-  // A URL in a build of webpack may have the property `type`: see `UrlOfBundle`.
-  if (allowedProtocols.includes(protocol)) return Object.assign(new URL(href), given);
-  // A bundler that does not recognize a worker file replaces its URL with a path.
-  const reason = protocol ? `not ${protocol}` : 'not a path: use rearguard/plugin';
-  throw invalidOption(option, href, `a URL with ${allowedProtocols.join(' or ')} (${reason})`);
-}
 
 const FUNCTION_WITH_PARAMETERS =
   'worker must be a worker file: got a function with parameters, which cannot be sent to a thread. ' +
@@ -70,7 +40,8 @@ const FUNCTION_WITH_PARAMETERS =
  * Determines the kind of a worker. A function is a factory of workers, and must have no required parameters.
  *
  * @param allowedProtocols - URL protocols from which this platform can start a worker, such as `['file:', 'data:']`
- * @throws OptionError: missing, a string, a function with parameters, a running worker, a URL with another protocol, or something else
+ * @throws OptionError: missing, a string, a function with parameters, a running worker, a URL with another protocol, or
+ *   something else
  */
 export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly string[]): CheckedWorker<T, R> {
   return guardReads('worker', worker, () => {
@@ -131,11 +102,36 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
   });
 }
 
-/** Finds the solver among the exports if a whole module was given. */
-function exportedSolver(module: object): string | undefined {
-  return Object.keys(module).find(
-    (name) => typeof (Reflect.get(module, name) as { solve?: unknown } | null | undefined)?.solve === 'function',
-  );
+export const serializerRule: Rule<Serializer | undefined> = optional(
+  satisfying('an object with the functions encode and decode, such as new Packr() of msgpackr', isSerializer),
+);
+
+/** Checks the hooks of a solver that runs on this thread. */
+export const hooksRule: Rule<object> = nested({
+  setup: optional(callable()),
+  teardown: optional(callable()),
+  onBroadcast: optional(callable()),
+  serializer: serializerRule,
+});
+
+/** Whether the function must be called with `new`. Bundlers generate functions that return workers, but no classes. */
+export const isClass = (given: object): boolean =>
+  Object.getOwnPropertyDescriptor(given, 'prototype')?.writable === false;
+
+/** The correct form to suggest if a worker class was given. */
+export const suggestFactory = ({ name }: { readonly name: string }): string =>
+  `a function that creates a worker: () => new ${name || 'Worker'}(…), not the class itself`;
+
+/** Returns the given URL, or `undefined` if it is not a URL. Throws if no worker can be started from it. */
+export function checkWorkerUrl(option: string, given: unknown, allowedProtocols: readonly string[]): URL | undefined {
+  const { href, protocol } = given as Record<string, unknown>;
+  // Not `instanceof URL`, because jsdom and other realms have their own URL class.
+  if (typeof href !== 'string' || typeof protocol !== 'string') return undefined;
+  // A URL in a build of webpack may have the property `type`: see `UrlOfBundle`.
+  if (allowedProtocols.includes(protocol)) return Object.assign(new URL(href), given);
+  // A bundler that does not recognize a worker file replaces its URL with a path.
+  const reason = protocol ? `not ${protocol}` : 'not a path: use rearguard/plugin';
+  throw invalidOption(option, href, `a URL with ${allowedProtocols.join(' or ')} (${reason})`);
 }
 
 /** How tasks are passed to a worker, as set by `namedSolver`, `spreadArgs` and `withPayload`. */
@@ -161,4 +157,11 @@ export class AdaptedWorker {
 export function unwrapWorker(worker: unknown): AdaptedWorker {
   if (worker instanceof AdaptedWorker) return worker;
   return { target: worker, adapters: { solver: undefined, spread: undefined, payload: undefined } };
+}
+
+/** Finds the solver among the exports if a whole module was given. */
+function exportedSolver(module: object): string | undefined {
+  return Object.keys(module).find(
+    (name) => typeof (Reflect.get(module, name) as { solve?: unknown } | null | undefined)?.solve === 'function',
+  );
 }

@@ -1,3 +1,5 @@
+// Assembles the sinks between the dispatcher and the consumer of a stream.
+
 import type { TimeSlicer } from '../platform/types.js';
 import { OrderedSink } from './ordered-sink.js';
 import { type ProcessingOptions, ProcessingSink } from './processing-sink.js';
