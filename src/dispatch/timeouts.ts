@@ -223,7 +223,7 @@ export class Watchdog {
   /** Like `timeLeft`, but the time does not run out while a debugger is attached. */
   private timeLeftUnlessDebugging(ms: number, since: number): number {
     const left = this.timeLeft(ms, since);
-    return left === 0 && this.hasRealWorkers && debugging?.suspends('timeout') ? DEBUGGER_POLL_MS : left;
+    return left === 0 && this.hasRealWorkers && debugging?.tryExtend('timeout') ? DEBUGGER_POLL_MS : left;
   }
 
   private checkAgainIn(ms: number): void {

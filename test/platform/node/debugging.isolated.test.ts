@@ -52,7 +52,7 @@ describe('the inspector port of a worker process', () => {
 
 it('keeps timeouts enabled and does not warn without a debugger', () => {
   const warn = vi.spyOn(process, 'emitWarning');
-  expect(debugging.suspends('timeout')).toBe(false);
+  expect(debugging.tryExtend('timeout')).toBe(false);
   debugging.warnOfForce();
   expect(warn).not.toHaveBeenCalled();
 });
@@ -74,9 +74,9 @@ async function openPort(): Promise<() => Promise<unknown>> {
 it('keeps timeouts enabled on Linux until a debugger is attached', async () => {
   vi.spyOn(process, 'emitWarning').mockReturnValue();
   const attach = await openPort();
-  expect(debugging.suspends('startTimeout')).toBe(process.platform !== 'linux');
+  expect(debugging.tryExtend('startTimeout')).toBe(process.platform !== 'linux');
   await attach();
-  expect([debugging.suspends('startTimeout'), hasClient(process.pid, 0)]).toEqual([true, true]);
+  expect([debugging.tryExtend('startTimeout'), hasClient(process.pid, 0)]).toEqual([true, true]);
 });
 
 it('keeps timeouts enabled in production, and mentions the debugger as a possible cause', async () => {
