@@ -9,11 +9,11 @@ import { all, anyWorker, closed, echoes, open, runPool, type TestTask, typedFixt
 import { outcomesOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 
+const otherTasks = echoes(60);
+
 expectNothingLeftBehind();
 
 describe('a worker that exits', () => {
-  const otherTasks = echoes(60);
-
   it.each([0, 3])('names the task and the reason when its worker exits with code %i', async (code) => {
     const task = { do: 'exit', code };
     const { failure, status } = await runPool([task, ...otherTasks], { size: 1, maxCrashes: 1 });
@@ -124,8 +124,6 @@ describe('a worker that exits', () => {
 });
 
 describe('uncaught errors', () => {
-  const otherTasks = echoes(60);
-
   it.each([
     ['throws an uncaught error', 'uncaught'],
     ['leaves a rejection unhandled', 'unhandled'],
