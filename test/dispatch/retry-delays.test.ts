@@ -309,7 +309,7 @@ describe('a requested delay on real workers', () => {
 
   it('starts none of the tasks that wait in the worker, and continues with other work', async () => {
     useBatchesOf(20);
-    const pool = createPool(fixture('rate-limited.worker.mjs'), { size: 1, isolation: isolation() });
+    const pool = createPool(fixture('dispatch/rate-limited.worker.mjs'), { size: 1, isolation: isolation() });
     const suspended = expect(solveAll(pool, ['first', HOUR, ...Array(98).fill('behind')])).rejects.toBe('enough');
     await until(pool.status$, ({ waitingRetry, queued }) => waitingRetry === 1 && queued === 98);
     expect(await pool.run('other')).toBe(3);

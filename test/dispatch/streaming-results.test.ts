@@ -11,7 +11,7 @@ import { inlineWorker, type LinkFault } from 'rearguard/testing';
 import { concat, delay, from, interval, map, NEVER, of, Subject, take, throwError, timer, toArray } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { afterEach, describe, expect, it } from 'vitest';
-import solver from '../fixtures/streaming.worker.mjs';
+import solver from '../fixtures/dispatch/streaming.worker.mjs';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, latest } from '../support/pools.js';
 import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
@@ -23,7 +23,7 @@ interface Way {
   readonly [what: string]: unknown;
 }
 
-const worker: WorkerSource<Way, unknown> = new URL('../fixtures/streaming.worker.mjs', import.meta.url);
+const worker: WorkerSource<Way, unknown> = new URL('../fixtures/dispatch/streaming.worker.mjs', import.meta.url);
 const numbers = (count: number): number[] => [...Array(count).keys()];
 
 describe('streaming results', () => {

@@ -25,7 +25,7 @@ describe.each(['thread', 'process'] as const)('in a %s pool', (isolation) => {
   afterAll(() => Promise.all([...sharedPools.values()].map((pool) => pool.terminate())));
 
   const open = (options: PoolOptions): TestPool =>
-    createPool(typedFixture<TestTask, unknown>('task-isolation.worker.mjs'), { isolation, ...options });
+    createPool(typedFixture<TestTask, unknown>('dispatch/task-isolation.worker.mjs'), { isolation, ...options });
 
   /** Waits until all workers are idle, and then runs enough quick tasks for the batches to grow. */
   async function warmUp(pool: TestPool, size: number): Promise<TestPool> {

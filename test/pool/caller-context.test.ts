@@ -456,7 +456,7 @@ describe('the stack of the caller', () => {
 
   it.each([
     ['WorkerLostError', 'any.worker.mjs'],
-    ['SpawnError', 'throws-at-start.worker.mjs'],
+    ['SpawnError', 'startup/throws-at-start.worker.mjs'],
   ])('names the caller in a %s', async (name, file) => {
     afterCalls(0);
     const pool = closing(createPool<object, unknown>(fixture(file), { size: 1 }));

@@ -133,7 +133,7 @@ describe('features', () => {
           take(tasks.length),
         ),
       ),
-    fromThread: (tasks) => fromThread<Job>(fixture('contract-scheduler.worker.mjs'), tasks),
+    fromThread: (tasks) => fromThread<Job>(fixture('contract/scheduler.worker.mjs'), tasks),
   };
 
   describeContract((createHarness) => {

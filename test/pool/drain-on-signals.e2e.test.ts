@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { fixture } from '../support/pools.js';
 import { type Running, start } from '../support/programs.js';
 
-const FILE = fileURLToPath(fixture('drains.mjs'));
+const FILE = fileURLToPath(fixture('pool/drains.mjs'));
 
 /** Starts a process whose pool is working. */
 async function working(...args: string[]): Promise<Running> {
@@ -116,7 +116,7 @@ describe('a process that receives a termination signal', () => {
 });
 
 describe('unhandled errors of a pool that a signal has stopped', () => {
-  const file = fileURLToPath(fixture('no-error-handler.mjs'));
+  const file = fileURLToPath(fixture('pool/no-error-handler.mjs'));
   const unhandled = async (...args: string[]): Promise<Running> => {
     const process = start('node', [file, ...args]);
     await process.until('stdout', /^working$/m);

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { runCommand } from '../support/command.js';
 import { fixture } from '../support/pools.js';
 
-const named = fixture('named.worker.mjs');
+const named = fixture('pool/named.worker.mjs');
 
 it.each([
   ['--solver negate', named, { code: 0, stdout: '-1\n-2\n-3\n' }],

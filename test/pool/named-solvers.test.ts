@@ -171,7 +171,7 @@ describe('named solvers', () => {
 describe('named solvers on real workers', () => {
   expectNothingLeftBehind();
 
-  const named = fixture('named.worker.mjs');
+  const named = fixture('pool/named.worker.mjs');
 
   describe.each(['thread', 'process'] as const)('in a %s', (isolation) => {
     const options = { isolation, size: 1 } as const;

@@ -17,7 +17,7 @@ afterEach(() => {
 class Empty {}
 const value = { to: new Empty() };
 const echo = { do: 'echo', value };
-const thread = (data: object) => fromThread<TestTask, object>(fixture('lossy-tasks.worker.mjs'), data);
+const thread = (data: object) => fromThread<TestTask, object>(fixture('values/lossy-tasks.worker.mjs'), data);
 const expectWarning = (text: string) => expect(warnings).toEqual([expect.stringContaining(text)]);
 
 describe.each(['thread', 'process'] as const)('in development, with a worker %s', (isolation) => {

@@ -158,7 +158,7 @@ describeOnThreads('reused buffers', () => {
   describe.each(['thread', 'process'] as const)('in a %s, each task gets its own result', (isolation) => {
     let pool: Pool<unknown, unknown>;
     beforeAll(() => {
-      pool = createPool(fixture('libraries.worker.mjs'), { size: 1, isolation });
+      pool = createPool(fixture('values/libraries.worker.mjs'), { size: 1, isolation });
     });
     afterAll(() => pool.close());
 
@@ -197,7 +197,7 @@ describeOnThreads('WebAssembly', () => {
   describe('a view of the memory of WebAssembly', () => {
     let pool: Pool<unknown, unknown>;
     beforeAll(() => {
-      pool = createPool(fixture('webassembly.worker.mjs'), { size: 1 });
+      pool = createPool(fixture('values/webassembly.worker.mjs'), { size: 1 });
     });
     afterAll(() => pool.close());
 

@@ -50,7 +50,7 @@ describe('imported solvers', () => {
   describe('in a thread that no pool has started', () => {
     it('importing worker files has no effect, even repeatedly', async () => {
       const messages: unknown[] = [];
-      const thread = new Worker(fixture('threads/imports.mjs'));
+      const thread = new Worker(fixture('imports/imports.mjs'));
       thread.on('message', (message) => messages.push(message));
       // The thread exits by itself because nothing keeps its port open.
       expect(await once(thread, 'exit')).toEqual([0]);
@@ -58,7 +58,7 @@ describe('imported solvers', () => {
     });
 
     it('importing worker files has no effect in a thread that a worker started, before or after its exposeSolver call', async () => {
-      const pool = createPool(typedFixture<number, unknown>('threads/nested.worker.mjs'), { size: 1 });
+      const pool = createPool(typedFixture<number, unknown>('imports/nested.worker.mjs'), { size: 1 });
       expect(await pool.run(1)).toEqual([IMPORTED, IMPORTED]);
       await pool.close();
     });
@@ -66,10 +66,10 @@ describe('imported solvers', () => {
 
   describe('a worker file that imports other files that call exposeSolver', () => {
     it.each([
-      ['before its own call', 'threads/plus-one.worker.mjs', 41],
-      ['before it awaits something, and then calls', 'threads/plus-one-later.worker.mjs', 41],
-      ['after its own call, and during a task', 'threads/own-first.worker.mjs', 41],
-      ['and makes no call itself', 'threads/loads-another.worker.mjs', 40],
+      ['before its own call', 'imports/plus-one.worker.mjs', 41],
+      ['before it awaits something, and then calls', 'imports/plus-one-later.worker.mjs', 41],
+      ['after its own call, and during a task', 'imports/own-first.worker.mjs', 41],
+      ['and makes no call itself', 'imports/loads-another.worker.mjs', 40],
     ])('%s: its own call takes precedence over the imported one', async (_, file, result) => {
       const pool = createPool(typedFixture<number, number>(file), { size: 1 });
       expect(await pool.run(20)).toBe(result);
@@ -77,15 +77,15 @@ describe('imported solvers', () => {
     });
 
     it('behaves the same for a worker from a factory, and for a URL with a query', async () => {
-      const url = new URL('?v=2', fixture('threads/plus-one-later.worker.mjs'));
+      const url = new URL('?v=2', fixture('imports/plus-one-later.worker.mjs'));
       const pool = createPool<number, number>(() => new Worker(url), { size: 2 });
       expect(await Promise.all([1, 2].map((n) => pool.run(n)))).toEqual([3, 5]);
       await pool.close();
     });
 
     it('behaves the same for a scheduler', async () => {
-      const pool = createPool(typedFixture<number, number>('threads/plus-one.worker.mjs'), { size: 1 });
-      const tasks = fromThread<number>(fixture('threads/half.worker.mjs'));
+      const pool = createPool(typedFixture<number, number>('imports/plus-one.worker.mjs'), { size: 1 });
+      const tasks = fromThread<number>(fixture('imports/half.worker.mjs'));
       expect(await lastValueFrom(solveOn(pool, tasks).pipe(toArray()))).toEqual([5, 9]);
       await pool.close();
     });

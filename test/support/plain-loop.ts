@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { isObservable } from 'rxjs';
-import { mutatingSolver } from '../fixtures/mutating-solver.mjs';
+import { mutatingSolver } from '../fixtures/dispatch/mutating-solver.mjs';
 
-/** A task for `fixtures/mutating-solver.mjs`. */
+/** A task for `fixtures/dispatch/mutating-solver.mjs`. */
 export interface MutatingTask {
   readonly id: string;
   readonly way: string;

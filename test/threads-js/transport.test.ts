@@ -17,7 +17,7 @@ describe('the transport', () => {
 
   it('sends a task as one call of threads.js, and gets one value of its Observable back', async () => {
     let thread!: Worker;
-    const pool = createPool(() => (thread = new Worker(fixture('threads/double.worker.mjs'))), { size: 1 });
+    const pool = createPool(() => (thread = new Worker(fixture('imports/double.worker.mjs'))), { size: 1 });
     await pool.run(0);
     const sent = vi.spyOn(thread, 'postMessage');
     const received: { type: string; uid: number }[] = [];

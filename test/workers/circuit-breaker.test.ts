@@ -305,7 +305,7 @@ describe('an unhealthy real worker', () => {
 
   function open(behavior: Behavior, options: PoolOptions) {
     const workerData = { ...behavior, cells: new Int32Array(new SharedArrayBuffer(8)) };
-    const pool = createPool(typedFixture<number, number>('first-is-broken.worker.mjs'), {
+    const pool = createPool(typedFixture<number, number>('startup/first-is-broken.worker.mjs'), {
       size: 4,
       workerData,
       ...options,

@@ -203,7 +203,7 @@ describe('a corrupt worker', () => {
   it('a trap in the middle of a batch fails only its task, even if the teardown traps too', async () => {
     useBatchesOf(16);
     const options = { size: 1, isolation: isolation() };
-    const pool = createPool(typedFixture<number | string, number>('traps.worker.mjs'), options);
+    const pool = createPool(typedFixture<number | string, number>('workers/traps.worker.mjs'), options);
     const tasks = Array.from({ length: 100 }, (_, at) => (at === 20 ? 'bad' : at));
     const outcomes = await all(outcomesOn(pool, tasks));
     await pool.close();

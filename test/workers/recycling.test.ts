@@ -171,7 +171,7 @@ describe('recycling a worker that holds a lock', () => {
   });
 
   const locked = (recycle: Recycle): Pool<TestTask, unknown> =>
-    createPool(typedFixture<TestTask, unknown>('lock.worker.mjs'), {
+    createPool(typedFixture<TestTask, unknown>('workers/lock.worker.mjs'), {
       size: 1,
       recycle,
       workerData: join(folder, 'lock'),

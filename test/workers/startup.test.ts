@@ -32,7 +32,7 @@ describe('failures at startup', () => {
   const tasks = [{ do: 'echo', value: 1 }];
 
   it('ends with the real cause when the worker file throws at the top level', async () => {
-    const worker = fixture('throws-at-start.worker.mjs');
+    const worker = fixture('startup/throws-at-start.worker.mjs');
     const cause = { message: 'broken at the top' };
     const { failure } = await runPool(tasks, { worker });
     expect(failure?.error).toBeInstanceOf(SpawnError);
@@ -40,15 +40,15 @@ describe('failures at startup', () => {
   });
 
   it('suggests checking the syntax, because Node does not name the file', async () => {
-    const { failure } = await runPool(tasks, { worker: fixture('syntax-error.worker.mjs') });
+    const { failure } = await runPool(tasks, { worker: fixture('startup/syntax-error.worker.mjs') });
     expect(failure?.error).toBeInstanceOf(SpawnError);
     expect(failure?.error).toMatchObject({ cause: { name: 'SyntaxError' } });
     expect((failure?.error as Error | undefined)?.message).toContain(
-      `while loading ${fixture('syntax-error.worker.mjs').href}, or a file that it imports: \`node --check\` shows the line`,
+      `while loading ${fixture('startup/syntax-error.worker.mjs').href}, or a file that it imports: \`node --check\` shows the line`,
     );
   });
 
-  const forgotten = fixture('forgets-to-expose.worker.mjs');
+  const forgotten = fixture('startup/forgets-to-expose.worker.mjs');
 
   it('suggests calling exposeSolver if the file ends without doing so', async () => {
     const { failure } = await runPool(tasks, { worker: forgotten });
@@ -67,7 +67,7 @@ describe('failures at startup', () => {
   });
 
   it('reports a worker file that exits before it is ready', async () => {
-    const { failure } = await runPool(tasks, { worker: fixture('exits-at-start.worker.mjs') });
+    const { failure } = await runPool(tasks, { worker: fixture('startup/exits-at-start.worker.mjs') });
     expect(failure?.error).toBeInstanceOf(SpawnError);
     expect((failure?.error as Error | undefined)?.message).toContain('exited with code 9');
   });
@@ -82,8 +82,8 @@ describe('failures at startup', () => {
     ['setup never ends', { workerData: { hangSetup: true } }, ''],
     [
       'the file exposes no solver',
-      { worker: fixture('exposes-nothing.worker.mjs') },
-      `: is ${fixture('exposes-nothing.worker.mjs').href} slow to load or stuck in a top-level await, or does it not call exposeSolver?`,
+      { worker: fixture('startup/exposes-nothing.worker.mjs') },
+      `: is ${fixture('startup/exposes-nothing.worker.mjs').href} slow to load or stuck in a top-level await, or does it not call exposeSolver?`,
     ],
   ])('fails after startTimeout when %s', async (_, options, why) => {
     const { failure } = await runPool(tasks, { size: 1, startTimeout: 150, ...options });
@@ -134,7 +134,7 @@ describe('a partial startup', () => {
 
   it.each([
     ['is missing', 'no-such.worker.mjs'],
-    ['exits at the top level', 'exits-at-start.worker.mjs'],
+    ['exits at the top level', 'startup/exits-at-start.worker.mjs'],
   ])('continues with one worker when the file of the other %s', async (_, file) => {
     const pool = openPartlyBroken(fixture(file));
     await until(pool.status$, ({ lostWorkers }) => lostWorkers >= 3);
@@ -168,7 +168,7 @@ describe('a partial startup', () => {
   });
 
   it('errors with the real cause once the last worker is lost and no other can be started', async () => {
-    const pool = openPartlyBroken(fixture('throws-at-start.worker.mjs'));
+    const pool = openPartlyBroken(fixture('startup/throws-at-start.worker.mjs'));
     await until(pool.status$, ({ lostWorkers }) => lostWorkers >= 3);
     const error = await pool.run({ do: 'exit', code: 1 }).catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(SpawnError);

@@ -7,7 +7,7 @@ import { startNatsServer } from '../../support/nats/nats-server.mjs';
 import { natsServer } from '../../support/nats/server.js';
 import { ROOT, start, temporaryFolder } from '../../support/programs.js';
 
-const WORKER = 'test/fixtures/file-gate.worker.mjs';
+const WORKER = 'test/fixtures/nats/file-gate.worker.mjs';
 const SNIPPETS = join(ROOT, 'build/docs/assets/snippets/remote');
 const server = natsServer();
 

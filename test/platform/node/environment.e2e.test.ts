@@ -10,7 +10,7 @@ import { ROOT, start, temporaryFolder } from '../../support/programs.js';
 
 // All workers of a pool start alike, whatever the process does in between.
 describe('the environment of a worker', () => {
-  const path = (name: string): string => fileURLToPath(fixture(name));
+  const path = (name: string): string => fileURLToPath(fixture(`environment/${name}`));
   const loads = (name: string): string => `(globalThis.loaded ??= []).push('${name}');`;
 
   function project(): { home: string; away: string } {
@@ -80,7 +80,7 @@ describe('the output of a worker', () => {
   it.each(['url', 'factory'])(
     'a worker given as a %s prints to the streams of the process, from its start to its end',
     async (kind) => {
-      const file = fileURLToPath(new URL('../../fixtures/prints.mjs', import.meta.url));
+      const file = fileURLToPath(new URL('../../fixtures/environment/prints.mjs', import.meta.url));
       const { stdout, stderr } = await promisify(execFile)('node', [file, kind]);
       expect(stdout).toBe('loads\nsets up\nsolves task\ntears down, without a line break');
       expect(stderr).toMatch(/^loads, to stderr\n.*Warning: be careful/);
@@ -88,7 +88,7 @@ describe('the output of a worker', () => {
   );
 
   describe.each(['thread', 'process'])('the inherited output of a %s', (isolation) => {
-    const file = fileURLToPath(new URL('../../fixtures/output-order.mjs', import.meta.url));
+    const file = fileURLToPath(new URL('../../fixtures/environment/output-order.mjs', import.meta.url));
 
     it.each(['result', 'error', 'partial'])('is written before the %s is delivered', async (ending) => {
       const printed = await promisify(execFile)('node', [file, isolation, ending], { maxBuffer: 2 ** 22 });
@@ -99,7 +99,7 @@ describe('the output of a worker', () => {
 
 describe('without code generation', () => {
   it('runs in a process that may not generate code from strings', async () => {
-    const file = fileURLToPath(fixture('records.mjs'));
+    const file = fileURLToPath(fixture('environment/records.mjs'));
     const { ended } = start('node', ['--disallow-code-generation-from-strings', file]);
     expect(await ended).toEqual({ code: 0, stdout: '42\n', stderr: '' });
   });

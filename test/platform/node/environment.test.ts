@@ -15,7 +15,7 @@ describe('the environment of a worker', () => {
     const same = inlineWorker((n: number) => n);
     expect(await lastValueFrom(of(1).pipe(solveWith(same, new Options())))).toBe(10);
     const pool = createPool(
-      fixture('environment.worker.mjs'),
+      fixture('environment/environment.worker.mjs'),
       Object.create({ size: 1, env: Object.create({ COLOUR: 'red' }) }),
     );
     expect(await pool.run(0)).toMatchObject({ colour: 'red' });

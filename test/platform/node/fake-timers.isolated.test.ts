@@ -5,12 +5,12 @@ import { fixture } from '../../support/pools.js';
 import { start } from '../../support/programs.js';
 
 it('responses from threads arrive although the timers were replaced before the import', async () => {
-  const { ended } = start('node', ['--no-warnings', fileURLToPath(fixture('fake-timers.mjs'))]);
+  const { ended } = start('node', ['--no-warnings', fileURLToPath(fixture('environment/fake-timers.mjs'))]);
   expect(await ended).toEqual({ code: 0, stdout: '20\n', stderr: '' });
 });
 
 describe.each(['thread', 'process'] as const)('a pool with isolation %s', (isolation) => {
-  const worker = fixture('unreliable.worker.mjs');
+  const worker = fixture('environment/unreliable.worker.mjs');
 
   it.each(['before', 'after'])('ignores fake timers that are installed %s the import', async (order) => {
     vi.resetModules();

@@ -216,7 +216,7 @@ describe('loading a worker', () => {
 
   describe.each(['thread', 'process'] as const)('a worker in a %s', (isolation) => {
     it('can read workerData while its file loads', async () => {
-      expect(await open(fixture('worker-data.mjs'), { isolation, workerData: { factor: 2 } }).run(21)).toBe(42);
+      expect(await open(fixture('loader/worker-data.mjs'), { isolation, workerData: { factor: 2 } }).run(21)).toBe(42);
     });
 
     it('reports that its path is a directory', async () => {
@@ -265,7 +265,7 @@ describe('loading a worker', () => {
 });
 
 describe('plain modules', () => {
-  const plain = fixture('plain-module.mjs');
+  const plain = fixture('loader/plain-module.mjs');
   const own = fixture('plain.worker.mjs');
   const RUNTIME = new URL('../../../dist/node/worker.js', import.meta.url);
   /** A test would time out if it had to wait for these. */

@@ -25,7 +25,7 @@ describe('TypeScript tools', () => {
   });
 
   it('reports the original error of a file that fails to load', async () => {
-    const broken = new URL('../../fixtures/throws-at-start.worker.mjs', import.meta.url);
+    const broken = new URL('../../fixtures/startup/throws-at-start.worker.mjs', import.meta.url);
     await expect(importFile(broken, undefined)).rejects.toThrow('broken at the top');
   });
 

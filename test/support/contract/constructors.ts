@@ -1,11 +1,11 @@
 import type { CreatePoolOptions, Pool, PoolObservable, PoolOptions, Scheduler, SolveOptions } from 'rearguard';
 import { createPool, namedSolver, workerPool } from 'rearguard';
 import { afterEach, describe } from 'vitest';
-import { entries, logEvent, numbersOf, once, openLedger } from '../../fixtures/contract-ledger.mjs';
+import { entries, logEvent, numbersOf, once, openLedger } from '../../fixtures/contract/ledger.mjs';
 import { expectNothingLeftBehind } from '../leaks.js';
 import { expectConservation, expectEnd, fixture } from '../pools.js';
 
-/** A task for `fixtures/contract.worker.mjs`. */
+/** A task for `fixtures/contract/contract.worker.mjs`. */
 export interface Job {
   readonly n: number;
   /** Waits until the test opens this gate, or until it is aborted. */
@@ -39,7 +39,7 @@ const cleanUps: (() => Promise<void>)[] = [];
 function createHarness(options: Partial<HarnessOptions> = {}) {
   const ledger = openLedger();
   const { worker, ...poolOptions } = {
-    worker: fixture('contract.worker.mjs'),
+    worker: fixture('contract/contract.worker.mjs'),
     size: 1,
     workerData: ledger,
     ...options,

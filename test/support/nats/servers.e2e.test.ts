@@ -81,7 +81,7 @@ describe('a cluster', () => {
 
 describe('a test subprocess', () => {
   expectNoChildLeft();
-  const file = fixture('nats-child.mjs');
+  const file = fixture('nats/child.mjs');
 
   it('receives arguments and environment variables, and exchanges messages', async () => {
     const child = natsChild(file, { args: ['a', 'b'], env: { WORD: 'word' } });

@@ -33,7 +33,7 @@ describe('options', () => {
   });
 
   it('reports that it cannot start because too many files are open', () => {
-    const program = fileURLToPath(fixture('no-descriptors.mjs'));
+    const program = fileURLToPath(fixture('processes/no-descriptors.mjs'));
     const limited = spawnSync('sh', ['-c', 'ulimit -n 100; exec "$0" "$1"', process.execPath, program]);
     expect(String(limited.stdout)).toMatch(/^SpawnError .* EMFILE/);
   });
@@ -83,7 +83,7 @@ describe('the environment', () => {
 
   it('can start its own threads, worker processes and subprocesses', async () => {
     const pool = createPool(
-      typedFixture<{ do: string; [detail: string]: unknown }, unknown>('spawns-children.worker.mjs'),
+      typedFixture<{ do: string; [detail: string]: unknown }, unknown>('processes/spawns-children.worker.mjs'),
       {
         size: 1,
         isolation: 'process',
@@ -96,7 +96,7 @@ describe('the environment', () => {
   });
 
   it('finishes its tasks when a signal reaches all processes of the terminal', async () => {
-    const file = fileURLToPath(fixture('drains-processes.mjs'));
+    const file = fileURLToPath(fixture('processes/drains-processes.mjs'));
     const { folder } = sharedCells(2) as { folder: string };
     const program = spawn(process.execPath, [file, folder], { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
     program.stdout.setEncoding('utf8');
@@ -205,7 +205,7 @@ describe('subprocesses', () => {
     readonly next: 'block' | 'crash' | 'return';
   }
 
-  const worker = typedFixture<Command, void>('commands.worker.mjs');
+  const worker = typedFixture<Command, void>('processes/commands.worker.mjs');
 
   /** A command is connected for as long as it or its child runs. */
   async function listen(): Promise<{ port: string; started: Promise<Socket>; ended: Promise<unknown> }> {
@@ -258,7 +258,7 @@ describe('subprocesses', () => {
       const { port, started } = await listen();
       const program = `
     import { createPool } from 'rearguard';
-    const pool = createPool(new URL('${fixture('spawns-children.worker.mjs')}'), { size: 1, isolation: 'process' });
+    const pool = createPool(new URL('${fixture('processes/spawns-children.worker.mjs')}'), { size: 1, isolation: 'process' });
     for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => undefined);
     console.log(await pool.run({ do: 'signalled', port: '${port}' }));
     await pool.close();`;
