@@ -21,9 +21,16 @@ export { type ResultConsumer, type ResultSink, type SinkEvents, withNext } from 
 export { plainSource, SOURCE } from '../pool/stream-definition.js';
 export { taskError } from '../dispatch/task-lifecycle.js';
 export { serializerRule } from '../options/worker.js';
+export { MAX_BYTES } from '../dispatch/types.js';
+
+// Learning when the consumer has finished with a result (`journal`, `nats`). Start with `Claim`.
+export { Claim, dropHeld, emitHeld, Held, isHeld } from '../backpressure/tickets.js';
+
+// Summarizing run times as the status of a pool does (`journal`).
+export { DurationHistogram } from '../pool/metrics.js';
 
 // Providing workers (`nats`). Start with `Link`.
-export type { ExternalWorker, Link, LinkEvents, Loss } from '../workers/link.js';
+export type { ExternalWorker, Link, LinkEvents } from '../workers/link.js';
 
 // Running tasks for a caller in another process (`nats`).
 export { CHILD_TASK_ERROR } from '../pool/calls.js';
