@@ -194,6 +194,18 @@ describe('an exit during shutdown', () => {
     expect(status).toMatchObject({ done: 1, lostWorkers: 1 });
   });
 
+  it('does not fail close() if the task in which it exits has already timed out', async () => {
+    const held = gate();
+    const pool = open({ size: 1, gracePeriod: 60_000, stopTimeout: 60_000 });
+    const call = pool.run({ do: 'gateThen', gate: held.cells, next: { do: 'exit', code: 3 } }, { timeout: 20 });
+    await expect(call).rejects.toMatchObject({ name: 'TaskTimeoutError' });
+    const closing = pool.close();
+    await until(pool.quorum$, (quorum) => workersIn(quorum, 'stopping').length === 1);
+    held.open();
+    await closing;
+    expect(latest(pool.status$)).toMatchObject({ phase: 'stopped', lostWorkers: 1 });
+  });
+
   it.each(Array.from({ length: scaled(8) }, (_, round) => round))(
     'neither loses nor duplicates a result when workers exit as soon as they have one (round %i)',
     async () => {
