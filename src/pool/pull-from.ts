@@ -52,7 +52,7 @@ export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<N
     onDropped: optional(callable<(value: T) => void>()),
   });
   const source = sourceFor(scheduler, checked);
-  const values$ = new PausableObservable<T>((subscriber) => {
+  const values$ = new PausableObservable<T>(source.scheduler, (subscriber) => {
     const inContext = captureContext();
     const outlet = new Outlet();
     const emitter = new PausableEmitter<T>(outlet, subscriber, inContext, source.onDropped);

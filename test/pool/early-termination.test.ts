@@ -7,7 +7,7 @@ import {
   fromDemand,
   fromThread,
   OptionError,
-  PoolClosedError,
+  type PoolClosedError,
   pullFrom,
   type Scheduler,
   SourceError,
@@ -104,19 +104,24 @@ describe('a drain', () => {
     expect(warnings).not.toHaveBeenCalled();
   });
 
-  it.each(['a generator', 'an Observable'] as const)(
-    'reports and counts the tasks that %s produces too late',
-    async (kind) => {
-      const { handedOut, schedulers } = destructiveQueue(150);
-      const { pool$, run, dropped } = startPool(schedulers[kind], { stopTimeout: 20 });
-      await vi.advanceTimersByTimeAsync(400);
-      pool$.drain();
-      await settle();
-      expect(dropped.length).toBeGreaterThan(0);
-      expect([sorted([...run.values, ...dropped]), run.ending]).toEqual([handedOut, 'complete']);
-      if (kind === 'an Observable') expect(latest(pool$.status$).dropped).toBe(dropped.length);
-    },
-  );
+  it('reports the task of a read that outlasts stopTimeout', async () => {
+    const { handedOut, schedulers } = destructiveQueue(150);
+    const { pool$, run, dropped } = startPool(schedulers['a generator'], { stopTimeout: 20 });
+    await vi.advanceTimersByTimeAsync(400);
+    pool$.drain();
+    await settle();
+    expect(dropped.length).toBeGreaterThan(0);
+    expect([sorted([...run.values, ...dropped]), run.ending]).toEqual([handedOut, 'complete']);
+  });
+
+  it.each(['an Observable', 'fromDemand'] as const)('has no timeout for the buffered tasks of %s', async (kind) => {
+    const { handedOut, schedulers } = destructiveQueue(1);
+    const { pool$, run, dropped } = startPool(schedulers[kind], { stopTimeout: 5 });
+    await vi.advanceTimersByTimeAsync(400);
+    pool$.drain();
+    await settle();
+    expect([sorted(run.values), run.ending, dropped]).toEqual([handedOut, 'complete', []]);
+  });
 
   it('finishes the tasks that a scheduler thread pulls while it starts', async () => {
     const { handedOut, schedulers } = destructiveQueue(150);
@@ -165,14 +170,15 @@ describe('a drain', () => {
   });
 
   it('warns if it drops tasks without a handler', async () => {
-    const pool$ = workerPool({ scheduler: range(0, 5000), worker, size: 1, queueCapacity: 8 });
+    const scheduler = destructiveQueue(150).schedulers['a generator'];
+    const pool$ = workerPool({ scheduler, worker, size: 1, stopTimeout: 20 });
     pool$.subscribe();
     pool$.drain();
     await settle();
-    expect(warnings.mock.calls).toEqual([[expect.stringMatching(/left \d+ tasks.*onDropped/), expect.anything()]]);
+    expect(warnings).toHaveBeenCalledWith(expect.stringMatching(/left \d+ tasks.*onDropped/), expect.anything());
   });
 
-  it('of an open pool lists the dropped tasks in the error of the stream, or completes it', async () => {
+  it('of an open pool completes the streams whose sources have ended, however long their buffers are', async () => {
     const pool = createPool(worker, { size: 1, queueCapacity: 8 });
     const [short, long] = [
       collect(solveOn(pool, range(0, 50), FAIL_IF_INTERRUPTED)),
@@ -180,8 +186,7 @@ describe('a drain', () => {
     ];
     await settle(pool.close());
     expect([short.values.length, short.ending]).toEqual([50, 'complete']);
-    expect(long.ending).toBeInstanceOf(PoolClosedError);
-    expect(long.values.length + (long.ending as PoolClosedError).cancelledTasks.length).toBe(2000);
+    expect([long.values.length, long.ending]).toEqual([2000, 'complete']);
   });
 });
 
@@ -476,11 +481,9 @@ describe('a stream that reads ahead', () => {
     ],
   ];
 
-  it.each(EMITTING)('reports and counts the chunks that a drain has no time for: %s', async (_, make) => {
-    const { taken, run, dropped, status } = await ended(make, 'drain', 1);
-    expect([sorted([...run.values, ...dropped]), run.ending]).toEqual([taken, 'complete']);
-    expect(status.dropped).toBeGreaterThan(0);
-    expect(status.dropped).toBe(dropped.length);
+  it.each(EMITTING)('is finished by a drain that takes longer than stopTimeout: %s', async (_, make) => {
+    const { taken, run, dropped } = await ended(make, 'drain', 1);
+    expect([run.values, run.ending, dropped]).toEqual([taken, 'complete', []]);
   });
 
   it('emits no end if its last chunks are dropped', async () => {
