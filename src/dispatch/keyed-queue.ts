@@ -2,7 +2,7 @@
 
 import { ArrayQueue, Heap } from '../collections.js';
 import type { Task } from '../task.js';
-import { type KeyRules, LEVEL_MS, NO_KEY, type QueueContext, type SendTime, type TaskQueue } from './types.js';
+import { type KeyRules, NO_KEY, type QueueContext, type SendTime, type TaskQueue } from './types.js';
 
 /** What a keyed queue knows about a task, from when it is queued until it settles and releases its key. */
 interface QueueEntry {
@@ -14,8 +14,7 @@ interface QueueEntry {
   holdsKey: boolean;
   /** Whether the task was requeued, and so still has a slot reserved in an unordered result buffer. */
   isReturned: boolean;
-  /** Of tasks that could start, the highest rank goes first, then the lowest turn. */
-  rank: number;
+  /** Of tasks that could start, the highest priority goes first, then the lowest turn. */
   turn: number;
   /** Its position in the heap that holds it. */
   queueIndex: number;
@@ -48,7 +47,7 @@ interface ReadyQueue {
 
 /**
  * The queue for tasks that have a `key`. Tasks are grouped by key. The first task of a group is ready when the limits
- * of its key allow it, and ready tasks are taken by rank.
+ * of its key allow it, and ready tasks are taken by priority.
  */
 export class KeyedQueue implements TaskQueue, ReadyQueue {
   size = 0;
@@ -97,7 +96,6 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
       isWaiting: true,
       holdsKey: false,
       isReturned: false,
-      rank: 0,
       turn: task.id,
       queueIndex: -1,
     };
@@ -167,12 +165,9 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
   }
 
   addReady(entry: QueueEntry): void {
-    const { task, holdsKey } = entry;
     // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
     // round-robin.
-    const movesToBack = this.rules.fair && !holdsKey;
-    if (movesToBack) entry.turn = this.turns++;
-    if (!this.resultSlots) entry.rank = task.priority * LEVEL_MS - (movesToBack ? this.context.now : task.queuedAt);
+    if (this.rules.fair && !entry.holdsKey) entry.turn = this.turns++;
     if (entry.isReturned) return this.returnedCandidates.push(entry);
     this.candidates.push(entry);
   }
@@ -396,7 +391,8 @@ class ResultSlots {
   }
 }
 
-const byRank = (a: QueueEntry, b: QueueEntry): boolean => (a.rank === b.rank ? a.turn < b.turn : a.rank > b.rank);
+const byRank = (a: QueueEntry, b: QueueEntry): boolean =>
+  a.task.priority === b.task.priority ? a.turn < b.turn : a.task.priority > b.task.priority;
 
 /**
  * A requeued task goes first, because it may hold the last slot in the result buffer, without which no other task can

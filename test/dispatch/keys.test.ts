@@ -80,11 +80,34 @@ describe('key limits in virtual time', () => {
       expect(begun()).toBe('a1++@0 a2@3');
     });
 
-    it('lets a key with a higher priority have more turns, and counts child tasks', async () => {
+    it('lets a key with a higher priority go first, and counts child tasks', async () => {
       const { pool, begun } = await openVirtual({ size: 1 });
       const priority = (task: string) => (initial(task) === 'b' ? 1.5 : 0);
       await finish(all(solveOn(pool, ['x>a1>a2>b1>b2>b3>b4'], { key: initial, perKey: fair, priority })));
-      expect(begun()).toMatch(/ b1@1 b2@2 b3@3 a1@4 b4@5 a2@6$/);
+      expect(begun()).toMatch(/ b1@1 b2@2 b3@3 b4@4 a1@5 a2@6$/);
+    });
+  });
+
+  describe('priority is strict behind a backlog, and first in, first out within a level', () => {
+    const priority = (task: string) => (task === 'urgent' ? 1 : 0);
+
+    it.each<[string, (task: string) => unknown]>([
+      ['without keys', () => undefined],
+      ['with keys', initial],
+      ['with and without keys', (task) => (task < 'c' ? task : undefined)],
+    ])('for calls %s', async (_, key) => {
+      const { pool, begun } = await openVirtual({ size: 1 });
+      const call = (task: string) => pool.run(task, { key: key(task), priority: priority(task) });
+      const backlog = ['x++++', 'a', 'b', 'c', 'd'].map(call);
+      await vi.advanceTimersByTimeAsync(4_000);
+      await finish(...backlog, call('urgent'));
+      expect(begun()).toBe('x++++@0 urgent@5 a@6 b@7 c@8 d@9');
+    });
+
+    it.each([{}, { key: initial }, { key: initial, perKey: fair }])('for a stream with %o', async (options) => {
+      const { pool, begun } = await openVirtual({ size: 1 });
+      await finish(all(solveOn(pool, ['x++++>urgent', 'a', 'b'], { ...options, priority })));
+      expect(begun()).toBe('x++++>urgent@0 urgent@5 a@6 b@7');
     });
   });
 
