@@ -33,4 +33,3 @@ export { DurationHistogram } from '../pool/metrics.js';
 export type { ExternalWorker, Link, LinkEvents } from '../workers/link.js';
 
 // Running tasks for a caller in another process (`nats`).
-export { CHILD_TASK_ERROR } from '../pool/calls.js';

@@ -64,6 +64,8 @@ export interface TaskContext<T = unknown> {
    * fails or its worker is lost. Child tasks are counted before their parent is settled, so the run cannot end without
    * them. `queueCapacity` does not limit them. The child is copied immediately.
    *
+   * A `run()` call has no stream, so it rejects if its task adds a child.
+   *
    * @throws Error: the task is already settled. DOMException: `DataCloneError`, if the child cannot be cloned.
    */
   enqueue(task: T): void;

@@ -69,7 +69,7 @@ describeOnThreads('the dispatcher', () => {
       await pool.close();
     }));
 
-  it('a call gets its own result although earlier calls have children, and cancelling one spares the others', () =>
+  it('a call whose task enqueues children is rejected without a retry, and later calls are unaffected', () =>
     inVirtualTime(async () => {
       const worker = inlineWorker<string, string>(async (name, { enqueue }) => {
         if (name === 'parent') for (const child of ['x', 'y']) enqueue(child);
@@ -77,13 +77,17 @@ describeOnThreads('the dispatcher', () => {
         return name;
       });
       const pool = createPool(worker, { size: 1 });
-      await pool.run('parent');
+      await expect(pool.run('parent', { retry: 2 })).rejects.toMatchObject({
+        name: 'TaskError',
+        attempts: 1,
+        message: expect.stringMatching(/enqueue\(\) needs a stream.*solveWith\(\) or workerPool\(\)/),
+      });
       const controller = new AbortController();
       const calls = [pool.run('a'), pool.run('b', { signal: controller.signal }).catch(() => 'aborted'), pool.run('c')];
       controller.abort();
       expect(await Promise.all(calls)).toEqual(['a', 'aborted', 'c']);
       await pool.close();
-      expect(latest(pool.status$)).toMatchObject({ pulled: 4, enqueued: 2, done: 5, cancelled: 1 });
+      expect(latest(pool.status$)).toMatchObject({ pulled: 4, enqueued: 0, done: 2, failed: 1, cancelled: 1 });
     }));
 
   it.each(['key', 'priority'])('a stream errors with what `%s` throws for a child task', async (option) => {
