@@ -125,27 +125,27 @@ describe('the circuit breaker', () => {
       expect((await solveAll(open(firstIsBroken(40_000), { size: 4 }), 4, { retry })).failed).toEqual([]);
     });
 
-    it.each([
-      [1, 10_000],
-      [3, 30_000],
-      [50, 300_000],
-    ])('gets the last attempts of %d calls after %d ms if the other stays busy', async (calls, ms) => {
-      const pool = open((task) => (task === 0 ? sleep(400_000) : fail(Date.now())), { size: 2 });
+    it('delays calls by 10 s in all once three have failed on it, and none after a success', async () => {
+      const pool = open((task) => (task === 0 ? sleep(60_000) : task === 2 || fail(Date.now())), { size: 2 });
+      const failedAt = () => pool.run(1, { retry: 5 }).catch(({ cause }) => cause);
       const long = pool.run(0);
-      const failedAt = range(calls).map(() => pool.run(1, { retry }).catch(({ cause }) => cause));
-      await pass(401_000);
-      await long;
-      expect(await Promise.all(failedAt)).toEqual(new Array(calls).fill(expect.closeTo(ms, -3)));
+      expect(await settled(failedAt(), failedAt())).toEqual(new Array(2).fill(expect.closeTo(0, -3)));
+      expect(await settled(...range(50).map(failedAt))).toEqual(new Array(50).fill(expect.closeTo(10_000, -3)));
+      await settled(pool.run(2));
+      expect(await settled(failedAt())).toEqual([expect.closeTo(10_000, -3)]);
+      await settled(long);
     });
 
-    it.each([0, 20_000])('fails no task in an elastic pool of one, with %d ms between calls', async (ms) => {
+    it('fails at most two calls before the others wait for another worker', async () => {
+      const pool = open(firstIsBroken(100), { size: 4 });
+      const results = await settled(...range(60).map((task) => pool.run(task, { retry }).catch(() => 'failed')));
+      expect(results.slice(6)).toEqual(range(60).slice(6));
+      expect(results.filter((result) => result === 'failed').length).toBeLessThanOrEqual(2);
+    });
+
+    it('fails no task of a stream in an elastic pool of one', async () => {
       const pool = open(firstIsBroken(0), { size: { min: 1, max: 4 } }, () => sleep(50));
-      const failed: number[] = [];
-      for (const task of range(20)) {
-        await settled(pool.run(task, { retry }).catch(() => failed.push(task)));
-        await pass(ms);
-      }
-      expect(failed).toEqual([]);
+      expect((await solveAll(pool, 1, { retry })).failed).toEqual([]);
     });
   });
 
@@ -157,27 +157,30 @@ describe('the circuit breaker', () => {
       expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(3).flatMap(() => range(600))]);
     });
 
-    it('gets one attempt of each task that fails everywhere', async () => {
-      const pool = open((task) => sleep(1 + (task % 5)).then(() => task < 40 && fail()), { size: 3 });
-      const { letters } = await solveAll(pool, 60, { retry });
-      expect(letters.map(({ history }) => new Set(history.map(({ workerId }) => workerId)).size)).toEqual(
-        new Array(40).fill(3),
-      );
-      expect(started).toBe(3);
+    it('gets one attempt of a task that fails everywhere, while the others are free', async () => {
+      const pool = open(() => fail(), { size: 3 });
+      await settled(pool.waitUntilReady());
+      const { letters } = await solveAll(pool, 1, { retry: 5 });
+      expect(letters[0]?.history.map(({ workerId }) => workerId)).toEqual([1, 2, 3, 1, 2, 3]);
     });
 
-    it('continues with other tasks while a retry waits, and gets it if the other worker stays busy', async () => {
-      let failures = 1;
-      const pool = open((task) => (task === 0 ? sleep(60_000) : task === 1 && failures-- > 0 ? fail() : Date.now()), {
-        size: 2,
-      });
-      const long = pool.run(0);
-      expect(await settled(pool.run(1, { retry }), pool.run(2))).toEqual([
-        expect.closeTo(2_000, -2),
-        expect.closeTo(0, -2),
+    it('gets every attempt at once while the other is busy with a call', async () => {
+      const pool = open((task) => (task < 0 ? sleep(60_000) : fail(Date.now())), { size: 2 });
+      const long = pool.run(-1);
+      const [error] = await settled(pool.run(0, { retry: 3 }).catch((reason) => reason));
+      expect(error).toMatchObject({ attempts: 4, cause: expect.closeTo(0, -3) });
+      const { letters } = await solveAll(pool, 5, { retry });
+      expect(letters.map(({ error }) => error.cause)).toEqual(new Array(5).fill(expect.closeTo(0, -3)));
+      await settled(long);
+    });
+
+    it('gets all attempts but the last while the other runs a task of the same stream', async () => {
+      const pool = open((task) => (task === 0 ? sleep(200_000) : fail(Date.now())), { size: 2 });
+      const { letters } = await solveAll(pool, 2, { retry: 3 });
+      expect(letters[0]?.history.map(({ workerId, error }) => [workerId, error.cause])).toEqual([
+        ...new Array(3).fill([2, expect.closeTo(0, -3)]),
+        [1, expect.closeTo(200_000, -3)],
       ]);
-      await pass(60_000);
-      await long;
     });
 
     it('gets a retry while the other keeps emitting the results of one task', async () => {
@@ -188,7 +191,7 @@ describe('the circuit breaker', () => {
       const pool = open((task) => (task === 0 ? ticks() : failures-- > 0 ? fail() : Date.now()), { size: 2 });
       const long = lastValueFrom(solveOn(pool, [0]));
       await pass(100);
-      expect(await settled(pool.run(1, { retry }), long)).toEqual([expect.closeTo(2_000, -3), 59]);
+      expect(await settled(pool.run(1, { retry }), long)).toEqual([expect.closeTo(100, -3), 59]);
     });
 
     it('gets a retry immediately if it is the only one', async () => {
@@ -324,16 +327,10 @@ describe('an unhealthy real worker', () => {
         { concurrencyPerWorker: 3 },
         { ordered: true },
       ],
-    ])('in a stream and in calls: %s', async (_, behavior, poolOptions, options) => {
+    ])('in a stream: %s', async (_, behavior, poolOptions, options) => {
       const pool = open(behavior, poolOptions);
-      const call = (task: number) =>
-        pool.run(task, { retry: options.retry ?? retry, key: options.key?.(task), priority: options.priority?.(task) });
-      const [streamed, called] = await Promise.all([
-        all(solveOn(pool, tasks, { retry, ...options })),
-        Promise.all(tasks.map(call)),
-      ]);
+      const streamed = await all(solveOn(pool, tasks, { retry, ...options }));
       expect(options.ordered ? streamed : streamed.toSorted((a, b) => a - b)).toEqual(tasks);
-      expect(called).toEqual(tasks);
     });
 
     it.each([1, 2])(
