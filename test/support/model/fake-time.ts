@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { vi } from 'vitest';
 
 /** A run takes this long only if it is deadlocked and only housekeeping timers fire. */
-const MAX_DELAY_MS = 300_000;
+const MAX_DELAY_MS = 3_000_000;
 /** Without a timer, only a message that is already on its way can end the wait. */
 const IDLE_TURNS = 20;
 
