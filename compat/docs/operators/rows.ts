@@ -166,6 +166,22 @@ export const ROWS: readonly Row[] = [
   },
   {
     pipes: [
+      '(x$) => new Observable((out) => x$.subscribe({ next: (x) => out.next(x), complete: () => out.complete() })), concatMap(slow)',
+      'connect((x$) => x$.pipe(concatMap(slow)))',
+      'connect((x$) => merge(x$, x$)), concatMap(slow)',
+      'merge(a$, EMPTY).pipe(share(), concatMap(slow))',
+      'defer(() => a$).pipe(share(), concatMap(slow))',
+    ],
+    holds: 'a queue that Rearguard cannot see',
+    instead: ['connect((x$) => x$.pipe(mapAsync(slow)))', 'defer(() => a$).pipe(share(), mapAsync(slow))'],
+  },
+  {
+    pipes: ['concatMap((x) => pullFrom([x])), share()'],
+    holds: 'each inner source ends before it is paused, so the next stage buffers all values',
+    instead: ['concatMap((x) => [x]), share()'],
+  },
+  {
+    pipes: [
       'zip(a$, slower$)',
       'zipWith(slower$)',
       'of(a$, slower$).pipe(zipAll())',
