@@ -10,13 +10,14 @@ import type { DispatchState } from './state.js';
 import { abort, canRerun, timeoutError } from './task-lifecycle.js';
 import { TimerQueue } from './timers.js';
 import { NO_KEY } from './types.js';
+import { revoke } from './work-stealing.js';
 import type { AbandonedLease, WorkerLeases } from './worker-leases.js';
 
 /** The default `gracePeriod` for a cancelled task that delays other work. */
 const CANCEL_GRACE_MS = 250;
 /** A function that cannot see an abort gets this long, because a short task ends sooner than a new worker starts. */
 const UNABORTABLE_GRACE_MS = 20;
-/** How often to check whether a cancelled task has begun to delay other work. */
+/** How often to check whether an aborted task has begun to delay other work, or to block its worker. */
 const POLL_MS = 25;
 const DEBUGGER_POLL_MS = 1_000;
 /** Rounding can leave a remainder so small that the next check would come at the same time. */
@@ -31,20 +32,23 @@ interface Inspection {
   readonly canRerunOthers: boolean;
   /** Whether one of those tasks may not have started. */
   readonly hasUnstarted: boolean;
-  /** The highest lease of those tasks that may be running. */
-  readonly lastStarted: LeaseId | undefined;
+  /** Whether one of those tasks may be running. */
+  readonly hasLiveTasks: boolean;
 }
 
-/** A time at which a worker is terminated, unless it has stopped an aborted task by then. */
+/** A time by which a worker must have stopped an aborted task. */
 interface Deadline {
   /** 0 once it has passed. */
   readonly leftMs: number;
   readonly reason: string;
-  /** It holds only if the worker does not answer a ping either. */
-  readonly needsPing?: boolean;
+  /** It only saves waiting, which is not worth replacing a worker that makes progress with other tasks. */
+  readonly isEarly?: boolean;
 }
 
-/** Fails attempts that exceed their timeout, and terminates workers that do not stop an aborted task. */
+/**
+ * Fails attempts that exceed their timeout, and terminates workers that do not stop an aborted task. A responsive
+ * worker with live tasks is retired instead, and terminated when the last of them has ended.
+ */
 export class Watchdog {
   private readonly state: DispatchState;
   private readonly timer: TimerQueue;
@@ -127,26 +131,39 @@ export class Watchdog {
     retryOrFail(state, task, error, error, runTime);
   }
 
-  /** Returns the reason of a deadline that an aborted task has missed. Otherwise, it waits for the next one. */
+  /** Returns why the worker of an aborted task must be terminated, if it must. Otherwise, it may retire the worker. */
   private checkAbandoned(inspection: Inspection, lease: LeaseId, abandoned: AbandonedLease): string | undefined {
-    const isQueued = isQueuedInWorker(inspection, lease, this.state.concurrency);
+    const { state, graceMs, cancelGraceMs } = this;
+    const { worker, running, hasLiveTasks } = inspection;
+    const isQueued = isQueuedInWorker(inspection, lease, state.concurrency);
     if (isQueued || abandoned.cause === 'cancel') this.checkAgainIn(POLL_MS);
     // The worker will skip this task when it reaches it, and the tasks ahead of it have their own timeouts.
     if (isQueued) return undefined;
-    const deadlines = this.deadlinesOf(inspection, lease, abandoned);
-    const missed = deadlines.find(({ leftMs }) => leftMs === 0);
-    if (missed) return missed.reason;
-    for (const { leftMs, needsPing } of deadlines) {
-      if (needsPing) this.ping(inspection.worker);
-      this.checkAgainIn(leftMs);
+    // Without shared memory, a busy solver cannot see the abort, and would take a core from the pool that follows.
+    if (!running && this.hasRealWorkers && state.control.isStopping && !this.respondsWithin(cancelGraceMs, worker))
+      return stopWithin(cancelGraceMs, 0).reason;
+    // A live task may compute for a moment, however short the grace period is.
+    const isSpared = hasLiveTasks && this.respondsWithin(Math.max(graceMs, DEFAULT_GRACE_MS), worker);
+    for (const { leftMs, reason, isEarly } of this.deadlinesOf(inspection, lease, abandoned)) {
+      if (leftMs > 0) this.checkAgainIn(leftMs);
+      else if (!isSpared) return reason;
+      else if (!isEarly) this.retire(worker);
     }
     return undefined;
+  }
+
+  private retire(worker: WorkerLeases): void {
+    if (worker.phase === 'stuck') return;
+    const { state } = this;
+    worker.phase = 'stuck';
+    revoke(state, worker, worker.load);
+    state.effects.push(() => state.control.replaceWorker(worker.id));
   }
 
   /** Lists the deadlines that apply to an aborted task now. It changes nothing. */
   private deadlinesOf(inspection: Inspection, lease: LeaseId, abandoned: AbandonedLease): Deadline[] {
     const { state, graceMs, cancelGraceMs } = this;
-    const { worker, running, canRerunOthers, lastStarted } = inspection;
+    const { worker, running, canRerunOthers } = inspection;
     const { task, leasedAt, at, cause } = abandoned;
     const isCancelled = cause === 'cancel';
     const started = findLease(running, lease);
@@ -164,27 +181,14 @@ export class Watchdog {
     if (!mayBeRunning || !canRerunOthers) return deadlines;
 
     if (started && worker.ignoresAbort && !worker.closable.has(lease))
-      deadlines.push({ leftMs: this.timeLeft(UNABORTABLE_GRACE_MS, since), reason: 'its task was aborted' });
-    // Without shared memory, a busy solver cannot see the abort, and would take a core from the pool that follows.
-    if (!running && this.hasRealWorkers && state.control.isStopping)
-      deadlines.push(this.unlessResponsive(stopWithin(cancelGraceMs, 0), worker, cancelGraceMs));
-    if (isCancelled && this.delaysWork(task, inspection)) {
-      const deadline = stopWithin(cancelGraceMs, this.timeLeft(cancelGraceMs, since));
-      // Terminating a worker repeats its other running tasks. So it must have none, or its event loop must be blocked.
-      // A task that has started later may be the one that blocks, so it gets more time to finish.
-      if (lastStarted === undefined) deadlines.push(deadline);
-      else
-        deadlines.push(
-          this.unlessResponsive(deadline, worker, running && lastStarted > lease ? graceMs : cancelGraceMs),
-        );
-    }
+      deadlines.push({
+        leftMs: this.timeLeft(UNABORTABLE_GRACE_MS, since),
+        reason: 'its task was aborted',
+        isEarly: true,
+      });
+    if (isCancelled && this.delaysWork(task, inspection))
+      deadlines.push({ ...stopWithin(cancelGraceMs, this.timeLeft(cancelGraceMs, since)), isEarly: true });
     return deadlines;
-  }
-
-  /** Puts a deadline off until the worker has also ignored a ping for `graceMs`. */
-  private unlessResponsive({ leftMs, reason }: Deadline, { pingedAt }: WorkerLeases, graceMs: number): Deadline {
-    const leftToAnswer = this.timeLeft(Math.max(graceMs, POLL_MS), pingedAt ?? this.state.now);
-    return { leftMs: Math.max(leftMs, leftToAnswer), reason, needsPing: true };
   }
 
   /** Whether a task waits for any worker, in this worker, or for the key of the cancelled task. */
@@ -198,10 +202,12 @@ export class Watchdog {
     );
   }
 
-  private ping(worker: WorkerLeases): void {
-    if (worker.pingedAt !== undefined) return;
-    worker.pingedAt = this.state.now;
-    this.state.control.send(worker.id, { type: 'return', count: 0 });
+  /** Keeps pinging a worker. Returns false once it has left a ping unanswered for `ms`. */
+  private respondsWithin(ms: number, worker: WorkerLeases): boolean {
+    if (worker.pingedAt === undefined) this.state.control.send(worker.id, { type: 'return', count: 0 });
+    worker.pingedAt ??= this.state.now;
+    this.checkAgainIn(POLL_MS);
+    return this.timeLeft(Math.max(ms, POLL_MS), worker.pingedAt) > 0;
   }
 
   /** Without shared memory, a task counts as started when it was sent. */
@@ -235,13 +241,12 @@ function inspect({ control, concurrency }: DispatchState, worker: WorkerLeases):
   const { tasks } = worker;
   const leases = control.running(worker.id);
   const running = leases && new Map(leases.map((lease) => [lease.tag, lease]));
-  const started = tasks.filter(({ lease }) => (running ? findLease(running, lease) : concurrency > 1));
   return {
     worker,
     running,
     canRerunOthers: tasks.every(canRerun),
     hasUnstarted: tasks.some(({ lease }) => !findLease(running, lease)),
-    lastStarted: started.at(-1)?.lease,
+    hasLiveTasks: tasks.some(({ lease }) => (running ? findLease(running, lease) : concurrency > 1)),
   };
 }
 
