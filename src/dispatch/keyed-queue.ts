@@ -2,7 +2,7 @@
 
 import { ArrayQueue, Heap } from '../collections.js';
 import type { Task } from '../task.js';
-import { type KeyRules, NO_KEY, type QueueContext, type SendTime, type TaskQueue } from './types.js';
+import { type KeyRules, NO_KEY, type QueueContext, type TaskQueue } from './types.js';
 
 /** What a keyed queue knows about a task, from when it is queued until it settles and releases its key. */
 interface QueueEntry {
@@ -12,6 +12,8 @@ interface QueueEntry {
   isWaiting: boolean;
   /** Whether the task counts against the concurrency limit of its key. */
   holdsKey: boolean;
+  /** Whether the task counts against the rate of its key, although it has not started yet. */
+  reservesStart: boolean;
   /** Whether the task was requeued, and so still has a slot reserved in an unordered result buffer. */
   isReturned: boolean;
   /** Of tasks that could start, the highest priority goes first, then the lowest turn. */
@@ -29,7 +31,7 @@ interface KeyGroup {
   /** Tasks that hold the key, and how many of them wait in this group. */
   holders: number;
   waitingHolders: number;
-  /** Attempts that were dispatched in the current period of the rate. */
+  /** Attempts that have started in the current period of the rate, or are about to. */
   starts: number;
   /**
    * Number of waiting tasks that the limits would let start now. While it is above 0, `first` is offered to workers.
@@ -72,8 +74,7 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
     return this.limits.ready;
   }
 
-  /** Prefetching is disabled under a rate limit, because the rate counts tasks when they are sent. */
-  get startsImmediately(): boolean {
+  get hasRate(): boolean {
     return this.rules.rate !== undefined;
   }
 
@@ -95,6 +96,7 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
       group: this.limits.groupOf(task.key),
       isWaiting: true,
       holdsKey: false,
+      reservesStart: false,
       isReturned: false,
       turn: task.id,
       queueIndex: -1,
@@ -107,6 +109,7 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
   putBack(tasks: readonly Task[]): void {
     for (const task of tasks) {
       const entry = this.entries.get(task.id) as QueueEntry;
+      this.limits.resolveStart(entry);
       entry.isReturned = !this.resultSlots;
       this.size++;
       this.returned++;
@@ -133,6 +136,11 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
     else limits.backingOff.delete(key);
     if (key !== NO_KEY) return limits.update(limits.groupOf(key));
     for (const { group } of this.entries.values()) if (group.key === NO_KEY) limits.update(group);
+  }
+
+  resolveStart({ id }: Task, hasStarted: boolean): void {
+    const entry = this.entries.get(id);
+    if (entry) this.limits.resolveStart(entry, hasStarted ? this.context.now : undefined);
   }
 
   awaitsKey(key: unknown): boolean {
@@ -192,12 +200,12 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
     // The task takes one slot with it. The others are reserved for the tasks that it overtakes.
     this.returned += this.cost(entry) - 1;
     this.resultSlots?.take(entry.task.seq);
-    // A task that is passed over makes no attempt, so it does not count against a rate.
-    this.limits.start(entry, entry.task === this.context.deferredRetry ? undefined : this.context.sendTime);
+    this.limits.start(entry);
     return entry.task;
   }
 
   private forget(entry: QueueEntry): void {
+    this.limits.resolveStart(entry);
     this.limits.release(entry);
     this.entries.delete(entry.task.id);
   }
@@ -216,7 +224,7 @@ class KeyLimits {
   readonly groups: Map<unknown, KeyGroup> = new Map();
   /** The attempts that count against a rate, oldest first: their keys, and their times. */
   private readonly started = new ArrayQueue<KeyGroup>();
-  private readonly startedAt = new ArrayQueue<SendTime>();
+  private readonly startedAt = new ArrayQueue<number>();
   private readonly rules: KeyRules;
   private readonly readyQueue: ReadyQueue;
 
@@ -265,24 +273,28 @@ class KeyLimits {
     this.update(group);
   }
 
-  /**
-   * Takes a ready task out of its group. It holds its key until `release`. Without a `sendTime`, it does not count
-   * against the rate.
-   */
-  start(entry: QueueEntry, sendTime: SendTime | undefined): void {
+  /** Takes a ready task out of its group. It holds its key until `release`. */
+  start(entry: QueueEntry): void {
     const { group } = entry;
     this.leave(entry);
     if (!entry.holdsKey) group.holders++;
     entry.holdsKey = true;
     entry.isWaiting = false;
-    if (sendTime && this.rules.rate && group.key !== NO_KEY) {
-      group.starts++;
-      this.started.push(group);
-      this.startedAt.push(sendTime);
-      // The queue may not have been advanced in this round, so expire old attempts first.
-      this.expire(sendTime.at);
-    }
+    entry.reservesStart = this.rules.rate !== undefined && group.key !== NO_KEY;
+    if (entry.reservesStart) group.starts++;
     this.update(group);
+  }
+
+  /** Begins the period of a reserved start. Without a time, the task has not started, and the start is given back. */
+  resolveStart(entry: QueueEntry, startedAt?: number): void {
+    if (!entry.reservesStart) return;
+    entry.reservesStart = false;
+    if (startedAt === undefined) {
+      entry.group.starts--;
+      return this.update(entry.group);
+    }
+    this.started.push(entry.group);
+    this.startedAt.push(startedAt);
   }
 
   /** Takes a task out of its group if it waits there, and frees its key. */
@@ -322,7 +334,7 @@ class KeyLimits {
   }
 
   private nextExpiry(): number {
-    return (this.startedAt.peek()?.at ?? Number.POSITIVE_INFINITY) + (this.rules.rate?.interval ?? 0);
+    return (this.startedAt.peek() ?? Number.POSITIVE_INFINITY) + (this.rules.rate?.interval ?? 0);
   }
 
   private leave(entry: QueueEntry): void {

@@ -36,15 +36,6 @@ interface Inspection {
   readonly hasLiveTasks: boolean;
 }
 
-/** A time by which a worker must have stopped an aborted task. */
-interface Deadline {
-  /** 0 once it has passed. */
-  readonly leftMs: number;
-  readonly reason: string;
-  /** It only saves waiting, which is not worth replacing a worker that makes progress with other tasks. */
-  readonly isEarly?: boolean;
-}
-
 /**
  * Fails attempts that exceed their timeout, and terminates workers that do not stop an aborted task. A responsive
  * worker with live tasks is retired instead, and terminated when the last of them has ended.
@@ -134,38 +125,13 @@ export class Watchdog {
   /** Returns why the worker of an aborted task must be terminated, if it must. Otherwise, it may retire the worker. */
   private checkAbandoned(inspection: Inspection, lease: LeaseId, abandoned: AbandonedLease): string | undefined {
     const { state, graceMs, cancelGraceMs } = this;
-    const { worker, running, hasLiveTasks } = inspection;
-    const isQueued = isQueuedInWorker(inspection, lease, state.concurrency);
-    if (isQueued || abandoned.cause === 'cancel') this.checkAgainIn(POLL_MS);
-    // The worker will skip this task when it reaches it, and the tasks ahead of it have their own timeouts.
-    if (isQueued) return undefined;
-    // Without shared memory, a busy solver cannot see the abort, and would take a core from the pool that follows.
-    if (!running && this.hasRealWorkers && state.control.isStopping && !this.respondsWithin(cancelGraceMs, worker))
-      return stopWithin(cancelGraceMs, 0).reason;
-    // A live task may compute for a moment, however short the grace period is.
-    const isSpared = hasLiveTasks && this.respondsWithin(Math.max(graceMs, DEFAULT_GRACE_MS), worker);
-    for (const { leftMs, reason, isEarly } of this.deadlinesOf(inspection, lease, abandoned)) {
-      if (leftMs > 0) this.checkAgainIn(leftMs);
-      else if (!isSpared) return reason;
-      else if (!isEarly) this.retire(worker);
-    }
-    return undefined;
-  }
-
-  private retire(worker: WorkerLeases): void {
-    if (worker.phase === 'stuck') return;
-    const { state } = this;
-    worker.phase = 'stuck';
-    revoke(state, worker, worker.load);
-    state.effects.push(() => state.control.replaceWorker(worker.id));
-  }
-
-  /** Lists the deadlines that apply to an aborted task now. It changes nothing. */
-  private deadlinesOf(inspection: Inspection, lease: LeaseId, abandoned: AbandonedLease): Deadline[] {
-    const { state, graceMs, cancelGraceMs } = this;
-    const { worker, running, canRerunOthers } = inspection;
+    const { worker, running, canRerunOthers, hasLiveTasks } = inspection;
     const { task, leasedAt, at, cause } = abandoned;
     const isCancelled = cause === 'cancel';
+    const isQueued = isQueuedInWorker(inspection, lease, state.concurrency);
+    if (isQueued || isCancelled) this.checkAgainIn(POLL_MS);
+    // The worker will skip this task when it reaches it, and the tasks ahead of it have their own timeouts.
+    if (isQueued) return undefined;
     const started = findLease(running, lease);
     const mayBeRunning = started !== undefined || !running;
     // Without shared memory, it has started at the latest when the task before it ended.
@@ -173,22 +139,36 @@ export class Watchdog {
       !running && state.concurrency === 1 ? worker.activeAt : state.now - this.runTime(leasedAt, started);
     const since = Math.max(at, mayBeRunning ? startedAt : worker.lastFrameAt);
 
-    const limit = isCancelled ? state.options.stopTimeout : graceMs;
-    const deadlines = [stopWithin(limit, this.timeLeft(limit, since))];
+    let missed = this.missed(isCancelled ? state.options.stopTimeout : graceMs, since);
     if (mayBeRunning && isCancelled && task.timeout !== undefined)
-      deadlines.push(stopWithin(graceMs, this.timeLeft(task.timeout + graceMs, startedAt)));
+      missed ??= this.missed(graceMs, startedAt, task.timeout);
+    // A live task may compute for a moment, however short the grace period is.
+    if (hasLiveTasks && this.respondsWithin(Math.max(graceMs, DEFAULT_GRACE_MS), worker)) {
+      if (missed) this.retire(worker);
+      return undefined;
+    }
     // The shorter limits are not worth failing another task.
-    if (!mayBeRunning || !canRerunOthers) return deadlines;
+    if (missed || !mayBeRunning || !canRerunOthers) return missed;
+    const cannotStop = started && worker.ignoresAbort && !worker.closable.has(lease);
+    if (cannotStop && this.missed(UNABORTABLE_GRACE_MS, since)) return 'its task was aborted';
+    // Without shared memory, a busy solver cannot see the abort, and would take a core from the pool that follows.
+    if (!running && this.hasRealWorkers && state.control.isStopping && !this.respondsWithin(cancelGraceMs, worker))
+      return tooSlowToStop(cancelGraceMs);
+    return isCancelled && this.delaysWork(task, inspection) ? this.missed(cancelGraceMs, since) : undefined;
+  }
 
-    if (started && worker.ignoresAbort && !worker.closable.has(lease))
-      deadlines.push({
-        leftMs: this.timeLeft(UNABORTABLE_GRACE_MS, since),
-        reason: 'its task was aborted',
-        isEarly: true,
-      });
-    if (isCancelled && this.delaysWork(task, inspection))
-      deadlines.push({ ...stopWithin(cancelGraceMs, this.timeLeft(cancelGraceMs, since)), isEarly: true });
-    return deadlines;
+  /** Returns the reason for a termination if a grace period is over. It begins `delayMs` after `since`. */
+  private missed(graceMs: number, since: number, delayMs = 0): string | undefined {
+    const leftMs = this.timeLeft(delayMs + graceMs, since);
+    if (leftMs > 0) this.checkAgainIn(leftMs);
+    return leftMs > 0 ? undefined : tooSlowToStop(graceMs);
+  }
+
+  private retire(worker: WorkerLeases): void {
+    if (worker.phase === 'stuck') return;
+    worker.phase = 'stuck';
+    revoke(this.state, worker, worker.load);
+    this.state.effects.push(() => this.state.control.replaceWorker(worker.id));
   }
 
   /** Whether a task waits for any worker, in this worker, or for the key of the cancelled task. */
@@ -259,7 +239,4 @@ function isQueuedInWorker({ worker, running }: Inspection, lease: LeaseId, concu
   return (worker.tasks[concurrency - 1]?.lease ?? Infinity) < lease;
 }
 
-const stopWithin = (ms: number, leftMs: number): Deadline => ({
-  leftMs,
-  reason: `it did not stop an aborted task within ${ms} ms`,
-});
+const tooSlowToStop = (ms: number): string => `it did not stop an aborted task within ${ms} ms`;

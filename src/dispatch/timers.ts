@@ -70,8 +70,7 @@ export class TimerQueue {
 /** A sliding-window log: at most `rate.limit` attempts in any period of `rate.interval`. */
 export class RateLimiter {
   rate: Rate;
-  private readonly log = new ArrayQueue<{ readonly at: number; readonly count: number }>();
-  private count = 0;
+  private readonly log = new ArrayQueue<number>();
 
   constructor(rate: Rate) {
     this.rate = rate;
@@ -79,16 +78,15 @@ export class RateLimiter {
 
   /** When the oldest attempt leaves the window. */
   get nextExpiry(): number {
-    return (this.log.peek()?.at ?? Infinity) + this.rate.interval;
+    return (this.log.peek() ?? Infinity) + this.rate.interval;
   }
 
   remaining(now: number): number {
-    while (this.nextExpiry <= now) this.count -= this.log.take().count;
-    return Math.max(0, this.rate.limit - this.count);
+    while (this.nextExpiry <= now) this.log.take();
+    return this.rate.limit - this.log.size;
   }
 
-  record(count: number, at: number): void {
-    this.log.push({ at, count });
-    this.count += count;
+  record(at: number): void {
+    this.log.push(at);
   }
 }

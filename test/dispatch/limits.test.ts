@@ -1,4 +1,12 @@
-import { type CreatePoolOptions, createPool, OptionError, QueueFullError, workerPool } from 'rearguard';
+import {
+  type CreatePoolOptions,
+  createPool,
+  OptionError,
+  pullFrom,
+  QueueFullError,
+  solveWith,
+  workerPool,
+} from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -168,6 +176,47 @@ describe('changing limits', () => {
 
     it('rejects an invalid rate', () => {
       expect(() => open({ size: 1 }).pool.setRate({ limit: 0, interval: 1 })).toThrow(/rate.limit must be .* got 0/);
+    });
+  });
+
+  describe.each([
+    ['rate', { rate: { limit: 2, interval: 1_000 } }, {}],
+    ['perKey.rate', {}, { key: () => 'a', perKey: { concurrency: 20, rate: { limit: 2, interval: 1_000 } } }],
+  ])('%s counts attempts when they start', (_, poolOptions, streamOptions) => {
+    /** Returns when six tasks start if worker 1 can begin none for 3.5 s after its first. */
+    async function startsBesideBlockedWorker(size: number): Promise<number[]> {
+      const starts: number[] = [];
+      let hasBlocked = false;
+      const worker = inlineWorker(
+        async () => {
+          starts.push(Date.now());
+          await sleep(10_000);
+        },
+        {
+          onBroadcast() {
+            if (hasBlocked) return undefined;
+            hasBlocked = true;
+            return sleep(3_500);
+          },
+        },
+      );
+      const pool = createPool(worker, { size, concurrencyPerWorker: 20, ...poolOptions });
+      pools.push(pool);
+      const results = all(pullFrom(numbers(6)).pipe(solveWith(pool, streamOptions)));
+      await pass(1);
+      pool.broadcast('block');
+      await pass(15_000);
+      expect(await results).toHaveLength(6);
+      return starts;
+    }
+
+    it('so a worker that was blocked causes no burst', async () => {
+      expect(await startsBesideBlockedWorker(1)).toEqual([0, 0, 3_501, 3_501, 4_501, 4_501]);
+    });
+
+    it('and other workers take over the starts that a blocked worker holds', async () => {
+      const starts = await startsBesideBlockedWorker(2);
+      expect(starts.map((at) => Math.floor(at / 1_000))).toEqual([0, 0, 1, 1, 2, 2]);
     });
   });
 
