@@ -3,6 +3,7 @@
 import { createFrameReader, discard } from '#codec';
 import { afterPendingEvents, now, warnOnce } from '#platform';
 import type { RawThread } from '../platform/types.js';
+import type { DownFrame } from '../protocol/frames.js';
 import type { StartFrame, WorkerInit } from '../protocol/handshake.js';
 import { postWithTransfer, type TransferPort, toTransfer } from '../protocol/transfer.js';
 import { SolverRuntime } from '../solver/runtime.js';
@@ -55,7 +56,9 @@ export function openBridge(
   };
   return {
     post(message, transfer) {
-      const frame = message as StartFrame;
+      const frame = message as StartFrame | DownFrame;
+      // threads.js has no ping. An answer from this thread would make a blocked worker look responsive for ever.
+      if (frame.type === 'return' && frame.count === 0) return;
       if (frame.type === 'connect') start(frame.workerInit);
       else postWithTransfer(port, message, transfer, warnOnce);
     },
