@@ -45,7 +45,7 @@ test('an attempt is aborted at its timeout, however long it has waited before', 
     },
   ));
 
-test('a worker that ignores a timeout is replaced after `gracePeriod`, even while it finishes other tasks', () =>
+test('a worker that ignores a timeout retires after `gracePeriod`, and is terminated after its other tasks', () =>
   forAll(
     scenarios({
       job: { failures, failsBy: oneOf('block') },
@@ -56,10 +56,17 @@ test('a worker that ignores a timeout is replaced after `gracePeriod`, even whil
     ({ executions, scenario }) => {
       const blocked = executions.filter(({ job, attempt }) => attempt <= Number(job.failures));
       const firstOfWorker = blocked.filter((each) => each === blocked.find(({ worker }) => worker === each.worker));
-      for (const { job, startedAt, endedAt } of firstOfWorker) {
-        const late = Number(endedAt) - startedAt - 50 - Number(scenario.pool.gracePeriod);
+      for (const { job, worker, startedAt, endedAt } of firstOfWorker) {
+        const deadline = startedAt + 50 + Number(scenario.pool.gracePeriod);
+        const ofWorker = executions.filter((each) => each.worker === worker);
+        const ends = ofWorker.map((each) => each.startedAt + (blocked.includes(each) ? 50 : Math.min(50, each.job.ms)));
+        const late = Number(endedAt) - Math.max(deadline, ...ends);
+        expect(Math.max(...ofWorker.map((each) => each.startedAt)), job.id).toBeLessThanOrEqual(
+          deadline + TOLERANCE_MS,
+        );
         expect(late, job.id).toBeGreaterThanOrEqual(0);
-        expect(late, job.id).toBeLessThanOrEqual(TOLERANCE_MS);
+        // The pool checks a retired worker every 25 ms.
+        expect(late, job.id).toBeLessThanOrEqual(25 + TOLERANCE_MS);
       }
     },
   ));
