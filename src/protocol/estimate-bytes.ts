@@ -20,24 +20,26 @@ const MIN_SAMPLES = 8;
  *
  * The cost is bounded by a budget of objects. The members of an object share its budget, so a member with many small
  * objects cannot hide a large buffer in another. Collections that exceed their budget are sampled.
+ *
+ * @param seen - objects that are already counted. Those that this call reaches are added.
  */
-export function estimateBytes(value: unknown): number {
+export function estimateBytes(value: unknown, seen?: WeakSet<object>): number {
   if (!isObject(value)) return primitiveBytes(value);
   try {
-    return Math.min(Math.round(objectBytes(value, MAX_OBJECTS, new Set())), Number.MAX_SAFE_INTEGER);
+    return Math.min(Math.round(objectBytes(value, MAX_OBJECTS, seen ?? new Set())), Number.MAX_SAFE_INTEGER);
   } catch {
     // A proxy, or an object that imitates a known type. Cloning it will report the error.
     return WORD;
   }
 }
 
-function objectBytes(value: object, budget: number, seen: Set<object>): number {
+function objectBytes(value: object, budget: number, seen: WeakSet<object>): number {
   if (seen.has(value)) return WORD;
   seen.add(value);
   return WORD + (binaryBytes(value) ?? contentBytes(value, budget, seen));
 }
 
-function contentBytes(value: object, budget: number, seen: Set<object>): number {
+function contentBytes(value: object, budget: number, seen: WeakSet<object>): number {
   const maxMembers = budget * MEMBERS_PER_OBJECT;
   if (value instanceof Map || value instanceof Set) {
     const entries = value[Symbol.iterator]();
