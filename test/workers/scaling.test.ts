@@ -1,6 +1,6 @@
-import { type CreatePoolOptions, createPool, type Pool } from 'rearguard';
+import { type CreatePoolOptions, createPool, type Pool, solveWith } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { asyncScheduler, interval, take } from 'rxjs';
+import { asyncScheduler, interval, map, take } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { CircuitBreaker } from '../../src/workers/circuit-breaker.js';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
@@ -125,20 +125,83 @@ describe('spare workers', () => {
     expect(count).toBe(tasks.length * ROWS.length);
   }
 
-  it.each([
-    [10, false],
-    [900, false],
-    [900, true],
-  ])('size: 1 stays serial with consumers that take %i ms per result (ordered: %s)', async (ms, ordered) => {
-    const starts = await workerStarts({}, (pool) =>
-      Promise.all([
+  /** A pool whose tasks take 10 ms for each result, and the most steps that it has run at a time. */
+  function timedPool(options: CreatePoolOptions) {
+    const steps = { running: 0, most: 0, mostLookups: 0, lookups: 0 };
+    async function step(lookups: number): Promise<number> {
+      steps.most = Math.max(steps.most, ++steps.running);
+      steps.lookups += lookups;
+      steps.mostLookups = Math.max(steps.mostLookups, steps.lookups);
+      await wait(10);
+      steps.running--;
+      steps.lookups -= lookups;
+      return 0;
+    }
+    async function* slowRows() {
+      for (const _ of ROWS) yield await step(0);
+    }
+    const worker = inlineWorker<Task, number>((task) => (task === 'lookup' ? step(1) : slowRows()));
+    return { pool: createPool(worker, { size: 1, queueCapacity: 3, ...options }), steps };
+  }
+
+  it.each<[number, boolean, CreatePoolOptions]>([
+    [15, false, {}],
+    [900, true, {}],
+    [5_000, false, {}],
+    [5_000, false, { recycle: { maxTasks: 1 } }],
+  ])('size: 1 stays serial with consumers that take %i ms per result (ordered: %s, %j)', (ms, ordered, options) =>
+    inVirtualTime(async () => {
+      const { pool, steps } = timedPool(options);
+      await Promise.all([
         read(pool, ['rows', 'rows'], () => wait(ms), { ordered }),
         read(pool, ['rows'], () => wait(ms), { ordered }),
-        wait(50).then(() => pool.run('lookup')),
-      ]),
-    );
-    expect(starts).toEqual([0]);
-  });
+        read(pool, ['rows'], () => pool.run('lookup').then(() => wait(ms))),
+      ]);
+      expect(steps.most).toBe(1);
+      await pool.close();
+    }),
+  );
+
+  it('a slow reader does not delay a call', () =>
+    inVirtualTime(async () => {
+      const { pool } = timedPool({ size: 2 });
+      const reading = read(pool, ['rows', 'rows', 'rows'], () => wait(500));
+      await wait(250);
+      await pool.run('lookup');
+      expect(Date.now()).toBeLessThan(300);
+      await reading;
+      await pool.close();
+    }));
+
+  it('the stage behind generators gets size workers, and no more', () =>
+    inVirtualTime(async () => {
+      const { pool, steps } = timedPool({ size: 4, queueCapacity: 8 });
+      const rows$ = solveOn(pool, Array<Task>(20).fill('rows'));
+      const lookups$ = rows$.pipe(
+        map((): Task => 'lookup'),
+        solveWith(pool),
+      );
+      expect(await all(lookups$)).toHaveLength(20 * ROWS.length);
+      expect(steps).toMatchObject({ most: 4, mostLookups: 4 });
+      await pool.close();
+    }));
+
+  it.each([1, 3])('a paused generator takes turns with a backlog of calls (concurrencyPerWorker: %i)', (slots) =>
+    inVirtualTime(async () => {
+      const { pool, steps } = timedPool({ concurrencyPerWorker: slots });
+      const onRow = () => wait(Date.now() < 100 ? 1_500 : 100);
+      const reading = Promise.all(Array.from({ length: slots }, () => read(pool, ['rows'], onRow)));
+      await wait(90);
+      let answered = 0;
+      const calls = Array.from({ length: 1_000 }, () => pool.run('lookup').then(() => answered++));
+      await reading;
+      expect(answered).toBeGreaterThan(0);
+      expect(answered).toBeLessThan(1_000);
+      await Promise.all(calls);
+      expect(steps.most).toBe(slots);
+      await pool.close();
+    }),
+  );
 
   it.each([false, true])('a stalled consumer gets no spare for its own stream (ordered: %s)', async (ordered) => {
     const starts = await workerStarts({}, (pool) =>
@@ -147,25 +210,21 @@ describe('spare workers', () => {
     expect(starts).toEqual([0]);
   });
 
-  it('no spare starts while another worker makes progress', async () => {
-    const starts = await workerStarts({ size: 2 }, (pool) =>
-      Promise.all([
-        read(pool, ['rows'], () => wait(5_000)),
-        read(pool, ['rows'], () => wait(500)),
-        wait(50).then(() => pool.run('lookup')),
-      ]),
+  it('no spare starts while the consumers keep up', async () => {
+    const starts = await workerStarts({ queueCapacity: 64 }, (pool) =>
+      Promise.all([read(pool, ['rows', 'rows'], () => 0), read(pool, ['rows'], () => 0), pool.run('lookup')]),
     );
-    expect(starts).toEqual([0, 0]);
+    expect(starts).toEqual([0]);
   });
 
   it.each<CreatePoolOptions>([{}, { size: { min: 0, max: 1 } }])(
-    'a consumer that waits for a call on the same pool gets one spare after a second, with %j',
+    'a consumer that waits for a call on the same pool gets one spare at once, with %j',
     async (options) => {
       const starts = await workerStarts(options, async (pool) => {
         await read(pool, ['rows', 'rows'], () => pool.run('lookup'));
-        expect(Date.now()).toBeLessThan(1_500);
+        expect(Date.now()).toBeLessThan(100);
       });
-      expect(starts).toEqual([0, expect.closeTo(1_000, -2)]);
+      expect(starts).toEqual([0, 0]);
     },
   );
 
@@ -174,16 +233,6 @@ describe('spare workers', () => {
       for await (const _ of iterateOn(pool, ['ticks'])) await pool.run('lookup');
     });
     expect(starts[1]).toBeLessThan(2_000);
-  });
-
-  it('a long stream on another worker hides a deadlock for ten seconds at most', async () => {
-    const starts = await workerStarts({ size: 2 }, async (pool) => {
-      const readTicks = async () => {
-        for await (const _ of iterateOn(pool, ['ticks'])) await wait(500);
-      };
-      await Promise.all([readTicks(), read(pool, ['rows'], () => pool.run('lookup'))]);
-    });
-    expect(starts).toEqual([0, 0, expect.closeTo(10_000, -2)]);
   });
 
   it('the head of an ordered stream gets a spare immediately', async () => {
