@@ -4,10 +4,12 @@ const BENCHES = {
   calls: async () => (await import('./calls/index.mjs')).calls,
   distributed: async () => (await import('./distributed/index.mjs')).distributed,
   faults: async () => (await import('./faults/index.mjs')).faults,
+  functions: async () => (await import('./calls/functions.mjs')).functions,
   jobs: async () => (await import('./jobs/index.mjs')).jobs,
   journal: async () => (await import('./journal/index.mjs')).journal,
   pipeline: async () => (await import('./pipeline/index.mjs')).pipeline,
   tables: async () => (await import('./tables.mjs')).tables,
+  update: async () => (await import('./update.mjs')).update,
 };
 
 const [name = 'jobs', ...args] = process.argv.slice(2);

@@ -1,15 +1,16 @@
 // Runs one load with one pool and prints the measurements: `child.mjs <load> <pool> <scale>`.
 import { setTimeout as sleep } from 'node:timers/promises';
+// Every pool starts with RxJS loaded, as it is in an application that would choose Rearguard.
 import { NEVER } from 'rxjs';
-import { report, startClocks } from '../support/measurement.mjs';
+import { report, settle, startClocks } from '../support/measurement.mjs';
 import { LOADS } from './loads.mjs';
 
 const SIZE = 2;
-/** Lets background compilation from startup finish, so that it does not count as CPU time. */
-const SETTLE_MS = 200;
 
 const [loadName, poolName, scale] = process.argv.slice(2);
-const { callers, callsPerCaller, pauseMs, contestants } = LOADS.find(({ name }) => name === loadName);
+const { callers, callsPerCaller, pauseMs, task, transferList, contestants } = LOADS.find(
+  ({ name }) => name === loadName,
+);
 const { idleStreams = 0 } = contestants.find(({ pool }) => pool === poolName);
 
 async function startPool() {
@@ -17,36 +18,57 @@ async function startPool() {
     const { createPool, solveWith } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
     const pool = createPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE });
     for (let i = 0; i < idleStreams; i++) NEVER.pipe(solveWith(pool)).subscribe();
-    await pool.waitUntilReady();
     return pool;
   }
   if (poolName === 'threads.js') return spawnThreads();
   const { default: Pool } = await import(poolName);
-  return new Pool({ filename: new URL('./increment.mjs', import.meta.url).href, minThreads: SIZE, maxThreads: SIZE });
+  const filename = new URL('./solver.mjs', import.meta.url).href;
+  return new Pool({ filename, minThreads: SIZE, maxThreads: SIZE });
 }
+
+const stopPool = (pool) => (pool.destroy ? pool.destroy() : pool.close());
 
 /** Bare calls of threads.js in turns, without a queue or fault handling. */
 async function spawnThreads() {
-  const { spawn, Worker } = await import('threads');
+  const { spawn, Thread, Worker } = await import('threads');
   // threads.js adds a listener for each pending call.
   const start = () => spawn(new Worker('./threads.worker.mjs').setMaxListeners(0));
   const threads = await Promise.all(Array.from({ length: SIZE }, start));
   let calls = 0;
-  return { run: (task) => threads[calls++ % SIZE](task) };
+  return {
+    run: (input) => threads[calls++ % SIZE](input),
+    close: () => Promise.all(threads.map((thread) => Thread.terminate(thread))),
+  };
 }
 
 async function caller(pool) {
   for (let id = 0; id < callsPerCaller * Number(scale); id++) {
-    const result = await pool.run({ id });
+    const input = task(id);
+    const result = await pool.run(input, transferList && { transferList: transferList(input) });
     if (result.id !== id + 1) throw new Error(`Expected ${id + 1}, got ${result.id}`);
     if (pauseMs) await sleep(pauseMs);
   }
 }
 
-const pool = await startPool();
-await Promise.all(Array.from({ length: SIZE }, () => pool.run({ id: 0 })));
-await sleep(SETTLE_MS);
+async function measureStart() {
+  await settle();
+  const readClocks = startClocks();
+  const pool = await startPool();
+  await pool.run({ id: 0 });
+  await stopPool(pool);
+  return readClocks();
+}
 
-const readClocks = startClocks();
-await Promise.all(Array.from({ length: callers }, () => caller(pool)));
-report(readClocks());
+async function measureCalls() {
+  const pool = await startPool();
+  await pool.waitUntilReady?.();
+  await Promise.all(Array.from({ length: SIZE }, () => pool.run({ id: 0 })));
+  await settle();
+  const readClocks = startClocks();
+  await Promise.all(Array.from({ length: callers }, () => caller(pool)));
+  const measured = readClocks();
+  await stopPool(pool);
+  return measured;
+}
+
+report(await (loadName === 'start' ? measureStart() : measureCalls()));

@@ -1,4 +1,4 @@
-// Single calls on an open pool, as a server makes them. Each measurement runs in a new process.
+// The start of a pool, and single calls as a server makes them. Each measurement runs in a new process.
 import { compare } from '../support/compare.mjs';
 import { LOADS } from './loads.mjs';
 

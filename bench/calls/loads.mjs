@@ -1,13 +1,30 @@
-const contestants = ['rearguard', 'piscina', 'tinypool', 'threads.js'].map((name) => ({
-  name,
-  label: name,
-  pool: name,
-}));
+// The loads. `task` makes the task of each call, and `transferList` names the buffers that it hands over.
+const contestant = (name) => ({ name, label: name, pool: name });
+const pools = ['rearguard', 'piscina', 'tinypool'].map(contestant);
+const contestants = [...pools, contestant('threads.js')];
 
 export const LOADS = [
+  { name: 'start', title: 'Start a pool, run one task and stop', contestants: pools },
   { name: 'serial', title: 'One call at a time', callers: 1, callsPerCaller: 5000, contestants },
   { name: 'sparse', title: 'One call every 2 ms', callers: 1, callsPerCaller: 600, pauseMs: 2, contestants },
+  {
+    name: 'server',
+    title: '8 concurrent callers, short tasks',
+    callers: 8,
+    callsPerCaller: 750,
+    task: (id) => ({ id, steps: 80_000 }),
+    contestants,
+  },
   { name: 'busy', title: '64 concurrent callers', callers: 64, callsPerCaller: 400, contestants },
+  {
+    name: 'transfer',
+    title: 'Transfer 1 MiB per call',
+    callers: 8,
+    callsPerCaller: 200,
+    task: (id) => ({ id, steps: 400_000, bytes: new Uint8Array(2 ** 20) }),
+    transferList: ({ bytes }) => [bytes.buffer],
+    contestants: pools,
+  },
   {
     name: 'idle',
     title: 'One call at a time, with idle streams',
@@ -18,4 +35,4 @@ export const LOADS = [
       { name: 'idle-streams', label: '10,000 idle streams', pool: 'idle-streams', idleStreams: 10_000 },
     ],
   },
-];
+].map((load) => ({ task: (id) => ({ id }), ...load }));

@@ -1,5 +1,5 @@
-import increment from './increment.mjs';
+import solve from './solver.mjs';
 
 const { exposeSolver } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/worker.js`);
 
-export default exposeSolver(increment);
+export default exposeSolver(solve);

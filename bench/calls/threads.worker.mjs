@@ -1,4 +1,4 @@
 import { expose } from 'threads/worker';
-import increment from './increment.mjs';
+import solve from './solver.mjs';
 
-expose(increment);
+expose(solve);

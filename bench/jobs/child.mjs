@@ -1,5 +1,7 @@
 // Runs one job with one pool and prints the measurements: `child.mjs <job> <pool> <scale>`.
-import { report, startClocks } from '../support/measurement.mjs';
+// RxJS counts towards the memory of every pool, as it does in an application that would choose Rearguard.
+import 'rxjs';
+import { report, settle, startClocks } from '../support/measurement.mjs';
 import { JOBS } from './jobs.mjs';
 import { probeBlocks } from './longest-block.mjs';
 import { WEIGHTS } from './weights.mjs';
@@ -25,9 +27,16 @@ function tally(count, weight) {
 }
 const weigh = WEIGHTS[jobName];
 
+const { open } = await import(`./pools/${poolName}.mjs`);
+const pool = await open(SIZE);
+// A task per worker shows that the pool has started.
+const ignore = () => {};
+await pool.run(Array(SIZE).fill(input.taskAt(0)), ignore, ignore);
+await settle();
+
 const readClocks = startClocks();
-const { run } = await import(`./pools/${poolName}.mjs`);
-// The import does not count as a block, because a server finishes it before it accepts requests.
 const longestBlock = probeBlocks(PROBE_MS);
-await run(SIZE, tasks(), (result) => tally(1, weigh(result)), tally);
-report({ ...readClocks(), blockMs: longestBlock(), results, sum });
+await pool.run(tasks(), (result) => tally(1, weigh(result)), tally);
+const measured = { ...readClocks(), blockMs: longestBlock(), results, sum };
+await pool.close();
+report(measured);

@@ -1,4 +1,4 @@
-// Whole jobs on real files. Each measurement runs in a new process.
+// Streams of tasks on a started pool. Each measurement runs in a new process.
 import { compare } from '../support/compare.mjs';
 import { JOBS } from './jobs.mjs';
 

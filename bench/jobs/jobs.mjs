@@ -27,7 +27,7 @@ const WITH_MSGPACKR = {
 };
 const NO_POOL = { name: 'no-pool', label: 'solver only (no pool)', pool: 'no-pool' };
 
-/** Whole jobs on real files. */
+/** The inputs are repeated so that each job takes several seconds. */
 export const JOBS = [
   {
     name: 'ast',
@@ -40,19 +40,19 @@ export const JOBS = [
     title: 'Split lines into records',
     input: () =>
       repeated(
-        5,
+        4,
         filesOf([RXJS, ACORN], /\.(ts|js)$/).flatMap((file) => readFileSync(file, 'utf8').split('\n')),
       ),
   },
   {
     name: 'hash',
     title: 'Hash small files (SHA-256)',
-    input: () => repeated(20, filesOf([RXJS, ACORN])),
+    input: () => repeated(30, filesOf([RXJS, ACORN])),
   },
   {
     name: 'gzip',
     title: 'Compress files (gzip)',
-    input: () => repeated(4, filesOf([RXJS, ACORN])),
+    input: () => repeated(6, filesOf([RXJS, ACORN])),
   },
   {
     name: 'minify',
@@ -62,6 +62,16 @@ export const JOBS = [
   {
     name: 'csv',
     title: 'Parse CSV (csv-parse)',
-    input: () => repeated(1, filesOf([DATA], /\.csv$/)),
+    input: () => repeated(2, filesOf([DATA], /\.csv$/)),
+  },
+  {
+    name: 'buffers',
+    title: 'Copy 64 kB buffers both ways',
+    contestants: [REARGUARD, ...PEERS],
+    input: () =>
+      repeated(
+        300,
+        Array.from({ length: 64 }, (_, at) => new Uint8Array(65_536).fill(at)),
+      ),
   },
 ].map((job) => ({ contestants: [REARGUARD, ...PEERS, NO_POOL], ...job }));

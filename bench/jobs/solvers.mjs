@@ -34,6 +34,10 @@ const SOLVERS = {
     const { parse } = await import('csv-parse/sync');
     return (file) => parse(readFileSync(file), { columns: true, cast: true });
   },
+  buffers: () => (bytes) => {
+    for (let at = 0; at < bytes.length; at += 4) bytes[at] ^= 255;
+    return bytes;
+  },
 };
 
 /** The solver of this process's job. An environment variable names it, because every pool passes those on to its workers. */

@@ -6,4 +6,5 @@ export const WEIGHTS = {
   gzip: (bytes) => bytes.length,
   minify: ({ code, map }) => code.length + map.length,
   csv: (records) => records.length * Object.keys(records.at(-1)).length,
+  buffers: (bytes) => bytes[0] + bytes.length,
 };

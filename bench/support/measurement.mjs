@@ -1,4 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 const SCHEDSTAT = '/proc/thread-self/schedstat';
 
@@ -11,6 +12,9 @@ function threadCpuMs() {
 }
 
 const readClocks = () => ({ ms: performance.now(), mainMs: threadCpuMs(), cpuMs: totalMs(process.cpuUsage()) });
+
+/** Lets background compilation from startup finish, so that it does not count as CPU time. */
+export const settle = () => sleep(200);
 
 /** Returns a function that reads the elapsed time, and the CPU time of the main thread and of the process. */
 export function startClocks() {

@@ -14,7 +14,7 @@ const OPTIONS = {
 
 /** Parses the command line of `jobs`, `calls` and `browser`, and selects the loads and contestants. Exits on invalid input. */
 export function parseOptions(args, allLoads) {
-  const values = parse(args);
+  const values = parse(args, OPTIONS);
   const rounds = Number(values.rounds);
   const scale = Number(values.scale);
   if (!Number.isSafeInteger(rounds) || rounds < 1) fail(`--rounds must be a positive integer: got ${values.rounds}`);
@@ -31,13 +31,17 @@ export function parseOptions(args, allLoads) {
     ...load,
     contestants: [...load.contestants.filter(isSelected), ...baseline],
   }));
-  if (!existsSync(new URL('../node_modules', import.meta.url))) fail('Run `npm ci --prefix bench` first.');
+  requireDependencies();
   return { loads, rounds, scale, save: values.save };
 }
 
-function parse(args) {
+export function requireDependencies() {
+  if (!existsSync(new URL('../node_modules', import.meta.url))) fail('Run `npm ci --prefix bench` first.');
+}
+
+export function parse(args, options) {
   try {
-    return parseArgs({ args, options: OPTIONS }).values;
+    return parseArgs({ args, options }).values;
   } catch (error) {
     return fail(error.message);
   }

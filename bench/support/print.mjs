@@ -30,15 +30,17 @@ function timeRangeOf(row) {
   return `${rounded(min)}–${rounded(max)}`;
 }
 
-/** Prints each contestant's medians, rearguard's ratios to `peer` or else the best peer, and any errors. */
-export function printLoad({ name, title, rows }, peer) {
-  const metrics = Object.keys(COLUMNS).filter((metric) => rows.some((row) => has(row, metric)));
-  const head = ['', ...metrics.map((metric) => COLUMNS[metric]), 'time, min–max'];
-  const table = new Table({
+export const createTable = (head) =>
+  new Table({
     head,
     colAligns: head.map((_, index) => (index === 0 ? 'left' : 'right')),
     style: { head: [], border: [], compact: true },
   });
+
+/** Prints each contestant's medians, rearguard's ratios to `peer` or else the best peer, and any errors. */
+export function printLoad({ name, title, rows }, peer) {
+  const metrics = Object.keys(COLUMNS).filter((metric) => rows.some((row) => has(row, metric)));
+  const table = createTable(['', ...metrics.map((metric) => COLUMNS[metric]), 'time, min–max']);
   for (const row of rows) table.push([row.label, ...metrics.map((metric) => medianOf(row, metric)), timeRangeOf(row)]);
 
   const ours = rows.find((row) => row.name === 'rearguard');

@@ -7,7 +7,7 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const TIMEOUT_MS = 180_000;
 
 /** Takes one measurement in a new process. Node flags such as `--cpu-prof` are passed on. */
-async function runOnce(child, load, contestant, scale) {
+export async function runOnce(child, load, contestant, scale) {
   const args = [...process.execArgv, fileURLToPath(child), load.name, contestant.pool, String(scale)];
   const { stdout } = await promisify(execFile)(process.execPath, args, {
     cwd: ROOT,

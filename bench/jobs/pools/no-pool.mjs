@@ -2,12 +2,16 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 
-export async function run(size, tasks, _take, tally) {
+export function open(size) {
   const threads = Array.from({ length: size }, () => new Worker(new URL('../workers/no-pool.mjs', import.meta.url)));
-  const all = [...tasks];
-  // The threads count the tasks off, so that they end together.
-  const next = new Int32Array(new SharedArrayBuffer(4));
-  for (const thread of threads) thread.postMessage({ all, next });
-  await Promise.all(threads.map((thread) => once(thread, 'message').then(([[count, sum]]) => tally(count, sum))));
-  await Promise.all(threads.map((thread) => thread.terminate()));
+  return {
+    async run(tasks, _take, tally) {
+      const all = [...tasks];
+      // The threads count the tasks off, so that they end together.
+      const next = new Int32Array(new SharedArrayBuffer(4));
+      for (const thread of threads) thread.postMessage({ all, next });
+      await Promise.all(threads.map((thread) => once(thread, 'message').then(([[count, sum]]) => tally(count, sum))));
+    },
+    close: () => Promise.all(threads.map((thread) => thread.terminate())),
+  };
 }

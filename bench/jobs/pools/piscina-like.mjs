@@ -3,14 +3,16 @@ import { runConcurrently } from './run-concurrently.mjs';
 /** Enough tasks in flight that no worker waits for the main thread. */
 const TASKS_PER_WORKER = 8;
 
-/** Runs a job on Piscina or its fork Tinypool, which have the same API. */
-export const piscinaLike = (Pool) => async (size, tasks, take) => {
+/** Opens Piscina or its fork Tinypool, which have the same API. */
+export const piscinaLike = (Pool) => (size) => {
   const pool = new Pool({
     filename: new URL('../workers/function.mjs', import.meta.url).href,
     minThreads: size,
     maxThreads: size,
     concurrentTasksPerWorker: TASKS_PER_WORKER,
   });
-  await runConcurrently((task) => pool.run(task), size * TASKS_PER_WORKER, tasks, take);
-  await pool.destroy();
+  return {
+    run: (tasks, take) => runConcurrently((task) => pool.run(task), size * TASKS_PER_WORKER, tasks, take),
+    close: () => pool.destroy(),
+  };
 };

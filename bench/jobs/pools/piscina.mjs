@@ -1,4 +1,4 @@
 import { Piscina } from 'piscina';
 import { piscinaLike } from './piscina-like.mjs';
 
-export const run = piscinaLike(Piscina);
+export const open = piscinaLike(Piscina);

@@ -1,7 +1,11 @@
 import { options } from '../serializer.mjs';
 
 // `BENCH_BUILD` is the URL of the checkout that `--before` names.
-const { workerPool } = await import(`${process.env.BENCH_BUILD ?? '../../..'}/dist/node/index.js`);
+const { createPool, pullFrom, solveWith } = await import(`${process.env.BENCH_BUILD ?? '../../..'}/dist/node/index.js`);
 const worker = new URL('../workers/rearguard.mjs', import.meta.url);
 
-export const run = (size, tasks, take) => workerPool({ scheduler: tasks, worker, size, ...options }).forEach(take);
+export async function open(size) {
+  const pool = createPool(worker, { size, ...options });
+  await pool.waitUntilReady();
+  return { run: (tasks, take) => pullFrom(tasks).pipe(solveWith(pool)).forEach(take), close: () => pool.close() };
+}

@@ -1,4 +1,4 @@
 import { Tinypool } from 'tinypool';
 import { piscinaLike } from './piscina-like.mjs';
 
-export const run = piscinaLike(Tinypool);
+export const open = piscinaLike(Tinypool);

@@ -4,7 +4,7 @@ import { WEIGHTS } from '../weights.mjs';
 
 const weigh = WEIGHTS[process.env.BENCH_LOAD];
 
-parentPort.once('message', async ({ all, next }) => {
+parentPort.on('message', async ({ all, next }) => {
   let [count, sum] = [0, 0];
   for (let at = Atomics.add(next, 0, 1); at < all.length; at = Atomics.add(next, 0, 1), count++) {
     const result = solve(all[at]);

@@ -1,1 +1,0 @@
-export default ({ id }) => ({ id: id + 1 });
