@@ -9,9 +9,8 @@ import { retryOrFail } from './retries.js';
 import type { DispatchState } from './state.js';
 import { abort, canRerun, timeoutError } from './task-lifecycle.js';
 import { TimerQueue } from './timers.js';
-import { NO_KEY } from './types.js';
 import { revoke } from './work-stealing.js';
-import type { AbandonedLease, WorkerLeases } from './worker-leases.js';
+import { type AbandonedLease, awaitsCredit, type WorkerLeases } from './worker-leases.js';
 
 /** The default `gracePeriod` for a cancelled task that delays other work. */
 const CANCEL_GRACE_MS = 250;
@@ -28,11 +27,7 @@ interface Inspection {
   readonly worker: WorkerLeases;
   /** The leases (task assignments) that it is running, by their tags in shared memory. Unknown without that. */
   readonly running: ReadonlyMap<number, RunningLease> | undefined;
-  /** Whether its tasks that were not aborted could run again if it were terminated. */
-  readonly canRerunOthers: boolean;
-  /** Whether one of those tasks may not have started. */
-  readonly hasUnstarted: boolean;
-  /** Whether one of those tasks may be running. */
+  /** Whether one of its tasks that were not aborted may be running. */
   readonly hasLiveTasks: boolean;
 }
 
@@ -125,7 +120,7 @@ export class Watchdog {
   /** Returns why the worker of an aborted task must be terminated, if it must. Otherwise, it may retire the worker. */
   private checkAbandoned(inspection: Inspection, lease: LeaseId, abandoned: AbandonedLease): string | undefined {
     const { state, graceMs, cancelGraceMs } = this;
-    const { worker, running, canRerunOthers, hasLiveTasks } = inspection;
+    const { worker, running, hasLiveTasks } = inspection;
     const { task, leasedAt, at, cause } = abandoned;
     const isCancelled = cause === 'cancel';
     const isQueued = isQueuedInWorker(inspection, lease, state.concurrency);
@@ -143,12 +138,15 @@ export class Watchdog {
     if (mayBeRunning && isCancelled && task.timeout !== undefined)
       missed ??= this.missed(graceMs, startedAt, task.timeout);
     // A live task may compute for a moment, however short the grace period is.
-    if (hasLiveTasks && this.respondsWithin(Math.max(graceMs, DEFAULT_GRACE_MS), worker)) {
+    const patienceMs = Math.max(graceMs, DEFAULT_GRACE_MS);
+    if (hasLiveTasks && this.respondsWithin(patienceMs, worker)) {
       if (missed) this.retire(worker);
-      return undefined;
+      // The consumers of paused tasks may be waiting for the very work that this worker holds up.
+      const isPaused = worker.tasks.every(awaitsCredit) && this.timeLeft(patienceMs, worker.emittedAt) === 0;
+      return isPaused && (isKeyAwaited(state, task) || lacksSpare(state)) ? missed : undefined;
     }
     // The shorter limits are not worth failing another task.
-    if (missed || !mayBeRunning || !canRerunOthers) return missed;
+    if (missed || !mayBeRunning || !worker.tasks.every(canRerun)) return missed;
     const cannotStop = started && worker.ignoresAbort && !worker.closable.has(lease);
     if (cannotStop && this.missed(UNABORTABLE_GRACE_MS, since)) return 'its task was aborted';
     // Without shared memory, a busy solver cannot see the abort, and would take a core from the pool that follows.
@@ -172,14 +170,10 @@ export class Watchdog {
   }
 
   /** Whether a task waits for any worker, in this worker, or for the key of the cancelled task. */
-  private delaysWork(cancelled: Task, { hasUnstarted }: Inspection): boolean {
+  private delaysWork(cancelled: Task, { worker, running }: Inspection): boolean {
     const { state } = this;
-    return (
-      state.hasWaitingTask ||
-      state.retryQueues.size > 0 ||
-      hasUnstarted ||
-      (cancelled.key !== NO_KEY && state.streams.get(cancelled.streamId)?.queue.awaitsKey?.(cancelled.key) === true)
-    );
+    const hasUnstarted = worker.tasks.some(({ lease }) => !findLease(running, lease));
+    return state.hasWaitingTask || state.retryQueues.size > 0 || hasUnstarted || isKeyAwaited(state, cancelled);
   }
 
   /** Keeps pinging a worker. Returns false once it has left a ping unanswered for `ms`. */
@@ -218,17 +212,21 @@ export class Watchdog {
 }
 
 function inspect({ control, concurrency }: DispatchState, worker: WorkerLeases): Inspection {
-  const { tasks } = worker;
   const leases = control.running(worker.id);
   const running = leases && new Map(leases.map((lease) => [lease.tag, lease]));
-  return {
-    worker,
-    running,
-    canRerunOthers: tasks.every(canRerun),
-    hasUnstarted: tasks.some(({ lease }) => !findLease(running, lease)),
-    hasLiveTasks: tasks.some(({ lease }) => (running ? findLease(running, lease) : concurrency > 1)),
-  };
+  const hasLiveTasks = worker.tasks.some(({ lease }) => (running ? findLease(running, lease) : concurrency > 1));
+  return { worker, running, hasLiveTasks };
 }
+
+/** Whether the retry of an aborted task, or another task, waits for the key that it holds. */
+function isKeyAwaited({ streams }: DispatchState, task: Task): boolean {
+  const stream = streams.get(task.streamId);
+  return stream?.parked.get(task)?.reason === 'key' || stream?.queue.awaitsKey?.(task.key) === true;
+}
+
+/** Whether a task waits only because no more spare workers can be started. */
+const lacksSpare = (state: DispatchState): boolean =>
+  state.hasWaitingTask && state.isBelowSize && !state.hasStartingWorker;
 
 const findLease = (running: Inspection['running'], lease: LeaseId): RunningLease | undefined =>
   running?.get(tagOf(lease));

@@ -183,6 +183,36 @@ describe('the circuit breaker', () => {
       ]);
     });
 
+    it('gets every attempt of one call that keeps failing, whether the others are idle or busy', async () => {
+      const pool = open((task) => (task < 0 ? sleep(60_000) : fail(Date.now())), { size: 3 });
+      const long = pool.run(-1);
+      const [error] = await settled(pool.run(0, { retry: 20 }));
+      expect(error).toMatchObject({ attempts: 21, cause: expect.closeTo(0, -3) });
+      await settled(long);
+    });
+
+    it('gets the last attempt if the other was retired because of a stuck task', async () => {
+      const solve: Solver = (task) => (task < 2 ? sleep(200_000) : fail(Date.now()));
+      const pool = open(solve, { size: 1, concurrencyPerWorker: 2 });
+      const timeout = (task: number) => (task === 1 ? 100 : undefined);
+      const shouldRetry = (_: unknown, task: number) => task === 2;
+      const { letters } = await solveAll(pool, 3, { timeout, retry: { ...retry, shouldRetry } });
+      expect(letters[1]).toMatchObject({ task: 2, error: { attempts: 3, cause: expect.closeTo(1_100, -3) } });
+    });
+
+    it('is joined by a spare for a last attempt while the others are paused or busy with a call', async () => {
+      const solve: Solver = (task, { workerId }) => {
+        if (task < 0) return sleep(400_000);
+        return task === 0 && workerId === 2 ? sleep(100).then(() => fail()) : range(600).values();
+      };
+      const pool = open(solve, { size: 3, queueCapacity: 7 });
+      await settled(pool.waitUntilReady());
+      pool.run(-1).catch(() => undefined);
+      const results$ = solveOn(pool, range(2), { retry: 1, ordered: true });
+      expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(2).flatMap(() => range(600))]);
+      await pass(400_000);
+    });
+
     it('gets a retry while the other keeps emitting the results of one task', async () => {
       async function* ticks() {
         for (const tick of range(60)) yield sleep(1_000).then(() => tick);
