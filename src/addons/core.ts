@@ -31,5 +31,3 @@ export { DurationHistogram } from '../pool/metrics.js';
 
 // Providing workers (`nats`). Start with `Link`.
 export type { ExternalWorker, Link, LinkEvents } from '../workers/link.js';
-
-// Running tasks for a caller in another process (`nats`).

@@ -33,25 +33,20 @@ interface KeyGroup {
   waitingHolders: number;
   /** Attempts that have started in the current period of the rate, or are about to. */
   starts: number;
-  /**
-   * Number of waiting tasks that the limits would let start now. While it is above 0, `first` is offered to workers.
-   */
+  /** Number of waiting tasks that the limits would let start now. While there are any, `first` is offered. */
   ready: number;
   /** Whether tasks are waiting because the rate limit has been reached. */
   isThrottled: boolean;
 }
 
 /** Receives the first task of each key, for as long as the limits let it start. */
-interface ReadyQueue {
-  addReady(entry: QueueEntry): void;
-  withdraw(entry: QueueEntry): void;
-}
+type ReadyQueue = Pick<KeyedQueue, 'addReady' | 'withdraw'>;
 
 /**
  * The queue for tasks that have a `key`. Tasks are grouped by key. The first task of a group is ready when the limits
  * of its key allow it, and ready tasks are taken by priority.
  */
-export class KeyedQueue implements TaskQueue, ReadyQueue {
+export class KeyedQueue implements TaskQueue {
   size = 0;
   returned = 0;
   private readonly context: QueueContext;
@@ -176,8 +171,7 @@ export class KeyedQueue implements TaskQueue, ReadyQueue {
     // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
     // round-robin.
     if (this.rules.fair && !entry.holdsKey) entry.turn = this.turns++;
-    if (entry.isReturned) return this.returnedCandidates.push(entry);
-    this.candidates.push(entry);
+    (entry.isReturned ? this.returnedCandidates : this.candidates).push(entry);
   }
 
   withdraw(entry: QueueEntry): void {
@@ -299,9 +293,7 @@ class KeyLimits {
 
   /** Takes a task out of its group if it waits there, and frees its key. */
   release(entry: QueueEntry): void {
-    const { isWaiting } = entry;
-    if (!isWaiting && !entry.holdsKey) return;
-    if (isWaiting) this.leave(entry);
+    if (entry.isWaiting) this.leave(entry);
     if (entry.holdsKey) entry.group.holders--;
     entry.holdsKey = false;
     this.update(entry.group);
@@ -366,21 +358,16 @@ class ResultSlots {
   /** Removed tasks beyond `highest`, in order. They need no slot. */
   private readonly removed: number[] = [];
 
-  /** Whether the task already has a slot. */
-  has(seq: number): boolean {
-    return seq <= this.highest;
-  }
-
   /**
    * Returns how many more slots are reserved once `seq` is taken: one for the task itself and one for each task that it
    * overtakes.
    */
   cost(seq: number): number {
-    return this.has(seq) ? 0 : seq - this.highest - this.removedBefore(seq);
+    return seq <= this.highest ? 0 : seq - this.highest - this.removedBefore(seq);
   }
 
   take(seq: number): void {
-    if (this.has(seq)) return;
+    if (seq <= this.highest) return;
     this.highest = seq;
     this.removed.splice(0, this.removedBefore(seq));
   }
@@ -388,7 +375,7 @@ class ResultSlots {
   /** Records that a task was removed and will never be taken. */
   remove(seq: number): void {
     if (seq === this.highest + 1) this.highest = seq;
-    else if (!this.has(seq)) this.removed.splice(this.removedBefore(seq), 0, seq);
+    else if (seq > this.highest) this.removed.splice(this.removedBefore(seq), 0, seq);
   }
 
   private removedBefore(seq: number): number {

@@ -59,9 +59,9 @@ export function countTasks({ closedCounters, streams }: Dispatcher, solver?: str
   for (const stream of streams.values()) {
     if (solver !== undefined && stream.config.solver !== solver) continue;
     add(stream.counters);
-    sum.queued += stream.queued;
+    sum.queued += stream.queue.size;
     sum.inFlight += stream.inFlight;
-    sum.waitingRetry += stream.waitingRetry;
+    sum.waitingRetry += stream.parked.size;
   }
   return sum;
 }
