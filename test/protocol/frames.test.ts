@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { packDown, unpackDown } from '../../src/protocol/binary-codec.js';
@@ -13,9 +14,9 @@ import {
 import { decodeError, encodeError } from '../../src/protocol/errors.js';
 import type { DownFrame, EncodedError, OutcomesFrame, TasksFrame, UpFrame } from '../../src/protocol/frames.js';
 import type { WorkerInit } from '../../src/protocol/handshake.js';
-import { BinaryOutboxReader, BufferedOutbox } from '../../src/protocol/outbox.js';
+import { BinaryOutboxReader, BufferedOutbox, type OutboxMessage } from '../../src/protocol/outbox.js';
 import { createSharedBuffer, ThreadMemory } from '../../src/protocol/shared-memory.js';
-import type { PackedMessage } from '../../src/protocol/value-format.js';
+import { isPacked } from '../../src/protocol/value-format.js';
 import { ValueWriter } from '../../src/protocol/value-writer.js';
 import { runs } from '../support/property-runs.js';
 
@@ -47,6 +48,66 @@ describe('the frame codec', () => {
       }),
       runs(100),
     );
+  });
+
+  const frameOf = (...values: unknown[]): TasksFrame => ({
+    type: 'tasks',
+    first: 0,
+    values,
+    ids: 0,
+    credit: 0,
+    attempts: undefined,
+    timed: false,
+  });
+  const firstOf = (...values: unknown[]): unknown => (arrive(frameOf(...values)) as TasksFrame).values[0];
+
+  it('a task arrives the same whether it travels alone or in a batch', () => {
+    const anything = fc.anything({
+      key: fc.oneof(fc.string(), fc.constantFrom('__proto__', 'constructor', '0')),
+      values: [fc.double(), fc.string({ unit: 'binary' }), fc.constantFrom(undefined, null, true, Buffer.from('a'))],
+      maxDepth: 2,
+      maxKeys: 3,
+      withSparseArray: true,
+      withNullPrototype: true,
+      withBoxedValues: true,
+      withMap: true,
+    });
+    fc.assert(
+      fc.property(anything, (task) => isDeepStrictEqual(firstOf(task), firstOf(task, 0))),
+      runs(300),
+    );
+  });
+
+  const cycle: unknown[] = [];
+  cycle.push(cycle);
+
+  it.each<[string, unknown, boolean]>([
+    ['a number', 1, false],
+    ['a small tree', { id: 1, tags: ['a', { b: null }] }, false],
+    ['a long string', 'x'.repeat(2_000), true],
+    ['a Buffer', { bytes: Buffer.from('a') }, true],
+    [
+      'an instance',
+      new (class Point {
+        x = 1;
+      })(),
+      true,
+    ],
+    ['symbols as keys', { [Symbol('a')]: 1 }, true],
+    ['a cycle', cycle, true],
+  ])('a task that travels alone is serialized unless it is small and plain: %s', (_, task, isSerialized) => {
+    expect(isPacked(packDown(frameOf(task), writer))).toBe(isSerialized);
+  });
+
+  it('a getter of a task that travels alone is called once', () => {
+    let calls = 0;
+    const task = {
+      get calls() {
+        return ++calls;
+      },
+      list: [1],
+    };
+    expect(firstOf(task)).toEqual({ calls: 1, list: [1] });
   });
 
   it.each<DownFrame>([
@@ -133,11 +194,11 @@ describe('the outbox', () => {
   class Line {
     now = 0;
     readonly frames: UpFrame[] = [];
-    readonly underWay: PackedMessage[] = [];
+    readonly underWay: OutboxMessage[] = [];
     readonly shared = new ThreadMemory(createSharedBuffer() as SharedArrayBuffer);
     readonly outbox = new BufferedOutbox(
       {} as WorkerInit,
-      { post: (message) => this.underWay.push(message as PackedMessage), now: () => this.now, memory: () => undefined },
+      { post: (message) => this.underWay.push(message as OutboxMessage), now: () => this.now, memory: () => undefined },
       this.shared,
     );
     private readonly reader = new BinaryOutboxReader();
@@ -146,8 +207,8 @@ describe('the outbox', () => {
       return { lease, timed, startedAt: this.now, children: undefined };
     }
 
-    result(lease: number, value: unknown): void {
-      this.outbox.result(this.attempt(lease), value, true);
+    result(lease: number, value: unknown, isLast = false): void {
+      this.outbox.result(this.attempt(lease), value, true, isLast);
     }
 
     receive(count = Number.POSITIVE_INFINITY, isTogether = false): void {
@@ -209,6 +270,23 @@ describe('the outbox', () => {
     expect(line.frames).toMatchObject([{ leases: 0, values: { length: 3 } }]);
   });
 
+  it('a plain result that travels alone is posted at once, and later results do not overtake it', () => {
+    const line = new Line();
+    line.result(0, { id: 1 }, true);
+    expect(line.underWay.map(isPacked)).toEqual([false]);
+    line.result(1, 'b');
+    line.outbox.publish();
+    line.collect();
+    line.collect();
+    expect(line.entries).toEqual([]);
+    line.receive();
+    line.collect(true);
+    expect(line.entries).toEqual([
+      [0, { id: 1 }],
+      [1, 'b'],
+    ]);
+  });
+
   it('pending results are collected on the second poll, not the first', () => {
     const line = new Line();
     line.result(0, 'a');
@@ -258,7 +336,7 @@ describe('the outbox', () => {
     fc.integer().map((id) => ({ id })),
     fc.constantFrom(16_000, 17_000).map((length) => 'x'.repeat(length)),
   );
-  const kind = fc.constantFrom('result', 'result', 'result', 'failure', 'part', 'progress');
+  const kind = fc.constantFrom('result', 'result', 'result', 'last', 'failure', 'part', 'progress');
   const step = fc.oneof(
     fc.record({ kind, value, gap: fc.constantFrom(1, 1, 1, 2) }),
     fc.constantFrom('publish', 'publish', 'collect', 'collect', 'flush', 'receive', 'together'),
@@ -280,7 +358,7 @@ describe('the outbox', () => {
           else {
             lease += step.gap;
             added.push([lease, step.value]);
-            if (step.kind === 'result') line.result(lease, step.value);
+            if (step.kind === 'result' || step.kind === 'last') line.result(lease, step.value, step.kind === 'last');
             else if (step.kind === 'failure') outbox.failure(line.attempt(lease), encodeError(step.value));
             else if (step.kind === 'part') outbox.part(lease, 0, step.value);
             else outbox.progress(lease, step.value);

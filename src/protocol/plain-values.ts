@@ -1,0 +1,35 @@
+// Recognizes the values that are cheaper to post as they are than to serialize, if they travel alone.
+
+import { WORD } from './byte-size.js';
+import { isUntagged } from './object-graph.js';
+import { isProxy } from './value-format.js';
+
+/** Above this size, inspecting and cloning a value costs more than serializing it. */
+const MAX_PLAIN_BYTES = 1024;
+
+/**
+ * Returns the size of a _plain_ value: a small tree of object literals, arrays and primitives. Structured clone copies
+ * such a value exactly as `ValueWriter` would, without an error or a reason for a warning. For any other value, it
+ * returns undefined. It runs no user code, such as getters.
+ */
+export function plainBytes(value: unknown, limit: number = MAX_PLAIN_BYTES): number | undefined {
+  if (typeof value === 'function' || typeof value === 'symbol' || typeof value === 'bigint') return undefined;
+  let bytes = typeof value === 'string' ? WORD + value.length : WORD;
+  // The limit also ends the descent into a cycle.
+  if (bytes > limit) return undefined;
+  if (typeof value !== 'object' || value === null) return bytes;
+  if (isProxy?.(value)) return undefined;
+  const isArray = Array.isArray(value);
+  if (isArray ? value.length * WORD > limit : Object.getPrototypeOf(value) !== Object.prototype || !isUntagged(value))
+    return undefined;
+  const keys = Object.keys(value);
+  // An object without keys may have symbols instead, which is worth a warning.
+  if (keys.length === 0 && !isArray) return undefined;
+  for (const key of keys) {
+    const field = Object.getOwnPropertyDescriptor(value, key) as PropertyDescriptor;
+    const size = Object.hasOwn(field, 'value') ? plainBytes(field.value, limit - bytes) : undefined;
+    if (size === undefined) return undefined;
+    bytes += isArray ? size : size + key.length;
+  }
+  return bytes > limit ? undefined : bytes;
+}
