@@ -63,7 +63,6 @@ export function openBridge(
       else postWithTransfer(port, message, transfer, warnOnce);
     },
     handleMessage: (message: ThreadsJsMessage) => void calls.handleMessage(message, transferables(message.payload)),
-    terminate,
     close(then) {
       if (!runtime) return then([]);
       const finish = runtime.close();
