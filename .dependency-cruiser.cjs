@@ -25,7 +25,8 @@ const OPEN_TO_ADDONS = ['options', 'platform', 'protocol'];
 const ADDON_API = '^src/addons/(core|internals)\\.ts$';
 
 /** Modules that every folder may use, and that use no folder themselves. The last two are `#development`. */
-const SHARED = '^src/(collections|errors|interop|task|timers|platform/development|platform/production)\\.ts$';
+const SHARED =
+  '^src/(collections|errors|interop|state-subject|task|timers|platform/development|platform/production)\\.ts$';
 const ENTRY_POINTS = '^src/(|solver/|addons/[^/]+/)index\\.ts$';
 
 const pathOf = (folder) => (folder === 'pool' ? '^src/(pool/|topology\\.ts$)' : `^src/${folder}/`);

@@ -1,9 +1,10 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Worker } from 'node:worker_threads';
 import { type Quorum, workerPool } from 'rearguard';
-import { BehaviorSubject, type Observable, tap } from 'rxjs';
+import { type Observable, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Member, type MemberState, Members, quorumOf } from '../../src/quorum/quorum.js';
+import { StateSubject } from '../../src/state-subject.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, anyWorker, closed, echoes, open, until, workersIn } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
@@ -72,7 +73,7 @@ describe('the quorum', () => {
 
 describe('members', () => {
   function join(members: Members, kind: Member['kind'], id: number, state: MemberState) {
-    const state$ = new BehaviorSubject(state);
+    const state$ = new StateSubject(state);
     members.add(kind, id, state$);
     return state$;
   }
@@ -138,7 +139,7 @@ it.each(['early', 'late'])('completes only after a subscriber that came %s has s
 it('does not close while a member of the quorum has not stopped', async () => {
   const pool = open({ size: 1 });
   const { members, changed } = pool.core.parts;
-  const member$ = new BehaviorSubject<MemberState>('stopping');
+  const member$ = new StateSubject<MemberState>('stopping');
   members.add('scheduler', 99, member$);
   const closing = closed(pool);
   await until(pool.quorum$, (quorum) =>
