@@ -65,7 +65,8 @@ export class ObserverHub {
   }
 
   get wantsTimes(): boolean {
-    return this.all.some((each) => each.wantsTimes);
+    for (const each of this.all) if (each.wantsTimes) return true;
+    return false;
   }
 
   get failureDeferrer(): Observer | undefined {
@@ -75,10 +76,6 @@ export class ObserverHub {
   opened(id: StreamId, solver: string | undefined, isCallStream: boolean): void {
     if (solver !== undefined) this.solvers.set(id, solver);
     for (const each of this.all) each.opened?.(id, isCallStream);
-  }
-
-  called(stream: StreamId, index: number): void {
-    for (const each of this.all) each.called?.(stream, index);
   }
 
   carried(tasks: readonly Task[]): readonly unknown[] | undefined {
