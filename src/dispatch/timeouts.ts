@@ -137,8 +137,9 @@ export class Watchdog {
     let missed = this.missed(isCancelled ? state.options.stopTimeout : graceMs, since);
     if (mayBeRunning && isCancelled && task.timeout !== undefined)
       missed ??= this.missed(graceMs, startedAt, task.timeout);
-    // A live task may compute for a moment, however short the grace period is.
-    const patienceMs = Math.max(graceMs, DEFAULT_GRACE_MS);
+    // A live task may compute for a moment, however short the grace period is. A longer one is of no use to a function
+    // that cannot see the abort.
+    const patienceMs = Math.max(worker.ignoresAbort ? 0 : graceMs, DEFAULT_GRACE_MS);
     if (hasLiveTasks && this.respondsWithin(patienceMs, worker)) {
       if (missed) this.retire(worker);
       // The consumers of paused tasks may be waiting for the very work that this worker holds up.
