@@ -10,6 +10,11 @@ export const MIB: number = 2 ** 20;
 /** False in Bun and Deno, which imitate Node. */
 export const isNode = (): boolean => !process.versions.bun && !process.versions.deno;
 
+let v8: typeof import('node:v8') | undefined;
+
+/** Returns `node:v8`. Importing it would slow down every start, and only worker processes and memory limits need it. */
+export const loadV8 = (): typeof import('node:v8') => (v8 ??= process.getBuiltinModule('node:v8'));
+
 /** Returns undefined if `action` throws: a file or a package is missing, or this process may not read it. */
 export function attempt<V>(action: () => V): V | undefined {
   try {

@@ -1,7 +1,7 @@
 // The format of the messages on the pipes between a pool and a worker process.
 
 import { Buffer } from 'node:buffer';
-import { Deserializer, deserialize, Serializer, serialize } from 'node:v8';
+import { loadV8 } from '../runtime.js';
 
 /** The header of a message is 4 bytes for the length of the body, and 1 byte for its encoding. */
 const HEADER_BYTES = 5;
@@ -93,6 +93,7 @@ function withHeader(kind: number, body: Uint8Array): Buffer {
 }
 
 function cloneBytes(message: unknown): Buffer {
+  const { Serializer, serialize } = loadV8();
   if (isBun) return withHeader(AS_CLONE, serialize(message));
   const serializer = new Serializer();
   serializer.writeRawBytes(EMPTY_HEADER);
@@ -107,6 +108,7 @@ function fromBytes(bytes: Buffer): unknown {
   const body = bytes.subarray(HEADER_BYTES);
   // Copy the bytes, because the buffer is reused for the next message.
   if (bytes[HEADER_BYTES - 1] === AS_BYTES) return new Uint8Array(body);
+  const { Deserializer, deserialize } = loadV8();
   if (isBun) return deserialize(body);
   const deserializer = new Deserializer(body);
   deserializer.readHeader();

@@ -15,6 +15,7 @@ import type { Killed, RawThread, ThreadEvents, ThreadOptions, ThreadSpec, Worker
 import { type DebugPort, takeDebugPort } from '../debugging.js';
 import { environmentOf, type WorkerEnvironment } from '../environment.js';
 import { DOWN_FD, LIFELINE_FD, UP_FD, workerProcess } from '../marks.js';
+import { loadV8 } from '../runtime.js';
 import {
   checkNestingDepth,
   findLoader,
@@ -167,8 +168,7 @@ function spawnWorker(
   if (process.versions.electron) env.ELECTRON_RUN_AS_NODE = '1';
   // Loaded only now, because most pools have no processes.
   const { spawn } = process.getBuiltinModule('node:child_process');
-  const { serialize } = process.getBuiltinModule('node:v8');
-  const dataFds = hasWorkerData ? [openUnnamedFile(serialize(options.workerData))] : [];
+  const dataFds = hasWorkerData ? [openUnnamedFile(loadV8().serialize(options.workerData))] : [];
   try {
     return spawn(process.execPath, args, {
       __proto__: null,
