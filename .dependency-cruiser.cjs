@@ -48,7 +48,7 @@ module.exports = {
       pathNot: '^dist/report/',
     }),
     // The package.json of this folder only sets the module type, and lists no dependencies.
-    forbid('no-dev-dependencies', outside(folders('platform/node/require-threads')), {
+    forbid('no-dev-dependencies', outside(folders('platform/node/lazy-require')), {
       path: 'node_modules/',
       dependencyTypesNot: ['npm', 'npm-peer'],
     }),
@@ -86,7 +86,7 @@ module.exports = {
     forbid('nats-is-optional', outside(folders('addons/nats', 'addons/cli')), {
       path: [pathOf('addons/nats'), '@nats-io/'],
     }),
-    forbid('threads-js-is-wrapped', outside(folders('platform/browser', 'platform/node/require-threads')), {
+    forbid('threads-js-is-wrapped', outside(folders('platform/browser', 'platform/node/lazy-require')), {
       path: 'node_modules/threads/',
     }),
 

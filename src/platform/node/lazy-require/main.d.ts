@@ -1,0 +1,5 @@
+declare const lazyRequire: {
+  readonly threads: () => unknown;
+  readonly levenshtein: () => typeof import('fastest-levenshtein');
+};
+export = lazyRequire;
