@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { ByteBuffer } from 'flatbuffers';
 import { createPool, type Pool, pullFrom, solveWith, TaskError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
@@ -6,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { probeSupportedValues } from '../../compat/browser/app/supported-values.js';
 import { describeOnThreads } from '../support/isolation.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
-import { all, closed, echoes, fixture, open, runPool } from '../support/pools.js';
+import { all, closed, echoes, fixture, open, runPool, type TestTask } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 import { supportedValuesColumn } from '../support/supported-values-table.js';
@@ -98,6 +99,58 @@ describe('values that cannot be cloned', () => {
       expect(letters).toHaveLength(1);
       expect(status).toMatchObject({ pulled: 1, enqueued: 0, failed: 1 });
     });
+  });
+});
+
+describeOnThreads('a small value that travels alone', () => {
+  let pool: Pool<TestTask, unknown>;
+  beforeAll(() => {
+    pool = open({ size: 1 });
+  });
+  afterAll(() => closed(pool));
+
+  const echo = (value: unknown): Promise<unknown> => pool.run({ do: 'echo', value });
+  const shared = { id: 1 };
+
+  it.each<[string, unknown]>([
+    ['a `__proto__` key', JSON.parse('{"__proto__":{"isAdmin":true}}')],
+    ['an object without a prototype', Object.assign(Object.create(null), { id: 1 })],
+    ['an array without a prototype', Object.setPrototypeOf([1], null)],
+    ['an array that hides its methods', Object.assign(new Array(1), { includes: 1 })],
+    ['holes and named properties', Object.assign(new Array(3), { 1: undefined, name: 'a' })],
+    ['negative zero', [-0, Number.NaN]],
+    ['lone surrogates', { '\ud800': '\udc00' }],
+    ['a symbol as a key', { id: 1, [Symbol('a')]: 2 }],
+    ['a shared reference', [shared, shared]],
+    ['a boxed value', [Object(1)]],
+    ['a value that looks like a result frame', { type: 'result', lease: 0, value: 1 }],
+    ['a value that looks like a notice', { rearguard: { type: 'output', stream: 'stdout', chunk: 'a' } }],
+    ['a value that looks like a message of threads.js', { uid: 1, type: 'error', send: { rearguardFrame: 1 } }],
+  ])('makes the same round trip as a part of a large value: %s', async (_, value) => {
+    const [inLarge] = (await echo([value, 'x'.repeat(2_000)])) as unknown[];
+    // The text of a value does not show whether its elements are the same object.
+    const summaryOf = (copy: unknown): unknown => [inspect(copy), Array.isArray(copy) && copy[0] === copy[1]];
+    expect(summaryOf(await echo(value))).toEqual(summaryOf(structuredClone(value)));
+    expect(summaryOf(inLarge)).toEqual(summaryOf(structuredClone(value)));
+  });
+
+  it.each([
+    ['a symbol', Symbol('a')],
+    ['a proxy', new Proxy({ id: 1 }, {})],
+  ])('fails with its path if it cannot be cloned: %s', async (_, field) => {
+    await expect(echo({ field })).rejects.toThrow('DataCloneError: task.value.field');
+  });
+
+  it('is copied when it is sent to a free worker', async () => {
+    await echo(0);
+    const value = { id: 1 };
+    const result = echo(value);
+    value.id = 2;
+    expect(await result).toEqual({ id: 1 });
+  });
+
+  it('is copied when the solver returns it', async () => {
+    expect(await pool.run({ do: 'resultThenChanged', value: { id: 1 } })).toEqual({ id: 1 });
   });
 });
 
