@@ -1,4 +1,5 @@
 import {
+  type CreatePoolOptions,
   createPool,
   OptionError,
   type Outcome,
@@ -9,7 +10,8 @@ import {
   TaskError,
 } from 'rearguard';
 import { from, NEVER } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { pass } from '../support/fake-time.js';
 import { gate, sharedCells } from '../support/gate.js';
 import { openInline } from '../support/inline-pool.js';
 import { describeOnThreads } from '../support/isolation.js';
@@ -29,6 +31,7 @@ import {
   workersIn,
 } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
+import { after, finish, open as openVirtual } from '../support/virtual-pool.js';
 
 expectNothingLeftBehind();
 
@@ -187,6 +190,98 @@ describeOnThreads('createPool', () => {
       option: 'signl',
     });
     expect(() => solveWith(pool, { ordred: true } as never)).toThrow('unknown option');
+  });
+});
+
+describeOnThreads('a call that finds a free worker, in virtual time', () => {
+  beforeEach(() => void vi.useFakeTimers({ now: 0 }));
+  afterEach(() => void vi.useRealTimers());
+
+  /** The first call of a pool goes through its queue in any case, so it is made here. Later calls begin at 1 s. */
+  async function openUsed(options: CreatePoolOptions) {
+    const { pool, begun } = await openVirtual(options);
+    const first = pool.run('first');
+    await pass(1000);
+    await first;
+    return { pool, begun: () => begun().replace('first@0 ', '') };
+  }
+
+  it('starts at once, and only the calls behind it are ordered by priority', async () => {
+    const { pool, begun } = await openUsed({ size: 1 });
+    await finish(pool.run('a', { priority: -1 }), pool.run('b'), pool.run('c', { priority: 1 }));
+    expect(begun()).toBe('a@1 c@2 b@3');
+    await finish(pool.close());
+  });
+
+  it('is ordered by priority among the calls that one callback makes', async () => {
+    const { pool, begun } = await openUsed({ size: 1 });
+    const calls: Promise<string>[] = [];
+    await finish(solveOn(pool, ['a']).forEach(() => void calls.push(pool.run('b'), pool.run('c', { priority: 1 }))));
+    await finish(...calls, pool.close());
+    expect(begun()).toBe('a@1 c@2 b@3');
+  });
+
+  it('waits while the pool is paused', async () => {
+    const { pool, begun } = await openUsed({ size: 1 });
+    pool.pause();
+    await finish(
+      pool.run('a'),
+      after(3000, () => pool.resume()),
+    );
+    expect(begun()).toBe('a@4');
+    await finish(pool.close());
+  });
+
+  it('waits for the rate limit', async () => {
+    const { pool, begun } = await openUsed({ size: 1, rate: { limit: 1, interval: 5000 } });
+    await finish(pool.run('a'));
+    expect(begun()).toBe('a@5');
+    await finish(pool.close());
+  });
+
+  it('can be cancelled, time out and be retried, and is counted', async () => {
+    const { pool } = await openUsed({ size: 3 });
+    const controller = new AbortController();
+    const ends = finish(
+      pool.run('a', { signal: controller.signal }),
+      pool.run('b+', { timeout: 1500 }),
+      pool.run('c!', { retry: { count: 1 } }),
+    );
+    expect(latest(pool.status$)).toMatchObject({ queued: 0, inFlight: 3 });
+    controller.abort('no longer needed');
+    expect(await ends).toMatchObject(['no longer needed', { message: expect.stringContaining('1500') }, 'C!']);
+    await finish(pool.close());
+    expect(latest(pool.status$)).toMatchObject({ pulled: 4, inFlight: 0, done: 2, failed: 1, cancelled: 1 });
+  });
+
+  it('is finished by close()', async () => {
+    const { pool } = await openUsed({ size: 1 });
+    expect(await finish(pool.run('a'), pool.close())).toEqual(['A', undefined]);
+  });
+
+  it('does not go to a worker that resize() has retired', async () => {
+    const { pool, begun } = await openUsed({ size: 2 });
+    await finish(Promise.resolve(pool.resize(1)), pool.run('a'), pool.run('b'));
+    expect(begun()).toBe('a@1 b@2');
+    await finish(pool.close());
+  });
+
+  it('counts towards recycling', async () => {
+    const { pool } = await openUsed({ size: 1, recycle: { maxTasks: 2 } });
+    await finish(pool.run('a'));
+    expect(workersIn(latest(pool.quorum$), 'idle')).toEqual([2]);
+    await finish(pool.close());
+  });
+
+  it('shows in a quorum that is subscribed to while it runs', async () => {
+    const { pool } = await openUsed({ size: 1 });
+    const call = pool.run('a');
+    const busy: number[][] = [];
+    const watching = pool.quorum$.subscribe((quorum) => busy.push(workersIn(quorum, 'busy')));
+    await finish(call);
+    watching.unsubscribe();
+    expect(busy).toEqual([[1], []]);
+    await finish(pool.close());
   });
 });
 
