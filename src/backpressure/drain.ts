@@ -87,6 +87,11 @@ class PipelineDrain implements Drain {
     this.schedule();
   }
 
+  endBareSource(): void {
+    const { root } = this;
+    if (upstreamOf(root).length === 0 && !connectionOf(root) && !isSubjectObserver(root)) this.settle(root, true);
+  }
+
   private visit(subscriber: ChainSubscriber, role: Role): void {
     if (subscriber.closed || this.roles.has(subscriber)) return;
     const watch = watchOf(subscriber);

@@ -509,6 +509,24 @@ describe('close', () => {
     expect([run.values, (run.ending as PoolClosedError).cancelledTasks.length]).toEqual([[0, 1], 7]);
   });
 
+  it("with waiting: 'cancel' unsubscribes from a source before it reports the cancelled tasks", async () => {
+    const events: string[] = [];
+    const messages$ = new Observable<number>((subscriber) => {
+      for (const n of counted(3)) subscriber.next(n);
+      return () => void events.push('unsubscribed');
+    });
+    const { pool$ } = startPool(messages$, {
+      worker: inlineWorker((n: number) => wait(1000).then(() => n)),
+      size: 1,
+      onInterrupted: () => undefined,
+      onOutcome: ({ status }) => void events.push(status),
+    });
+    await vi.advanceTimersByTimeAsync(500);
+    pool$.drain({ waiting: 'cancel' });
+    await settle();
+    expect(events).toEqual(['unsubscribed', 'cancelled', 'cancelled', 'done']);
+  });
+
   it('rejects an invalid option, and stays open', async () => {
     const pool = createPool(worker, { size: 1 });
     await expect(pool.close({ waiting: 'drop' as never })).rejects.toBeInstanceOf(OptionError);
