@@ -21,6 +21,7 @@ import { expectNothingLeftBehind } from '../support/leaks.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { all, anyWorker, closed, echoes, fixture, open, type TestTask } from '../support/pools.js';
 import { iterateOn, outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 describe('the async context', () => {
   expectNothingLeftBehind();
@@ -422,6 +423,17 @@ describe('the stack of the caller', () => {
       const calls = [pool.run('', { signal: AbortSignal.abort(reasons[0]) }), pool.run('wait')].map(errorOf);
       await pool.terminate(reasons[1]);
       expect((await Promise.all(calls)).map(({ stack }) => stack)).toEqual(stacks);
+    });
+
+    it('keeps its place among the results of its batch', async () => {
+      afterCalls(count);
+      useBatchesOf(8);
+      const solver = (task: number): number => (task % 3 === 1 ? JSON.parse('') : task);
+      const pool = closing(createPool(inlineWorker(solver), { size: 1 }));
+      const tasks = [0, 1, 2, 3, 4, 5, 6, 7];
+      const settled: number[] = [];
+      await Promise.allSettled(tasks.map((task) => pool.run(task).finally(() => settled.push(task))));
+      expect(settled).toEqual(tasks);
     });
 
     it('has reached the caller by the time the pool is idle', async () => {
