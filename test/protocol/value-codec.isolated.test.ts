@@ -3,7 +3,7 @@ import { createSecretKey, X509Certificate } from 'node:crypto';
 import { BlockList, SocketAddress } from 'node:net';
 import { createHistogram } from 'node:perf_hooks';
 import { rootCertificates } from 'node:tls';
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
@@ -32,6 +32,9 @@ function together<V>(values: readonly V[], cache?: ReaderCache, writer = new Val
   return arrived as V[];
 }
 const copy = <V>(value: V, rules: CloneRules = {}): V => snapshot('task', value, rules) as V;
+
+setFlagsFromString('--expose-gc');
+const collect = runInNewContext('gc') as () => void;
 
 const anything = fc.anything({
   withBigInt: true,
@@ -277,8 +280,6 @@ it('data loss is detected after a map of many dates', () => {
 });
 
 it('packing values in a loop does not retain their memory', () => {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
   const used = (): number => {
     // The second collection waits until the first has freed the buffers.
     collect();
@@ -320,6 +321,69 @@ it('a truncated message cannot be read', () => {
   writer.write({ text: 'abc', list: [1.5, new Uint8Array(3)] });
   const bytes = writer.take() as Uint8Array;
   for (let end = 0; end < bytes.length; end++) expect(() => unpack(bytes.subarray(0, end))).toThrow(RangeError);
+});
+
+describe('memory', () => {
+  const MAX_BYTES = 4e6;
+
+  /** Returns how much the memory grows during `work`. Garbage counts too, unless it has been collected by then. */
+  function allocatedBy(work: () => void): number {
+    const used = (): number => {
+      const { used_heap_size, external_memory } = getHeapStatistics();
+      return used_heap_size + external_memory;
+    };
+    const before = used();
+    work();
+    return used() - before;
+  }
+
+  const sparse = (length: number, fields: object): unknown[] =>
+    Object.assign([], { length: 2 ** 32 - 1 }, { length }, fields);
+
+  it.each([
+    ['at its end', { 19999999: 'last' }],
+    ['at its start', { 0: 'first' }],
+    ['by name', { name: 'only' }],
+    ['nowhere', {}],
+  ])('an array of 20 million holes with an element %s stays small', (_, fields) => {
+    let arrived: unknown[] = [];
+    collect();
+    const bytes = allocatedBy(() => {
+      arrived = copy(sparse(20_000_000, fields));
+    });
+    expect([arrived.length, { ...arrived }]).toEqual([20_000_000, fields]);
+    expect(bytes).toBeLessThan(MAX_BYTES);
+  });
+
+  it('a damaged message is read or rejected, without allocating more than its size justifies', () => {
+    const holes = sparse(20_000_000, { 7: 1 });
+    const parts = [holes, [1, 2], { length: 20_000_000 }, 5n, new Int16Array(2), new Map([[1, 2]]), new Set([1])];
+    const value = fc.oneof(anything, fc.array(fc.constantFrom<unknown>(...parts), { minLength: 1, maxLength: 4 }));
+    // An edit replaces some bytes with a tag, a large size, or a whole value of another type.
+    const replacement = fc.oneof(
+      fc.nat(20).map((tag) => [tag]),
+      fc.constant([0xff, 0, 0, 0x80, 1]),
+      fc.constantFrom(...parts).map((part) => [...(pack(part) as Uint8Array)]),
+    );
+    const edits = fc.array(fc.tuple(fc.nat(), fc.nat(5), replacement), { minLength: 1, maxLength: 3 });
+    fc.assert(
+      fc.property(value, edits, (value, edits) => {
+        const packed = pack(value);
+        fc.pre(packed instanceof Uint8Array);
+        const bytes = [...packed];
+        for (const [at, count, replacement] of edits) bytes.splice(at % (bytes.length + 1), count, ...replacement);
+        const allocated = allocatedBy(() => {
+          try {
+            unpack(Uint8Array.from(bytes));
+          } catch (error) {
+            expect(error).toBeInstanceOf(Error);
+          }
+        });
+        expect(allocated).toBeLessThan(MAX_BYTES);
+      }),
+      runs(5_000),
+    );
+  });
 });
 
 it('transfers buffers of 128 KiB or more, and objects that cannot be copied', () => {
