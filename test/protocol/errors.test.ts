@@ -1,3 +1,5 @@
+import { Readable } from 'node:stream';
+import { inspect } from 'node:util';
 import vm from 'node:vm';
 import fc from 'fast-check';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -109,6 +111,42 @@ describe('encoding an error', () => {
         nested: { deep: { deeper: { deepest: { at: 5 } } } },
       };
       expect({ ...errorAcross(Object.assign(new Error('broken'), own)) }).toStrictEqual(own);
+    });
+
+    test('its inherited and non-enumerable properties, which stay out of logs if they did before', () => {
+      class HttpError extends Error {
+        get isTemporary(): boolean {
+          return true;
+        }
+        describe(): void {}
+      }
+      Object.assign(HttpError.prototype, { status: 503 });
+      const issues = [{ path: ['amount'] }];
+      const error = errorAcross(
+        Object.defineProperties(new HttpError(), { issues: { value: issues }, _own: { value: 1 } }),
+      );
+      expect(error).toMatchObject({ status: 503, isTemporary: true, issues });
+      expect(Object.keys(error)).toEqual(['status']);
+      expect([error.describe, error._own]).toEqual([undefined, undefined]);
+    });
+
+    test('the status, headers and body of a response, which stay out of logs', () => {
+      class Incoming extends Readable {
+        readonly body = { errors: [{ at: { a: { b: { c: { d: { e: 'secret' } } } } } }] };
+        readonly socket = new Readable();
+        get headers(): object {
+          return { 'retry-after': '7' };
+        }
+      }
+      const response = new Incoming();
+      const error = errorAcross(Object.assign(new Error(), { response, fetched: new Response('', { status: 429 }) }));
+      expect(error.response).toEqual({
+        body: response.body,
+        headers: response.headers,
+        socket: '[not copied: Readable]',
+      });
+      expect(error.fetched).toMatchObject({ status: 429, ok: false });
+      expect(inspect(error, { depth: null })).not.toContain('secret');
     });
 
     test('a property called __proto__ as a property', () => {
@@ -254,6 +292,11 @@ describe('encoding an error', () => {
       expect(error.message).toBe(message);
     });
 
+    test('with its properties', () => {
+      expect(errorAcross({ status: 503, retry() {} })).toMatchObject({ status: 503, retry: '[not copied: function]' });
+      expect(errorAcross(new Response('', { status: 429 }))).toMatchObject({ name: 'NonError', status: 429 });
+    });
+
     test('a revoked proxy, a throwing getter', () => {
       expect(errorAcross(revoked({})).message).toBe('Non-error value: unreadable');
       expect(errorAcross(revoked(new Error('x'))).message).toBe('Non-error value: unreadable');
@@ -265,7 +308,7 @@ describe('encoding an error', () => {
     const error = errorAcross(
       Object.assign(new Error('broken'), {
         url: new URL('http://a.test/'),
-        headers: new Headers(),
+        headers: new Headers({ 'retry-after': '7' }),
         request: {
           url: new URL('http://a.test/b'),
           tries: new Map([[1, 'one']]),
@@ -275,8 +318,8 @@ describe('encoding an error', () => {
     );
     expect(error).toMatchObject({
       url: 'http://a.test/',
-      headers: '[object Headers]',
-      request: { url: 'http://a.test/b', tries: new Map([[1, 'one']]), signal: '[object AbortSignal]' },
+      headers: { 'retry-after': '7' },
+      request: { url: 'http://a.test/b', tries: new Map([[1, 'one']]), signal: '[not copied: AbortSignal]' },
     });
   });
 
@@ -293,10 +336,15 @@ describe('encoding an error', () => {
     expect(Object.keys(arrived)).toEqual([]);
   });
 
-  describe('an error arrives without its uncloneable parts:', () => {
+  describe('an error arrives with markers for its uncloneable parts:', () => {
     test('functions, symbols, throwing getters', () => {
       const thrown = hostile(Object.assign(new Error('broken'), { kept: 1, retry() {}, tag: Symbol('t') }), 'secret');
       expect({ ...errorAcross(thrown) }).toStrictEqual({ kept: 1 });
+      expect(errorAcross(thrown)).toMatchObject({
+        retry: '[not copied: function]',
+        tag: '[not copied: symbol]',
+        secret: '[not copied: unreadable]',
+      });
     });
 
     test.each(['name', 'message', 'stack', 'cause', 'code', 'errors'])('a throwing %s', (key) => {
@@ -306,45 +354,35 @@ describe('encoding an error', () => {
       if (key !== 'message') expect(error.message).toBe('broken');
     });
 
-    test('an uncloneable property keeps only its JSON-like part', () => {
-      const request = {
-        url: '/x',
-        headers: { accept: '*' },
-        retry() {},
-        socket: { parent: { parent: { parent: {} } } },
+    test('an uncloneable property keeps the parts that can be cloned', () => {
+      const bad = () => {};
+      const kept = {
+        bytes: new Uint8Array(10),
+        when: new Date(5),
+        none: undefined,
+        a: { b: { c: { d: { e: [1] } } } },
       };
-      const error = errorAcross(Object.assign(new Error('broken'), { request }));
-      expect(error.request).toStrictEqual({ url: '/x', headers: { accept: '*' }, socket: { parent: { parent: {} } } });
-      expect(errorAcross(Object.assign(new Error('broken'), { jobs: Promise.resolve() })).jobs).toEqual(
-        '[object Promise]',
-      );
+      const inner = Object.assign(new RangeError('inner'), { code: 'E_INNER' });
+      const job = { ...kept, list: [bad, 1n, inner], byName: new Map([['a', bad]]), done: Promise.resolve() };
+      expect(errorAcross(Object.assign(new Error('broken'), { job })).job).toStrictEqual({
+        ...kept,
+        list: [
+          '[not copied: function]',
+          1n,
+          { name: 'RangeError', message: 'inner', stack: inner.stack, code: 'E_INNER' },
+        ],
+        byName: new Map([['a', '[not copied: function]']]),
+        done: '[not copied: Promise]',
+      });
     });
 
-    test('arrays in such a property keep their errors, and describe buffers and streams by type', () => {
-      const bad = () => {};
-      const inner = Object.assign(new RangeError('inner'), { bad });
-      const list = [bad, 1n, [bad, 'kept'], inner];
-      const socket = { bad, pipe: bad, on: bad };
-      const job = {
-        bad,
-        list,
-        socket,
-        bytes: new Uint8Array(1_000),
-        when: new Date(5),
-        tag: Symbol('t'),
-        none: undefined,
-      };
-      const { job: arrived } = errorAcross(Object.assign(new Error('broken'), { job })) as unknown as {
-        job: typeof job;
-      };
-      expect(arrived).toStrictEqual({
-        list: [1n, ['kept'], new RangeError('inner')],
-        socket: '[object Stream]',
-        bytes: '[object Uint8Array]',
-        when: '1970-01-01T00:00:00.005Z',
-        none: undefined,
+    test('an uncloneable property is cut where it is circular or too deep', () => {
+      const client = { self: {}, a: { b: { c: { d: { e: { close() {} } } } } } };
+      client.self = client;
+      expect(errorAcross(Object.assign(new Error('broken'), { client })).client).toStrictEqual({
+        self: '[not copied: circular]',
+        a: { b: { c: { d: { e: '[not copied: Object]' } } } },
       });
-      expect(arrived.list[2]).toBeInstanceOf(RangeError);
     });
 
     test('a property that cannot be represented at all', () => {

@@ -43,14 +43,14 @@ describe('values that cannot be cloned', () => {
     expect(results).toEqual(expect.arrayContaining([{ rows: [{}, { signal: {} }] }, [{}]]));
   });
 
-  it('forwards an error without its uncloneable property', async () => {
+  it('forwards an error with a marker for its uncloneable property', async () => {
     const { failure, status } = await runPool([{ do: 'throwUncloneable', message: 'call me back' }, ...otherTasks], {
       size: 1,
     });
     const cause = (failure?.error as TaskError | undefined)?.cause;
     expect(cause).toBeInstanceOf(TypeError);
     expect(cause).toMatchObject({ message: 'call me back', code: 'E_BACK' });
-    expect(cause).not.toHaveProperty('callback');
+    expect(cause).toHaveProperty('callback', '[not copied: function]');
     expect(status.lostWorkers).toBe(0);
   });
 
