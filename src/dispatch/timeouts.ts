@@ -112,7 +112,7 @@ export class Watchdog {
     if (started?.waitsAfterMs !== undefined && runTime < timeout) return this.checkAgainIn(Math.max(10, timeout / 8));
     const leftMs = this.timeLeftUnlessDebugging(timeout, state.now - runTime);
     if (leftMs > 0) return this.checkAgainIn(leftMs);
-    const error = timeoutError(task);
+    const error = timeoutError(task, this.state);
     abort(state, worker, [task], 'timeout', error);
     retryOrFail(state, task, error, error, runTime);
   }

@@ -1,7 +1,7 @@
 // The rules for the options that only Node, Bun and Deno support. Browser builds use `browser.ts` instead.
 
 import { unsupportedReason } from '#platform';
-import { OptionError } from '../errors.js';
+import { describeType, OptionError } from '../errors.js';
 import { isPolluted } from '../interop.js';
 import {
   type Checked,
@@ -29,7 +29,9 @@ const stackSize: Rule<number | undefined> = optional(
 );
 
 const environment: Rule<Record<string, string>> = (input, option) => {
-  if (!isRecord(input)) throw invalidOption(option, input, 'an object of strings');
+  // The value is not shown, because it may hold secrets.
+  if (!isRecord(input))
+    throw new OptionError(option, input, `${option} must be an object of strings: got ${describeType(input)}`);
   // A Map or a promise has no properties, so the workers would have no variables.
   if (Object.prototype.toString.call(input) !== '[object Object]' || Symbol.iterator in input) {
     const { message } = invalidOption(option, input, 'an object of strings (for a Map, use Object.fromEntries)');

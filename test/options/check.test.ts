@@ -272,7 +272,7 @@ describe('an invalid pool option is rejected with its name, the expected value a
       'resourceLimits.heap',
       'unknown option "resourceLimits.heap": valid options are maxOldGenerationSizeMb, maxYoungGenerationSizeMb, codeRangeSizeMb, stackSizeMb',
     ],
-    [{ env: 'A=1' }, 'env', 'env must be an object of strings: got "A=1"'],
+    [{ env: 'A=1' }, 'env', 'env must be an object of strings: got a string'],
     [{ env: { PORT: 80 } }, 'env.PORT', 'env.PORT must be a string: got 80'],
     [{ isolation: 'fork' }, 'isolation', 'isolation must be one of thread, process: got "fork"'],
     [{ execArgv: '--inspect' }, 'execArgv', 'execArgv must be an array of strings: got "--inspect"'],

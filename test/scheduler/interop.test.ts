@@ -256,7 +256,7 @@ describe('an iterator', () => {
 
   it('says what next() returned', async () => {
     await expect(results(iterator(() => 5))).rejects.toThrow(
-      'next() of an iterator must return an object { done, value }: it returned 5',
+      'next() of an iterator must return an object { done, value }: it returned a number',
     );
     await expect(results(asyncIterator(() => Promise.resolve()))).rejects.toThrow('it returned undefined');
   });

@@ -229,7 +229,7 @@ describe('the scheduler runtime', () => {
         'no database',
       ],
       ['returns a promise', async () => [1], 'it returned a promise: use an async generator'],
-      ['returns a string', () => 'abc', 'it returned "abc"'],
+      ['returns a string', () => 'abc', 'it returned a string'],
       ['returns nothing', () => undefined, 'it returned undefined'],
     ])('do not come from a function that %s', (_, tasks, message) => {
       const thread = new ManualSchedulerRuntime(tasks as () => []);

@@ -1,7 +1,7 @@
 // The options that the queue and the remote pool share.
 
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
-import { OptionError } from '../../errors.js';
+import { describeType, OptionError } from '../../errors.js';
 import { invalidOption, isRecord, optional, type Rule, type Rules, satisfying } from '../../options/rules.js';
 import { MAX_DELAY_MS } from '../../timers.js';
 
@@ -45,9 +45,10 @@ const connectionRule: Rule<NatsOptions['connection']> = (value, option) => {
   if (typeof value === 'string' && value !== '') return value;
   if (isRecord(value)) return value;
   const what = 'an address such as "nats://127.0.0.1:4222", connection options, or a NatsConnection';
+  // The value is not shown, because it may hold a password.
   throw value === undefined
     ? new OptionError(option, value, `${option} is missing: give ${what}`)
-    : invalidOption(option, value, what);
+    : new OptionError(option, value, `${option} must be ${what}: got ${describeType(value)}`);
 };
 
 const nameRule: Rule<string> = (value, option) => {

@@ -1,7 +1,9 @@
 // Warnings of the library, which Node emits on `process`.
 
+import { escapeControls } from '../../errors.js';
+
 /** Emits a process warning. */
-export const warn = (message: string): void => process.emitWarning(message, 'RearguardWarning');
+export const warn = (message: string): void => process.emitWarning(escapeControls(message), 'RearguardWarning');
 
 const warned = new Set<string>();
 
@@ -12,5 +14,5 @@ const warned = new Set<string>();
 export function warnOnce(code: string, message: () => string, subject = ''): void {
   if (warned.has(code + subject)) return;
   warned.add(code + subject);
-  process.emitWarning(message(), { type: 'RearguardWarning', code });
+  process.emitWarning(escapeControls(message()), { type: 'RearguardWarning', code });
 }

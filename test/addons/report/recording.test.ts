@@ -218,9 +218,9 @@ describe('the location of an error', () => {
     expect(errorLocation(failed(thrownAt(frames)))).toBe(place);
   });
 
-  it('is not in a stack that the message quotes, and is added to the first line', () => {
+  it('is not in a stack that the message quotes, and is added to the escaped text', () => {
     const error = failed(thrownAt(['/app/a.js:3:4'], 'Command failed\n    at /other/b.js:1:1'));
-    expect(withLocation('one\ntwo', error)).toBe('one (/app/a.js:3:4)\ntwo');
+    expect(withLocation('one\ntwo', error)).toBe('one\\ntwo (/app/a.js:3:4)');
   });
 
   it('is that of a cause, if the error has none', () => {

@@ -92,7 +92,7 @@ describe('the loader', () => {
     it('receive several arguments with spreadArgs', async () => {
       expect(await call({ default: Math.max }, [1, 3, 2], undefined, true)).toBe(3);
       await expect(call({ default: Math.max }, 'ab', undefined, true)).rejects.toThrow(
-        'an array of arguments: got "ab"',
+        'an array of arguments: got a string',
       );
     });
 
@@ -419,7 +419,7 @@ describe('plain modules', () => {
       const args = ['run', fileURLToPath(plain), '--spread', '--size', '1'];
       const { code, stdout, stderr } = await runCommand(args, '[1,2]\n3\n');
       expect({ code, stdout }).toEqual({ code: 1, stdout: '[1,2]\n' });
-      expect(stderr).toContain('with spreadArgs, a task must be an array of arguments: got 3');
+      expect(stderr).toContain('with spreadArgs, a task must be an array of arguments: got a number');
     });
 
     it('works for a function on this thread', async () => {
