@@ -6,12 +6,16 @@ import { readFileSync, statSync } from 'node:fs';
 import { createRequire, type LoadHook, Module, type ResolveHook } from 'node:module';
 import { dirname } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { inlineHelpers } from './oxc-helpers.js';
 import { attempt } from './runtime.js';
 import type { TestRunner } from './typescript.js';
 import { alternativePaths, isTypeScript } from './typescript.js';
 
 /** Compiles one TypeScript file, without checking its types. Throws if it has a syntax error. */
 type Compile = (source: string, path: string) => string;
+
+/** Returns the file that the `paths` of tsconfig.json give for an import in the file `parent`, if there is one. */
+type FindAlias = (specifier: string, parent: string) => string | undefined;
 
 /** The parts of `Module` that are private, or missing in Node 20. */
 interface ModuleInternals {
@@ -21,6 +25,7 @@ interface ModuleInternals {
 
 const moduleInternals = Module as unknown as ModuleInternals;
 let compile: Compile | undefined;
+let findAlias: FindAlias | undefined;
 
 /** Lets this thread load TypeScript. Does nothing if the compiler of the test runner cannot be found. */
 export function installHooks(runner: TestRunner): void {
@@ -39,15 +44,32 @@ export function installHooks(runner: TestRunner): void {
 /** The hook that `Module.register` calls first, with its `data`. */
 export function initialize(runner: TestRunner): void {
   compile = findCompiler(runner)?.();
+  findAlias = runner.name === 'vitest' ? oxcAliases(runner) : undefined;
 }
 
 /** Marks a JSON file that is imported without `with { type: 'json' }`. Test runners allow that, but Node does not. */
 const AS_MODULE = '?as-module';
 
 export const resolve: ResolveHook = (specifier, context, next) => {
-  const isJsonImport = /^\..*\.json$/.test(specifier) && [...context.conditions].includes('import');
-  if (isJsonImport && !context.importAttributes?.type) return next(specifier + AS_MODULE, context);
-  return next(completeSpecifier(specifier, context.parentURL), context);
+  const { parentURL } = context;
+  const needsModule = (path: string): boolean =>
+    path.endsWith('.json') && [...context.conditions].includes('import') && !context.importAttributes?.type;
+  if (specifier.startsWith('.')) {
+    return next(needsModule(specifier) ? specifier + AS_MODULE : completeSpecifier(specifier, parentURL), context);
+  }
+  // Installed packages come first, because `paths` may be meant only for the type checker.
+  const tryAlias = (error: unknown) => {
+    const path = parentURL?.startsWith('file:') && findAlias?.(specifier, fileURLToPath(parentURL));
+    if (!path) throw error;
+    return { url: pathToFileURL(path).href + (needsModule(path) ? AS_MODULE : ''), shortCircuit: true };
+  };
+  try {
+    // It is a promise with `Module.register`, but not with `registerHooks`.
+    const resolved = next(specifier, context);
+    return resolved instanceof Promise ? resolved.catch(tryAlias) : resolved;
+  } catch (error) {
+    return tryAlias(error);
+  }
 };
 
 export const load: LoadHook = (url, context, next) => {
@@ -60,11 +82,14 @@ export const load: LoadHook = (url, context, next) => {
 /** Returns a function that loads the compiler of a test runner. Undefined if none is installed. */
 export function findCompiler(runner: TestRunner): (() => Compile) | undefined {
   for (const { packages, create } of COMPILERS[runner.name]) {
-    const path = attempt(() => packages.reduce((from, name) => createRequire(from).resolve(name), runner.from));
-    if (path) return () => create(createRequire(path)(path), runner);
+    const path = resolveChain(packages, runner);
+    if (path) return () => create(createRequire(path)(path), runner, path);
   }
   return undefined;
 }
+
+const resolveChain = (packages: readonly string[], runner: TestRunner): string | undefined =>
+  attempt(() => packages.reduce((from, name) => createRequire(from).resolve(name), runner.from));
 
 const compileFile = (path: string): string | undefined => compile?.(readFileSync(path, 'utf8'), path);
 
@@ -104,7 +129,7 @@ interface RunnerCompiler {
   /** A chain of packages, each a dependency of the one before. The last one is the compiler. */
   readonly packages: readonly string[];
   // biome-ignore lint/suspicious/noExplicitAny: The packages belong to the application, so their types are not available.
-  create(api: any, runner: TestRunner): Compile;
+  create(api: any, runner: TestRunner, apiPath: string): Compile;
 }
 
 /** The options for both compilers of Vite. Vitest provides `__dirname` and `__filename` even in ES modules. */
@@ -116,12 +141,31 @@ const vitestOptions = (path: string) => ({
 /** Vite 8 and later. */
 const oxc: RunnerCompiler = {
   packages: ['vitest/package.json', 'vite/package.json', 'rolldown/utils'],
-  create: (api) => (source, path) => {
-    const { code, errors } = api.transformSync(path, source, vitestOptions(path));
+  create: (api, _runner, apiPath) => (source, path) => {
+    // Oxc would take a file without imports and exports for a script, and load its helpers with `require`.
+    const sourceType = path.endsWith('.cts') ? undefined : 'module';
+    const { code, errors, helpersUsed } = api.transformSync(path, source, { ...vitestOptions(path), sourceType });
     if (errors.length > 0) throw new SyntaxError(errors[0].message);
-    return code;
+    return inlineHelpers(code, Object.values(helpersUsed), apiPath);
   },
 };
+
+/** The resolver of Vite 8 and later. It is loaded only when Node cannot resolve an import. */
+const oxcAliases =
+  (runner: TestRunner): FindAlias =>
+  (specifier, parent) => {
+    const path = resolveChain(['vitest/package.json', 'vite/package.json', 'rolldown/experimental'], runner);
+    if (!path) return undefined;
+    const { ResolverFactory } = createRequire(path)(path);
+    const resolver = new ResolverFactory({
+      tsconfig: 'auto',
+      // Packages are left to Node.
+      modules: [],
+      extensions: ['.js', '.ts', '.tsx', '.json'],
+      extensionAlias: { '.js': ['.js', '.ts', '.tsx'], '.mjs': ['.mjs', '.mts'], '.cjs': ['.cjs', '.cts'] },
+    });
+    return resolver.resolveFileSync(parent, specifier).path;
+  };
 
 /** Vite 7 and earlier. Unlike `transformSync`, `buildSync` reads tsconfig.json. */
 const esbuild: RunnerCompiler = {

@@ -1,0 +1,33 @@
+// The helper functions that Oxc's output needs for decorators and `using`. It imports them from `@oxc-project/runtime`,
+// a package that projects do not install, because Vite takes it from a copy inside Rolldown.
+
+/**
+ * Returns `code` with each helper imported from a `data:` URL.
+ *
+ * @param specifiers - the helpers that the code imports
+ * @param rolldown - the path of a file in that package
+ */
+export function inlineHelpers(code: string, specifiers: readonly string[], rolldown: string): string {
+  const missing = specifiers.filter((specifier) => !urls.has(specifier));
+  for (const [specifier, source] of missing.length > 0 ? bundle(missing, rolldown) : []) {
+    urls.set(specifier, `data:text/javascript,${encodeURIComponent(`${source}\n//# sourceURL=${specifier}`)}`);
+  }
+  return specifiers.reduce((text, name) => text.replaceAll(`from "${name}"`, `from "${urls.get(name)}"`), code);
+}
+
+const urls = new Map<string, string>();
+
+const BUNDLE_SCRIPT = `
+const [from, ...specifiers] = process.argv.slice(1);
+const { build } = require('node:module').createRequire(from)('rolldown');
+const entryOf = async (input) => [input, (await build({ input, write: false })).output[0].code];
+Promise.all(specifiers.map(entryOf)).then((entries) => console.log(JSON.stringify(entries)));`;
+
+/** Rolldown has only an asynchronous API for this, and module hooks cannot wait. It therefore runs in a process. */
+function bundle(specifiers: readonly string[], rolldown: string): [specifier: string, source: string][] {
+  const { execFileSync } = process.getBuiltinModule('node:child_process');
+  // A preloaded module might print, or wait for a debugger.
+  const env = { ...process.env, NODE_OPTIONS: '', ELECTRON_RUN_AS_NODE: '1' };
+  const args = ['--eval', BUNDLE_SCRIPT, rolldown, ...specifiers];
+  return JSON.parse(execFileSync(process.execPath, args, { env, encoding: 'utf8', stdio: 'pipe', windowsHide: true }));
+}
