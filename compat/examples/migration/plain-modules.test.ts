@@ -31,3 +31,21 @@ test.each(['thread', 'process'] as const)('piscina and tinypool export workerDat
   expect(await pool.run(0)).toEqual([7, 7]);
   await pool.close();
 });
+
+test.each(['thread', 'process'] as const)('piscina and tinypool recognize a worker in a %s', async (isolation) => {
+  const marks = { piscina: [true, true], tinypool: [isolation === 'thread', 1], workerId: 1 };
+  expect(await poolOf('./marks.worker.mjs', { isolation }).run(0)).toEqual(marks);
+  const workerData = [{}, { params: 7 }];
+  expect(await poolOf('./marks.worker.mjs', { isolation, workerData }).run(0)).toEqual({ ...marks, params: 7 });
+});
+
+test.concurrent.for([
+  ['comlink', 'thread'],
+  ['comlink', 'process'],
+  ['workerpool', 'thread'],
+  ['workerpool', 'process'],
+] as const)('a file for %s fails in a %s, with advice', async ([name, isolation], { expect }) => {
+  const pool = createPool(new URL(`./${name}.worker.mjs`, import.meta.url), { size: 1, isolation });
+  await expect(pool.run(1)).rejects.toThrow(/Comlink, workerpool.*export its functions/);
+  await pool.terminate().catch(() => undefined);
+});

@@ -128,6 +128,7 @@ describe('the loader', () => {
       });
       const parts: SolverSearch = {
         canExpose: () => canExpose,
+        isListening: () => false,
         hasMainGuard: () => false,
         isOwnCall: () => true,
         watch: (found) => Object.assign(file, { found }),
@@ -323,6 +324,22 @@ describe('plain modules', () => {
         expect(warnings.map(String).join()).toContain(`${worker} has loaded, but it exports no function`),
       );
     });
+  });
+
+  it.concurrent.for([
+    ['at once', "parentPort.on('message', () => {});"],
+    ['late', 'setTimeout(() => (parentPort.onmessage = () => {}), 1000);'],
+    ['and swallows errors', "parentPort.on('message', () => {}); process.on('uncaughtException', () => {});"],
+  ])('fails to start if a file without a solver listens on parentPort %s', async ([, text], { expect }) => {
+    const source = `import { parentPort } from 'node:worker_threads'; ${text}`;
+    const pool = createPool(new URL(`data:text/javascript,${source}`), { size: 1 });
+    await expect(pool.run(1)).rejects.toThrow(/listens on parentPort.*export its functions/);
+    await pool.terminate().catch(() => undefined);
+  });
+
+  it('says what to do with a file that expects parentPort in a process', async () => {
+    const worker = file('a.cjs', "require('node:worker_threads').parentPort.on('message', () => {});");
+    await expect(open(worker, { isolation: 'process' }).run(1)).rejects.toThrow('export its functions');
   });
 
   it('warns if it uses the exports of a file whose call of exposeSolver is guarded', async () => {

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
-import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { createPool, type PoolOptions } from 'rearguard';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { inheritedFlags } from '../../../src/platform/node/environment.js';
@@ -9,6 +10,7 @@ import { alternativePaths, detectTool } from '../../../src/platform/node/typescr
 import { findCompiler, initialize, load, resolve } from '../../../src/platform/node/typescript-hooks.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { fixture, typedFixture } from '../../support/pools.js';
+import { temporaryFolder } from '../../support/programs.js';
 
 describe('TypeScript tools', () => {
   const worker = new URL('../../fixtures/typescript/double.worker.ts', import.meta.url);
@@ -107,6 +109,56 @@ describe('TypeScript workers', () => {
       copies: [settings, settings, settings],
     });
     await pool.close();
+  });
+
+  describe('in a project with a tsconfig.json, under Vitest', () => {
+    /** Runs `worker.ts` of a project that has these files. */
+    async function run(files: Record<string, string>): Promise<unknown> {
+      const root = temporaryFolder();
+      const paths = { '@app/*': ['./lib/*'] };
+      const compilerOptions = { experimentalDecorators: true, emitDecoratorMetadata: true, paths };
+      mkdirSync(join(root, 'lib'));
+      symlinkSync(new URL('../../../node_modules', import.meta.url), join(root, 'node_modules'), 'junction');
+      writeFileSync(join(root, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+      for (const [name, text] of Object.entries(files)) writeFileSync(join(root, name), text);
+      const pool = createPool(pathToFileURL(join(root, 'worker.ts')), { size: 1 });
+      return pool.run(0).finally(() => pool.terminate().catch(() => undefined));
+    }
+
+    it('supports decorators, with the metadata for constructor injection, and using', async () => {
+      const result = await run({
+        'script.ts': '@(() => {}) class Unused {}',
+        'worker.ts': `
+          import './script.js';
+          const events: unknown[] = [];
+          Reflect.metadata = (_key: string, types: Function[]) => () => void events.push(types[0].name);
+          const Inject = (_class: object, _key: unknown, index: number) => void events.push(index);
+          class Clock {}
+          class Service { constructor(@Inject readonly clock: Clock) {} }
+          export default () => {
+            { using _lock = { [Symbol.dispose]: () => events.push('disposed') }; }
+            return events;
+          };`,
+      });
+      expect(result).toEqual(['Clock', 0, 'disposed']);
+    });
+
+    it('follows its paths', async () => {
+      const result = await run({
+        'lib/a.ts': 'export default 1 as number;',
+        'lib/b.json': '2',
+        'worker.ts': `
+          import a from '@app/a.js';
+          import same from '@app/a';
+          import b from '@app/b.json';
+          export default () => [a, same, b];`,
+      });
+      expect(result).toEqual([1, 1, 2]);
+    });
+
+    it('says what to do about any other alias', async () => {
+      await expect(run({ 'worker.ts': "import '~/a';" })).rejects.toThrow('if it is an alias, use a relative path');
+    });
   });
 
   it('finds the compiled file of a worker file in TypeScript', async () => {
