@@ -22,7 +22,7 @@ const CODE_IMPORTS = {
 
 /** The folders from which add-ons may import code directly. The rest of the core is behind `ADDON_API`. */
 const OPEN_TO_ADDONS = ['options', 'platform', 'protocol'];
-const ADDON_API = '^src/addons/(core|internals)\\.ts$';
+const ADDON_API = '^src/addons/(pool-api|cli-and-testing-api)\\.ts$';
 
 /** Modules that every folder may use, and that use no folder themselves. The last two are `#development`. */
 const SHARED =
@@ -73,8 +73,8 @@ module.exports = {
       { path: pathOf('addons'), pathNot: ADDON_API },
       code(outside(SHARED, folders('addons', ...OPEN_TO_ADDONS))),
     ),
-    forbid('internals-are-private', outside(folders('addons/cli', 'addons/testing')), {
-      path: '^src/addons/internals\\.ts$',
+    forbid('cli-and-testing-api-is-private', outside(folders('addons/cli', 'addons/testing')), {
+      path: '^src/addons/cli-and-testing-api\\.ts$',
     }),
     forbid(
       'independent-addons',

@@ -1,4 +1,4 @@
-// Parts of the core that `cli` and `testing` reuse. Other add-ons are limited to `core.ts`.
+// Parts of the core that `cli` and `testing` reuse. Other add-ons are limited to `pool-api.ts`.
 
 export { hooksRule } from '../options/worker.js';
 export { OrderedSink } from '../results/ordered-sink.js';
