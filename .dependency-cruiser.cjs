@@ -93,7 +93,10 @@ module.exports = {
     // These keep Node out of browser bundles.
     forbid(
       'no-node-builtins',
-      outside(folders('platform/node', 'addons/(cli|journal|nats|plugin|report)'), '^src/addons/require-package\\.ts$'),
+      outside(
+        folders('platform/node', 'addons/(cli|journal|nats|plugin|report|terminal)'),
+        '^src/addons/require-package\\.ts$',
+      ),
       { dependencyTypes: ['core'] },
     ),
     forbid('use-platform-alias', outside(folders('platform')), {

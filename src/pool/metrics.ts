@@ -119,13 +119,15 @@ export class ThroughputMeter {
   }
 
   read(status: PlainStatus, now: number): PoolStatus {
-    const settled = status.done + status.failed + status.cancelled;
+    const { done, failed, cancelled, skipped, replayed } = status;
+    // Replaying an outcome takes no time, so it says nothing about the remaining tasks.
+    const settled = Math.max(done + failed + cancelled - replayed, 0);
     const base = this.base(settled, now);
     const elapsedMs = now - base.at;
     const rate = elapsedMs > 0 ? ((settled - base.settled) * 1000) / elapsedMs : 0;
     this.record(settled, now, status.workers);
     const workers = status.workers.map((worker) => ({ ...worker, utilization: this.share(worker, base, elapsedMs) }));
-    const remainingTime = remainingTimeOf(status.total, settled, rate);
+    const remainingTime = remainingTimeOf(status.total, done + failed + cancelled + skipped, rate);
     return { ...status, rate, remainingTime, workers, utilization: utilizationOf(workers) };
   }
 

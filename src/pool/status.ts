@@ -18,6 +18,7 @@ import { zeroCounters } from '../dispatch/task-stream.js';
 import type { TaskCounters } from '../dispatch/types.js';
 import { rxjsClock } from '../platform/clocks.js';
 import type { Phase, PoolStatus, SolverStatus } from '../quorum/status.js';
+import { NOT_RESUMED } from './active-streams.js';
 import type { TaskDurations } from './metrics.js';
 import type { PoolParts } from './types.js';
 
@@ -78,14 +79,14 @@ const zeroCounts = (): Record<keyof TaskCounts, number> => ({
 /** Returns the number of tasks so far plus those still to come, or undefined if the size of an open scheduler is unknown. */
 export function expectedTotal(
   { dispatcher, streams }: Pick<PoolParts, 'dispatcher' | 'streams'>,
-  { pulled, enqueued }: TaskCounts,
+  { pulled, enqueued, skipped }: Pick<PoolStatus, 'pulled' | 'enqueued' | 'skipped'>,
 ): number | undefined {
-  let total = pulled + enqueued;
+  let total = pulled + enqueued + skipped;
   for (const { id, phase, config, counters } of dispatcher.streams.values()) {
     if (phase !== 'open' || config.kind === 'calls') continue;
-    const announced = streams.total(id);
-    if (announced === undefined) return undefined;
-    total += Math.max(0, announced - counters.pulled);
+    const toCome = streams.tasksToCome(id, counters.pulled);
+    if (toCome === undefined) return undefined;
+    total += toCome;
   }
   return total;
 }
@@ -116,6 +117,7 @@ export const INITIAL_STATUS: PoolStatus = /* @__PURE__ */ withText({
   closing: false,
   paused: false,
   ...zeroCounts(),
+  ...NOT_RESUMED,
   dropped: 0,
   lostWorkers: 0,
   lingering: 0,
@@ -132,14 +134,15 @@ export const INITIAL_STATUS: PoolStatus = /* @__PURE__ */ withText({
 /** `running, 1204 of 5000 tasks (24 %), 3 failed, 64 queued, 4 in flight, 310/s, 12s left, 4 workers 93 % busy` */
 export function statusText(status: PoolStatus): string {
   const { phase, closing, paused, done, failed, cancelled, queued, waitingRetry, inFlight } = status;
-  const { total, rate, remainingTime, lostWorkers, workers, utilization } = status;
-  const settled = done + failed + cancelled;
+  const { total, rate, remainingTime, lostWorkers, workers, utilization, skipped } = status;
+  const settled = done + failed + cancelled + skipped;
   const present = workers.filter(({ state }) => state !== 'stopped' && state !== 'lost').length;
   const state = phase === 'running' && closing ? 'draining' : phase;
   const isComplete = total === undefined || total <= settled;
   const pieces = [
     paused ? `${state}, paused` : state,
     isComplete ? `${settled} tasks` : `${settled} of ${total} tasks (${percentage(settled, total)})`,
+    skipped > 0 && `${skipped} skipped`,
     failed > 0 && `${failed} failed`,
     cancelled > 0 && `${cancelled} cancelled`,
     queued > 0 && `${queued} queued`,

@@ -36,22 +36,34 @@ export interface PoolStatus {
    * their stream ended early. They do not count as pulled. `PullFromOptions.onDropped` receives them.
    */
   readonly dropped: number;
+  /**
+   * Number of tasks that are not executed because a `journal` has their outcome. They count towards `total`, but not as
+   * pulled, done or failed. All stored outcomes count from the start of the run. One stops counting when it is
+   * replayed, or when the scheduler finishes without having produced its `id`. Messages of a broker are never skipped.
+   */
+  readonly skipped: number;
+  /** Number of skipped tasks whose stored outcome is a failure. */
+  readonly skippedFailures: number;
+  /** Number of outcomes that a `journal` has delivered again. They also count as pulled, and as done or failed. */
+  readonly replayed: number;
+  /** Number of child tasks that a `journal` has from earlier runs. Each is skipped or pulled in this run. */
+  readonly enqueuedEarlier: number;
   /** Number of workers that stopped unexpectedly or were terminated because of a task. */
   readonly lostWorkers: number;
   /** Number of abandoned workers that are still running a native call; see `PoolOptions.stopTimeout`. */
   readonly lingering: number;
   /**
-   * Expected number of tasks in total, including the child tasks found so far. For each stream, this is the number of
-   * pulled tasks once its scheduler has finished. Before that, it is known only for an array, a Set or a Map, also
-   * inside `pullFrom`, and without a `journal`. `undefined` while the number is unknown for any open stream.
+   * Expected number of tasks in total, including skipped tasks and the child tasks found so far. It is known for a
+   * stream once its scheduler has finished. Before that, it is known only for an array, a Set or a Map, also inside
+   * `pullFrom`. `undefined` while the number is unknown for any open stream.
    */
   readonly total: number | undefined;
   /**
-   * Number of tasks settled per second. Measured over about three seconds, or longer if few tasks finish. The first
-   * status that is read covers the time since the start.
+   * Number of tasks settled per second, without skipped and replayed ones. Measured over about three seconds, or longer
+   * if few tasks finish. The first status that is read covers the time since the start.
    */
   readonly rate: number;
-  /** Estimated milliseconds until all tasks of `total` are settled at the current `rate`; `undefined` if unknown. */
+  /** Estimated milliseconds that the remaining tasks of `total` take at the current `rate`; `undefined` if unknown. */
   readonly remainingTime: number | undefined;
   /**
    * How long tasks waited until they were sent to a worker. Measured while `status$` has subscribers, and `undefined`
@@ -74,6 +86,9 @@ export interface PoolStatus {
  * `failed`. A pool never returns to an earlier phase, but each run of a `workerPool` starts from the beginning.
  */
 export type Phase = 'new' | 'running' | 'draining' | 'stopped' | 'failed';
+
+/** What a stream has taken over from earlier runs. */
+export type ResumeCounts = Pick<PoolStatus, 'skipped' | 'skippedFailures' | 'replayed' | 'enqueuedEarlier'>;
 
 /** Status of one worker. */
 export interface WorkerStatus {

@@ -16,7 +16,7 @@ export type {
 export {
   type Progress,
   type ProgressOptions,
-  type ProgressScreen,
   showProgress,
   type Watchable,
 } from './show-progress.js';
+export type { ProgressScreen } from './surface.js';

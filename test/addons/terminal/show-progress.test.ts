@@ -140,15 +140,12 @@ describe('the display', () => {
 
   it.each([
     [24, 5],
-    [3, 2],
-  ])('on a screen of %d rows, draws %d and erases as many', (rows, drawn) => {
+    [4, 2],
+  ])('on a screen of %d rows, draws %d', (rows, drawn) => {
     const to = screen({ isTTY: true, columns: 80, rows });
     shown(to, { details: () => 'two\nlines' });
-    vi.advanceTimersByTime(160);
-    const [first = '', second = ''] = to.written;
-    expect(first.split('\n').length - 1).toBe(drawn);
-    expect(first).not.toContain('\u001b[1A');
-    expect(second.split('\u001b[1A').length - 1).toBe(drawn);
+    vi.advanceTimersByTime(80);
+    expect(to.text().split('\n').length - 1).toBe(drawn);
   });
 
   it('never hides the cursor', () => {
@@ -204,15 +201,12 @@ describe('the display', () => {
     progress.end();
   });
 
-  it('makes room for a warning before Node prints it, and leaves no listener', () => {
-    const [to, before] = [terminal(80), process.listeners('warning')];
-    const { progress } = shown(to);
+  it('leaves no listener', () => {
+    const before = process.listeners('exit');
+    const { progress } = shown(terminal(80));
     vi.advanceTimersByTime(1_000);
-    to.written.length = 0;
-    process.listeners('warning')[0]?.(new Error('a warning'));
-    expect(to.written.join('')).toContain('\u001b[2K');
     progress.end();
-    expect(process.listeners('warning')).toEqual(before);
+    expect(process.listeners('exit')).toEqual(before);
   });
 
   it('waits for a workerPool that has not started', () => {
@@ -224,6 +218,30 @@ describe('the display', () => {
     vi.advanceTimersByTime(80);
     expect(to.text()).toContain('80ms');
     progress.end();
+  });
+});
+
+describe('a resumed job', () => {
+  const RESUMED: PoolStatus = { ...INITIAL_STATUS, phase: 'running', pulled: 30, done: 20, skipped: 870, rate: 10 };
+
+  it.each([
+    ['its skipped tasks', {}, '890 of 1,000 tasks (89 %), 10/s, 11s left'],
+    ['earlier child tasks', { skipped: 1_870, enqueuedEarlier: 1_000 }, '1,890 of 2,000 tasks (94 %), 10/s, 11s left'],
+    ['no percentage if the journal has other tasks', { skipped: 5_000 }, '5,020 tasks, 10/s'],
+  ])('shows %s', (_what, status, line) => {
+    const to = screen();
+    shown(to, { total: 1_000 }, { ...RESUMED, ...status });
+    vi.advanceTimersByTime(1_000);
+    expect(to.written).toEqual([`${line}, 1.0s\n`]);
+  });
+
+  it('has a summary that separates earlier results and failures from this run', async () => {
+    const to = screen();
+    const { status$ } = shown(to, {}, RESUMED);
+    vi.advanceTimersByTime(2_000);
+    status$.next({ ...RESUMED, phase: 'stopped', done: 130, replayed: 20, skippedFailures: 2 });
+    await undefined;
+    expect(to.written.at(-1)).toBe('!  110 tasks in 2.0s  55/s  890 from earlier runs  ✖ 2 failed earlier\n');
   });
 });
 

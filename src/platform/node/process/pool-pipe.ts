@@ -6,6 +6,7 @@ import { Socket, type SocketConstructorOpts } from 'node:net';
 import { encodeError } from '../../../protocol/errors.js';
 import type { DownFrame } from '../../../protocol/frames.js';
 import type { WorkerInit } from '../../../protocol/handshake.js';
+import { type DisplayMessage, ERASE_BELOW, endsLine, interceptTerminalWrites } from '../live-display.js';
 import { DOWN_FD, LEASES_FD, UP_FD, workerProcess } from '../marks.js';
 import { MessageReader, toBytes } from './framing.js';
 import { WorkerLeaseFile } from './lease-file.js';
@@ -20,7 +21,13 @@ const STOP: DownFrame = { type: 'stop', abort: encodeError(new Error('the parent
 
 /** Reads the frames that the pool sends to this worker process. */
 export function readFromPool(receive: (frame: unknown) => void, unreadable: (error: unknown) => void): Socket {
-  const reader = new MessageReader(receive, unreadable);
+  let stopErasing: (() => void) | undefined;
+  const reader = new MessageReader((message) => {
+    const hasDisplay = (message as Partial<DisplayMessage> | undefined)?.rearguardDisplay;
+    if (hasDisplay === undefined) return receive(message);
+    stopErasing?.();
+    stopErasing = hasDisplay ? eraseBeforeWrites() : undefined;
+  }, unreadable);
   const socket = new Socket({
     fd: DOWN_FD,
     readable: true,
@@ -40,6 +47,17 @@ export function readFromPool(receive: (frame: unknown) => void, unreadable: (err
   };
   socket.resume();
   return socket.on('error', closed).on('end', closed);
+}
+
+/** Keeps what this process prints from mixing with the progress display of its parent. */
+function eraseBeforeWrites(): () => void {
+  let isAtLineStart = true;
+  return interceptTerminalWrites((bytes, write) => {
+    // Within a line, the bytes may continue a character or an escape sequence. Joining them leaves the parent no time
+    // to draw in between.
+    write(isAtLineStart ? Buffer.concat([Buffer.from(ERASE_BELOW), bytes]) : bytes);
+    isAtLineStart = endsLine(bytes);
+  });
 }
 
 /**

@@ -14,6 +14,7 @@ import { clearTimeout, setTimeout } from '../../../timers.js';
 import type { Killed, RawThread, ThreadEvents, ThreadOptions, ThreadSpec, WorkerCarrier } from '../../types.js';
 import { type DebugPort, takeDebugPort } from '../debugging.js';
 import { environmentOf, type WorkerEnvironment } from '../environment.js';
+import { type DisplayMessage, liveDisplays } from '../live-display.js';
 import { DOWN_FD, LIFELINE_FD, UP_FD, workerProcess } from '../marks.js';
 import { loadV8 } from '../runtime.js';
 import {
@@ -43,6 +44,8 @@ class WorkerProcess implements WorkerCarrier {
   private child: ChildProcess | undefined;
   /** The fatal error that the process reported before it exited. */
   private fatal: { readonly error: unknown } | undefined;
+  /** What the process was last told about a progress display. */
+  private hasDisplay = false;
 
   constructor(slots: number) {
     this.leaseFile = new PoolLeaseFile(slots);
@@ -91,7 +94,12 @@ class WorkerProcess implements WorkerCarrier {
   private post(message: unknown): void {
     const bytes = toBytes(message);
     const down = this.child?.stdio[DOWN_FD] as Writable | undefined;
-    if (down?.writable) down.write(bytes);
+    if (!down?.writable) return;
+    if (this.hasDisplay !== liveDisplays().size > 0) {
+      this.hasDisplay = !this.hasDisplay;
+      down.write(toBytes({ rearguardDisplay: this.hasDisplay } satisfies DisplayMessage));
+    }
+    down.write(bytes);
   }
 
   private listen(child: ChildProcess, events: ThreadEvents): void {

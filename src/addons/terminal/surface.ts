@@ -1,0 +1,163 @@
+// Writes the lines of the progress display to a terminal or a log, without disturbing other output.
+
+import { spawn } from 'node:child_process';
+import { ERASE_BELOW, endsLine, interceptTerminalWrites, liveDisplays } from '../../platform/node/live-display.js';
+
+/** Returns a surface that redraws its lines on a terminal. In pipes, files and CI it appends lines instead. */
+export function surfaceOf(screen: ProgressScreen, env: Readonly<Record<string, string | undefined>>): Surface {
+  return screen.isTTY && env.CI === undefined && env.TERM !== 'dumb' ? new TerminalSurface(screen) : logSurface(screen);
+}
+
+/** Where progress is shown: a terminal, or any other object that text can be written to. */
+export interface ProgressScreen {
+  /** Writes text. */
+  write(text: string): unknown;
+  readonly isTTY?: boolean | undefined;
+  readonly columns?: number | undefined;
+  readonly rows?: number | undefined;
+  /**
+   * Whether colours are supported, as `tty.WriteStream.hasColors` tells, which respects `NO_COLOR` and `FORCE_COLOR`.
+   */
+  hasColors?(): boolean;
+}
+
+/** Draws lines on a screen. */
+interface Surface {
+  readonly isLive: boolean;
+  readonly hasColors: boolean;
+  /** Maximum length of a line. It changes when a terminal is resized. */
+  columns(): number;
+  /** Called before the first drawing. */
+  open(): void;
+  /** Replaces the lines that were drawn before. */
+  draw(lines: readonly string[]): void;
+  /** Writes a line above the drawn lines. */
+  print(text: string): void;
+  /** Removes the drawn lines for good. */
+  close(): void;
+}
+
+function logSurface(screen: ProgressScreen): Surface {
+  const print = (text: string): void => void screen.write(`${text}\n`);
+  return {
+    isLive: false,
+    hasColors: false,
+    columns: () => Number.POSITIVE_INFINITY,
+    open: () => undefined,
+    draw: (lines) => lines.forEach(print),
+    print,
+    close: () => undefined,
+  };
+}
+
+/** Moves down in the same column, and scrolls at the bottom of the screen. */
+const INDEX = '\u001bD';
+const SAVE_CURSOR = '\u001b7';
+const RESTORE_CURSOR = '\u001b8';
+const NEXT_ROW = '\u001b[E';
+const WRAP_OFF = '\u001b[?7l';
+const WRAP_ON = '\u001b[?7h';
+const cursorUp = (rows: number): string => `\u001b[${rows}A`;
+
+/**
+ * Draws below the cursor, and leaves the cursor where other output ended. Nothing before the cursor is ever erased, so
+ * even output that this process cannot see is kept. The cursor stays visible, because a killed process could not
+ * restore it.
+ */
+class TerminalSurface implements Surface {
+  readonly isLive = true;
+  readonly hasColors: boolean;
+  private readonly screen: ProgressScreen;
+  private lines: readonly string[] = [];
+  private isVisible = false;
+  private isWriting = false;
+  private cleanups: (() => void)[] = [];
+
+  constructor(screen: ProgressScreen) {
+    this.screen = screen;
+    this.hasColors = screen.hasColors?.() ?? false;
+  }
+
+  /** A line that fills the last column wraps. */
+  columns(): number {
+    return Math.max((this.screen.columns ?? 80) - 1, 1);
+  }
+
+  open(): void {
+    // Node prints an uncaught error after the `exit` event, and bypasses `process.stderr`.
+    const close = (): void => this.close();
+    process.prependListener('exit', close);
+    liveDisplays().add(this);
+    this.cleanups = [
+      () => process.off('exit', close),
+      () => liveDisplays().delete(this),
+      interceptTerminalWrites((bytes, write) => this.makeRoomFor(() => write(bytes), endsLine(bytes))),
+      eraseIfKilled(this.screen),
+    ];
+  }
+
+  draw(lines: readonly string[]): void {
+    // The cursor needs a row above the lines, and the last line feed one below them.
+    const height = Math.max((this.screen.rows || 24) - 2, 1);
+    const rows = lines.flatMap((line) => line.split('\n')).slice(0, height);
+    // Scrolling comes first, because a saved position does not move with the text.
+    const scroll = INDEX.repeat(rows.length + 1) + cursorUp(rows.length + 1);
+    const text = `${SAVE_CURSOR}${NEXT_ROW}${WRAP_OFF}${rows.join('\n')}\n${RESTORE_CURSOR}${WRAP_ON}`;
+    this.write(ERASE_BELOW + scroll + text);
+    this.lines = lines;
+    this.isVisible = true;
+  }
+
+  print(text: string): void {
+    this.makeRoomFor(() => this.write(`${text}\n`), true);
+  }
+
+  close(): void {
+    this.erase();
+    this.lines = [];
+    for (const cleanup of this.cleanups.splice(0)) cleanup();
+  }
+
+  private makeRoomFor(write: () => void, isLineComplete: boolean): void {
+    if (this.isWriting) return write();
+    this.erase();
+    write();
+    // Within a line, the next write may continue a character or an escape sequence.
+    if (isLineComplete && this.lines.length > 0) this.draw(this.lines);
+  }
+
+  private erase(): void {
+    if (!this.isVisible) return;
+    this.isVisible = false;
+    this.write(ERASE_BELOW);
+  }
+
+  private write(text: string): void {
+    this.isWriting = true;
+    try {
+      this.screen.write(text);
+    } finally {
+      this.isWriting = false;
+    }
+  }
+}
+
+/**
+ * After Ctrl-C, the shell would print its prompt over the display. A signal handler would not run while the main thread
+ * is blocked, so a helper process erases the display if its input closes without a line. Returns a function that sends
+ * the line.
+ */
+function eraseIfKilled(screen: ProgressScreen): () => void {
+  const { fd } = screen as { readonly fd?: number };
+  if (fd === undefined || process.platform === 'win32') return () => undefined;
+  try {
+    const script = String.raw`read -r _ || printf '\033[J'`;
+    const helper = spawn('/bin/sh', ['-c', script], { stdio: ['pipe', fd, 'ignore'], detached: true });
+    helper.on('error', () => undefined).unref();
+    helper.stdin?.on('error', () => undefined);
+    return () => void helper.stdin?.end('\n');
+  } catch {
+    // The permission model of Node forbids processes.
+    return () => undefined;
+  }
+}
