@@ -308,9 +308,17 @@ describe('plain modules', () => {
       expect(await open(worker, { isolation }).run(4)).toBe(5);
     });
 
-    it('fails to start if a top-level await can never settle', async () => {
-      const worker = file('a.mjs', `import '${own}'; await new Promise(() => {});`);
-      await expect(open(worker, { isolation }).run(4)).rejects.toThrow('a top-level await never settled');
+    it('reaches startTimeout if a top-level await never settles', async () => {
+      const worker = file('a.mjs', 'await new Promise(() => {});');
+      await expect(open(worker, { isolation, startTimeout: 200 }).run(4)).rejects.toThrow('stuck in a top-level await');
+    });
+
+    it.each([
+      ['a top-level await', 'await wait; export default (n) => n + 1;'],
+      ['a promise of its function', 'export default wait.then(() => (n) => n + 1);'],
+    ])('may wait in %s for something that leaves the event loop empty', async (_, rest) => {
+      const wait = 'const wait = Atomics.waitAsync(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100).value;';
+      expect(await open(file('a.mjs', wait + rest), { isolation }).run(4)).toBe(5);
     });
 
     it('gives a warning if it provides no solver and keeps the event loop alive', async () => {
