@@ -24,6 +24,7 @@ import {
 } from '../support/pools.js';
 import { outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 import { normalizeStartTimeout } from '../support/start-timeout.js';
+import { waitFor } from '../support/wait-for.js';
 import { warnings } from '../support/warnings.js';
 
 describe('failures at startup', () => {
@@ -405,5 +406,40 @@ describe('recovery', () => {
       expect.stringMatching(/maxHeapMb is 0.5, but a fresh worker uses \d+ MiB/),
     ]);
     await closed(pool);
+  });
+});
+
+describe('a setup that opens a pool', () => {
+  const worker = fixture('startup/opens-pool.worker.mjs');
+
+  it.each(['thread', 'process'] as const)('fails in a %s if that pool has the same file', async (isolation) => {
+    warnings();
+    const pool = createPool(worker, { size: 1, isolation, workerData: { worker: 'own', isolation } });
+    await expect(pool.run(0)).rejects.toThrow('would recurse forever');
+    await pool.terminate().catch(() => undefined);
+  });
+
+  it.each([
+    ['thread', 'relay'],
+    ['process', 'relay'],
+    ['thread', 'factory'],
+  ] as const)('gets a warning in a %s if it reaches its own file through a %s', async (isolation, kind) => {
+    const env = { ...process.env, NODE_NO_WARNINGS: '1' };
+    const pool = createPool(worker, { size: 1, isolation, env, workerData: { worker: kind, isolation } });
+    expect(await pool.run('warning')).toContain('would recurse forever');
+    await pool.terminate().catch(() => undefined);
+  });
+
+  it('is reported if it opens a pool of its own file after it has returned', async () => {
+    const notified = warnings();
+    const pool = createPool(worker, { size: 1, workerData: { worker: 'own', isLate: true } });
+    await waitFor(() => expect(notified.join()).toContain('would recurse forever'));
+    await pool.terminate().catch(() => undefined);
+  });
+
+  it('may use another file', async () => {
+    const pool = createPool(worker, { size: 1, workerData: { worker: 'other' } });
+    expect(await pool.run(4)).toBe(5);
+    await pool.close();
   });
 });

@@ -22,6 +22,8 @@ const RUN_IN_DENO = ['run', '--allow-all', '--unstable-bare-node-builtins', '--u
 interface PreloadOptions {
   /** Whether the worker file is also the entry point of the parent process. */
   readonly isProgram: boolean;
+  /** See `startupChain`. */
+  readonly ancestors: readonly string[];
   readonly waitsForDebugger: boolean;
   readonly hasWorkerData: boolean;
 }
@@ -56,7 +58,7 @@ new Socket({ fd: ${LIFELINE_FD} }).on('error', () => {}).on('close', end).resume
  * The script is a string, because in a bundle there is no file of this library to start with. It needs neither files
  * nor flags of the application.
  */
-const preload = ({ isProgram, waitsForDebugger, hasWorkerData }: PreloadOptions): string => `
+const preload = ({ isProgram, ancestors, waitsForDebugger, hasWorkerData }: PreloadOptions): string => `
 import { Buffer } from 'node:buffer';
 import { closeSync, readFileSync, writeSync } from 'node:fs';
 import { deserialize, serialize } from 'node:v8';
@@ -87,7 +89,7 @@ if (isMainThread) {
     pool = undefined;
     process.off('exit', atExit).on('exit', atExit);
   };
-  process[Symbol.for('${PROCESS_MARK}')] = { isProgram: ${isProgram}, orphaned };
+  process[Symbol.for('${PROCESS_MARK}')] = { isProgram: ${isProgram}, ancestors: ${JSON.stringify(ancestors)}, orphaned };
   // Other processes that are started from here do not need it.
   const at = process.execArgv.findIndex((flag) => flag.startsWith('data:text/javascript,') && flag.includes('${AT_LOAD}'));
   if (at > 0) process.execArgv.splice(at - 1, 2);

@@ -16,15 +16,9 @@ import { type DebugPort, takeDebugPort } from '../debugging.js';
 import { environmentOf, type WorkerEnvironment } from '../environment.js';
 import { type DisplayMessage, liveDisplays } from '../live-display.js';
 import { DOWN_FD, LIFELINE_FD, UP_FD, workerProcess } from '../marks.js';
+import { checkRecursion, isOwnEntry, startupChain } from '../recursion.js';
 import { loadV8 } from '../runtime.js';
-import {
-  checkNestingDepth,
-  findLoader,
-  isOwnEntry,
-  loadRequest,
-  resolveWorkerFile,
-  warnOfMissingSolver,
-} from '../worker-file.js';
+import { findLoader, loadRequest, resolveWorkerFile, warnOfMissingSolver } from '../worker-file.js';
 import { MessageReader, toBytes } from './framing.js';
 import { openUnnamedFile, PoolLeaseFile } from './lease-file.js';
 import { HAS_GROUP, preloadFlags } from './preload.js';
@@ -54,7 +48,7 @@ class WorkerProcess implements WorkerCarrier {
   startThread(source: ThreadSpec, options: ThreadOptions, events: ThreadEvents): RawThread {
     if (source.kind !== 'url') throw new TypeError('a worker process needs the URL of a file, not a function');
     const file = resolveWorkerFile(source.url);
-    checkNestingDepth(file);
+    checkRecursion(file);
     const environment = environmentOf(options, 'process');
     const leases = this.leaseFile.open();
     this.debugPort = takeDebugPort(environment);
@@ -169,7 +163,12 @@ function spawnWorker(
   const args = [
     ...[...flags, ...(debugPort?.flags ?? [])].flat(),
     ...limitFlags(options.resourceLimits),
-    ...preloadFlags({ isProgram, waitsForDebugger: debugPort?.waits ?? false, hasWorkerData }),
+    ...preloadFlags({
+      isProgram,
+      ancestors: startupChain(),
+      waitsForDebugger: debugPort?.waits ?? false,
+      hasWorkerData,
+    }),
     ...(loader ? [fileURLToPath(loader), loadRequest(file, options)] : [fileURLToPath(file)]),
   ];
   // The Electron executable behaves as Node only with this variable.
