@@ -71,7 +71,8 @@ function useDemo(way: Way, options: BrowserContextOptions): void {
   beforeEach(() => open(options));
   afterEach(async () => {
     await page.context().close();
-    expect(complaints).toEqual([]);
+    // Without shared memory, a slow tile of an outdated view costs its worker, which may happen often enough to warn.
+    expect(complaints.filter((complaint) => !complaint.includes('workers were replaced'))).toEqual([]);
   });
 }
 
@@ -109,6 +110,7 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     await expect.poll(() => text('#log')).toContain('failed after 3 attempts');
     await drawn();
     await expect.poll(() => text('#balance')).toContain('✓');
+    complaints = complaints.filter((complaint) => !complaint.includes('a worker was lost'));
   });
 
   // The rest does not depend on shared memory.

@@ -227,7 +227,14 @@ describe.each(variants)('$browser, from $name', (variant) => {
 
   test('results that a worker has sent before it closes are delivered, and no task runs twice', async () => {
     const each = Array.from({ length: 60 }, (_, n) => n);
-    expect(await run('closesAmongLargeResults')).toEqual({ done: each, counts: each.map(() => 1), failures: [] });
+    const result = await run('closesAmongLargeResults', /a worker was lost/);
+    expect(result).toEqual({ done: each, counts: each.map(() => 1), failures: [] });
+  });
+
+  test('a lost worker causes one warning if no task fails', () => {
+    expect(outcomes?.get('closesAmongLargeResults')?.complaints).toEqual([
+      expect.stringMatching(/a worker was lost.* exited unexpectedly/),
+    ]);
   });
 
   test('a terminated worker begins no task of its batch', async () => {

@@ -69,6 +69,7 @@ export class Watchdog {
       if (!violation) continue;
       if (unresponsive.has(worker)) {
         worker.phase = 'terminating';
+        worker.isTerminatedForAbort = worker.abandoned.size > 0;
         state.effects.push(() => state.control.terminateWorker(worker.id, `was forcibly terminated: ${violation}`));
       } else {
         // If it was the main thread that was slow, the answer is waiting, and is received before a second check.
