@@ -15,10 +15,12 @@ test('tasks that have failed are corrected with jq and solved again', async () =
 
 test('rerunning the command solves only the remaining tasks', async () => {
   const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
+  // The reader of the guide has the files of the previous example.
+  await start('sh', ['again.sh'], home, { PATH: withCommand().PATH as string }).ended;
   const again = () => start('sh', ['journal.sh'], home, { PATH: withCommand().PATH as string }).ended;
   expect(await again()).toMatchObject({ code: 1, stderr: expect.stringContaining('a negative amount') });
-  const results = readFileSync(join(home, 'results.ndjson'), 'utf8');
+  const results = readFileSync(join(home, 'taxed.ndjson'), 'utf8');
   expect(results.split('\n')).toHaveLength(3);
   expect(await again()).toMatchObject({ code: 1, stderr: expect.stringContaining('a negative amount') });
-  expect(readFileSync(join(home, 'results.ndjson'), 'utf8')).toBe(results);
+  expect(readFileSync(join(home, 'taxed.ndjson'), 'utf8')).toBe(results);
 });

@@ -1,1 +1,1 @@
-rearguard run tax.worker.js orders.ndjson --journal tax.journal --resume --output results.ndjson
+rearguard run tax.worker.js orders.ndjson --journal tax.journal --resume --output taxed.ndjson
