@@ -141,7 +141,9 @@ describe('JSON', () => {
     });
 
     it.each([undefined, 'id'])('gets a different id than a line with an adjacent id (field %s)', (field) => {
-      const [a, b] = [1, 2].map((last) => taskIdentity(field)(parseJson(`{"id":183000000000000000${last}}`)));
+      const [a, b] = [1, 2].map((last) =>
+        taskIdentity(field, 'journal')(parseJson(`{"id":183000000000000000${last}}`)),
+      );
       expect(a).not.toBe(b);
     });
   });
@@ -182,7 +184,7 @@ describe('JSON', () => {
 
   it('gives equal tasks distinct ids, which do not depend on the order of the input', () => {
     const tasks = ['a', 'a\0b', 'a\0c', 'a', '\ud800', '\ud801', '', 'a'];
-    const idsOf = (input: string[]) => new Set(input.map(taskIdentity(undefined)));
+    const idsOf = (input: string[]) => new Set(input.map(taskIdentity(undefined, 'journal')));
     expect(idsOf(tasks).size).toBe(tasks.length);
     expect(idsOf(tasks.toReversed())).toEqual(idsOf(tasks));
   });
