@@ -35,6 +35,10 @@ describe('the arguments of rearguard run', () => {
     expect(read('w --retry 3 --retry-delay 2s')?.options.retry).toEqual({ count: 3, delay: 2_000 });
   });
 
+  it.each(['w', 'w --nats n --queue q', 'w --nats n --serve s'])('choose processes by default: %s', (line) => {
+    expect(read(line)?.options.isolation).toBe('process');
+  });
+
   it('can consist of only a worker', () => {
     expect(read('file:///w.js')).toMatchObject({ files: ['-'], lines: false, outcomes: false, progress: 'auto' });
   });
