@@ -26,6 +26,10 @@ export interface Inspector {
 export interface Broker {
   /** The file in the guide. */
   readonly program: string;
+  /** Environment variables that the program needs besides the broker's URL. */
+  readonly settings?: Record<string, string>;
+  /** Whether a draining consumer keeps its waiting messages until it exits. */
+  readonly returnsAtExit?: boolean;
   start(): Promise<Server>;
   url(port: number): string;
   inspect(url: string): Promise<Inspector>;
@@ -33,15 +37,21 @@ export interface Broker {
 
 export const LONG_LEASE_MS = 3_600_000;
 
-export const rabbitMq: Broker = {
+export const rabbitMq = (type: 'classic' | 'quorum'): Broker => ({
   program: 'rabbitmq.js',
+  settings: { QUEUE_TYPE: type },
+  returnsAtExit: true,
   start: startRabbitMq,
   url: (port) => `amqp://127.0.0.1:${port}`,
   async inspect(url) {
     const connection = await connect(url);
     const channel = await connection.createConfirmChannel();
     for (const queue of ['texts', 'failed']) await channel.deleteQueue(queue);
-    await channel.assertQueue('texts', { deadLetterExchange: '', deadLetterRoutingKey: 'failed' });
+    await channel.assertQueue('texts', {
+      deadLetterExchange: '',
+      deadLetterRoutingKey: 'failed',
+      arguments: { 'x-queue-type': type },
+    });
     const ready = async () => (await channel.checkQueue('texts')).messageCount;
     return {
       publish(bodies) {
@@ -61,7 +71,7 @@ export const rabbitMq: Broker = {
       close: () => connection.close(),
     };
   },
-};
+});
 
 export const redis: Broker = {
   program: 'redis.js',

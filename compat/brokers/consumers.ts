@@ -16,7 +16,7 @@ export const bodyOf = (id: number): string => JSON.stringify({ id, text: 'word '
 export function createGuideProject(): string {
   const home = newProject(join(ROOT, 'build/docs/assets/snippets/queues'));
   symlinkSync(join(ROOT, 'node_modules/rxjs'), join(home, 'node_modules/rxjs'));
-  for (const name of ['amqplib', 'ioredis', 'pg', 'pg-cursor']) {
+  for (const name of ['amqplib', 'ioredis', 'pg']) {
     symlinkSync(join(ROOT, 'compat/node_modules', name), join(home, 'node_modules', name));
   }
   return home;

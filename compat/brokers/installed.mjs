@@ -4,8 +4,12 @@ import { existsSync, readdirSync } from 'node:fs';
 
 const POSTGRESQL = '/usr/lib/postgresql';
 
-/** @returns {string | undefined} */
-export const findRabbitMq = () => ['/usr/lib/rabbitmq/bin/rabbitmq-server'].find(existsSync);
+/**
+ * `RABBITMQ_SERVER_BIN` selects another version, whose Erlang must be on the PATH.
+ * @returns {string | undefined}
+ */
+export const findRabbitMq = () =>
+  process.env.RABBITMQ_SERVER_BIN ?? ['/usr/lib/rabbitmq/bin/rabbitmq-server'].find(existsSync);
 
 /**
  * The folder with `initdb` and `postgres`.

@@ -1,4 +1,7 @@
+import { describe } from 'vitest';
 import { rabbitMq } from './brokers.js';
 import { testGuarantees } from './guarantees.js';
 
-testGuarantees(rabbitMq);
+describe.each(['classic', 'quorum'] as const)('a %s queue', (type) => {
+  testGuarantees(rabbitMq(type));
+});

@@ -1,6 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { Client, Pool } from 'pg';
-import Cursor from 'pg-cursor';
+import { Pool } from 'pg';
 import { drainOnSignals, type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import type solver from './count.worker.js';
@@ -9,30 +8,27 @@ import { save } from './save.js';
 type Row = { id: number; json: string };
 
 const LEASE_MS = Number(process.env.LEASE_MS ?? 60_000);
-const FREE = `state = 'open' AND leased_until < now()`;
-const LEASE = `UPDATE texts SET leased_until = now() + $2 * interval '1 ms'
-  WHERE id IN (SELECT id FROM texts WHERE id = ANY($1) AND ${FREE} FOR UPDATE SKIP LOCKED) RETURNING id, json`;
+const LEASE_PAGE = `
+  WITH page AS (
+    SELECT id FROM texts WHERE state = 'open' AND leased_until < now()
+    ORDER BY id LIMIT 100 FOR UPDATE SKIP LOCKED
+  )
+  UPDATE texts SET leased_until = now() + $1 * interval '1 ms'
+  WHERE id IN (SELECT id FROM page) RETURNING id, json`;
 
 const lost = new AbortController();
-const fail = (error: Error) => lost.abort(error);
-
-const connectionString = process.env.BROKER_URL;
-const database = new Pool({ connectionString, max: 4 }).on('error', fail);
-const reader = new Client({ connectionString }).on('error', fail);
-await reader.connect();
+const database = new Pool({ connectionString: process.env.BROKER_URL, max: 4 });
+database.on('error', (error) => lost.abort(error));
 
 const release = ({ id }: Row) => database.query(`UPDATE texts SET leased_until = '-infinity' WHERE id = $1`, [id]);
 
 async function* rows(_from: number, signal: AbortSignal) {
   let page: Row[] = [];
   try {
-    for (; ; await setTimeout(1_000, undefined, { signal })) {
-      const cursor = reader.query(new Cursor<Pick<Row, 'id'>>(`SELECT id FROM texts WHERE ${FREE} ORDER BY id`));
-      for (let seen = await cursor.read(100); seen.length > 0 && !signal.aborted; seen = await cursor.read(100)) {
-        // The cursor reads a snapshot, so another consumer may have leased these rows since.
-        page = (await database.query<Row>(LEASE, [seen.map(({ id }) => id), LEASE_MS])).rows;
-        while (page.length > 0) yield page.shift() as Row;
-      }
+    while (!signal.aborted) {
+      page = (await database.query<Row>(LEASE_PAGE, [LEASE_MS])).rows;
+      if (page.length === 0) await setTimeout(1_000, undefined, { signal });
+      while (page.length > 0) yield page.shift() as Row;
     }
   } finally {
     await Promise.all(page.map(release));
@@ -57,4 +53,4 @@ const counts$ = workerPool({
 
 drainOnSignals(counts$);
 await lastValueFrom(counts$, { defaultValue: undefined });
-await Promise.all([reader.end(), database.end()]);
+await database.end();

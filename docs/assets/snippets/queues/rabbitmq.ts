@@ -12,14 +12,17 @@ connection.on('error', fail).on('close', fail);
 const channel = await connection.createChannel();
 channel.on('error', fail);
 await channel.assertQueue('failed');
-await channel.assertQueue('texts', { deadLetterExchange: '', deadLetterRoutingKey: 'failed' });
+await channel.assertQueue('texts', {
+  deadLetterExchange: '',
+  deadLetterRoutingKey: 'failed',
+  arguments: { 'x-queue-type': process.env.QUEUE_TYPE ?? 'classic' },
+});
 await channel.prefetch(200);
 
 const messages$ = new Observable<ConsumeMessage>((subscriber) => {
   const receive = (message: ConsumeMessage | null) =>
     message ? subscriber.next(message) : fail(new Error('RabbitMQ has cancelled the consumer'));
   channel.consume('texts', receive, { consumerTag: 'counter' }).catch(fail);
-  return () => void channel.cancel('counter').catch(fail);
 });
 
 const worker: WorkerOf<typeof solver> = new URL('./count.worker.js', import.meta.url);
@@ -31,18 +34,17 @@ const counts$ = workerPool({
   // Unfinished tasks stay with the broker, so a shutdown needs no warning.
   onInterrupted: () => undefined,
   async onOutcome(outcome) {
-    if (outcome.status === 'done') {
-      await save(outcome.value);
-      channel.ack(outcome.task);
-    } else {
-      const requeue = outcome.status === 'cancelled';
-      channel.reject(outcome.task, requeue);
-    }
+    // Closing the channel returns the message. If it were requeued now, this consumer could receive it again.
+    if (outcome.status === 'cancelled') return;
+    if (outcome.status === 'failed') return channel.reject(outcome.task, false);
+    await save(outcome.value);
+    channel.ack(outcome.task);
   },
 });
 
 drainOnSignals(counts$);
 await lastValueFrom(counts$, { defaultValue: undefined });
-// Close the channel first, or the last acknowledgements may be lost.
+// In any other order, the last acknowledgements may be lost.
+await channel.cancel('counter');
 await channel.close();
 await connection.close();
