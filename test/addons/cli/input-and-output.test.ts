@@ -19,9 +19,10 @@ import { lastValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { AppendedFile, ReplayedFile } from '../../../src/addons/cli/files.js';
 import { readLines, type TaskFormat, TaskReader, UndecodableLine } from '../../../src/addons/cli/input.js';
-import { jsonLine, parseJson, plainLine, taskLine } from '../../../src/addons/cli/json.js';
+import { jsonLine, plainLine, taskLine } from '../../../src/addons/cli/json.js';
 import type { RunArguments } from '../../../src/addons/cli/run-arguments.js';
 import { printingJournal, taskIdentity } from '../../../src/addons/cli/run-journal.js';
+import { parseJson } from '../../../src/addons/task-json.js';
 import { folder } from '../../support/journaled.js';
 import { temporaryFolder } from '../../support/programs.js';
 
