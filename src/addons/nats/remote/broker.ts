@@ -18,8 +18,11 @@ import {
   type Broadcasts,
   type CallerReply,
   type ChunkAddress,
+  isUuid,
   type MachineReport,
   PROTOCOL_VERSION,
+  SHAPES,
+  type Shape,
   type WireTask,
 } from './protocol.js';
 
@@ -113,7 +116,16 @@ export class ChunkBroker {
       },
       demand,
       receive: (leases) => {
-        for (const lease of leases) receive({ ...addressOf(lease.subject), lease, read: () => this.read(lease.data) });
+        for (const lease of leases) {
+          const address = addressOf(lease.subject);
+          if (isUuid(address.caller) && Number.isSafeInteger(address.chunk)) {
+            receive({ ...address, lease, read: () => this.read(lease.data, SHAPES.tasks) });
+          } else {
+            // Waiting for its caller to answer would block a slot for `ackWait`.
+            this.warnOfUnreadable('its subject names no caller');
+            lease.ack();
+          }
+        }
       },
     });
   }
@@ -125,7 +137,7 @@ export class ChunkBroker {
     const { body, release } = await this.fit(encoded);
     try {
       const { data } = await nc.request(`${this.prefix}.reports.${caller}`, body, { timeout: publishTimeout(encoded) });
-      return this.decode<CallerReply>(data).message ?? 'no answer';
+      return this.decode<CallerReply>(data, SHAPES.reply).message ?? 'no answer';
     } catch (error) {
       return (error as { isNoResponders?(): boolean }).isNoResponders?.() ? 'not connected' : 'no answer';
     } finally {
@@ -134,7 +146,7 @@ export class ChunkBroker {
   }
 
   answerReports(caller: string, answer: (report: MachineReport) => CallerReply): void {
-    this.subscribe<MachineReport>(`reports.${caller}`, (report, request) => {
+    this.subscribe<MachineReport>(`reports.${caller}`, SHAPES.report, (report, request) => {
       this.lastReplySubject = request.reply;
       request.respond(encodeEnvelope({ message: answer(report) }));
     });
@@ -149,7 +161,7 @@ export class ChunkBroker {
   }
 
   listen<To extends keyof Broadcasts>(to: To, receive: (message: Broadcasts[To]) => void): void {
-    this.subscribe(to, receive);
+    this.subscribe(to, SHAPES[to], receive);
   }
 
   async close(): Promise<void> {
@@ -158,10 +170,10 @@ export class ChunkBroker {
     await this.connection.close(new ConnectionError(`${this.connection.label} is closed`));
   }
 
-  private subscribe<M>(subject: string, receive: (message: M, request: Msg) => void): void {
+  private subscribe<M>(subject: string, fits: Shape, receive: (message: M, request: Msg) => void): void {
     const handle = async (error: Error | null, request: Msg): Promise<void> => {
       if (error) throw this.permissionError(error);
-      const message = await this.read<M>(request.data);
+      const message = await this.read<M>(request.data, fits);
       if (message) receive(message, request);
     };
     const { nc } = this.clients as Clients;
@@ -195,25 +207,32 @@ export class ChunkBroker {
     return { body: encodeEnvelope({ object }), release: () => this.cleanUp(this.large.delete(object)) };
   }
 
-  private async read<M>(body: Uint8Array): Promise<M | undefined> {
-    const { message, object } = this.decode<M>(body);
+  private async read<M>(body: Uint8Array, fits: Shape): Promise<M | undefined> {
+    const { message, object } = this.decode<M>(body, fits);
     if (object === undefined) return message;
     const stored = await this.large.get(object);
-    return stored && this.decode<M>(stored).message;
+    return stored && this.decode<M>(stored, fits).message;
   }
 
-  private decode<M>(body: Uint8Array): BrokerEnvelope<M> {
+  private decode<M>(body: Uint8Array, fits: Shape): BrokerEnvelope<M> {
     try {
       const [version, envelope] = deserialize(body) as [number, BrokerEnvelope<M>];
       if (version !== PROTOCOL_VERSION) throw new Error(`its protocol version is ${version}, not ${PROTOCOL_VERSION}`);
-      return envelope;
+      const { message, object } = envelope ?? {};
+      if (isUuid(object)) return { object: object as string };
+      if (fits(message)) return { message: message as M };
+      throw new Error('it is malformed');
     } catch (error) {
-      const warning =
-        `${this.connection.label} ignores a message that it cannot read: use the same version of rearguard ` +
-        `on all machines (${describeThrown(error)})`;
-      warnOnce('REARGUARD_UNREADABLE_MESSAGE', () => warning, this.name);
+      this.warnOfUnreadable(describeThrown(error));
       return {};
     }
+  }
+
+  private warnOfUnreadable(reason: string): void {
+    const warning =
+      `${this.connection.label} ignores a message that it cannot read: use the same version of rearguard ` +
+      `on all machines (${reason})`;
+    warnOnce('REARGUARD_UNREADABLE_MESSAGE', () => warning, this.name);
   }
 
   /** A deletion is tried only once, because everything expires. `close` waits for it. */
