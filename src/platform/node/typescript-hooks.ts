@@ -89,7 +89,15 @@ export function findCompiler(runner: TestRunner): (() => Compile) | undefined {
 }
 
 const resolveChain = (packages: readonly string[], runner: TestRunner): string | undefined =>
-  attempt(() => packages.reduce((from, name) => createRequire(from).resolve(name), runner.from));
+  attempt(() => packages.reduce(resolveDependency, runner.from));
+
+/** Other tools also install Rolldown and esbuild, so only the manifest of Vite tells which of them it uses. */
+function resolveDependency(from: string, name: string): string {
+  const require = createRequire(from);
+  if (/vite[\\/]package\.json$/.test(from) && !require(from).dependencies[name.split('/')[0] as string])
+    throw new Error(`this version of Vite does not use ${name}`);
+  return require.resolve(name);
+}
 
 const compileFile = (path: string): string | undefined => compile?.(readFileSync(path, 'utf8'), path);
 

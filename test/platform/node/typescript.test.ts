@@ -74,6 +74,22 @@ describe('TypeScript tools', () => {
       expect(source).not.toContain(': number');
     });
 
+    it('use the compiler that Vite depends on, even if another tool has installed Rolldown', () => {
+      const home = temporaryFolder();
+      for (const [name, text] of Object.entries({
+        'vitest/package.json': '{}',
+        'vite/package.json': '{ "dependencies": { "esbuild": "*" } }',
+        'esbuild/index.js': "exports.buildSync = () => ({ outputFiles: [{ text: 'by esbuild' }] });",
+        'rolldown/utils.js': '',
+      })) {
+        const path = join(home, 'node_modules', name);
+        mkdirSync(dirname(path), { recursive: true });
+        writeFileSync(path, text);
+      }
+      const path = join(home, 'a.ts');
+      expect(findCompiler({ ...runner, from: pathToFileURL(path).href })?.()('', path)).toBe('by esbuild');
+    });
+
     it('throw on a syntax error', () => {
       expect(() => findCompiler(runner)?.()('const = 1', fileURLToPath(worker))).toThrow(SyntaxError);
     });
