@@ -107,6 +107,24 @@ describe('stored values', () => {
     await fc.assert(property, runs(300));
   });
 
+  it('the request that an error holds is not stored, because it has credentials', async () => {
+    const path = join(folder(), 'requests.db');
+    const worker = inlineWorker(() => {
+      const config = { headers: { authorization: 'made-up-token' }, adapter: () => undefined };
+      throw new Error('outer', { cause: Object.assign(new Error('refused'), { config, details: { status: 503 } }) });
+    });
+    const causeOfRun = async () => {
+      const letters: DeadLetter<number>[] = [];
+      const journal = fileJournal(path, { id: String, replay: 'results' });
+      const deadLetters = { next: (letter: DeadLetter<number>) => letters.push(letter) };
+      await lastValueFrom(workerPool({ worker, size: 1, scheduler: [1], journal, deadLetters }).pipe(toArray()));
+      const { config, details } = Object(letters[0]?.error.cause).cause;
+      return { config, details };
+    };
+    expect((await causeOfRun()).config.headers).toEqual({ authorization: 'made-up-token' });
+    expect(await causeOfRun()).toEqual({ config: '[not stored]', details: { status: 503 } });
+  });
+
   it('a pending child task runs with the value that its parent enqueued', async () => {
     const row = { name: 'twice' };
     const solve: Solve<unknown, unknown> = (task, { enqueue }) => (task === 0 ? void enqueue([row, row]) : task);
