@@ -626,3 +626,9 @@ describe('decoding an error', () => {
     });
   });
 });
+
+test('an error keeps a sparse array, whose holes are not visited', () => {
+  const slots = Object.assign([], { [2 ** 32 - 2]: 'last' });
+  const { slots: copy } = decodeError(encodeError(Object.assign(new Error('no'), { slots }))) as { slots: unknown[] };
+  expect(Object.entries(copy)).toEqual([['4294967294', 'last']]);
+});
