@@ -1,6 +1,7 @@
 // Finds the parts of a value that structured clone would silently change, and warns about the first of them.
 
 import { DEVELOPMENT } from '#development';
+import { describeValue } from '../errors.js';
 import type { TransferList } from '../task.js';
 import { binaryBytes, isObject } from './byte-size.js';
 import { describeClass, isPlain, kindOf, objectTagOf, ownValue } from './object-graph.js';
@@ -245,11 +246,12 @@ function prependStep(step: string, fault: CloneFault): CloneFault {
   return fault;
 }
 
-const propertyStep = (key: string): string => (/^[A-Za-z_$][\w$]*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`);
+const propertyStep = (key: string): string =>
+  /^[A-Za-z_$][\w$]{0,59}$/.test(key) ? `.${key}` : `[${describeValue(key)}]`;
 
 const valueStep = (key: unknown): string => {
   const isShown = typeof key === 'string' || typeof key === 'number' || typeof key === 'boolean';
-  return `.get(${isShown ? JSON.stringify(key) : '…'})`;
+  return `.get(${isShown ? describeValue(key) : '…'})`;
 };
 const keyStep = (at: number): string => `.keys()[${at}]`;
 const entryStep = (at: number): string => `.values()[${at}]`;

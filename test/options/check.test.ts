@@ -318,7 +318,7 @@ describe('an invalid pool option is rejected with its name, the expected value a
     [{ constructor: 1 }, 'constructor', `unknown option "constructor": valid options are ${POOL_NAMES}`],
     [null, 'options', 'options must be an object: got null'],
     [4, 'options', 'options must be an object: got 4'],
-    ['4', 'options', 'options must be an object: got "4"'],
+    ['4', 'options', 'options must be an object: got a string'],
     [[], 'options', 'options must be an object: got []'],
     [() => 4, 'options', 'options must be an object: got a function'],
   ])('%o', (options, option, message) => {
