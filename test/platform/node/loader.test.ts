@@ -1,7 +1,9 @@
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
 import { compileFunction } from 'node:vm';
 import { Worker } from 'node:worker_threads';
 import {
@@ -343,6 +345,22 @@ describe('plain modules', () => {
     const pool = createPool(new URL(`data:text/javascript,${source}`), { size: 1 });
     await expect(pool.run(1)).rejects.toThrow(/listens on parentPort.*export its functions/);
     await pool.terminate().catch(() => undefined);
+  });
+
+  it.concurrent.for([
+    ['thread', 'stuck.worker.mjs is still waiting in a top-level await'],
+    ['process', 'stuck.worker.mjs is still waiting in a top-level await'],
+    ['scheduler', 'stuck.worker.mjs is still waiting in a top-level await'],
+    ['silent-scheduler', 'exposes-nothing.worker.mjs has called neither exposeSolver nor exposeScheduler'],
+    ['factory', 'of a factory has called neither exposeSolver nor exposeScheduler'],
+  ] as const)('says what a start waits for, before startTimeout: %s', async ([kind, warning], { expect }) => {
+    const program = fileURLToPath(fixture('startup/first-warning.mjs'));
+    expect((await promisify(execFile)(process.execPath, [program, kind])).stdout).toContain(warning);
+  });
+
+  it('explains why the worker of a factory ends in a top-level await', async () => {
+    const pool = open(() => new Worker(fixture('startup/stuck.worker.mjs'), { stderr: true }));
+    await expect(pool.run(1)).rejects.toThrow(/top-level await.*pass the URL/);
   });
 
   it('says what to do with a file that expects parentPort in a process', async () => {
