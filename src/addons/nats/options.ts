@@ -1,27 +1,48 @@
 // The options that the queue and the remote pool share.
 
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
-import { describeType, OptionError } from '../../errors.js';
-import { invalidOption, isRecord, optional, type Rule, type Rules, satisfying } from '../../options/rules.js';
+import { describeValue, OptionError } from '../../errors.js';
+import { checkAll, invalidOption, isRecord, optional, type Rule, type Rules, satisfying } from '../../options/rules.js';
 import { MAX_DELAY_MS } from '../../timers.js';
+import { clientOptions, isConnection } from './address.js';
 
 /** The options that identify a queue on a NATS server. */
 export interface NatsOptions {
   /**
    * The NATS server:
-   * - an address, or the comma-separated addresses of a cluster. The first may include a login:
-   *   `nats://user:password@…`;
+   * - an address as a string or a `URL`, or the comma-separated addresses of a cluster. The first may include a
+   *   login, `nats://user:password@…` or `nats://token@…`, which no error shows;
    * - options for `connect` of `@nats-io/transport-node`;
    * - an open connection, which stays open. Set its `maxReconnectAttempts` to -1, or the client gives up after ten
    *   attempts.
    */
-  readonly connection: string | ConnectionOptions | NatsConnection;
+  readonly connection: string | URL | ConnectionOptions | NatsConnection;
   /** Name of the queue: up to 64 letters, digits and `-`. */
   readonly name: string;
   /**
    * Number of servers in the cluster that keep a copy: 1, 3 or 5. It applies when the streams are created. Default 1.
    */
   readonly replicas?: number | undefined;
+}
+
+/** Like `checkAll`, but its errors contain no password, wherever that was put. */
+export function checkNatsOptions<O>(options: unknown, rules: Rules<O>): O {
+  try {
+    return checkAll(options, rules);
+  } catch (error) {
+    throw withoutSecrets(error as OptionError);
+  }
+}
+
+/** Replaces a value that could hold a password with its type. */
+export function withoutSecrets(error: OptionError): OptionError {
+  const { option, given, message } = error;
+  const got = `: got ${describeValue(given)}`;
+  const isShown = message.endsWith(got);
+  const isHarmless = typeof given === 'string' ? isShown && !given.includes('@') : Object(given) !== given;
+  if (isHarmless) return error;
+  const type = typeof given === 'string' ? 'a string with "@"' : Array.isArray(given) ? 'an array' : 'an object';
+  return new OptionError(option, undefined, isShown ? `${message.slice(0, -got.length)}: got ${type}` : message);
 }
 
 export const natsRules = (): Rules<NatsOptions & { readonly replicas: number }> => ({
@@ -42,13 +63,12 @@ export const ackWaitRule: Rule<number> = satisfying(
 );
 
 const connectionRule: Rule<NatsOptions['connection']> = (value, option) => {
-  if (typeof value === 'string' && value !== '') return value;
-  if (isRecord(value)) return value;
+  if (isConnection(value)) return value;
   const what = 'an address such as "nats://127.0.0.1:4222", connection options, or a NatsConnection';
-  // The value is not shown, because it may hold a password.
-  throw value === undefined
-    ? new OptionError(option, value, `${option} is missing: give ${what}`)
-    : new OptionError(option, value, `${option} must be ${what}: got ${describeType(value)}`);
+  if (value === undefined) throw new OptionError(option, value, `${option} is missing: give ${what}`);
+  if (value instanceof Promise) throw new OptionError(option, value, `${option} must be ${what}: got a promise`);
+  if ((typeof value === 'string' && value !== '') || isRecord(value)) return clientOptions(value);
+  throw invalidOption(option, value, what);
 };
 
 const nameRule: Rule<string> = (value, option) => {

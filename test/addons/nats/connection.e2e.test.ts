@@ -2,10 +2,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, createConnection, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
+import { inspect } from 'node:util';
 import { ConnectionError, type NatsQueueOptions, ServerVersionError } from 'rearguard/nats';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { dial } from '../../../src/addons/nats/connect.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
+import { startLink } from '../../support/nats/link.js';
 import { findNatsServer, freePorts, killOnExit } from '../../support/nats/nats-server.mjs';
 import { echoThroughQueue } from '../../support/nats/queue-job.js';
 import { natsServer } from '../../support/nats/server.js';
@@ -114,6 +116,28 @@ describe('connecting', () => {
       expect(error).toBeInstanceOf(ConnectionError);
       expect((error as Error).message).toMatch(/^no connection to NATS at nats:\/\/127\.0\.0\.1:\d+: .*Authorization/);
     });
+
+    it.each([
+      ['a URL', (url: string) => new URL(url)],
+      ['a URL among the servers', (url: string) => ({ servers: [new URL(url)] }) as never],
+    ])('accepts the login in %s', async (_, form) => {
+      const connection = form(server().url.replace('//', '//somebody:s%65cret@'));
+      expect(await echoThroughQueue({ connection, name: 'accepted' }, [1])).toEqual([1]);
+    });
+  });
+
+  describe('a server that requires a token', () => {
+    const server = natsServer({ config: 'authorization { token: hunter2 }' });
+    const run = (token: string) =>
+      echoThroughQueue({ connection: server().url.replace('//', `//${token}@`), name: 'token' }, [1]);
+
+    it('gets the one in the address', async () => expect(await run('hunter2')).toEqual([1]));
+
+    it('rejects a wrong one, which the error does not show', async () => {
+      const printed = inspect(await run('hunter3').catch((error: unknown) => error), { showHidden: true, depth: 9 });
+      expect(printed).toContain('the server rejected the credentials');
+      expect(printed).not.toContain('hunter3');
+    });
   });
 });
 
@@ -121,11 +145,12 @@ describe('a stale connection', () => {
   const server = natsServer();
 
   it('a connection drops an unresponsive server, although its socket is full', async () => {
-    const nc = await dial({ servers: server().url, pingInterval: 200 }, 'test', new AbortController().signal);
+    using link = await startLink(server().port);
+    const nc = await dial({ servers: link.url, pingInterval: 200 }, 'test', new AbortController().signal);
     onTestFinished(() => nc.close());
     const events = nc.status();
 
-    server().child?.kill('SIGSTOP');
+    link.freeze();
     for (let n = 0; n < 32; n++) nc.publish('nobody', new Uint8Array(1_000_000));
 
     const seen: string[] = [];
@@ -133,7 +158,6 @@ describe('a stale connection', () => {
       if (type !== 'ping') seen.push(type);
       if (type === 'disconnect') break;
     }
-    server().child?.kill('SIGCONT');
     expect(seen).toEqual(['staleConnection', 'disconnect']);
   });
 

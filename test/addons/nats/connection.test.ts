@@ -1,6 +1,10 @@
+import { inspect } from 'node:util';
+import { OptionError } from 'rearguard';
+import { createNatsQueue, remote, serve } from 'rearguard/nats';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { warnOfOutages } from '../../../src/addons/nats/connect.js';
+import { watchServer } from '../../../src/addons/nats/connect.js';
 import { checkServerVersion } from '../../../src/addons/nats/errors.js';
+import { paced } from '../../../src/addons/nats/pacing.js';
 import { pass } from '../../support/fake-time.js';
 import { warnings } from '../../support/warnings.js';
 
@@ -16,13 +20,89 @@ describe('the server version', () => {
   });
 });
 
+describe('a password', () => {
+  const url = 'nats://admin:hunter2@example.com';
+  const name = 'jobs';
+
+  it.each<[string, unknown]>([
+    ['in place of the options', url],
+    ['in a URL in place of the options', new URL(url)],
+    ['in an array in place of the options', [{ pass: 'hunter2' }]],
+    ['in an array of addresses', { name, connection: [url] }],
+    ['in an unknown option', { name, connection: url, pass: 'hunter2' }],
+    ['in the name', { name: url, connection: name }],
+    ['in another option', { name, connection: url, replicas: { pass: 'hunter2' } }],
+    ['with a comma', { name, connection: 'nats://admin:hunter2,x@example.com' }],
+    ['with a comma after an @', { name, connection: 'nats://admin:x@hunter2,x@example.com' }],
+    ['without a host', { name, connection: 'nats://admin:hunter2' }],
+    ['in a query', { name, connection: 'nats://example.com?pass=hunter2' }],
+    ['in the second address', { name, connection: { servers: ['example.com', url] } }],
+    ['in an option that the client would ignore', { name, connection: { url } }],
+    ['in a promise', { name, connection: Promise.resolve(url) }],
+  ])('%s is rejected, and not shown', async (_, options) => {
+    for (const open of [createNatsQueue, remote, serve] as ((options: unknown) => unknown)[]) {
+      const error = await Promise.resolve(options)
+        .then(open)
+        .catch((error: unknown) => error);
+      expect(error).toBeInstanceOf(OptionError);
+      expect(inspect(error, { showHidden: true, depth: 9 })).not.toContain('hunter2');
+    }
+  });
+});
+
+describe('a slow link', () => {
+  /** A connection whose pings get no answer. */
+  function watched() {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const socket = { bytesRead: 0 };
+    const protocol = { connected: true, outBytes: 0, transport: { socket } };
+    const flush = () => new Promise<void>(() => undefined);
+    const leave = vi.fn();
+    const nc = { protocol, info: { max_payload: 8e6 } as never, flush, getServer: () => 'far' };
+    onTestFinished(watchServer(nc, leave));
+    return { socket, protocol, leave, logged: warnings() };
+  }
+
+  it('is kept while bytes arrive, and left when they stop', async () => {
+    const { socket, leave, logged } = watched();
+    for (let second = 0; second < 60; second++, socket.bytesRead++) await pass(1_000);
+    expect([leave.mock.calls, logged]).toEqual([[], []]);
+    await pass(6_000);
+    expect([leave.mock.calls.length, logged.length]).toEqual([1, 1]);
+  });
+
+  it('is given the time to upload one message, but no more', async () => {
+    const { protocol, leave, logged } = watched();
+    protocol.outBytes = 1e9;
+    await pass(32_000);
+    expect([leave.mock.calls, logged]).toEqual([[], []]);
+    await pass(6_000);
+    expect(leave).toHaveBeenCalledOnce();
+  });
+
+  it('is given messages in order, as the server confirms the earlier ones', async () => {
+    const pings: (() => void)[] = [];
+    const nc = { flush: () => new Promise<void>((resolve) => pings.push(resolve)) };
+    const sent: number[] = [];
+    const sends = [400_000, 900_000, 1, 2].map((size) => paced(nc as never, size, async () => sent.push(size)));
+    expect(sent).toEqual([400_000]);
+    pings[0]?.();
+    await sends[1];
+    expect(sent).toEqual([400_000, 900_000]);
+    pings[1]?.();
+    await Promise.all(sends);
+    expect(sent).toEqual([400_000, 900_000, 1, 2]);
+  });
+});
+
 describe('waiting', () => {
   it('warns once per outage that the server is not responding', async () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const logged = warnings();
     let flush = (): Promise<void> => Promise.resolve();
-    const stop = warnOfOutages({ getServer: () => 'nats-1:4222', flush: () => flush() });
+    const stop = watchServer({ getServer: () => 'nats-1:4222', flush: () => flush() });
     const frozen = () => new Promise<void>(() => undefined);
     const disconnected = () => Promise.reject(new Error('disconnected'));
     for (const [before, outage] of [frozen, disconnected].entries()) {

@@ -22,6 +22,18 @@ function call(name: string, task: string): Promise<unknown> {
   return pool.run(task);
 }
 
+test.each(['queue', 'queue status', 'queue status jobs', 'queue add jobs', 'run'])(
+  '`rearguard %s URL` does not print the password of the misplaced address',
+  async (command) => {
+    const args = ['dist/node/cli/rearguard.js', ...command.split(' '), 'nats://admin:hunter2@example.com'];
+    expect(await start('node', args).ended).toEqual({
+      code: 2,
+      stdout: '',
+      stderr: expect.not.stringContaining('hunter2'),
+    });
+  },
+);
+
 test('finishes its running task after a signal, and shows its progress', async () => {
   const gate = join(temporaryFolder(), 'gate');
   const machine = startMachine('drain', [WORKER, '--progress', 'always']);

@@ -1,19 +1,18 @@
 // The transport of a remote pool: a stream for chunks, subjects for reports and broadcasts, and an object store for
 // messages that exceed the server's limit.
 
-import { randomUUID } from 'node:crypto';
 import { deserialize, serialize } from 'node:v8';
-import type { ObjectStore } from '@nats-io/obj';
 import type { Msg, Status } from '@nats-io/transport-node';
 import { noop, Subscription } from 'rxjs';
-import { Objm } from '#nats-obj';
 import { warnOnce } from '#platform';
 import { describeThrown } from '../../../errors.js';
-import { type Clients, JetStreamConnection, REQUEST_TIMEOUT_MS } from '../connection.js';
+import { type Clients, JetStreamConnection } from '../connection.js';
 import { ConnectionError } from '../errors.js';
 import { FetchLoop, type MessageLease } from '../fetch-loop.js';
 import type { NatsOptions } from '../options.js';
-import { ensureConsumer, ManagedStream, maxBodyBytes, NANOS_PER_MS, publish, publishTimeout } from '../streams.js';
+import { paced, timeoutFor } from '../pacing.js';
+import { ensureConsumer, ManagedStream, maxBodyBytes, NANOS_PER_MS, publish } from '../streams.js';
+import { LargeMessages } from './large-messages.js';
 import {
   type Broadcasts,
   type CallerReply,
@@ -130,16 +129,29 @@ export class ChunkBroker {
     });
   }
 
-  /** Sends a report once. `not connected` means that the server knows no such caller. */
-  async report(caller: string, report: MachineReport): Promise<CallerReply | 'not connected' | 'no answer'> {
+  /**
+   * Sends a report. `not connected` means that the server knows no such caller. A caller may take any time to download
+   * a large report, so that is kept, and offered again while it `isWanted`.
+   */
+  async report(
+    caller: string,
+    report: MachineReport,
+    isWanted: () => boolean,
+  ): Promise<CallerReply | 'not connected' | 'no answer'> {
     const { nc } = this.clients as Clients;
     const encoded = encodeEnvelope({ message: report });
     const { body, release } = await this.fit(encoded);
+    const send = () => nc.request(`${this.prefix}.reports.${caller}`, body, { timeout: timeoutFor(encoded.length) });
     try {
-      const { data } = await nc.request(`${this.prefix}.reports.${caller}`, body, { timeout: publishTimeout(encoded) });
-      return this.decode<CallerReply>(data, SHAPES.reply).message ?? 'no answer';
-    } catch (error) {
-      return (error as { isNoResponders?(): boolean }).isNoResponders?.() ? 'not connected' : 'no answer';
+      for (;;) {
+        try {
+          const { data } = await paced(nc, body.length, send);
+          return this.decode<CallerReply>(data, SHAPES.reply).message ?? 'no answer';
+        } catch (error) {
+          if ((error as { isNoResponders?(): boolean }).isNoResponders?.()) return 'not connected';
+          if (body === encoded || (error as Error).name !== 'TimeoutError' || !isWanted()) return 'no answer';
+        }
+      }
     } finally {
       release();
     }
@@ -240,69 +252,6 @@ export class ChunkBroker {
     const settled: Promise<unknown> = deletion.catch(noop).then(() => this.cleanups.delete(settled));
     this.cleanups.add(settled);
   }
-}
-
-interface Bucket {
-  readonly name: string;
-  readonly replicas: number;
-  /** In nanoseconds. */
-  readonly ttl: number;
-}
-
-/** Holds messages above the server's `max_payload` in an object store, which is created on first use. */
-class LargeMessages {
-  private store: ObjectStore | undefined;
-  private readonly connection: JetStreamConnection;
-  private readonly bucket: Bucket;
-
-  constructor(connection: JetStreamConnection, bucket: Bucket) {
-    this.connection = connection;
-    this.bucket = bucket;
-  }
-
-  /** Returns the name of the new object. */
-  async put(body: Uint8Array): Promise<string> {
-    const name = randomUUID();
-    await this.connection.request('store a large value for', async (clients, isRetry) => {
-      const store = await this.open(clients, isRetry);
-      await store.putBlob({ name }, body);
-    });
-    return name;
-  }
-
-  /** Returns undefined if the object was deleted or has expired. */
-  get(name: string): Promise<Uint8Array | undefined> {
-    return this.connection.request('read a large value for', async (clients, isRetry) => {
-      const store = await this.open(clients, isRetry);
-      const object = await store.get(name);
-      // The stream reports the same error.
-      object?.error.catch(() => undefined);
-      return object ? readAll(object.data) : undefined;
-    });
-  }
-
-  async delete(name: string): Promise<void> {
-    await this.store?.delete(name);
-  }
-
-  private async open({ js }: Clients, isRetry: boolean): Promise<ObjectStore> {
-    const { name, ...options } = this.bucket;
-    if (isRetry || !this.store) this.store = await new Objm(js).create(name, options);
-    return this.store;
-  }
-}
-
-/** Unlike `getBlob`, this gives up if the data stops, as it does when the object is deleted during the download. */
-async function readAll(data: ReadableStream<Uint8Array>): Promise<Uint8Array> {
-  const parts: Uint8Array[] = [];
-  const stalled = new AbortController();
-  const watchdog = setTimeout(() => stalled.abort(new Error('the download has stalled')), REQUEST_TIMEOUT_MS);
-  const write = (part: Uint8Array): void => {
-    parts.push(part);
-    watchdog.refresh();
-  };
-  await data.pipeTo(new WritableStream({ write }), { signal: stalled.signal }).finally(() => clearTimeout(watchdog));
-  return Buffer.concat(parts);
 }
 
 /** Holds either a message or the name of the object that contains it. */
