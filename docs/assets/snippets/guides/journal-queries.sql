@@ -10,4 +10,4 @@ SELECT id, run_time FROM outcomes ORDER BY run_time DESC LIMIT 10;
 
 -- Duplicate files, if each result has a field "hash"
 SELECT result ->> 'hash' AS hash, group_concat(id) FROM outcomes
-WHERE status = 'done' GROUP BY hash HAVING count(*) > 1;
+WHERE hash IS NOT NULL GROUP BY hash HAVING count(*) > 1;

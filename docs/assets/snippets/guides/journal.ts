@@ -1,22 +1,23 @@
-import { appendFileSync, mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { appendFileSync, mkdirSync } from 'node:fs';
 import { type WorkerOf, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { lastValueFrom, take, toArray } from 'rxjs';
 import type solver from './words.worker.js';
 
 const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
-const folder = mkdtempSync(join(tmpdir(), 'words-'));
+mkdirSync('build', { recursive: true });
+const journal = fileJournal('build/words.journal', { id: (text: string) => text });
+// This makes the example repeatable. A real job keeps its journal, or it could not resume.
+journal.remove();
 
 const counts$ = workerPool({
   scheduler: ['one', 'two words', 'now three words', 'and here are five words'],
   worker,
   size: 1,
-  journal: fileJournal(join(folder, 'words.journal'), { id: (text: string) => text }),
+  journal,
   // If the process is killed during this call, the next run repeats the call.
   processResult(count, text) {
-    appendFileSync(join(folder, 'counts.txt'), `${count} ${text}\n`);
+    appendFileSync('build/counts.txt', `${count} ${text}\n`);
     return count;
   },
 });
