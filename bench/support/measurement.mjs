@@ -6,7 +6,7 @@ const SCHEDSTAT = '/proc/thread-self/schedstat';
 const totalMs = ({ user, system }) => (user + system) / 1000;
 
 /** The CPU time of this thread. Requires Linux, or Node 22.19 or later; otherwise NaN. */
-function threadCpuMs() {
+export function threadCpuMs() {
   if (existsSync(SCHEDSTAT)) return Number.parseInt(readFileSync(SCHEDSTAT, 'utf8'), 10) / 1e6;
   return process.threadCpuUsage ? totalMs(process.threadCpuUsage()) : Number.NaN;
 }

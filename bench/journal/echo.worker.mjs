@@ -1,0 +1,3 @@
+import { exposeSolver } from '../../dist/node/worker.js';
+
+export default exposeSolver((task) => task);
