@@ -2,52 +2,69 @@
 
 import type { ResumeCounts } from '../../quorum/status.js';
 import type { OutcomeRow } from './database.js';
-import type { JournalRun } from './run.js';
+
+const DONE = 1;
+const FAILED = 2;
 
 /**
  * Counts all stored outcomes as skipped from the start. If each were counted when the scheduler reaches its task, the
  * ones that are still ahead would be taken for remaining work.
  */
 export class EarlierRuns {
-  readonly counts: Record<keyof ResumeCounts, number>;
-  private readonly run: JournalRun;
-  /** One flag for each stored outcome: whether this run has come across it. */
-  private readonly found: Uint8Array;
-  /** The number of outcomes with an id that this run has not come across. */
-  private missing: number;
+  readonly counts: Record<keyof ResumeCounts, number> = {
+    skipped: 0,
+    skippedFailures: 0,
+    replayed: 0,
+    enqueuedEarlier: 0,
+  };
+  /** A broker does not send acknowledged messages again, so they are no part of this run. */
+  private readonly isFromBroker: boolean;
+  /** By `seq`, `DONE` or `FAILED` for each outcome with an id that this run has not come across, and otherwise 0. */
+  private awaited = new Uint8Array(0);
+  private readonly missing = { outcomes: 0, failed: 0 };
 
-  constructor(run: JournalRun) {
-    // A broker does not send acknowledged messages again, so they are no part of this run.
-    const { outcomes = 0, failed = 0, withId = 0, children = 0 } = run.isFromBroker ? {} : run.journal.totals();
-    this.run = run;
-    this.counts = { skipped: outcomes, skippedFailures: failed, replayed: 0, enqueuedEarlier: children };
-    this.found = new Uint8Array(withId > 0 ? run.tracker.lastSeq + 1 : 0);
-    this.missing = withId;
+  constructor(isFromBroker: boolean) {
+    this.isFromBroker = isFromBroker;
+  }
+
+  /** Called before the outcomes are added. */
+  begin(lastSeq: number, children: number): void {
+    if (this.isFromBroker) return;
+    this.awaited = new Uint8Array(lastSeq + 1);
+    this.counts.enqueuedEarlier = children;
+  }
+
+  add({ seq, id, status }: OutcomeRow): void {
+    if (this.isFromBroker) return;
+    const isFailed = status === 'failed';
+    this.counts.skipped++;
+    if (isFailed) this.counts.skippedFailures++;
+    if (id === null) return;
+    this.awaited[seq] = isFailed ? FAILED : DONE;
+    this.missing.outcomes++;
+    if (isFailed) this.missing.failed++;
   }
 
   /** Records that the scheduler has produced the task of an outcome. */
   markFound(seq: number): void {
-    if (this.found[seq] !== 0) return;
-    this.found[seq] = 1;
-    this.missing--;
+    if (!this.awaited[seq]) return;
+    this.missing.outcomes--;
+    if (this.awaited[seq] === FAILED) this.missing.failed--;
+    this.awaited[seq] = 0;
   }
 
   /** Records that an outcome is delivered again, so the pool counts it as done or failed. */
-  markReplayed(row: OutcomeRow): void {
+  markReplayed({ seq, status }: OutcomeRow): void {
     this.counts.replayed++;
-    if (this.run.isFromBroker) return;
-    if (row.id !== null) this.markFound(row.seq);
-    this.discount(row);
+    if (this.isFromBroker) return;
+    this.markFound(seq);
+    this.counts.skipped--;
+    if (status === 'failed') this.counts.skippedFailures--;
   }
 
   /** Called when the scheduler has finished. Outcomes of tasks that it no longer produces were not skipped. */
   discountMissing(): void {
-    if (this.missing === 0) return;
-    for (const row of this.run.journal.statusesWithId()) if (this.found[row.seq] === 0) this.discount(row);
-  }
-
-  private discount({ status }: Pick<OutcomeRow, 'status'>): void {
-    this.counts.skipped--;
-    if (status === 'failed') this.counts.skippedFailures--;
+    this.counts.skipped -= this.missing.outcomes;
+    this.counts.skippedFailures -= this.missing.failed;
   }
 }
