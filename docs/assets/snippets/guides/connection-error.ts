@@ -1,6 +1,6 @@
 import { ConnectionError, createNatsQueue, ServerVersionError } from 'rearguard/nats';
 
-const queue = createNatsQueue<number>({ connection: 'nats://127.0.0.1:no-port', name: 'squares' });
+const queue = createNatsQueue<number>({ connection: 'nats://127.0.0.1:99999', name: 'squares' });
 try {
   await queue.add(1);
 } catch (error) {
