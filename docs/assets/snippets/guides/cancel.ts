@@ -1,4 +1,4 @@
-import { createPool, solveWith, type WorkerOf } from 'rearguard';
+import { createPool, type WorkerOf } from 'rearguard';
 import { lastValueFrom, of, switchMap } from 'rxjs';
 import type solver from './sleep.worker.js';
 
@@ -12,7 +12,7 @@ controller.abort();
 await result.catch((error) => console.log(error.name));
 
 // When the second value arrives, switchMap unsubscribes from the first task, which cancels it.
-const latest$ = of(60_000, 10).pipe(switchMap((ms) => of(ms).pipe(solveWith(pool))));
+const latest$ = of(60_000, 10).pipe(switchMap((ms) => pool.run$(ms)));
 console.log(await lastValueFrom(latest$));
 
 await pool.close();
