@@ -23,8 +23,8 @@ import { SOURCE, sourceFor } from './stream-definition.js';
  * ```
  *
  * **Backpressure** It pauses while a downstream stage is full; see `PausableObservable`. Iterables and streams are read
- * one value at a time, without read-ahead. `fromDemand` and `fromThread` are asked for pages of 256. An Observable is
- * paused in turn, if it can be.
+ * one value at a time, without read-ahead. `fromDemand`, `fromThread` and `fromProcess` are asked for pages of 256. An
+ * Observable is paused in turn, if it can be.
  *
  * A `solveWith` that follows directly reads the scheduler itself, as `workerPool` does. So a journal can resume a
  * scheduler of the form `(from) => …`.
@@ -39,7 +39,8 @@ import { SOURCE, sourceFor } from './stream-definition.js';
  *
  * @typeParam T - the emitted type.
  * @param scheduler - the task source (not an RxJS scheduler): an iterable, an async iterable, a web or Node stream, an
- *   Observable, `fromDemand(…)`, `fromThread(…)`, or a function that returns one of these for each subscription.
+ *   Observable, `fromDemand(…)`, `fromThread(…)`, `fromProcess(…)`, or a function that returns one of these for each
+ *   subscription.
  * @returns a cold Observable. It errors with what the source throws, after the values that came before, and with a
  * `SourceError` if a source that can be read only once is subscribed to again.
  * @throws OptionError: `scheduler` is none of these, or an option is unknown or invalid.

@@ -1,6 +1,15 @@
-import { fromThread, type PoolObservable, type ThreadScheduler, type WorkerOf, workerPool } from 'rearguard';
+import {
+  fromProcess,
+  fromThread,
+  type PoolObservable,
+  type ProcessScheduler,
+  type ThreadScheduler,
+  type WorkerOf,
+  workerPool,
+} from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeScheduler, exposeSolver } from 'rearguard/worker';
+import { of } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
 const url = new URL('./tasks.js', import.meta.url);
@@ -45,6 +54,17 @@ workerPool({ scheduler: fromThread<number>(url), worker });
 workerPool({ scheduler: fromThread<number>(url), worker: inlineWorker((n: number) => n) });
 // @ts-expect-error: the solver takes strings
 workerPool({ scheduler: fromThread<number>(url), worker: inlineWorker((text: string) => text) });
+// In a process.
+expectTypeOf(fromProcess(tasks, { upTo: 3 })).toEqualTypeOf<ProcessScheduler<{ a: number; b: number }>>();
+expectTypeOf(workerPool({ scheduler: fromProcess(tasks, { upTo: 3 }), worker })).toEqualTypeOf<
+  PoolObservable<string>
+>();
+// @ts-expect-error: the scheduler requires { upTo }
+fromProcess(tasks);
+// @ts-expect-error: the worker file solves { a, b }
+workerPool({ scheduler: fromProcess<number>(url), worker });
+// The tasks may come from an Observable.
+expectTypeOf(fromThread(exposeScheduler(() => of('a')))).toEqualTypeOf<ThreadScheduler<string>>();
 // A file can expose both a scheduler and a solver.
 type Both = { tasks: typeof inline; solver: ReturnType<typeof exposeSolver<number, Date>> };
 const both: WorkerOf<Both> = url;

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { read } from '../../fixtures/shared-cells.mjs';
+import { read, waitWhile } from '../../fixtures/shared-cells.mjs';
 import { gate, sharedCells } from '../../support/gate.js';
 import { fixture, type TestTask } from '../../support/pools.js';
 
@@ -32,8 +32,12 @@ const isAlive = (pid: number): boolean => {
 };
 
 /** Kills the process of a pool once `ready`, and resolves when all its workers are gone. */
-async function killPool(setup: object, ready: (pid: number) => Promise<void>): Promise<number[]> {
-  const pool = spawn(process.execPath, [fileURLToPath(fixture('killed-pool.mjs')), JSON.stringify(setup)], {
+async function killPool(
+  setup: object,
+  ready: (pid: number) => Promise<void>,
+  program = 'killed-pool.mjs',
+): Promise<number[]> {
+  const pool = spawn(process.execPath, [fileURLToPath(fixture(program)), JSON.stringify(setup)], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const pid = pool.pid as number;
@@ -61,5 +65,16 @@ describe.runIf(process.platform === 'linux')('when the process of a pool is kill
     const workers = await killPool({ worker: 'any.worker.mjs', tasks, log }, () => arrived.arrived(1));
     expect(workers).toHaveLength(1);
     expect(read(log, 1)).toBe(1);
+  });
+});
+
+describe.runIf(process.platform === 'linux')('when the parent is killed, the process of fromProcess ends', () => {
+  it.each([
+    ['after the finally block of its scheduler', 'slowly', 1],
+    ['even in a loop that never ends', 'stuck', 0],
+  ])('%s', async (_, kind, released) => {
+    const log = sharedCells(2);
+    expect(await killPool({ kind, log }, () => waitWhile(log, 0, 0), 'scheduler/killed-run.mjs')).toHaveLength(1);
+    expect(read(log, 1)).toBe(released);
   });
 });

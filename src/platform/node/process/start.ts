@@ -1,4 +1,4 @@
-// Starts a worker process for `isolation: 'process'`, and presents it to the pool as a thread.
+// Starts a process for `isolation: 'process'` or `fromProcess`, and presents it to the pool as a thread.
 
 import type { Buffer } from 'node:buffer';
 import type { ChildProcess, SpawnOptions } from 'node:child_process';
