@@ -1,5 +1,6 @@
 // Tables of options and other members, made from their doc comments.
-// The meaning is the first sentence of a comment. The default is what follows the word "Default", up to a colon or a full stop.
+// The meaning is the first sentence of a comment. The default is what follows the word "Default" in a later sentence,
+// up to a colon or a full stop.
 import { DeclarationReflection, JSX, ReflectionKind, ReflectionType, UnionType } from 'typedoc';
 import { commentOf, isOptions } from './reference-groups.mjs';
 
@@ -16,7 +17,10 @@ function meaningOf(member) {
   return sentence && `${sentence}.`;
 }
 
-const defaultOf = (member) => (member.flags.isOptional ? DEFAULT.exec(textOf(member))?.[1] : '**required**');
+function defaultOf(member) {
+  if (!member.flags.isOptional) return '**required**';
+  return DEFAULT.exec(textOf(member).replace(FIRST_SENTENCE, ''))?.[1];
+}
 
 function functionType({ signatures, parent }) {
   const literal = new DeclarationReflection('__type', ReflectionKind.TypeLiteral, parent);

@@ -10,6 +10,7 @@ import { hideOpaqueDefinitions } from './opaque-types.mjs';
 import { GROUPS, PAGES } from './page-order.mjs';
 import { documented, pagesByUse, regroup } from './reference-groups.mjs';
 import { ReferenceContext } from './reference-pages.mjs';
+import { indexTopics } from './search-topics.mjs';
 
 const docs = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -108,6 +109,7 @@ export function load(app) {
   hideOpaqueDefinitions(app);
   app.converter.on(Converter.EVENT_END, ({ project }) => regroup(project));
 
+  indexTopics(app);
   app.renderer.defineTheme('site', SiteTheme);
   app.renderer.hooks.on('content.end', neighbours);
 
