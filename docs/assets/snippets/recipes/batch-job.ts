@@ -1,0 +1,40 @@
+import { appendFile, mkdir, readdir, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { drainOnSignals, type WorkerOf, workerPool } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
+import { showProgress } from 'rearguard/terminal';
+import { count, lastValueFrom } from 'rxjs';
+import type solver from './compress.worker.js';
+
+const worker: WorkerOf<typeof solver> = new URL('./compress.worker.js', import.meta.url);
+const { positionals, values } = parseArgs({
+  allowPositionals: true,
+  options: { workers: { type: 'string' }, 'retry-failed': { type: 'boolean' } },
+});
+const [input = 'input', output = 'output'] = positionals;
+
+const names = (await readdir(input)).filter((name) => name.endsWith('.json')).sort();
+await mkdir(output, { recursive: true });
+
+const job$ = workerPool({
+  scheduler: names.map((name) => join(input, name)),
+  worker,
+  size: values.workers ? Number(values.workers) : undefined,
+  // Record each outcome, so that the next run skips the file.
+  journal: fileJournal(join(output, 'job.journal'), {
+    id: (path: string) => basename(path),
+    retryFailed: values['retry-failed'],
+  }),
+  // Save each result. If the process is killed during this call, the next run repeats it.
+  processResult: (bytes, path) => writeFile(join(output, `${basename(path)}.gz`), bytes),
+  // Log each file that fails, and continue with the others.
+  deadLetters: ({ task, error }) =>
+    appendFile(join(output, 'failed.log'), `${task}: ${error.cause ?? error}\n`),
+  onInterrupted: () => console.log('Interrupted. Run the same command again to resume.'),
+});
+
+drainOnSignals(job$);
+showProgress(job$, { unit: 'file' });
+
+console.log(`Files saved in this run: ${await lastValueFrom(job$.pipe(count()))}`);

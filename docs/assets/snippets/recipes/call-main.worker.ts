@@ -1,0 +1,13 @@
+import { wrap } from 'comlink';
+import { exposeSolver } from 'rearguard/worker';
+import type { Api } from './call-main.js';
+
+const channel = new BroadcastChannel('prices');
+const main = wrap<Api>(channel);
+
+async function total(order: string[]) {
+  const prices = await Promise.all(order.map((item) => main.priceOf(item)));
+  return prices.reduce((sum, price) => sum + price, 0);
+}
+
+export default exposeSolver(total, { teardown: () => channel.close() });

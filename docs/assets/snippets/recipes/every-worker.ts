@@ -1,0 +1,6 @@
+import { poolFor, pools } from './pools.js';
+
+for (const user of ['ada', 'alan', 'linus']) await poolFor(user).solver('visit').run(user);
+
+console.log(await Promise.all(pools.map((pool) => pool.solver('users').run(undefined))));
+await Promise.all(pools.map((pool) => pool.close()));
