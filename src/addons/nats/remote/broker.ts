@@ -12,7 +12,7 @@ import { FetchLoop, type MessageLease } from '../fetch-loop.js';
 import type { NatsOptions } from '../options.js';
 import { paced, timeoutFor } from '../pacing.js';
 import { ensureConsumer, ManagedStream, maxBodyBytes, NANOS_PER_MS, publish } from '../streams.js';
-import { LargeMessages } from './large-messages.js';
+import { LargeMessages, type Sender } from './large-messages.js';
 import {
   type Broadcasts,
   type CallerReply,
@@ -35,6 +35,8 @@ export interface ChunkDelivery extends ChunkAddress {
   readonly lease: Pick<MessageLease, 'deliveries' | 'ack' | 'nak'>;
   /** Returns undefined if the tasks are no longer available. */
   read(): Promise<readonly WireTask[] | undefined>;
+  /** Deletes the tasks if they are in the object store. If they are needed again, their caller resends them. */
+  discard(): void;
 }
 
 /** Carries the messages between callers and machines over NATS. */
@@ -85,9 +87,9 @@ export class ChunkBroker {
     isWanted: () => boolean,
   ): Promise<() => void> {
     const subject = `${this.prefix}.tasks.${caller}.${chunk}.${isExclusive ? 'exclusive' : 'shared'}`;
-    const { body, release } = await this.fit(encodeEnvelope({ message: tasks }));
+    const { body, release } = await this.fit(encodeEnvelope({ message: tasks }), { isWanted });
     await this.connection.request('send tasks to', async (clients, isRetry) => {
-      if (!isWanted()) return;
+      if (!body || !isWanted()) return;
       if (isRetry) await this.stream.ensure(clients);
       await publish(clients, subject, body, `${caller}.${chunk}`);
     });
@@ -118,7 +120,9 @@ export class ChunkBroker {
         for (const lease of leases) {
           const address = addressOf(lease.subject);
           if (isUuid(address.caller) && Number.isSafeInteger(address.chunk)) {
-            receive({ ...address, lease, read: () => this.read(lease.data, SHAPES.tasks) });
+            const read = () => this.read<WireTask[]>(lease.data, SHAPES.tasks);
+            const discard = () => this.deleteObject(this.decode(lease.data, SHAPES.tasks).object);
+            receive({ ...address, lease, read, discard });
           } else {
             // Waiting for its caller to answer would block a slot for `ackWait`.
             this.warnOfUnreadable('its subject names no caller');
@@ -131,16 +135,17 @@ export class ChunkBroker {
 
   /**
    * Sends a report. `not connected` means that the server knows no such caller. A caller may take any time to download
-   * a large report, so that is kept, and offered again while it `isWanted`.
+   * a large report, so that is kept, and offered again while it is wanted.
    */
   async report(
     caller: string,
     report: MachineReport,
-    isWanted: () => boolean,
+    sender: Sender,
   ): Promise<CallerReply | 'not connected' | 'no answer'> {
     const { nc } = this.clients as Clients;
     const encoded = encodeEnvelope({ message: report });
-    const { body, release } = await this.fit(encoded);
+    const { body, release } = await this.fit(encoded, sender);
+    if (!body) return 'no answer';
     const send = () => nc.request(`${this.prefix}.reports.${caller}`, body, { timeout: timeoutFor(encoded.length) });
     try {
       for (;;) {
@@ -149,7 +154,7 @@ export class ChunkBroker {
           return this.decode<CallerReply>(data, SHAPES.reply).message ?? 'no answer';
         } catch (error) {
           if ((error as { isNoResponders?(): boolean }).isNoResponders?.()) return 'not connected';
-          if (body === encoded || (error as Error).name !== 'TimeoutError' || !isWanted()) return 'no answer';
+          if (body === encoded || (error as Error).name !== 'TimeoutError' || !sender.isWanted()) return 'no answer';
         }
       }
     } finally {
@@ -212,11 +217,19 @@ export class ChunkBroker {
     return new ConnectionError(message, { cause });
   }
 
-  /** Replaces a body that is too large with a reference. Its sender deletes the object by calling `release`. */
-  private async fit(body: Uint8Array): Promise<{ body: Uint8Array; release(): void }> {
+  /**
+   * Replaces a body that is too large with a reference. Its sender deletes the object by calling `release`. There is no
+   * body if the sender has stopped waiting for the server.
+   */
+  private async fit(body: Uint8Array, sender: Sender): Promise<{ body?: Uint8Array; release(): void }> {
     if (body.length <= this.maxBodyBytes) return { body, release: noop };
-    const object = await this.large.put(body);
-    return { body: encodeEnvelope({ object }), release: () => this.cleanUp(this.large.delete(object)) };
+    const object = await this.large.put(body, sender);
+    if (object === undefined) return { release: noop };
+    return { body: encodeEnvelope({ object }), release: () => this.deleteObject(object) };
+  }
+
+  private deleteObject(name: string | undefined): void {
+    if (name !== undefined) this.cleanUp(this.large.delete(this.clients as Clients, name));
   }
 
   private async read<M>(body: Uint8Array, fits: Shape): Promise<M | undefined> {
