@@ -46,3 +46,32 @@ test('an Angular app with zone.js shows results from a plain field, and is stabl
   }
   expect(errors).toEqual([]);
 });
+
+test('an NgRx effect loads the pool lazily, outlives failed tasks and cancels outdated ones', async () => {
+  const { page, errors } = await openApp('--configuration', 'ngrx');
+  const shown = () => page.locator('output').textContent();
+  const hasLoadedPool = () =>
+    page.evaluate(async () => {
+      const files = performance.getEntriesByType('resource').filter(({ name }) => name.endsWith('.js'));
+      const scripts = await Promise.all(files.map(async ({ name }) => (await fetch(name)).text()));
+      return scripts.some((script) => script.includes('maxQueue'));
+    });
+  await expect.poll(shown).toBe('Enter a limit');
+  expect(await hasLoadedPool()).toBe(false);
+
+  // NgRx resubscribes to an effect after each of its first ten errors.
+  for (let round = 0; round < 12; round++) {
+    await page.locator('input').fill('-1');
+    await expect.poll(shown).toMatch(/^Failed: .*the limit must not be negative/);
+    await page.locator('input').fill('100');
+    await expect.poll(shown).toBe('25 primes');
+  }
+  expect(await hasLoadedPool()).toBe(true);
+
+  // This task would occupy the only worker for years.
+  await page.locator('input').fill('1000000000000');
+  await expect.poll(shown).toBe('Counting');
+  await page.locator('input').fill('1000');
+  await expect.poll(shown).toBe('168 primes');
+  expect(errors).toEqual([]);
+});

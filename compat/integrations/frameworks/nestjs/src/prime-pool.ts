@@ -9,10 +9,10 @@ const worker: WorkerOf<typeof import('./primes.worker.js')> = new URL(
 
 @Injectable()
 export class PrimePool implements OnApplicationShutdown {
-  private readonly pool = createPool(worker);
+  private readonly pool = createPool(worker, { maxQueue: 100 });
 
-  countBelow(limit: number): Promise<number> {
-    return this.pool.run(limit);
+  countBelow(limit: number): Observable<number> {
+    return this.pool.run$(limit);
   }
 
   countBelowEach(limits: Iterable<number>): Observable<number> {
