@@ -12,9 +12,11 @@ const compute: Record<string, (a: number, b: number) => number> = {
 
 const run = async (...args: string[]) => {
   const { code, stdout, stderr } = await runExample('examples/poor-mans-pool/main.js', '--fast', ...args);
-  const [results = '', collected = ''] = stdout.split('\n\n');
+  const [lines = '', collected = ''] = stdout.split('\n\n');
   const [heading = '', list = ''] = collected.trimEnd().split('\n');
-  return { code, stderr, results: results.split('\n'), heading, list: list.split(', ') };
+  const quorums = lines.split('\n').filter((line) => line.startsWith('quorum: '));
+  const results = lines.split('\n').filter((line) => !line.startsWith('quorum: '));
+  return { code, stderr, results, quorums, heading, list: list.split(', ') };
 };
 
 describe("poor man's pool", () => {
@@ -33,6 +35,12 @@ describe("poor man's pool", () => {
     expect([...list].sort()).toEqual([...printed].sort());
     expect(stderr).toBe('');
     expect(code).toBe(0);
+  });
+
+  test('prints the states of the quorum until all members have stopped', async () => {
+    const { quorums } = await run('--seed', '7', '--workers', '1');
+    expect(quorums).toContainEqual(expect.stringContaining('worker-1 busy'));
+    expect(quorums.at(-1)).toBe('quorum: worker-1 stopped, scheduler-1 stopped (all stopped)');
   });
 
   test('produces the same tasks and results for the same seed, regardless of the workers', async () => {

@@ -1,4 +1,5 @@
-// The demo of the original pool: random calculations that take up to three seconds. The controller prints and keeps each result.
+// The demo of the original pool: random calculations that take up to three seconds. The controller prints
+// and keeps each result, and prints the states of the quorum whenever one changes.
 //   node build/examples/poor-mans-pool/main.js [--seed N] [--workers N] [--fast]
 import { parseArgs } from 'node:util';
 import { type WorkerOf, workerPool } from 'rearguard';
@@ -35,6 +36,13 @@ const pool$ = workerPool({
     console.log(`result: ${describe(answer)}, took time: ~${secs.format(answer.task.secs)}secs`);
     return answer;
   },
+});
+
+// The original pool polled a shared dictionary for these states. Here, each change is emitted.
+pool$.quorum$.subscribe(({ members, allStopped }) => {
+  if (members.length === 0) return;
+  const states = members.map(({ id, state }) => `${id} ${state}`).join(', ');
+  console.log(`quorum: ${states}${allStopped ? ' (all stopped)' : ''}`);
 });
 
 const answers = await lastValueFrom(pool$.pipe(toArray()));
