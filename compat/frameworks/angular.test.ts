@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { preview } from 'vite';
 import { expect, onTestFinished, test } from 'vitest';
@@ -20,11 +21,16 @@ async function openApp(...buildArgs: string[]) {
   const errors: Error[] = [];
   page.on('pageerror', (error) => errors.push(error));
   await page.goto(`http://127.0.0.1:${(server.httpServer.address() as { port: number }).port}/`);
-  return { page, errors };
+  return { page, errors, output: join(folder, 'dist/app/browser') };
 }
 
 test('an Angular app shows results as they arrive, and cancels its tasks when the component is destroyed', async () => {
-  const { page, errors } = await openApp();
+  const { page, errors, output } = await openApp();
+  // The page names its entry script and preloads what that imports. The pool is in a deferred chunk.
+  const initial = readFileSync(join(output, 'index.html'), 'utf8').match(/[\w-]+\.js/g) ?? [];
+  expect(initial).toContain('main.js');
+  expect(initial.filter((name) => readFileSync(join(output, name), 'utf8').includes('WorkerLostError'))).toEqual([]);
+
   const results = page.getByRole('listitem');
   await expect.poll(() => results.allTextContents()).toContain('9592 primes below 100000');
   await expect.poll(() => results.count()).toBeGreaterThan(3);

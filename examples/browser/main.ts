@@ -5,7 +5,7 @@ import { listenToGestures } from './gestures.js';
 import { Log } from './log.js';
 import { MemberList } from './member-list.js';
 import { Picture } from './picture.js';
-import { Session } from './session.js';
+import type { Session } from './session.js';
 import type { Point, View } from './tiles.js';
 
 /** The minimum interval between redraws while the view is moving. */
@@ -20,12 +20,23 @@ const members = new MemberList(byId('members'), byId('summary'));
 const log = new Log(byId('log'));
 let pointer: Point | undefined;
 const middle = (): Point => ({ x: canvas.width / 2, y: canvas.height / 2 });
-const start = (): Session => new Session(picture, members, log, () => pointer ?? middle());
 
 picture.fit();
 picture.view = home();
-let session = start();
+let session: Session | undefined;
 let isSettling = false;
+
+// The import is dynamic, so that the pool is not part of the page's initial bundle.
+const loading = import('./session.js');
+
+/** Starts a pool and draws the current view. */
+async function start(): Promise<void> {
+  const { Session } = await loading;
+  session?.close();
+  session = new Session(picture, members, log, () => pointer ?? middle());
+  // Otherwise, the view is drawn when it has settled.
+  if (!isSettling) session.draw();
+}
 
 function look(view: View): void {
   picture.look(view);
@@ -34,7 +45,7 @@ function look(view: View): void {
   isSettling = true;
   setTimeout(() => {
     isSettling = false;
-    session.draw();
+    session?.draw();
   }, SETTLE_MS);
 }
 
@@ -70,6 +81,7 @@ function allow(isOn: boolean): void {
 }
 
 function togglePause(): void {
+  if (!session) return;
   session.pause();
   buttons.pause.setAttribute('aria-pressed', `${session.isPaused}`);
   label(buttons.pause, session.isPaused ? 'Resume' : 'Pause');
@@ -77,15 +89,13 @@ function togglePause(): void {
 }
 
 async function drainOrStart(): Promise<void> {
-  if (phase === 'draining') return;
+  if (!session || phase === 'draining') return;
   if (phase === 'drained') {
-    session.close();
-    session = start();
     phase = 'running';
     allow(true);
     label(buttons.drain, 'Drain');
     log.note('started again');
-    return session.draw();
+    return start();
   }
   phase = 'draining';
   if (session.isPaused) togglePause();
@@ -97,8 +107,8 @@ async function drainOrStart(): Promise<void> {
 }
 
 const actions: Record<string, () => unknown> = {
-  k: () => session.kill(),
-  p: () => session.poison(),
+  k: () => session?.kill(),
+  p: () => session?.poison(),
   h: togglePause,
   d: drainOrStart,
 };
@@ -111,3 +121,5 @@ addEventListener('keydown', (event) => {
   if (phase !== 'running' && event.key !== 'd') return;
   void actions[event.key.toLowerCase()]?.();
 });
+
+start().catch((error: Error) => log.note(`the pool could not be loaded: ${error.message}`, 'bad'));

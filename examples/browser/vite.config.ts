@@ -10,5 +10,7 @@ export default defineConfig({
   base: './',
   server: { headers },
   preview: { headers },
+  // Vite does not scan workers for dependencies by default, and reloads the page when it discovers one.
+  optimizeDeps: { entries: ['index.html', '*.worker.ts'] },
   build: { outDir: '../../build/demo', emptyOutDir: true },
 });

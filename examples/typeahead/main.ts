@@ -1,27 +1,12 @@
-import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
-import { catchError, distinctUntilChanged, fromEvent, map, of, scan, startWith, switchMap } from 'rxjs';
-import { addShard, NEW_SEARCH, tasksFor } from './search.js';
-import type solver from './search.worker.js';
+import { catchError, distinctUntilChanged, from, fromEvent, map, of, startWith, switchMap } from 'rxjs';
 import { input, render, renderPoolStatus } from './view.js';
 
-const worker: WorkerOf<typeof solver> = () =>
-  new Worker(new URL('./search.worker.ts', import.meta.url), { type: 'module' });
+// The import is dynamic, so that the pool is not part of the page's initial bundle.
+const loaded$ = from(import('./pool.js'));
 
-// The pool outlives the searches, so the workers index the data only once. Each has its own copy, hence the cap.
-// In a component, call `pool.terminate()` when it is destroyed.
-const pool = createPool(worker, {
-  size: Math.min(navigator.hardwareConcurrency, 4),
-  // A worker that stays busy with a cancelled task is replaced. Indexing again is expensive, so wait longer than usual.
-  gracePeriod: 2_000,
-});
-
-/** Emits the best matches so far after each shard. Unsubscribing cancels the remaining shards. */
-function search(query: string) {
-  // With `ordered`, equally good matches are ranked the same way every time.
-  return pullFrom(tasksFor(query)).pipe(
-    solveWith(pool, { ordered: true }),
-    scan(addShard, NEW_SEARCH),
-    startWith(NEW_SEARCH),
+function matchesFor(query: string) {
+  return loaded$.pipe(
+    switchMap(({ search }) => search(query)),
     catchError((error: Error) => of(error)),
   );
 }
@@ -31,8 +16,8 @@ fromEvent(input, 'input')
     startWith(null),
     map(() => input.value.trim()),
     distinctUntilChanged(),
-    switchMap((query) => (query ? search(query) : of(null))),
+    switchMap((query) => (query ? matchesFor(query) : of(null))),
   )
   .subscribe(render);
 
-pool.status$.subscribe(renderPoolStatus);
+loaded$.pipe(switchMap(({ pool }) => pool.status$)).subscribe(renderPoolStatus);

@@ -99,13 +99,14 @@ export async function serveExample(name: string, outDir: string, { isolated } = 
   return { url: urlOf(server.httpServer.address(), { isolated }), warnings, close: () => server.close() };
 }
 
-/** Serves an example page from a dev server. */
+/** Serves an example page from a dev server that reloads it when necessary, as `vite` does. */
 export async function serveExampleDev(name: string): Promise<Served> {
   const warnings: string[] = [];
   const cacheDir = join(ROOT, 'build/browser/cache', name);
   // Simulates a first start.
   rmSync(cacheDir, { recursive: true, force: true });
-  const server = await createServer({ ...exampleConfig(join(ROOT, name), warnings), cacheDir });
+  const config = exampleConfig(join(ROOT, name), warnings);
+  const server = await createServer({ ...config, cacheDir, server: { ...config.server, hmr: true } });
   await server.listen();
   return { url: urlOf(server.httpServer?.address(), { isolated: true }), warnings, close: () => server.close() };
 }

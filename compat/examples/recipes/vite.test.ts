@@ -13,7 +13,7 @@ test('Vite bundles the app and its worker, and nothing of Node with them', async
   expect(code).toBe(0);
   const scripts = readdirSync(join(outDir, 'assets')).filter((name) => name.endsWith('.js'));
   const names = scripts.map((name) => name.replace(/-[\w-]{8}\.js$/, '')).sort();
-  expect(names).toEqual(['eager-inline', 'index', 'primes.worker']);
+  expect(names).toEqual(['eager-inline', 'index', 'primes', 'primes.worker']);
   for (const name of scripts)
     expect(readFileSync(join(outDir, 'assets', name), 'utf8')).not.toMatch(/["']node:|__vite-browser-external/);
 });

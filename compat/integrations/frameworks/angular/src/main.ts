@@ -1,22 +1,18 @@
-import { Component, inject, signal } from '@angular/core';
+import { Component } from '@angular/core';
 import { bootstrapApplication } from '@angular/platform-browser';
-import { PrimeList } from './prime-list';
-import { PrimePool } from './prime-pool';
+import { PrimePage } from './prime-page';
 
 @Component({
   selector: 'app-root',
-  imports: [PrimeList],
+  imports: [PrimePage],
   template: `
-    <button (click)="open.set(!open())">{{ open() ? 'Close' : 'Open' }} the list</button>
-    <p>{{ pool.status().done }} tasks done, {{ pool.status().inFlight }} running</p>
-    @if (open()) {
-      <app-prime-list />
+    @defer {
+      <app-prime-page />
+    } @placeholder {
+      <span>Loading…</span>
     }
   `,
 })
-class App {
-  protected readonly pool = inject(PrimePool);
-  protected readonly open = signal(true);
-}
+class App {}
 
 bootstrapApplication(App);
