@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { AttemptObserver, type RunEvents, type TimedAttempt } from '../../../src/addons/report/attempts.js';
@@ -203,11 +203,12 @@ describe('the location of an error', () => {
   const PACKAGE = 'parse (/app/node_modules/yaml/index.js:1:2)';
 
   it.each([
-    ['a function', ['solve (file:///app/a.mjs:3:4)', POOL], '/app/a.mjs:3:4'],
-    ['an anonymous function', ['async file:///app/a%20b.mjs?v=1:3:4'], '/app/a b.mjs:3:4'],
+    ['a function', [`solve (${pathToFileURL('/app/a.mjs')}:3:4)`, POOL], `${resolve('/app/a.mjs')}:3:4`],
+    ['an anonymous function', [`async ${pathToFileURL('/app/a b.mjs')}?v=1:3:4`], `${resolve('/app/a b.mjs')}:3:4`],
     ['CommonJS, with brackets in the path', ['Object.solve [as a] (/app (old)/a.cjs:3:4)'], '/app (old)/a.cjs:3:4'],
     ['the same without a name', ['/app (old)/a.cjs:3:4'], '/app (old)/a.cjs:3:4'],
     ['a Windows path', ['solve (C:\\app\\a.cjs:3:4)'], 'C:\\app\\a.cjs:3:4'],
+    ['a Windows path as Vite writes it', ['solve (C:/app/a.ts:3:4)'], 'C:/app/a.ts:3:4'],
     ['the working directory', [`${pathToFileURL('lib/a.mjs')}:3:4`], `${join('lib', 'a.mjs')}:3:4`],
     ['the caller of Node', ['JSON.parse (<anonymous>)', 'open (node:fs:1:2)', '/app/a.js:3:4'], '/app/a.js:3:4'],
     ['the caller of eval', ['eval (eval at f (/app/a.js:1:1), <anonymous>:1:1)', 'f (/app/a.js:3:4)'], '/app/a.js:3:4'],
