@@ -20,6 +20,7 @@ import { fromText, toText } from '../../src/addons/journal/values.js';
 import { Money, NoFunds, serializer } from '../fixtures/threads-js/money.mjs';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, fixture, latest } from '../support/pools.js';
+import { itOnPosix } from '../support/posix.js';
 import { start, temporaryFolder } from '../support/programs.js';
 import { waitFor } from '../support/wait-for.js';
 
@@ -235,7 +236,7 @@ describe('alongside threads.js', () => {
     expect([date, centsOf(money)]).toEqual([new Date(5), 2]);
   });
 
-  it('adds the extension, and loads TypeScript with the ts-node of the project', async () => {
+  itOnPosix('adds the extension, and loads TypeScript with the ts-node of the project', async () => {
     const folder = temporaryFolder();
     const register = join(folder, 'node_modules/ts-node/register');
     mkdirSync(register, { recursive: true });

@@ -24,6 +24,7 @@ import type { RunArguments } from '../../../src/addons/cli/run-arguments.js';
 import { printingJournal, taskIdentity } from '../../../src/addons/cli/run-journal.js';
 import { parseJson } from '../../../src/addons/task-json.js';
 import { folder } from '../../support/journaled.js';
+import { describeOnPosix, itOnPosix } from '../../support/posix.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 describe('reading lines', () => {
@@ -192,7 +193,7 @@ describe('JSON', () => {
 });
 
 describe('output files', () => {
-  describe('a file that a resumed run appends to', () => {
+  describeOnPosix('a file that a resumed run appends to', () => {
     /** A first run is killed when the file has `size` bytes. Then somebody adds `added`, and a second run writes `next`. */
     function resumed(size: number, added = '', next: string | Uint8Array = 'three\n'): string {
       const folder = temporaryFolder();
@@ -262,7 +263,7 @@ describe('output files', () => {
       expect(readFileSync(opened(WHOLE).path, 'utf8')).toBe(WHOLE);
     });
 
-    it('is reported as missing if it is deleted during the run', () => {
+    itOnPosix('is reported as missing if it is deleted during the run', () => {
       const { path, file } = opened('');
       rmSync(path);
       expect(() => file.finish()).toThrow('was changed during the run');

@@ -2,25 +2,29 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { type JournalRecord, readJournal } from 'rearguard/journal';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import { folder } from '../../support/journaled.js';
+import { itOnPosix } from '../../support/posix.js';
 
 const JOB = join(import.meta.dirname, '../../fixtures/poison-job.mjs');
 
-it('process isolation turns a task that kills its process into a stored failure, and the job completes', async () => {
-  const path = join(folder(), 'job.journal');
-  const run = (isolation: 'thread' | 'process') => {
-    const options = { path, count: 20, size: 1, special: { 7: { kills: true } }, isolation };
-    const child = spawn(process.execPath, [JOB, JSON.stringify(options)]);
-    onTestFinished(() => void child.kill('SIGKILL'));
-    return once(child, 'close');
-  };
-  expect(await run('thread')).toEqual([null, 'SIGKILL']);
-  expect(await run('process')).toEqual([0, null]);
+itOnPosix(
+  'process isolation turns a task that kills its process into a stored failure, and the job completes',
+  async () => {
+    const path = join(folder(), 'job.journal');
+    const run = (isolation: 'thread' | 'process') => {
+      const options = { path, count: 20, size: 1, special: { 7: { kills: true } }, isolation };
+      const child = spawn(process.execPath, [JOB, JSON.stringify(options)]);
+      onTestFinished(() => void child.kill('SIGKILL'));
+      return once(child, 'close');
+    };
+    expect(await run('thread')).toEqual([null, 'SIGKILL']);
+    expect(await run('process')).toEqual([0, null]);
 
-  const failed: JournalRecord[] = [];
-  for await (const record of readJournal(path)) if (record.status === 'failed') failed.push(record);
-  expect(failed).toMatchObject([{ number: 7, task: { n: 7, kills: true }, attempts: 3 }]);
-  expect(failed[0]?.history.at(-1)?.error).toMatchObject({ name: 'WorkerLostError', signal: 'SIGKILL' });
-  expect(await readJournal(path).summary()).toMatchObject({ done: 19, failed: 1, runs: 2 });
-}, 30_000);
+    const failed: JournalRecord[] = [];
+    for await (const record of readJournal(path)) if (record.status === 'failed') failed.push(record);
+    expect(failed).toMatchObject([{ number: 7, task: { n: 7, kills: true }, attempts: 3 }]);
+    expect(failed[0]?.history.at(-1)?.error).toMatchObject({ name: 'WorkerLostError', signal: 'SIGKILL' });
+    expect(await readJournal(path).summary()).toMatchObject({ done: 19, failed: 1, runs: 2 });
+  },
+);

@@ -16,6 +16,7 @@ import { gate, sharedCells } from '../../support/gate.js';
 import { openInline } from '../../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, closed, echoes, open, runPool, until, workersIn } from '../../support/pools.js';
+import { itOnPosix } from '../../support/posix.js';
 import { temporaryFolder } from '../../support/programs.js';
 import { solveOn } from '../../support/solve-on.js';
 
@@ -182,23 +183,26 @@ describe('a blocked main thread', () => {
 describe('a busy thread pool', () => {
   expectNothingLeftBehind();
 
-  it('startTimeout is extended while the libuv thread pool, which loads the worker files, is saturated', async () => {
-    // Each reader of a named pipe holds a thread until there is a writer.
-    const pipe = join(temporaryFolder(), 'pipe');
-    execFileSync('mkfifo', [pipe]);
-    const readers = Array.from({ length: 32 }, () => openFile(pipe, 'r'));
-    const startTimeout = 1_500;
-    const pool = open({ size: 1, startTimeout });
-    const result = pool.run({ do: 'echo', value: 1 });
-    const early = await Promise.race([result.catch((error: unknown) => error), after(2 * startTimeout, 'waits')]);
-    const writer = openSync(pipe, 'r+');
-    for (const reader of await Promise.all(readers)) await reader.close();
-    closeSync(writer);
+  itOnPosix(
+    'startTimeout is extended while the libuv thread pool, which loads the worker files, is saturated',
+    async () => {
+      // Each reader of a named pipe holds a thread until there is a writer.
+      const pipe = join(temporaryFolder(), 'pipe');
+      execFileSync('mkfifo', [pipe]);
+      const readers = Array.from({ length: 32 }, () => openFile(pipe, 'r'));
+      const startTimeout = 1_500;
+      const pool = open({ size: 1, startTimeout });
+      const result = pool.run({ do: 'echo', value: 1 });
+      const early = await Promise.race([result.catch((error: unknown) => error), after(2 * startTimeout, 'waits')]);
+      const writer = openSync(pipe, 'r+');
+      for (const reader of await Promise.all(readers)) await reader.close();
+      closeSync(writer);
 
-    expect(early).toBe('waits');
-    expect(await result).toBe(1);
-    expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
-  });
+      expect(early).toBe('waits');
+      expect(await result).toBe(1);
+      expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
+    },
+  );
 });
 
 describe('diagnostics channels', () => {

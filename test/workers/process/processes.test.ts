@@ -9,6 +9,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { gate, sharedCells } from '../../support/gate.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, anyWorker, closed, echoes, fixture, open, typedFixture, until } from '../../support/pools.js';
+import { describeOnPosix, itOnPosix } from '../../support/posix.js';
 import { start } from '../../support/programs.js';
 import { outcomesOn, solveAll, solveOn } from '../../support/solve-on.js';
 
@@ -32,7 +33,7 @@ describe('options', () => {
     expect(await closed(pool)).toMatchObject({ lostWorkers: 0 });
   });
 
-  it('reports that it cannot start because too many files are open', () => {
+  itOnPosix('reports that it cannot start because too many files are open', () => {
     const program = fileURLToPath(fixture('processes/no-descriptors.mjs'));
     const limited = spawnSync('sh', ['-c', 'ulimit -n 100; exec "$0" "$1"', process.execPath, program]);
     expect(String(limited.stdout)).toMatch(/^SpawnError .* EMFILE/);
@@ -67,7 +68,8 @@ describe('options', () => {
   /** The file that a worker process shares with its pool. */
   const LEASE_FILE = /^rearguard-[\da-f-]{36}$/;
 
-  it('leaves no file behind', async () => {
+  // Windows may list a deleted file until it is closed.
+  itOnPosix('leaves no file behind', async () => {
     const folders = [tmpdir(), '/dev/shm'].filter((folder) => existsSync(folder));
     const files = (): string[] => folders.flatMap((at) => readdirSync(at)).filter((name) => LEASE_FILE.test(name));
     const pool = open();
@@ -95,7 +97,7 @@ describe('the environment', () => {
     await pool.close();
   });
 
-  it('finishes its tasks when a signal reaches all processes of the terminal', async () => {
+  itOnPosix('finishes its tasks when a signal reaches all processes of the terminal', async () => {
     const file = fileURLToPath(fixture('processes/drains-processes.mjs'));
     const { folder } = sharedCells(2) as { folder: string };
     const program = spawn(process.execPath, [file, folder], { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
@@ -147,7 +149,7 @@ describe('a killed process', () => {
     ...how,
   });
 
-  it.each([
+  itOnPosix.each([
     [
       'a crash of native code',
       { do: 'kill', signal: 'SIGSEGV' },
@@ -220,7 +222,7 @@ describe('subprocesses', () => {
     return { port, started, ended: started.then((socket) => once(socket, 'close')) };
   }
 
-  describe.runIf(process.platform !== 'win32')('a command and its child end', () => {
+  describeOnPosix('a command and its child end', () => {
     it.each<[string, Command['next'], (pool: Pool<Command, void>, call: Promise<unknown>) => Promise<unknown>]>([
       ['when the pool is closed', 'return', (pool, call) => call.then(() => pool.close())],
       ['when their worker is forcibly terminated', 'block', (pool) => pool.terminate()],
@@ -252,22 +254,19 @@ describe('subprocesses', () => {
     });
   });
 
-  it.runIf(process.platform !== 'win32')(
-    'a signal to the terminal reaches neither a worker nor its command',
-    async () => {
-      const { port, started } = await listen();
-      const program = `
+  itOnPosix('a signal to the terminal reaches neither a worker nor its command', async () => {
+    const { port, started } = await listen();
+    const program = `
     import { createPool } from 'rearguard';
     const pool = createPool(new URL('${fixture('processes/spawns-children.worker.mjs')}'), { size: 1, isolation: 'process' });
     for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => undefined);
     console.log(await pool.run({ do: 'signalled', port: '${port}' }));
     await pool.close();`;
-      const child = spawn(process.execPath, ['--input-type=module', '-e', program], { detached: true });
-      const printed = child.stdout.toArray();
-      const socket = await started;
-      for (const signal of ['SIGINT', 'SIGHUP']) process.kill(-(child.pid as number), signal);
-      socket.end('done');
-      expect((await printed).join('')).toBe('done\n');
-    },
-  );
+    const child = spawn(process.execPath, ['--input-type=module', '-e', program], { detached: true });
+    const printed = child.stdout.toArray();
+    const socket = await started;
+    for (const signal of ['SIGINT', 'SIGHUP']) process.kill(-(child.pid as number), signal);
+    socket.end('done');
+    expect((await printed).join('')).toBe('done\n');
+  });
 });

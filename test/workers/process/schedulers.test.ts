@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { inlineSolver, runInline } from '../../support/inline-pool.js';
 import { describeOnProcesses } from '../../support/isolation.js';
 import { fixture, report, type TestTask, until } from '../../support/pools.js';
+import { itOnPosix } from '../../support/posix.js';
 
 describeOnProcesses('scheduler/from-thread');
 
@@ -19,7 +20,7 @@ describe('fromProcess', () => {
     expect(() => process.kill(pid as number, 0)).toThrow('ESRCH');
   });
 
-  it('errors the run after the received tasks if the process is killed', async () => {
+  itOnPosix('errors the run after the received tasks if the process is killed', async () => {
     let isKilled = false;
     const { results, failure, status, quorum } = await runInline(fromProcess<TestTask>(url, { kind: 'pid' }), {
       processResult(pid) {
