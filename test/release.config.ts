@@ -30,6 +30,7 @@ export default defineConfig({
       compatProject('brokers'),
       compatProject('clients'),
       compatProject('errors'),
+      compatProject('windows'),
       sourceProject('nats-newest', {
         include: ['test/addons/nats/{chaos,permissions,queue}.e2e.test.ts'],
         env: { NATS_SERVER_BIN: CACHED_NEWEST },

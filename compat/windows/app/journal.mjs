@@ -1,0 +1,15 @@
+// Prints the results of a job with a journal, and kills itself at one of them: node journal.mjs [RESULT]
+import { writeSync } from 'node:fs';
+import { workerPool } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
+
+workerPool({
+  scheduler: Array.from({ length: 10 }, (_, n) => ({ n, log: 'ran' })),
+  worker: new URL('./square.worker.mjs', import.meta.url),
+  size: 1,
+  ordered: true,
+  journal: fileJournal('job.journal', { id: ({ n }) => String(n), syncInterval: 'always' }),
+}).subscribe((square) => {
+  writeSync(1, `${square}\n`);
+  if (String(square) === process.argv[2]) process.kill(process.pid, 'SIGKILL');
+});
