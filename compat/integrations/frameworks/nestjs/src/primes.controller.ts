@@ -1,16 +1,14 @@
-import type { ServerResponse } from 'node:http';
 import {
   Controller,
   Get,
   type MessageEvent,
   Param,
   ParseIntPipe,
-  Res,
   ServiceUnavailableException,
   Sse,
 } from '@nestjs/common';
 import { QueueFullError } from 'rearguard';
-import { catchError, defaultIfEmpty, fromEvent, map, type Observable, takeUntil } from 'rxjs';
+import { catchError, map, type Observable } from 'rxjs';
 import { PrimePool } from './prime-pool.js';
 
 @Controller('primes')
@@ -18,18 +16,12 @@ export class PrimesController {
   constructor(private readonly pool: PrimePool) {}
 
   @Get('below/:limit')
-  below(
-    @Param('limit', ParseIntPipe) limit: number,
-    @Res({ passthrough: true }) response: ServerResponse,
-  ): Observable<{ primes: number } | null> {
+  below(@Param('limit', ParseIntPipe) limit: number): Observable<{ primes: number }> {
     return this.pool.countBelow(limit).pipe(
       map((primes) => ({ primes })),
       catchError((error) => {
         throw error instanceof QueueFullError ? new ServiceUnavailableException() : error;
       }),
-      // Cancel the task if the client disconnects. Nest needs a value even then.
-      takeUntil(fromEvent(response, 'close')),
-      defaultIfEmpty(null),
     );
   }
 
