@@ -156,6 +156,16 @@ describe('the display', () => {
     expect(to.written.join('')).not.toContain('\u001b[?25l');
   });
 
+  it('announces a drain only after the call that began it, which cancels the waiting tasks', async () => {
+    const to = terminal(80);
+    const { status$, progress } = shown(to);
+    status$.next({ ...RUNNING, phase: 'draining', closing: true });
+    expect(to.text()).not.toContain('draining');
+    await undefined;
+    expect(to.text()).toContain('draining');
+    progress.end();
+  });
+
   it('does not count cancelled tasks as done', async () => {
     const to = terminal(80);
     const { status$ } = shown(to);
