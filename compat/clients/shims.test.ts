@@ -67,8 +67,14 @@ function stable(key: string, value: unknown): unknown {
   return Array.isArray(value) ? value.sort((a, b) => a.fullTitle.localeCompare(b.fullTitle)) : value;
 }
 
+/** The pool's warning of a lost worker, with the hint that Node adds to the first warning. */
+const LOSS_WARNING = /^\(node:\d+\) RearguardWarning: a worker was lost.*\n\(Use `node --trace-warnings.*\n/m;
+
 /** Runs a client in a new folder. Returns its output, the files that it wrote, and the pool's activity. */
-async function run(args: readonly string[], env = {}): Promise<{ output: object; events: string[] }> {
+async function run(
+  args: readonly string[],
+  env = {},
+): Promise<{ output: object; events: string[]; hasWarned: boolean }> {
   const home = newProject(APP);
   mkdirSync(join(home, 'src'));
   for (const [name, text] of Object.entries(TYPESCRIPT)) writeFileSync(join(home, 'src', name), text);
@@ -80,7 +86,13 @@ async function run(args: readonly string[], env = {}): Promise<{ output: object;
     return [name, name === 'tests.json' ? JSON.parse(text, stable) : text];
   });
   return {
-    output: { code, stdout: plain(stdout), stderr: plain(stderr), files: Object.fromEntries(files) },
+    output: {
+      code,
+      stdout: plain(stdout),
+      stderr: plain(stderr.replace(LOSS_WARNING, '')),
+      files: Object.fromEntries(files),
+    },
+    hasWarned: LOSS_WARNING.test(stderr),
     events: existsSync(join(home, 'events')) ? read('events').trim().split('\n') : [],
   };
 }
@@ -92,8 +104,11 @@ describe.each(CLIENTS)('$name', ({ pool, args, expected, tasks }) => {
     const alone = await run(args);
     expect(alone.output).toMatchObject(expected);
     for (const lost of [0, 1]) {
-      const { output, events } = await run(['-r', './watch.cjs', '-r', shim, ...args], { KILL: lost ? 'yes' : '' });
+      const { output, events, hasWarned } = await run(['-r', './watch.cjs', '-r', shim, ...args], {
+        KILL: lost ? 'yes' : '',
+      });
       expect(output).toEqual(alone.output);
+      expect(hasWarned).toBe(lost > 0);
       const count = (name: string): number => events.filter((event) => event === name).length;
       expect({ done: count('task:end'), lost: count('worker:lost') }).toEqual({ done: tasks, lost });
     }
