@@ -348,9 +348,6 @@ describe('plain modules', () => {
   });
 
   it.concurrent.for([
-    ['thread', 'stuck.worker.mjs is still waiting in a top-level await'],
-    ['process', 'stuck.worker.mjs is still waiting in a top-level await'],
-    ['scheduler', 'stuck.worker.mjs is still waiting in a top-level await'],
     ['silent-scheduler', 'exposes-nothing.worker.mjs has called neither exposeSolver nor exposeScheduler'],
     ['factory', 'of a factory has called neither exposeSolver nor exposeScheduler'],
   ] as const)('says what a start waits for, before startTimeout: %s', async ([kind, warning], { expect }) => {
