@@ -13,10 +13,10 @@ export type {
   SolverStatus,
   WorkerStatus,
 } from '../../quorum/status.js';
+export type { ProgressScreen } from './progress-writer.js';
 export {
   type Progress,
   type ProgressOptions,
   showProgress,
   type Watchable,
 } from './show-progress.js';
-export type { ProgressScreen } from './surface.js';

@@ -4,7 +4,7 @@ import { createNatsQueue, remote, serve } from 'rearguard/nats';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { watchServer } from '../../../src/addons/nats/connect.js';
 import { checkServerVersion } from '../../../src/addons/nats/errors.js';
-import { paced } from '../../../src/addons/nats/pacing.js';
+import { paced } from '../../../src/addons/nats/send-backlog.js';
 import { pass } from '../../support/fake-time.js';
 import { warnings } from '../../support/warnings.js';
 

@@ -10,7 +10,7 @@ import { type Clients, JetStreamConnection } from '../connection.js';
 import { ConnectionError } from '../errors.js';
 import { FetchLoop, type MessageLease } from '../fetch-loop.js';
 import type { NatsOptions } from '../options.js';
-import { paced, timeoutFor } from '../pacing.js';
+import { paced, timeoutFor } from '../send-backlog.js';
 import { ensureConsumer, ManagedStream, maxBodyBytes, NANOS_PER_MS, publish } from '../streams.js';
 import { LargeMessages, type Sender } from './large-messages.js';
 import {
