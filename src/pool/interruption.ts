@@ -46,5 +46,24 @@ export function incompleteError(
 
 export const interruptionWarning = ({ message }: PoolClosedError): string =>
   `${message}. To handle this, set the onInterrupted option.`;
+
+/** Returns the error of an inner stream that was cut short, with its remedy. */
+export const innerStreamError = (error: PoolClosedError): PoolClosedError =>
+  new PoolClosedError(
+    `${error.message}. The stream lies inside an operator such as concatMap, merge or startWith, where a part could ` +
+      'pass for the whole. To let it complete instead, set the onInterrupted option',
+    { counts: error, cancelledTasks: error.cancelledTasks, ...('cause' in error && { cause: error.cause }) },
+  );
+
+export const groupError = ({ description, cause }: EarlyEnd): PoolClosedError =>
+  new PoolClosedError(
+    `${description} before a group of groupBy had ended. For a graceful shutdown, use one stream with the key option`,
+    cause && { cause },
+  );
+
+export const discardWarning = (stopTimeout: number): string =>
+  `a pool is cancelling its waiting tasks, but the steps before it did not finish within ${stopTimeout} ms ` +
+  "(stopTimeout). Their unfinished work is discarded. To wait for them, use waiting: 'finish'.";
+
 const formatCount = (count: number): string => count.toLocaleString('en-US');
 const formatTasks = (count: number): string => `${formatCount(count)} ${count === 1 ? 'task' : 'tasks'}`;

@@ -33,7 +33,7 @@ import { SOURCE, sourceFor } from './stream-definition.js';
  * it yields to the event loop. Both work in the virtual time of RxJS.
  *
  * **Graceful shutdown** When a pool downstream is drained or closed, it stops reading, emits what the source has already
- * fetched, and completes.
+ * fetched, and completes. An Observable counts as one source: it is unsubscribed from, with all of its operators.
  *
  * **Cancellation** Unsubscribing closes the source: its `return()` or teardown runs once.
  *
@@ -64,8 +64,9 @@ export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<N
     emitter.open(source.open);
     asapScheduler.schedule(() => emitter.start());
   });
+  // A loop reads the argument directly. In a scheduler thread, that still counts as one source.
   if (options === undefined && scheduler instanceof PausableObservable)
-    values$[Symbol.asyncIterator] = () => scheduler[Symbol.asyncIterator]();
+    values$[Symbol.asyncIterator] = () => Object.assign(scheduler[Symbol.asyncIterator](), { pipeControl: undefined });
   return Object.defineProperty(values$, SOURCE, { value: source });
 }
 

@@ -1,5 +1,10 @@
 // The interface between the runtime of a scheduler and what reads its tasks from an iterator or an Observable.
 
+import type { Supplier } from '../backpressure/types.js';
+
+/** A scheduler that is an Observable, as far as a graceful shutdown needs it. */
+export type Pipe = Pick<Supplier, 'stopHead' | 'hasUnreadInput'>;
+
 /** Reads the tasks of a scheduler as credits allow. */
 export interface TaskReader {
   /** Called once the pool was told that the scheduler is ready. */
