@@ -1,16 +1,19 @@
-import { EventEmitter, on } from 'node:events';
+import { EventEmitter, on, once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { PassThrough, Readable } from 'node:stream';
+import { Duplex, PassThrough, Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import {
   createPool,
   fromDemand,
   fromThread,
+  mapAsync,
   OptionError,
   type PoolClosedError,
   pullFrom,
   type Scheduler,
   SourceError,
+  solveWith,
   type WorkerPoolOptions,
   workerPool,
 } from 'rearguard';
@@ -24,9 +27,11 @@ import {
   concatWith,
   from,
   lastValueFrom,
+  map,
   NEVER,
   Observable,
   range,
+  share,
   take,
   toArray,
 } from 'rxjs';
@@ -265,6 +270,192 @@ describe('a scheduler function', () => {
     );
     await settle();
     expect(warnings).not.toHaveBeenCalled();
+  });
+});
+
+describe('an error during a drain', () => {
+  const aborted = (signal: AbortSignal) =>
+    new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(new Error('canceled'))));
+  async function* polling(_: number, signal: AbortSignal) {
+    yield 1;
+    await aborted(signal);
+  }
+  async function* cleaningUp(_: number, signal: AbortSignal) {
+    try {
+      for (;;) yield await wait(100).then(() => 1);
+    } finally {
+      await wait(1).then(() => signal.aborted && JSON.parse(''));
+    }
+  }
+  const piped = (scheduler: Scheduler<number>) => pullFrom(scheduler).pipe(map((n) => n));
+  const drained = async (...given: Parameters<typeof startPool>) => {
+    const { pool$, run } = startPool(...given);
+    await vi.advanceTimersByTimeAsync(150);
+    pool$.drain();
+    await settle();
+    return run;
+  };
+
+  describe.each([
+    ['a read', polling],
+    ['a finally block', cleaningUp],
+  ])('is the answer to the signal if it comes from %s', (_, tasks) => {
+    it.each<[string, Scheduler<number>]>([
+      ['a pool', tasks],
+      ['a pipe', piped(tasks)],
+      ['a thread', fromThread(exposeScheduler(tasks), 0)],
+    ])('in %s', async (_, scheduler) => {
+      expect((await drained(scheduler)).ending).toBe('complete');
+      expect(warnings).not.toHaveBeenCalled();
+    });
+
+    it('with a journal, which does not take it for the end of the input', async () => {
+      vi.useRealTimers();
+      const journal = fileJournal(join(folder(), 'answered.db'));
+      const pool$ = workerPool({ scheduler: tasks, worker, size: 1, journal, onInterrupted: vi.fn() });
+      await lastValueFrom(pool$.pipe(map(() => pool$.drain())));
+      const rest$ = workerPool({ scheduler: (from: number) => [1, 1, 1, 7].slice(from), worker, size: 1, journal });
+      expect(await lastValueFrom(rest$)).toBe(7);
+    });
+  });
+
+  it('is the answer to the signal if it comes from a query of fromDemand', async () => {
+    const run = await drained((_, signal) => fromDemand((demand$) => demand$.pipe(concatMap(() => aborted(signal)))));
+    expect(run.ending).toBe('complete');
+  });
+
+  async function* unsignalled() {
+    await wait(200);
+    yield await Promise.reject(new DOMException('by another signal', 'AbortError'));
+  }
+
+  it.each<[string, Scheduler<number>]>([
+    ['a pool', unsignalled],
+    ['a pipe', piped(unsignalled)],
+    ['a thread', fromThread(exposeScheduler(unsignalled))],
+  ])('counts in %s if the scheduler has not taken the signal', async (_, scheduler) => {
+    expect((await drained(scheduler)).ending).toBeInstanceOf(SourceError);
+  });
+
+  it('counts if it came before the signal, and waits behind tasks', async () => {
+    const run = await drained((_from, _signal) => concat(range(100), Promise.reject(new Error('broken'))));
+    expect([run.values.length, run.ending]).toEqual([100, expect.any(SourceError)]);
+  });
+});
+
+describe('a duplex stream', () => {
+  function call(tasks: number[]) {
+    const answers: number[] = [];
+    const write = (answer: number, _: unknown, done: () => void) => void (answers.push(answer) && done());
+    const stream = new Duplex({ objectMode: true, read() {}, write });
+    for (const task of tasks) stream.push(task);
+    return { stream, answers, processResult: (n: number) => Number(stream.write(n)) };
+  }
+
+  it('takes answers after its input has ended', async () => {
+    vi.useRealTimers();
+    const server = createServer({ allowHalfOpen: true }, (socket) => {
+      const shouts$ = pullFrom<string>(socket.setEncoding('utf8')).pipe(
+        solveWith(inlineWorker((text: string) => text.toUpperCase())),
+        toArray(),
+      );
+      shouts$.subscribe((shouts) => socket.end(shouts.join('')));
+    }).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const client = connect((server.address() as AddressInfo).port, '127.0.0.1').end('hello');
+    const answer = (await client.toArray()).join('');
+    await once(server.close(), 'close');
+    expect(answer).toBe('HELLO');
+  });
+
+  it.each(['directly', 'in a pipe'])('takes answers after a drain, and closes when it is ended: %s', async (how) => {
+    vi.useRealTimers();
+    const { stream, answers, processResult } = call([...counted(30)]);
+    const dropped: number[] = [];
+    const tasks$ = pullFrom<number>(stream, { onDropped: (task) => dropped.push(task) });
+    const scheduler = how === 'directly' ? tasks$ : tasks$.pipe(map((n) => n));
+    const pool$ = workerPool({
+      scheduler,
+      worker: inlineWorker((n: number) => n),
+      size: 1,
+      queueCapacity: 2,
+      processResult,
+    });
+    await lastValueFrom(pool$.pipe(map(() => pool$.drain())));
+    stream.push(30);
+    expect([answers, dropped, stream.writable]).toEqual([[...counted(30)], [30], true]);
+    await once(stream.end(), 'close');
+  });
+
+  it('is destroyed by a cancellation', async () => {
+    const { stream } = call([1]);
+    await settle(startPool(stream).pool$.terminate());
+    expect(stream.destroyed).toBe(true);
+  });
+});
+
+describe('leaving a loop', () => {
+  let cursor: string;
+  const rowsUntil = (release: () => Promise<unknown>) =>
+    async function* () {
+      cursor = 'held';
+      try {
+        for (;;) yield await wait(1).then(() => 1);
+      } finally {
+        await release();
+        cursor = 'released';
+      }
+    };
+  const rows = rowsUntil(() => wait(200));
+  const same = (n: number) => n;
+  const leave = async (results$: Observable<number>) => {
+    for await (const _ of pullFrom(results$)) break;
+    return cursor;
+  };
+  const pooled = (tasks: Scheduler<number>) => workerPool({ scheduler: tasks, worker, size: 1 });
+
+  describe.each<[string, (tasks: typeof rows) => Observable<number>]>([
+    ['workerPool', pooled],
+    ['pullFrom', (tasks) => pullFrom(tasks)],
+    ['a pipe', (tasks) => pullFrom(tasks).pipe(map(same), mapAsync(same), solveWith(worker, { size: 1 }), map(same))],
+    ['share', (tasks) => pooled(tasks).pipe(share())],
+    ['an inner stream', (tasks) => pullFrom([1]).pipe(concatMap(() => pullFrom(tasks)))],
+    ['a generator of mapAsync', (tasks) => pullFrom([1]).pipe(mapAsync(tasks))],
+    ['a thread', (tasks) => pullFrom(fromThread(exposeScheduler(tasks))).pipe(map(same))],
+  ])('over %s', (_, resultsOf) => {
+    it('waits for the finally block of the scheduler', async () => {
+      await settle(expect(leave(resultsOf(rows))).resolves.toBe('released'));
+    });
+
+    it('throws what that block throws', async () => {
+      await settle(expect(leave(resultsOf(rowsUntil(async () => JSON.parse(''))))).rejects.toThrow('JSON'));
+      expect(warnings).not.toHaveBeenCalled();
+    });
+
+    it('warns and stops waiting after stopTimeout', async () => {
+      const left = leave(resultsOf(rowsUntil(() => new Promise(() => undefined))));
+      await settle(expect(left.then((state) => [state, warnings.mock.calls.length])).resolves.toEqual(['held', 1]));
+    });
+  });
+
+  it('over an open pool waits for the head of its pipe', async () => {
+    const pool = createPool(worker, { size: 1 });
+    await settle(expect(leave(pullFrom(rows).pipe(map(same), solveWith(pool)))).resolves.toBe('released'));
+    await settle(pool.close());
+  });
+
+  it('does not wait for a run that has another subscriber', async () => {
+    const pool$ = pooled(rows);
+    const other = pool$.subscribe();
+    await settle(expect(leave(pool$).finally(() => other.unsubscribe())).resolves.toBe('held'));
+    expect(warnings).not.toHaveBeenCalled();
+  });
+
+  it('through throw() rejects with its error after the cleanup', async () => {
+    const iterator = pooled(rows)[Symbol.asyncIterator]();
+    const thrown = iterator.next().then(() => iterator.throw?.('enough').catch((error) => [error, cursor]));
+    await settle(expect(thrown).resolves.toEqual(['enough', 'released']));
+    expect(await iterator.next()).toEqual({ done: true, value: undefined });
   });
 });
 
