@@ -24,9 +24,9 @@ const CODE_IMPORTS = {
 const OPEN_TO_ADDONS = ['options', 'platform', 'protocol'];
 const ADDON_API = '^src/addons/(pool-api|cli-and-testing-api)\\.ts$';
 
-/** Modules that every folder may use, and that use no folder themselves. The last two are `#development`. */
+/** Modules that every folder may use, and that use no folder themselves. Those in `platform` are the flags of a build. */
 const SHARED =
-  '^src/(collections|errors|interop|state-subject|task|timers|platform/development|platform/production)\\.ts$';
+  '^src/(collections|errors|interop|state-subject|task|timers|platform/(development|production|server|page))\\.ts$';
 const ENTRY_POINTS = '^src/(|solver/|addons/[^/]+/)index\\.ts$';
 
 const pathOf = (folder) => (folder === 'pool' ? '^src/(pool/|topology\\.ts$)' : `^src/${folder}/`);

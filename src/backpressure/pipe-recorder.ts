@@ -35,7 +35,7 @@ export class PipeRecorder {
       if (last) return last.operator.call(subscriber, this.record(last.source, step));
       if (output === this.consumer) return pipe$.subscribe(subscriber);
       // `merge(a$, b$)` is built as `of(a$, b$).pipe(mergeAll())`, and counts as one source.
-      if (subscribeToFirst(pipe$, subscriber) === 'list of sources') output.source = undefined;
+      if (emitsSources(pipe$, subscriber) && subscriber.closed) output.source = undefined;
     });
   }
 
@@ -51,8 +51,8 @@ export class PipeRecorder {
   }
 }
 
-/** Subscribes, and tells whether the Observable has emitted a source and completed before that call returned. */
-function subscribeToFirst<T>(first$: Observable<T>, subscriber: Subscriber<T>): 'list of sources' | 'source' {
+/** Subscribes, and tells whether the Observable has emitted a source before that call returned. */
+function emitsSources<T>(first$: Observable<T>, subscriber: Subscriber<T>): boolean {
   const { next } = subscriber;
   let hasEmittedSource = false;
   const inspect = (value: T): void => {
@@ -62,7 +62,7 @@ function subscribeToFirst<T>(first$: Observable<T>, subscriber: Subscriber<T>): 
   subscriber.next = inspect;
   first$.subscribe(subscriber);
   if (subscriber.next === inspect) subscriber.next = next;
-  return hasEmittedSource && subscriber.closed ? 'list of sources' : 'source';
+  return hasEmittedSource;
 }
 
 function isSource(value: unknown): boolean {

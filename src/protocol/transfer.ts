@@ -1,5 +1,6 @@
 // Transfer lists: the wrappers that attach one to a value, and posting a message with one.
 
+import { SERVER } from '#server';
 import type { TransferList } from '../task.js';
 
 // piscina and tinypool use global symbols, so their markers can be recognized without importing them.
@@ -48,7 +49,7 @@ export function unwrapForeignTransfer(
   if (typeof value !== 'object' || value === null) return undefined;
   try {
     // This runs for every task. Checking one fixed symbol per expression keeps V8's inline caches effective.
-    const pool = PISCINA in value ? 'Piscina' : TINYPOOL in value && 'Tinypool';
+    const pool = SERVER && (PISCINA in value ? 'Piscina' : TINYPOOL in value && 'Tinypool');
     if (!pool) return 'transferables' in value ? unwrapThreadsJs(value) : undefined;
     const read = (name: string) => Reflect.get(value, Symbol.for(`${pool}.${name}`));
     return { value: read('valueOf'), list: [read('transferable')].flat() };

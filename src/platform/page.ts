@@ -1,0 +1,3 @@
+// `#server` in browsers. See `server.ts`.
+
+export const SERVER: boolean = false;
