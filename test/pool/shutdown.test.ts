@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import stream, { PassThrough, Readable } from 'node:stream';
 import {
   createPool,
   type DeadLetter,
@@ -578,5 +579,43 @@ describe('a scheduler that ends its pool while it is being subscribed to', () =>
 
   it('has its tasks cancelled after terminate()', async () => {
     expect(await run('terminate')).toMatchObject({ values: [], ending: reason });
+  });
+});
+
+describe('a drain of a duplex whose writable side is its input', () => {
+  function* count() {
+    for (let n = 0; ; n++) yield n;
+  }
+  // The types of Node 20 lack this function.
+  const { compose } = stream as unknown as { compose(...steps: Readable[]): AsyncIterable<number> };
+  const step = () => new PassThrough({ objectMode: true });
+
+  it('completes, and destroys what compose has joined', async () => {
+    const rows = Readable.from(count());
+    const results$ = workerPool({
+      scheduler: compose(rows, step()),
+      worker: inlineWorker((n: number) => n),
+      size: 1,
+      onInterrupted: noop,
+    });
+    await results$.forEach(() => void results$.drain());
+    expect(rows.destroyed).toBe(true);
+  });
+});
+
+describe('a call of mapAsync whose stream is cut short', () => {
+  it('is not acknowledged, although onInterrupted lets it complete', async () => {
+    const folder = temporaryFolder();
+    const worker = inlineWorker((text: string) => text);
+    const journal = fileJournal(join(folder, 'files.journal'), { id: (file: string) => file });
+    const files = () => workerPool({ scheduler: ['a.csv'], worker, size: 1, journal });
+    const pool = createPool(worker, { size: 1 });
+    const rowsOf = (file: string) => concat(of(`first row of ${file}`), NEVER);
+
+    await files()
+      .pipe(mapAsync((file) => rowsOf(file).pipe(solveWith(pool, { onInterrupted: noop }))))
+      .forEach(() => void pool.close());
+
+    expect(await lastValueFrom(files().pipe(toArray()))).toEqual(['a.csv']);
   });
 });
