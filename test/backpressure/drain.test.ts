@@ -1,556 +1,602 @@
-// The rules of a graceful shutdown, as the guide lists them.
-import fc from 'fast-check';
-import { createPool, mapAsync, type Pool, PoolClosedError, pullFrom, solveWith, workerPool } from 'rearguard';
+// The five rules of a graceful shutdown, in the order of the guide. The fifth is in `scheduler/from-thread.test.ts`.
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { createPool, mapAsync, PoolClosedError, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import * as rx from 'rxjs';
 import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
-import { elapse, inFakeTime } from '../support/model/fake-time.js';
+import { elapse } from '../support/model/fake-time.js';
 import { collect, counted, fakeTimeForEach, settle } from '../support/pipes.js';
-import { runs, runsMs } from '../support/property-runs.js';
 import { spyOnWarnings } from '../support/warnings.js';
 
 type Numbers = rx.Observable<number>;
 type Step = rx.MonoTypeOperatorFunction<number>;
-type Flatten = <R>(project: (value: number) => rx.Observable<R>) => rx.OperatorFunction<number, R>;
 
 const taking = (ms: number) => (n: number) => elapse(ms).then(() => n);
 const numbers = (count: number) => [...counted(count)];
-const sorted = (values: readonly number[]) => values.toSorted((a, b) => a - b);
+const sorted = (values: readonly unknown[]) => (values as number[]).toSorted((a, b) => a - b);
 const worker = inlineWorker(taking(1));
 const SMALL = { size: 1, queueCapacity: 4 };
 /** Longer than the default `stopTimeout`. */
-const SLOW_MS = 7_000;
+const slow = taking(7_000);
+const endless = () => pullFrom(counted(Infinity));
+/** Emits its numbers at once, and stays open. */
+const open = (count: number) => rx.concat(rx.range(count), rx.NEVER);
+const batches: Step = rx.pipe(rx.bufferCount(7), rx.concatAll());
+async function* ticking(count = Infinity) {
+  for (const n of counted(count)) yield await taking(7)(n);
+}
 
 let warnings: MockInstance;
 beforeEach(() => {
   warnings = spyOnWarnings();
 });
+const warned = () => warnings.mock.calls.map(([message]) => String(message));
+fakeTimeForEach();
 
-describe('a job over files of lines that is stopped at any point', () => {
-  const LINES = 30;
-  const linesOf = (file: number) => numbers(LINES).map((line) => file * LINES + line);
-
-  interface Job {
-    /** Reads the lines of a file on demand. */
-    lines(file: number): Numbers;
-    /** Reads all lines of a file at once. */
-    page(file: number): number[];
-    solve: Step;
-    flatten: Flatten;
-  }
-
-  const HEADS = {
-    pullFrom: (files$) => files$,
-    'merged with an interval': (files$) => rx.merge(files$, rx.interval(3000).pipe(rx.ignoreElements())),
-    'followed by silence': (files$) => files$.pipe(rx.concatWith(rx.NEVER)),
-    repeated: (files$) => files$.pipe(rx.repeat({ delay: 1e8 })),
-    shared: (files$) => files$.pipe(rx.share()),
-    'shared after defer': (files$) => rx.defer(() => files$).pipe(rx.share()),
-    'with a notifier': (files$) => files$.pipe(rx.takeUntil(new rx.Subject())),
-  } satisfies Record<string, Step>;
-
-  const STEPS = {
-    concatMap: (ms) => rx.concatMap(taking(ms)),
-    'concatMap of a timer': (ms) => rx.concatMap((n) => rx.timer(ms).pipe(rx.map(() => n))),
-    mapAsync: (ms) => mapAsync(taking(ms)),
-    observeOn: (ms) => rx.observeOn(rx.asyncScheduler, ms),
-    bufferCount: () => rx.pipe(rx.bufferCount(3), rx.concatAll()),
-    share: () => rx.share(),
-    connect: (ms) => rx.connect((shared$) => shared$.pipe(rx.concatMap(taking(ms)))),
-    'a custom operator': (ms) => (source$) =>
-      new rx.Observable((out) =>
-        source$.subscribe({
-          next: (n) => void elapse(ms).then(() => out.next(n)),
-          error: (error) => out.error(error),
-          complete: () => void elapse(ms).then(() => out.complete()),
-        }),
-      ),
-  } satisfies Record<string, (ms: number) => Step>;
-
-  const whole = rx.pipe(
-    rx.toArray<number>(),
-    rx.tap<number[]>((lines) => expect(lines).toHaveLength(LINES)),
-    rx.concatAll(),
+/** Closes a pool 100 ms after a pipeline has started, and returns what has happened a minute later. */
+async function closing<V>(
+  pipeline: (solve: Step, solveUnhandled: Step) => rx.Observable<V>,
+  waiting: 'finish' | 'cancel' = 'finish',
+) {
+  const pool = createPool(worker, SMALL);
+  const reports: PoolClosedError[] = [];
+  const run = collect(
+    pipeline(solveWith(pool, { onInterrupted: (error) => void reports.push(error) }), solveWith(pool)),
   );
-
-  /** Each turns files into solved lines, in order. These finish every file that was read. */
-  const FINISHING = {
-    'fetched pages': ({ page, solve }) =>
-      rx.pipe(
-        rx.concatMap(async (file: number) => page(file)),
-        rx.mergeAll(),
-        solve,
-      ),
-    'an aggregate before the pool': ({ flatten, lines, solve }) =>
-      rx.pipe(
-        flatten((file) => lines(file).pipe(whole)),
-        solve,
-      ),
-    'an aggregate of results': ({ flatten, lines, solve }) => flatten((file) => lines(file).pipe(solve, whole)),
-    'an aggregate of inner streams': ({ flatten, lines, solve }) =>
-      flatten((file) =>
-        lines(file).pipe(
-          rx.concatMap((line) => rx.of(line).pipe(solve)),
-          whole,
-        ),
-      ),
-    'a stream for each page': ({ flatten, page, solve }) => flatten((file) => rx.from(page(file)).pipe(solve)),
-  } satisfies Record<string, (job: Job) => Step>;
-
-  const SHAPES = {
-    ...FINISHING,
-    'an inner source': ({ flatten, lines, solve }) => rx.pipe(flatten(lines), solve),
-    'an inner source with batches': ({ flatten, lines, solve }) =>
-      rx.pipe(
-        flatten((file) => lines(file).pipe(rx.bufferCount(4), rx.concatAll())),
-        solve,
-      ),
-    'an inner stream': ({ flatten, lines, solve }) => flatten((file) => lines(file).pipe(solve, rx.map(Number))),
-  } satisfies Record<string, (job: Job) => Step>;
-
-  const FLATTEN: Record<'concatMap' | 'mapAsync', Flatten> = { concatMap: rx.concatMap, mapAsync };
-
-  const keyOf = <O extends object>(choices: O) => fc.constantFrom(...(Object.keys(choices) as (keyof O)[]));
-  const anyScenario = fc.record({
-    files: fc.integer({ min: 1, max: 5 }),
-    head: keyOf(HEADS),
-    steps: fc.array(fc.record({ name: keyOf(STEPS), ms: fc.constantFrom(1, 20, SLOW_MS) }), { maxLength: 2 }),
-    shape: keyOf(SHAPES),
-    flatten: keyOf(FLATTEN),
-    /** The pool is stopped this long after that line was read. */
-    stop: fc.record({ line: fc.nat(2 * LINES), ms: fc.constantFrom(0, 1, 10) }),
+  await vi.advanceTimersByTimeAsync(100);
+  const start = Date.now();
+  let closeMs = Infinity;
+  void pool.close({ waiting }).then(() => {
+    closeMs = Date.now() - start;
   });
-  type Scenario = typeof anyScenario extends fc.Arbitrary<infer S> ? S : never;
+  await settle();
+  const cancelled = reports.flatMap(({ cancelledTasks }) => cancelledTasks);
+  const result = { ...run, closeMs, cancelled, isReported: reports.length > 0 };
+  await settle(pool.terminate());
+  return result;
+}
 
-  /** Inner streams that no stage visibly feeds count as requests, which a closing pool rejects. */
-  function servesRequests({ head, steps, shape }: Scenario): boolean {
-    const names = steps.map(({ name }) => name);
-    const isMulticast = names.includes('share') || names.includes('connect');
-    const hidesStage =
-      head === 'shared after defer' ||
-      names.includes('a custom operator') ||
-      (head === 'merged with an interval' && isMulticast);
-    return hidesStage && /stream|results/.test(shape);
-  }
-  const scenario = anyScenario.filter((given) => !servesRequests(given));
+describe('closing acts like takeUntil at the start of the pipe', () => {
+  const HOLDING: [string, Step][] = [
+    ['bufferCount', rx.pipe(rx.bufferCount(1000), rx.concatAll())],
+    ['bufferTime', rx.pipe(rx.bufferTime(1e6), rx.concatAll())],
+    ['toArray', rx.pipe(rx.toArray(), rx.concatAll())],
+    ['concatMap', rx.concatMap(slow)],
+    ['mergeMap', rx.mergeMap(slow)],
+    ['mapAsync', mapAsync(slow)],
+    ['delay', rx.delay(7_000)],
+    [
+      'zipWith',
+      rx.pipe(
+        rx.zipWith(rx.interval(60)),
+        rx.map(([n]) => n),
+      ),
+    ],
+    ['concatMap before concatWith', rx.pipe(rx.concatMap(slow), rx.concatWith(rx.EMPTY))],
+    ['concatMap before startWith', rx.pipe(rx.concatMap(slow), rx.startWith(-1), rx.skip(1))],
+    ['concatMap before retry', rx.pipe(rx.concatMap(slow), rx.retry(2))],
+    ['concatMap between stages', rx.pipe(mapAsync(taking(1)), rx.concatMap(slow), mapAsync(taking(1)))],
+  ];
+  const FIRST: [string, () => Numbers][] = [
+    [
+      'a ReplaySubject',
+      () => {
+        const subject$ = new rx.ReplaySubject<number>();
+        for (const n of numbers(4)) subject$.next(n);
+        return subject$;
+      },
+    ],
+    ['pullFrom', () => pullFrom(open(4))],
+  ];
 
-  /** Runs the job beside an import that sends its first rows to the same pool, through a Subject. */
-  const run = (given: Scenario, stop: (pool: Pool<number, number>) => Promise<void>, handler: Step = rx.identity) =>
-    inFakeTime(async () => {
-      const pool = createPool(worker, SMALL);
-      const log = {
-        files: [] as number[],
-        lines: [] as number[],
-        saved: [] as number[],
-        reports: [] as PoolClosedError[],
-      };
-      const stopLine = given.stop.line % (LINES * Math.min(2, given.files));
-      const stopped = new rx.AsyncSubject<void>();
-      const read = (line: number): number => {
-        if (log.lines.push(line) === stopLine + 1)
-          rx.from(elapse(given.stop.ms).then(() => stop(pool))).subscribe(stopped);
-        return line;
-      };
-      function* files() {
-        // Three files fill the buffer of `bufferCount`, which an endless head would never flush.
-        for (const file of numbers(3 * given.files)) yield log.files.push(file) - 1;
-      }
-      function* lines(file: number) {
-        for (const line of linesOf(file)) yield read(line);
-      }
-      const onInterrupted = (report: PoolClosedError) => void log.reports.push(report);
-      const job: Job = {
-        lines: (file) => pullFrom(lines(file)),
-        page: (file) => linesOf(file).map(read),
-        solve: rx.pipe(solveWith(pool, { ordered: true, onInterrupted }), handler),
-        flatten: FLATTEN[given.flatten],
-      };
-      const files$ = given.steps.reduce<Numbers>(
-        (source$, { name, ms }) => source$.pipe(STEPS[name](ms)),
-        HEADS[given.head](pullFrom(files)),
-      );
+  describe.each(FIRST)('after %s', (_, first) => {
+    it.each(HOLDING)('%s finishes by itself, with no deadline', async (_, step) => {
+      const run = await closing((solve) => first().pipe(step, solve));
+      expect(run).toMatchObject({ values: numbers(4), ending: 'complete', isReported: true, cancelled: [] });
+    });
+  });
 
-      const bus$ = new rx.Subject<number>();
-      collect(bus$.pipe(solveWith(pool, { onInterrupted() {} })));
-      const preview = rx.tap((row: number) => row < 3 && bus$.next(row));
-      const imported = rx.lastValueFrom(pullFrom(counted(10)).pipe(mapAsync(taking(2000)), preview, rx.count()));
+  it('pullFrom stops reading, and each value that it has read is solved', async () => {
+    const source = counted(Infinity);
+    const run = await closing((solve) => pullFrom(source).pipe(batches, rx.concatMap(taking(3)), solve, batches));
+    expect([run.values, run.ending, source.released]).toEqual([numbers(source.pulled), 'complete', 1]);
+    expect([warned(), vi.getTimerCount()]).toEqual([[], 0]);
+  });
 
-      const error = await files$
-        .pipe(SHAPES[given.shape](job))
-        .forEach((line) => void log.saved.push(line))
-        .catch((thrown) => thrown);
-      await rx.lastValueFrom(stopped);
-      expect(await imported).toBe(10);
-      expect(log.saved).toEqual(numbers(log.saved.length));
-      return { ...log, error };
+  it.each([1, 2, 3, 5, 8])('close() in the callback of result %i starts no read that is not solved', async (at) => {
+    const pool = createPool(worker, SMALL);
+    const source = counted(Infinity);
+    async function* rows() {
+      yield* source;
+    }
+    const close = rx.tap((n: number) => n === at && void pool.close());
+    const run = collect(pullFrom(rows).pipe(mapAsync(rx.identity), solveWith(pool, { onInterrupted() {} }), close));
+    await settle();
+    expect(run).toEqual({ values: numbers(source.pulled), ending: 'complete' });
+  });
+
+  it('a Subject stays open for its other subscribers', async () => {
+    const subject$ = new rx.Subject<number>();
+    const other = collect(subject$);
+    await closing((solve) => subject$.pipe(batches, solve));
+    subject$.next(1);
+    expect(other).toEqual({ values: [1], ending: undefined });
+  });
+
+  it.each<[string, () => Numbers]>([
+    ['merge', () => rx.merge(endless(), rx.interval(10))],
+    ['merge of async iterables', () => rx.merge(ticking(), ticking())],
+    ['concat', () => rx.concat(rx.interval(10), rx.interval(10))],
+    ['concat that begins with an array', () => rx.concat([1], rx.interval(10))],
+    ['defer', () => rx.defer(() => rx.of(1).pipe(rx.switchMap(() => rx.interval(10))))],
+    ['the argument of pullFrom', () => pullFrom(rx.of(1).pipe(rx.switchMap(() => rx.interval(10))))],
+    ['a list of Observables with mergeAll', () => rx.of(rx.interval(10), rx.interval(10)).pipe(rx.mergeAll())],
+  ])('%s counts as one source', async (_, source) => {
+    for (const step of [rx.identity, batches] as Step[]) {
+      const run = await closing((solve) => source().pipe(step, solve));
+      expect(run).toMatchObject({ ending: 'complete', isReported: true });
+      expect(run.values.length).toBeGreaterThan(8);
+      expect(run.closeMs).toBeLessThan(100);
+    }
+  });
+
+  it('a Subject of Observables is the first Observable, so concatAll finishes what it holds', async () => {
+    const jobs$ = new rx.ReplaySubject<Numbers>();
+    for (const n of numbers(4)) jobs$.next(rx.defer(() => slow(n)));
+    const run = await closing((solve) => jobs$.pipe(rx.concatAll(), solve));
+    expect(run).toMatchObject({ values: numbers(4), ending: 'complete' });
+  });
+
+  it.each<[string, Step]>([
+    ['share', rx.share()],
+    ['connect', rx.connect(rx.identity)],
+    ['endWith', rx.endWith(-1)],
+    ['onErrorResumeNextWith', rx.onErrorResumeNextWith()],
+    ['defer', (source$) => rx.defer(() => source$)],
+    ['an operator written with new Observable', (source$) => new rx.Observable((out) => source$.subscribe(out))],
+  ])('a pipe starts anew after %s: what lies before is only unsubscribed from', async (_, boundary) => {
+    const before = { complete: vi.fn(), unsubscribe: vi.fn() };
+    const head$ = open(10).pipe(rx.tap(before), batches);
+    const run = await closing((solve) => head$.pipe(boundary, rx.toArray(), rx.concatAll(), solve));
+    expect(run).toMatchObject({ values: numbers(7), ending: 'complete', isReported: true });
+    expect([before.complete.mock.calls.length, before.unsubscribe.mock.calls.length]).toEqual([0, 1]);
+  });
+
+  it('a pipe starts at a connectable', async () => {
+    const source$ = rx.connectable(open(4));
+    const run = closing((solve) => source$.pipe(rx.concatMap(slow), solve));
+    const connection = source$.connect();
+    expect(await run).toMatchObject({ values: numbers(4), ending: 'complete' });
+    expect(connection.closed).toBe(false);
+  });
+
+  describe('an operator that subscribes again reads nothing more', () => {
+    it.each<[string, () => Numbers]>([
+      ['repeat', () => pullFrom([1]).pipe(mapAsync(taking(7)), rx.repeat())],
+      ['repeat of a plain Observable', () => rx.timer(7).pipe(rx.repeat())],
+      ['repeat behind share', () => pullFrom([1]).pipe(mapAsync(taking(7)), rx.share(), rx.repeat())],
+      ['repeat with a delay', () => pullFrom([1]).pipe(rx.repeat({ delay: 1000 }))],
+      ['retry with a delay', () => rx.throwError(() => new Error('offline')).pipe(rx.retry({ delay: 1000 }))],
+      [
+        'retry with a delay behind share',
+        () =>
+          rx.timer(7).pipe(
+            rx.mergeMap(() => rx.throwError(() => new Error('offline'))),
+            rx.share(),
+            rx.retry({ delay: 1000 }),
+          ),
+      ],
+    ])('%s', async (_, source) => {
+      const run = await closing((solve) => source().pipe(solve));
+      expect(run).toMatchObject({ ending: 'complete', isReported: true });
+      expect(run.closeMs).toBeLessThan(1100);
     });
 
-  it('by close() finishes what it has read, without gaps or partial aggregates', { timeout: runsMs(120_000) }, () =>
-    fc.assert(
-      fc.asyncProperty(scenario, async (given) => {
-        const { files, lines, saved, reports, error } = await run(given, (pool) => pool.close());
-        expect(error).toBeUndefined();
-        const isSkipped = reports.some(({ message }) => message.includes('before this stream was started'));
-        const skipped = reports.flatMap(({ cancelledTasks }) => cancelledTasks);
-        // Only a pool that has no open stream stops its workers while an enclosing pipeline holds values.
-        if (!isSkipped) expect([saved, skipped]).toEqual([lines, []]);
-        if (given.shape in FINISHING && !isSkipped) expect(saved).toEqual(files.flatMap(linesOf));
-        if (saved.length < 3 * given.files * LINES) expect(reports).not.toEqual([]);
-      }),
-      runs(800),
-    ),
-  );
+    it.each<[string, Numbers]>([
+      ['a plain Observable', rx.range(4)],
+      ['pullFrom', pullFrom(numbers(4))],
+    ])('and what waits after repeat with a delay is finished: %s', async (_, source$) => {
+      const run = await closing((solve) => source$.pipe(rx.repeat({ delay: 1000 }), rx.concatMap(slow), solve));
+      expect(run).toMatchObject({ values: numbers(4), ending: 'complete' });
+    });
+  });
 
-  it(
-    "with waiting: 'cancel' reports the rest, or errors instead of a partial aggregate",
-    { timeout: runsMs(120_000) },
-    () =>
-      fc.assert(
-        fc.asyncProperty(scenario, async (given) => {
-          const { saved, reports, error } = await run(given, (pool) => pool.close({ waiting: 'cancel' }));
-          if (error)
-            expect([given.shape, String(error)]).toEqual([
-              expect.stringMatching('aggregate'),
-              expect.stringMatching('aggregate would be incomplete'),
-            ]);
-          else if (saved.length < 3 * given.files * LINES) expect(reports).not.toEqual([]);
-        }),
-        runs(400),
+  describe.each<[string, (source$: Numbers) => Numbers]>([
+    ['share', rx.share()],
+    ['shareReplay', rx.shareReplay(1)],
+    ['shareReplay with refCount', rx.shareReplay({ bufferSize: 1, refCount: true })],
+    ['workerPool', (scheduler) => workerPool({ scheduler, worker, ...SMALL })],
+  ])('the source of %s', (_, share) => {
+    it.each(['before', 'after'])('is left to a consumer that has subscribed %s the pool', async (when) => {
+      const shared$ = share(pullFrom(counted(200)).pipe(mapAsync(taking(2))));
+      const total$ = shared$.pipe(rx.takeUntil(rx.NEVER), rx.count());
+      const other = collect(when === 'before' ? total$ : total$.pipe(rx.subscribeOn(rx.asapScheduler)));
+      const run = await closing((solve) => shared$.pipe(solve));
+      expect([other.values, run.ending, run.isReported]).toEqual([[200], 'complete', true]);
+      expect(run.values.length).toBeLessThan(100);
+    });
+  });
+
+  it('a workerPool that has no other subscriber is drained', async () => {
+    const source = counted(Infinity);
+    const run = await closing((solve) => workerPool({ scheduler: source, worker, ...SMALL }).pipe(batches, solve));
+    expect(run).toMatchObject({ values: numbers(source.pulled), ending: 'complete' });
+  });
+
+  it('a later subscriber of shareReplay gets all values', async () => {
+    const rows$ = pullFrom(counted(300)).pipe(mapAsync(taking(20)), rx.shareReplay());
+    const preview = await closing((solve) => rows$.pipe(solve));
+    expect(preview.values.length).toBeLessThan(10);
+    expect(collect(rows$)).toEqual({ values: numbers(300), ending: 'complete' });
+  });
+
+  it('a job that feeds the pool through a Subject is not stopped', async () => {
+    const bus$ = new rx.Subject<number>();
+    const job = collect(
+      pullFrom(counted(200)).pipe(
+        mapAsync(taking(2)),
+        rx.tap((n) => bus$.next(n)),
       ),
-  );
-
-  it('by terminate() ends, although its handlers subscribe again', { timeout: runsMs(120_000) }, () => {
-    const handlers = fc.constantFrom<Step>(
-      rx.retry(3),
-      rx.retry(200),
-      rx.catchError(() => rx.EMPTY),
     );
-    const shapes = fc.constantFrom<Scenario['shape']>('fetched pages', 'an inner source', 'an inner stream');
-    return fc.assert(
-      fc.asyncProperty(scenario, shapes, handlers, async (given, shape, handler) => {
-        await run({ ...given, shape, head: 'pullFrom', steps: [] }, (pool) => pool.terminate(), handler);
-      }),
-      runs(100),
-    );
+    await closing((solve) => bus$.pipe(solve));
+    expect(job).toEqual({ values: numbers(200), ending: 'complete' });
   });
 });
 
-describe('close()', () => {
-  fakeTimeForEach();
-
-  /** Closes a pool 100 ms after a pipeline has started, and returns what the pipeline has emitted. */
-  async function closing<V>(pipeline: (solve: Step) => rx.Observable<V>, waiting: 'finish' | 'cancel' = 'finish') {
-    const pool = createPool(worker, SMALL);
-    const [onInterrupted, closed] = [vi.fn(), vi.fn()];
-    const run = collect(pipeline(solveWith(pool, { onInterrupted })));
-    await vi.advanceTimersByTimeAsync(100);
-    void pool.close({ waiting }).then(closed);
-    await settle();
-    expect(closed).toHaveBeenCalled();
-    return { ...run, isReported: onInterrupted.mock.calls.length > 0 };
+describe('inner Observables and side inputs run on', () => {
+  async function* pages(job: number) {
+    for (const page of numbers(3)) yield await taking(30)(3 * job + page);
   }
 
-  const endless = () => pullFrom(counted(Infinity));
-  const slow = taking(SLOW_MS);
+  it.each<[string, (job: number) => rx.ObservableInput<number>]>([
+    ['a generator', pages],
+    ['a generator before finalize', (job) => rx.from(pages(job)).pipe(rx.finalize(rx.noop))],
+    ['a generator before subscribeOn', (job) => rx.from(pages(job)).pipe(rx.subscribeOn(rx.asyncScheduler))],
+    ['a cached request', (job) => rx.from(pages(job)).pipe(rx.shareReplay())],
+    ['a pipe of stages', (job) => pullFrom(pages(job)).pipe(mapAsync(taking(1)))],
+  ])('%s in concatMap is finished for each value that was read', async (_, inner) => {
+    const run = await closing((solve) => pullFrom(open(10)).pipe(rx.concatMap(inner), solve));
+    expect(run).toMatchObject({ values: numbers(30), ending: 'complete' });
+    expect(warned()).toEqual([]);
+  });
 
-  describe('puts no deadline on', () => {
-    async function* slowRows(n: number) {
-      for (const row of [2 * n, 2 * n + 1]) yield await slow(row);
-    }
+  it('mapAsync finishes its call, and has read no value ahead', async () => {
+    const run = await closing((solve) => endless().pipe(mapAsync(pages), solve));
+    expect(run).toMatchObject({ values: numbers(6), ending: 'complete' });
+  });
 
-    it.each<[string, Numbers]>([
-      ['concatMap over an array', rx.range(4).pipe(rx.concatMap(slow))],
-      ['mergeMap over an array', rx.range(4).pipe(rx.mergeMap(slow))],
-      ['a generator in concatMap', pullFrom([0, 1]).pipe(rx.concatMap(slowRows))],
-      ['delay', rx.range(4).pipe(rx.delay(SLOW_MS))],
-      ['switchMap behind a stage', pullFrom([4]).pipe(rx.switchMap(slow), rx.mergeMap(numbers))],
-      [
-        'a request before an inner stage',
-        pullFrom([4]).pipe(rx.concatMap((n) => rx.from(slow(n)).pipe(mapAsync(numbers), rx.mergeAll()))),
-      ],
-      [
-        'a step before a share of a plain source',
-        rx.concat(rx.range(4), rx.NEVER).pipe(rx.concatMap(slow), rx.share()),
-      ],
-    ])('%s', async (_, source$) => {
-      expect(await closing((solve) => source$.pipe(solve))).toMatchObject({ values: numbers(4), ending: 'complete' });
+  it('a notifier is unsubscribed from, and not completed', async () => {
+    const stop$ = new rx.Subject<void>();
+    const run = await closing((solve) => open(10).pipe(rx.takeUntil(stop$.pipe(rx.first())), solve, batches));
+    expect([run.values, run.ending, stop$.observed]).toEqual([numbers(10), 'complete', false]);
+  });
+
+  it('a shared notifier still ends the pipe', async () => {
+    const cancel$ = rx.timer(550).pipe(rx.share());
+    const run = await closing((solve) =>
+      pullFrom(open(30)).pipe(rx.concatMap(taking(100)), rx.takeUntil(cancel$), solve),
+    );
+    expect(run).toMatchObject({ values: numbers(5), ending: 'complete' });
+  });
+
+  it('a shared side input still counts its later subscribers', async () => {
+    const polls$ = new rx.BehaviorSubject(0);
+    const settings$ = polls$.pipe(rx.shareReplay({ bufferSize: 1, refCount: true }));
+    await closing((solve) =>
+      endless().pipe(
+        rx.withLatestFrom(settings$, (n, _) => n),
+        solve,
+      ),
+    );
+    polls$.next(1);
+    expect([await rx.firstValueFrom(settings$), polls$.observed]).toEqual([1, false]);
+  });
+
+  describe.each<[string, () => Numbers]>([
+    ['a silent inner Observable', () => open(1).pipe(rx.switchMap(() => rx.NEVER))],
+    ['an inner Observable that emits', () => open(1).pipe(rx.switchMap(() => rx.interval(90)))],
+    ['a call of mapAsync', () => open(1).pipe(mapAsync(() => rx.interval(90)))],
+    ['mergeWith', () => open(1).pipe(rx.mergeWith(rx.interval(90)))],
+    [
+      'combineLatestWith',
+      () =>
+        open(1).pipe(
+          rx.combineLatestWith(rx.interval(90)),
+          rx.map(([, n]) => n),
+        ),
+    ],
+    ['the delay of retry', () => rx.throwError(() => new Error('offline')).pipe(rx.retry({ delay: 1e6 }))],
+  ])('%s without an end', (_, part) => {
+    it('keeps close() waiting, with one warning that names the remedies', async () => {
+      const run = await closing((solve) => part().pipe(solve));
+      expect(run).toMatchObject({ ending: undefined, closeMs: Infinity });
+      expect(warned()).toEqual([expect.stringMatching(/stopTimeout.*pullFrom.*takeUntil.*waiting: 'cancel'/)]);
     });
 
-    it('a request inside an inner stream of the pool', async () => {
-      const run = await closing((solve) => pullFrom([0, 1]).pipe(rx.concatMap((n) => rx.from(slow(n)).pipe(solve))));
-      expect(run).toEqual({ values: [0, 1], ending: 'complete', isReported: false });
-    });
-
-    it('the values that wait for their own stream', async () => {
-      const source = counted(Infinity);
-      const each = (solve: Step) => rx.mergeMap((n: number) => rx.of(n).pipe(solve), 4);
-      const { values, ending, isReported } = await closing((solve) => pullFrom(source).pipe(each(solve)));
-      expect([sorted(values), ending, isReported]).toEqual([numbers(source.pulled), 'complete', true]);
-    });
-
-    it('a step, and says once that it is waiting for it', async () => {
-      await closing((solve) => rx.range(4).pipe(rx.concatMap(slow), solve));
-      expect(warnings.mock.calls).toEqual([[expect.stringContaining('the steps before stream 1'), expect.anything()]]);
+    it.each<[string, Step, 'finish' | 'cancel']>([
+      ['pullFrom around it', (part$) => pullFrom(rx.defer(() => part$)), 'finish'],
+      ['takeUntil', rx.takeUntil(rx.timer(150)), 'finish'],
+      ["waiting: 'cancel'", rx.identity, 'cancel'],
+    ])('is ended by %s', async (_, remedy, waiting) => {
+      const run = await closing((solve) => part().pipe(remedy, solve), waiting);
+      expect([run.ending, run.closeMs < 100, warned()]).toEqual(['complete', true, []]);
     });
   });
 
-  describe('does not wait for more input from', () => {
-    const silent = () => new rx.Subject<number>();
-    const spoke = () => new rx.BehaviorSubject(1);
+  it.each<[string, () => Numbers]>([
+    ['pullFrom', () => pullFrom([1]).pipe(rx.switchMap(() => rx.interval(90)))],
+    ['mapAsync', () => open(1).pipe(mapAsync(() => rx.interval(90)))],
+  ])('pullFrom around a pipe with %s ends it', async (_, part) => {
+    const run = await closing((solve) => pullFrom(part()).pipe(solve));
+    expect([run.ending, run.closeMs < 100, warned()]).toEqual(['complete', true, []]);
+  });
 
-    it.each<[string, (solve: Step) => Numbers]>([
-      ['an interval that is merged in', (solve) => rx.merge(endless(), rx.interval(10)).pipe(solve)],
-      ['a Subject after startWith', (solve) => silent().pipe(rx.startWith(1), solve)],
-      ['a shared merge', (solve) => rx.merge(silent(), endless()).pipe(rx.share(), solve)],
-      ['repeat', (solve) => pullFrom([1]).pipe(mapAsync(taking(7)), rx.repeat(), solve)],
-      ['repeat behind a share', (solve) => pullFrom([1]).pipe(mapAsync(taking(7)), rx.share(), rx.repeat(), solve)],
-      ['repeat with a delay', (solve) => pullFrom([1]).pipe(rx.repeat({ delay: 1e6 }), solve)],
-      [
-        'repeat in an inner stream',
-        (solve) =>
-          pullFrom([1]).pipe(
-            rx.concatMap(() => rx.interval(7).pipe(rx.repeat())),
-            solve,
-          ),
-      ],
-      [
-        'a polling inner stream',
-        (solve) =>
-          pullFrom([1]).pipe(
-            rx.concatMap((n) => rx.defer(() => taking(7)(n)).pipe(rx.repeat({ delay: 7 }))),
-            solve,
-          ),
-      ],
-      ['silent Subjects for a list of topics', (solve) => rx.of(1, 2).pipe(rx.mergeMap(silent), solve)],
-      ['expand', (solve) => rx.of(1).pipe(rx.expand(taking(7)), solve)],
-      [
-        'switchMap to NEVER',
-        (solve) =>
-          spoke().pipe(
-            rx.switchMap(() => rx.NEVER),
-            solve,
-          ),
-      ],
-      ['inner Subjects that have emitted', (solve) => spoke().pipe(rx.mergeMap(spoke), solve)],
-      [
-        'inner Subjects with a notifier',
-        (solve) =>
-          spoke().pipe(
-            rx.mergeMap(() => spoke().pipe(rx.takeUntil(silent()))),
-            solve,
-          ),
-      ],
-      [
-        'inner intervals',
-        (solve) =>
-          endless().pipe(
-            rx.concatMap(() => rx.interval(7)),
-            solve,
-          ),
-      ],
-      [
-        'an idle inner source',
-        (solve) =>
-          pullFrom([1]).pipe(
-            rx.mergeMap(() => pullFrom(silent())),
-            solve,
-          ),
-      ],
-      ['an endless call of mapAsync', (solve) => endless().pipe(mapAsync(endless), solve)],
-      [
-        'an idle inner stream',
-        (solve) => pullFrom([1]).pipe(rx.mergeMap(() => silent().pipe(solve, rx.concatMap(slow)))),
-      ],
-      [
-        'a merged stream without output',
-        (solve) => rx.merge(silent().pipe(rx.take(0)), endless().pipe(solve, rx.ignoreElements())),
-      ],
-    ])('%s', async (_, pipeline) => {
-      expect(await closing(pipeline)).toMatchObject({ ending: 'complete', isReported: true });
-      expect([warnings.mock.calls, vi.getTimerCount()]).toEqual([[], 0]);
+  it('the warning does not come before stopTimeout', async () => {
+    await closing((solve) => open(4).pipe(rx.concatMap(taking(1200)), solve));
+    expect(warned()).toEqual([]);
+  });
+});
+
+describe("the pool's own streams are stopped wherever they are", () => {
+  const lines = () => pullFrom(counted(300));
+
+  describe.each<[string, (inner$: Numbers) => Numbers]>([
+    ['mapAsync', (inner$) => rx.of(1).pipe(mapAsync(() => inner$))],
+    ['concatMap', (inner$) => rx.of(1).pipe(rx.concatMap(() => inner$))],
+    ['concatMap behind a stage', (inner$) => pullFrom([1]).pipe(rx.concatMap(() => inner$))],
+    ['mergeMap', (inner$) => rx.of(1).pipe(rx.mergeMap(() => inner$))],
+    ['concat', (inner$) => rx.concat(inner$, rx.EMPTY)],
+    ['concatWith', (inner$) => inner$.pipe(rx.concatWith(rx.EMPTY))],
+    ['startWith', (inner$) => inner$.pipe(rx.startWith(0), rx.skip(1))],
+  ])('a stream that is cut short inside %s', (_, around) => {
+    describe.each(['finish', 'cancel'] as const)('with waiting: %s', (waiting) => {
+      it.each<[string, Step]>([
+        ['count', rx.count()],
+        ['a count after a stage', rx.pipe(mapAsync(taking(1)), rx.count())],
+      ])('errors, so that %s emits no partial total', async (_, total) => {
+        const run = await closing((_, solve) => around(lines().pipe(solve, total)), waiting);
+        expect(run).toMatchObject({ values: [], ending: { message: expect.stringContaining('onInterrupted') } });
+        expect(run.ending).toBeInstanceOf(PoolClosedError);
+      });
+    });
+
+    it('completes if onInterrupted is set', async () => {
+      const source = counted(300);
+      const run = await closing((solve) => around(pullFrom(source).pipe(solve, rx.count())));
+      expect(run).toMatchObject({ values: [source.pulled], ending: 'complete', isReported: true });
+      expect(source.pulled).toBeLessThan(300);
     });
   });
 
-  describe('with a multicast source', () => {
-    const SHARES: [string, (source$: Numbers) => Numbers][] = [
-      ['share', (source$) => source$.pipe(rx.share())],
-      ['share after merge', (source$) => rx.merge(source$, rx.EMPTY).pipe(rx.share())],
-      ['share after delay', (source$) => source$.pipe(rx.delay(20), rx.share())],
-      ['shareReplay', (source$) => source$.pipe(rx.shareReplay(1))],
-      ['shareReplay with refCount', (source$) => source$.pipe(rx.shareReplay({ bufferSize: 1, refCount: true }))],
-      ['workerPool', (scheduler) => workerPool({ scheduler, worker, ...SMALL })],
-    ];
+  it('an inner stream that has read all of its input completes', async () => {
+    const pool = createPool(inlineWorker(taking(100)), SMALL);
+    const run = collect(rx.of(1).pipe(rx.concatMap(() => rx.range(3).pipe(solveWith(pool), rx.count()))));
+    await vi.advanceTimersByTimeAsync(50);
+    await settle(pool.close());
+    expect([run, warned()]).toEqual([{ values: [3], ending: 'complete' }, []]);
+  });
 
-    describe.each(SHARES)('of %s', (_, share) => {
-      it.each(['before', 'after'])('leaves it to a consumer that has subscribed %s the pool', async (when) => {
-        const shared$ = share(pullFrom(counted(200)).pipe(mapAsync(taking(2))));
-        const total$ = shared$.pipe(rx.takeUntil(rx.NEVER), rx.count());
-        const other = collect(when === 'before' ? total$ : total$.pipe(rx.subscribeOn(rx.asapScheduler)));
-        const run = await closing((solve) => shared$.pipe(solve));
-        expect([other.values, run.ending, run.isReported]).toEqual([[200], 'complete', true]);
-        expect(run.values.length).toBeLessThan(100);
-      });
+  it.each<[string, (stream$: Numbers) => Numbers]>([
+    ['at the top level', rx.identity],
+    ['inside switchMap', (stream$) => rx.of(1).pipe(rx.switchMap(() => stream$))],
+  ])('a stream %s completes, and reports the interruption', async (_, around) => {
+    const source = counted(300);
+    const run = await closing((_, solve) => around(pullFrom(source).pipe(solve, rx.count())));
+    expect(run).toMatchObject({ values: [source.pulled], ending: 'complete' });
+    expect(warned()).toEqual([expect.stringContaining('onInterrupted')]);
+  });
 
-      it('drains it if all subscribers lead to the pool', async () => {
-        const source = counted(Infinity);
-        const shared$ = share(pullFrom(source).pipe(mapAsync(taking(30), { concurrency: 4 })));
-        const halves = rx.partition(shared$, (n) => n % 2 === 0);
-        const run = await closing((solve) => rx.merge(...halves.map(solve)));
-        expect([sorted(run.values), run.ending, source.released]).toEqual([numbers(source.pulled), 'complete', 1]);
-      });
+  it('two streams of the pool in one pipe finish what the first has read', async () => {
+    const source = counted(Infinity);
+    const run = await closing((solve) => pullFrom(source).pipe(solve, batches, solve));
+    expect(run).toMatchObject({ values: numbers(source.pulled), ending: 'complete' });
+  });
+
+  it('new streams and calls are rejected while the pool is closing', async () => {
+    const pool = createPool(worker, SMALL);
+    const running = collect(open(1).pipe(rx.concatMap(slow), solveWith(pool, { onInterrupted() {} })));
+    const closed = pool.close();
+    const late = collect(rx.of(1).pipe(solveWith(pool, { onInterrupted() {} })));
+    await expect(pool.run(1)).rejects.toBeInstanceOf(PoolClosedError);
+    await settle(closed);
+    expect([running.values, late]).toEqual([[0], { values: [], ending: expect.any(PoolClosedError) }]);
+  });
+
+  it('a stream for each value loses nothing if the source is ended before the pool is closed', async () => {
+    const pool = createPool(worker, SMALL);
+    const source = counted(Infinity);
+    const each = rx.concatMap((n: number) => rx.of(n).pipe(solveWith(pool)));
+    const run = collect(
+      pullFrom(source).pipe(
+        rx.takeUntil(rx.timer(100)),
+        each,
+        rx.finalize(() => void pool.close()),
+      ),
+    );
+    await settle();
+    expect(run).toEqual({ values: numbers(source.pulled), ending: 'complete' });
+  });
+
+  describe('a stream that reads a group of groupBy', () => {
+    it.each<[string, Step]>([
+      ['directly', rx.identity],
+      ['through an operator', rx.map(Number)],
+      ['through a stage', mapAsync(rx.identity)],
+    ])('%s errors at once, even with onInterrupted', async (_, between) => {
+      const pool = createPool(inlineWorker(taking(1000)), SMALL);
+      const source = counted(200_000);
+      const solve = solveWith(pool, { onInterrupted() {} });
+      const run = collect(
+        pullFrom(source).pipe(
+          rx.groupBy((n) => n % 3),
+          rx.mergeMap((group$) => group$.pipe(between, solve)),
+        ),
+      );
+      await vi.advanceTimersByTimeAsync(100);
+      const { pulled } = source;
+      const closed = pool.close();
+      await vi.advanceTimersByTimeAsync(10);
+      expect(run.ending).toMatchObject({ name: 'PoolClosedError', message: expect.stringContaining('key option') });
+      expect([source.pulled - pulled < 10, source.released]).toEqual([true, 1]);
+      await settle(closed);
     });
 
-    it('finishes the results of the same pool, although they have another consumer', async () => {
-      const source = counted(Infinity);
-      const run = await closing((solve) => {
-        const solved$ = pullFrom(source).pipe(solve, rx.share());
-        collect(solved$);
-        return solved$.pipe(solve);
-      });
-      expect(run).toMatchObject({ values: numbers(source.pulled), ending: 'complete' });
-    });
-
-    it('releases it if the pool is terminated during the drain', async () => {
+    it('can be replaced by the key option', async () => {
       const pool = createPool(worker, SMALL);
-      const finalize = vi.fn();
-      collect(endless().pipe(mapAsync(taking(1e9)), rx.finalize(finalize), rx.share(), solveWith(pool)));
-      await settle();
-      void pool.close();
-      await settle();
-      expect(finalize).not.toHaveBeenCalled();
-      await settle(pool.terminate());
-      expect(finalize).toHaveBeenCalledOnce();
+      const source = counted(Infinity);
+      const run = collect(pullFrom(source).pipe(solveWith(pool, { key: (n) => String(n % 3), onInterrupted() {} })));
+      await vi.advanceTimersByTimeAsync(100);
+      await settle(pool.close());
+      expect([sorted(run.values), run.ending]).toEqual([numbers(source.pulled), 'complete']);
     });
 
-    it('drains groups whose source is a plain Observable', async () => {
-      const groups = rx.groupBy((n: number) => n % 3);
-      const source$ = rx.concat(rx.range(9), rx.NEVER).pipe(rx.concatMap(taking(60)), groups);
-      const run = await closing((solve) => source$.pipe(rx.mergeMap(solve)));
-      expect(run).toEqual({ values: numbers(9), ending: 'complete', isReported: true });
+    it('is not confused with one that reads a Subject with a key', async () => {
+      const topic$ = Object.assign(new rx.BehaviorSubject(1), { key: 'orders' });
+      expect(await closing((solve) => topic$.pipe(batches, solve))).toMatchObject({ values: [1], ending: 'complete' });
     });
   });
+});
 
-  it.each<[string, (solve: Step) => Numbers]>([
-    [
-      'feeds it through a Subject',
-      (solve) => {
-        const bus$ = new rx.Subject<number>();
-        collect(bus$.pipe(solve));
-        return pullFrom(counted(200)).pipe(
-          mapAsync(taking(2)),
-          rx.tap((n) => bus$.next(n)),
-        );
-      },
-    ],
-    [
-      'has no further use for it',
-      (solve) => pullFrom(counted(200)).pipe(rx.concatMap((n) => (n < 5 ? rx.of(n).pipe(solve) : taking(2)(n)))),
-    ],
-  ])('does not stop a job that %s', async (_, job) => {
-    expect(await closing(job)).toMatchObject({ values: numbers(200), ending: 'complete' });
+describe("with waiting: 'cancel', only running work is awaited", () => {
+  it.each<[string, Step]>([
+    ['the promises of mapAsync', mapAsync(taking(1000), { concurrency: 3 })],
+    ['the tasks of an upstream pool', solveWith(inlineWorker(taking(1000)), { size: 3, queueCapacity: 4 })],
+  ])('%s are awaited, and their results are listed as cancelled', async (_, work) => {
+    const run = await closing((solve) => endless().pipe(work, solve), 'cancel');
+    expect([run.values, run.ending, sorted(run.cancelled)]).toEqual([[], 'complete', numbers(3)]);
+    expect(run.closeMs).toBeGreaterThanOrEqual(900);
+    expect(run.closeMs).toBeLessThan(1000);
   });
 
-  it('starts no source that is queued behind one that it has stopped', async () => {
-    const opened: number[] = [];
-    const open = (file: number) => endless().pipe(rx.tap({ subscribe: () => opened.push(file) }));
-    const run = await closing((solve) => pullFrom(counted(500)).pipe(rx.concatMap(open), rx.endWith(-1), solve));
-    expect([run.values, run.isReported, opened]).toEqual([numbers(run.values.length), true, [0]]);
-    expect(warnings).not.toHaveBeenCalled();
+  it('for at most stopTimeout, after which the finished results are flushed', async () => {
+    const load = mapAsync((n: number) => taking(n < 3 ? 1 : 1e6)(n));
+    const run = await closing((solve) => endless().pipe(load, solve, batches), 'cancel');
+    expect(run).toMatchObject({ values: numbers(3), ending: 'complete', isReported: true });
+    expect(run.closeMs).toBeGreaterThanOrEqual(5000);
+    expect(run.closeMs).toBeLessThan(5100);
+    expect(warned()).toEqual([expect.stringContaining('discarded')]);
   });
 
-  describe('with an inner stream of the pool that feeds', () => {
-    const lines = () => pullFrom(counted(300));
-    const AGGREGATES: [string, Step][] = [
-      ['count', rx.count()],
-      ['a count before finalize', rx.pipe(rx.count(), rx.finalize(rx.noop))],
-      [
-        'last',
-        rx.pipe(
-          rx.scan((count) => count + 1, 0),
-          rx.last(),
-        ),
-      ],
-      ['a count after a stage', rx.pipe(mapAsync(taking(1)), rx.count())],
-      [
-        'a count for each group',
-        rx.pipe(
-          rx.groupBy(() => 0),
-          rx.mergeMap(rx.count()),
-        ),
-      ],
-    ];
-    const AROUND: [string, (inner$: Numbers) => Numbers][] = [
-      ['concatMap behind a stage', (inner$) => pullFrom([1]).pipe(rx.concatMap(() => inner$))],
-      ['concatMap over an array', (inner$) => rx.of(1).pipe(rx.concatMap(() => inner$))],
-      [
-        'switchMap',
-        (inner$) =>
-          new rx.BehaviorSubject(1).pipe(
-            rx.switchMap(() => inner$),
-            rx.take(1),
-          ),
-      ],
-      ['mapAsync', (inner$) => rx.of(1).pipe(mapAsync(() => inner$))],
-      ['concat', (inner$) => rx.concat(inner$, rx.EMPTY)],
-    ];
-
-    describe.each(AGGREGATES)('%s', (_, aggregate) => {
-      it.each(AROUND)('runs it to its end inside %s', async (_, around) => {
-        const run = await closing((solve) => around(lines().pipe(solve, aggregate)));
-        expect(run).toEqual({ values: [300], ending: 'complete', isReported: false });
-      });
-
-      it.each(AROUND)("errors it with waiting: 'cancel' inside %s", async (_, around) => {
-        const run = await closing((solve) => around(lines().pipe(solve, aggregate)), 'cancel');
-        expect(run).toMatchObject({ values: [], ending: expect.any(PoolClosedError) });
-      });
-    });
-
-    it('an aggregate errors it if its source cannot be paused', async () => {
-      const run = await closing((solve) => rx.of(1).pipe(rx.mergeMap(() => rx.interval(7).pipe(solve, rx.count()))));
-      expect(run).toMatchObject({ values: [], ending: { message: expect.stringContaining('catchError') } });
+  describe.each<[string, () => Numbers]>([
+    ['a plain Observable', () => open(10)],
+    ['pullFrom', () => pullFrom(open(10))],
+  ])('after %s', (_, source) => {
+    it.each<[string, rx.OperatorFunction<number, number[]>]>([
+      ['bufferCount', rx.bufferCount(100)],
+      ['bufferTime', rx.bufferTime(1e6)],
+    ])('%s flushes into cancelledTasks', async (_, buffer) => {
+      const run = await closing((solve) => source().pipe(buffer, rx.concatAll(), solve), 'cancel');
+      expect(run).toMatchObject({ values: [], ending: 'complete', cancelled: numbers(10) });
     });
 
     it.each<[string, Step]>([
-      ['share', rx.pipe(rx.share(), rx.count())],
-      ['connect', rx.connect(rx.count())],
-    ])('an aggregate behind %s runs it to its end', async (_, aggregate) => {
-      const run = await closing((solve) => pullFrom([1]).pipe(rx.concatMap(() => lines().pipe(solve, aggregate))));
-      expect(run).toEqual({ values: [300], ending: 'complete', isReported: false });
-    });
-
-    it('forkJoin errors it', async () => {
-      const run = await closing((solve) => pullFrom([1]).pipe(rx.concatMap(() => rx.forkJoin([lines().pipe(solve)]))));
-      expect(run).toMatchObject({ values: [], ending: expect.any(PoolClosedError) });
-    });
-
-    it.each<[string, (lines$: Numbers, done$: Numbers) => Numbers]>([
-      ['concat', (lines$, done$) => rx.concat(lines$, done$)],
-      ['concatWith', (lines$, done$) => lines$.pipe(rx.concatWith(done$))],
-    ])('%s does not continue after lines that were not read', async (_, andThen) => {
-      const job = (solve: Step) => (file: number) => andThen(lines().pipe(solve, rx.ignoreElements()), rx.of(file));
-      const run = await closing((solve) => pullFrom([1, 2, 3]).pipe(rx.concatMap(job(solve))));
-      expect(run).toEqual({ values: [], ending: 'complete', isReported: true });
-    });
-
-    it('a buffer flushes it', async () => {
-      const run = await closing((solve) =>
-        pullFrom([1]).pipe(rx.concatMap(() => lines().pipe(solve, rx.bufferCount(1000)))),
-      );
-      expect(run).toMatchObject({ values: [expect.arrayContaining([0, 50])], ending: 'complete' });
+      ['concatMap', rx.concatMap(slow)],
+      ['delay', rx.delay(7_000)],
+      ['an Observable in mapAsync', mapAsync(() => rx.timer(7_000))],
+    ])('what %s holds is discarded, and the interruption is reported', async (_, step) => {
+      const run = await closing((solve) => source().pipe(step, solve), 'cancel');
+      expect(run).toMatchObject({ values: [], ending: 'complete', isReported: true });
+      expect([run.closeMs < 10, warned()]).toEqual([true, []]);
     });
   });
 
-  it('stops a stream whose total is outermost, across operators that subscribe to other Observables', async () => {
-    const total = rx.pipe(rx.count(), rx.startWith(0), rx.map(Number), rx.takeUntil(new rx.Subject()));
-    const run = await closing((solve) => endless().pipe(solve, total));
-    expect(run).toEqual({ values: [0, expect.any(Number)], ending: 'complete', isReported: true });
+  it('a stage that the pool has paused passes on what it holds', async () => {
+    const source = counted(Infinity);
+    const stage = mapAsync((n: number) => n, { concurrency: 8 });
+    const run = await closing((solve) => pullFrom(source).pipe(stage, solve), 'cancel');
+    expect([sorted([...run.values, ...run.cancelled]), run.closeMs < 10]).toEqual([numbers(source.pulled), true]);
+  });
+
+  it.each<[string, (lines: (file: number) => AsyncGenerator<number>) => Step]>([
+    ['concatMap', (lines) => rx.concatMap(lines)],
+    ['mapAsync', mapAsync],
+  ])('no further file is opened in %s', async (_, flatten) => {
+    const opened: number[] = [];
+    async function* lines(file: number) {
+      opened.push(file);
+      yield* ticking(50);
+    }
+    const run = await closing((solve) => pullFrom(counted(200)).pipe(flatten(lines), solve), 'cancel');
+    expect([opened, run.values, run.isReported, run.closeMs < 10]).toEqual([[0], numbers(14), true, true]);
+  });
+
+  it('it ends a close() that is already waiting', async () => {
+    const pool = createPool(worker, SMALL);
+    const run = collect(
+      open(1).pipe(
+        rx.switchMap(() => rx.NEVER),
+        solveWith(pool, { onInterrupted() {} }),
+      ),
+    );
+    await settle(void pool.close());
+    expect(run.ending).toBeUndefined();
+    await settle(pool.close({ waiting: 'cancel' }));
+    expect(run.ending).toBe('complete');
+  });
+});
+
+describe('a pipeline that is never closed', () => {
+  it('passes on a value that rejects being inspected', async () => {
+    const strict = new Proxy({}, { get: (_, name) => expect.unreachable(`${String(name)} was read`) });
+    const run = collect(
+      rx.from([strict]).pipe(
+        rx.map(() => 1),
+        solveWith(worker, SMALL),
+      ),
+    );
+    await settle();
+    expect(run).toEqual({ values: [1], ending: 'complete' });
+  });
+
+  it('calls a subscribe method that was overridden', async () => {
+    const source$ = rx.range(3).pipe(rx.map(Number));
+    const subscribe = vi.spyOn(source$, 'subscribe');
+    const run = collect(source$.pipe(batches, solveWith(worker, SMALL)));
+    await settle();
+    expect([run.values, subscribe.mock.calls.length]).toEqual([numbers(3), 1]);
+  });
+
+  it('keeps the count of refCount', async () => {
+    const source$ = new rx.BehaviorSubject(1);
+    const run = collect(source$.pipe(rx.publishReplay(1), rx.refCount(), solveWith(worker, SMALL), rx.take(1)));
+    await settle();
+    expect([run, source$.observed]).toEqual([{ values: [1], ending: 'complete' }, false]);
+  });
+
+  it('does not retain the state of an operator that has finished', async () => {
+    vi.useRealTimers();
+    setFlagsFromString('--expose-gc');
+    const gc: () => void = runInNewContext('gc');
+    let row: WeakRef<object> | undefined;
+    const read = () => {
+      row = new WeakRef({});
+      return row.deref();
+    };
+    const pool = createPool(worker, SMALL);
+    const count$ = rx.of(1).pipe(
+      rx.map(read),
+      rx.toArray(),
+      rx.map(({ length }) => length),
+    );
+    const subscription = count$
+      .pipe(
+        rx.switchMap(() => rx.NEVER),
+        solveWith(pool),
+      )
+      .subscribe();
+    await pool.waitUntilReady();
+    await vi.waitFor(() => {
+      gc();
+      // A failed assertion on the row itself would retain it.
+      expect(row?.deref() === undefined).toBe(true);
+    });
+    subscription.unsubscribe();
+    await pool.close();
   });
 });
 
 describe('a subscription to a pool that has ended', () => {
-  fakeTimeForEach();
-
   async function terminated() {
     const pool = createPool(worker, SMALL);
     await settle(pool.terminate());

@@ -68,39 +68,22 @@ describe('a graceful shutdown', () => {
   async function* rows() {
     for (let n = 0; ; n++) yield await taking(1)(n);
   }
+  const late = (source$: Numbers) => rx.timer(5).pipe(rx.switchMap(() => source$));
   const batches: Step = rx.pipe(rx.bufferCount(7), rx.concatAll());
   it.each<[string, Head]>([
     ['an async generator', (count) => pullFrom(rows).pipe(count)],
     ['a plain Observable', (count) => rx.interval(1).pipe(count)],
     ['a plain Observable before concatMap', (count) => rx.interval(1).pipe(count, rx.concatMap(taking(2)))],
     ['a plain Observable with takeUntil', (count) => rx.interval(1).pipe(count, rx.takeUntil(rx.NEVER))],
-    [
-      'a plain Observable that started late',
-      (count) =>
-        rx.timer(5).pipe(
-          rx.switchMap(() => rx.interval(1)),
-          count,
-        ),
-    ],
+    ['a plain Observable that started late, inside pullFrom', (count) => pullFrom(late(rx.interval(1).pipe(count)))],
     ['two merged sources', (count) => rx.merge(pullFrom(rows), rx.interval(1)).pipe(count)],
     ['two concatenated sources', (count) => rx.concat(pullFrom(rows), pullFrom(rows)).pipe(count)],
+    ['a source that started late, inside pullFrom', (count) => pullFrom(late(pullFrom(rows))).pipe(count)],
+    ['an upstream pool', (count) => pullFrom(rows).pipe(count, solveWith(inlineWorker(taking(3))))],
     [
-      'a source that started late',
-      (count) =>
-        rx.timer(5).pipe(
-          rx.switchMap(() => pullFrom(rows)),
-          count,
-        ),
+      'a shared pool, after share',
+      (count) => pullFrom(rows).pipe(solveWith(inlineWorker(taking(3))), rx.share(), count),
     ],
-    [
-      'a shared pool that started late',
-      (count) =>
-        rx.timer(5).pipe(
-          rx.switchMap(() => pullFrom(rows).pipe(count, solveWith(quick))),
-          rx.share(),
-        ),
-    ],
-    ['a shared pool', (count) => pullFrom(rows).pipe(count, solveWith(inlineWorker(taking(3))), rx.share())],
   ])('stops %s, and flushes the buffers on both sides of the pool', async (_, head) => {
     const pool = createPool(quick, SMALL);
     const [pulled, onInterrupted] = [vi.fn(), vi.fn()];
@@ -119,33 +102,16 @@ describe('a graceful shutdown', () => {
   const inTwo = (solve: Step) => (shared$: Numbers) =>
     rx.merge(...rx.partition(shared$, (n) => n % 2 === 0).map(solve));
   it.each<[string, (solve: Step) => Step]>([
-    [
-      'groupBy',
-      (solve) =>
-        rx.pipe(
-          rx.groupBy((n) => n % 3),
-          rx.mergeMap(solve),
-        ),
-    ],
-    [
-      'groupBy after concatMap',
-      (solve) =>
-        rx.pipe(
-          rx.concatMap(taking(2)),
-          rx.groupBy((n) => n % 3),
-          rx.mergeMap(solve),
-        ),
-    ],
     ['connect', (solve) => rx.connect(inTwo(solve))],
     ['share', (solve) => rx.pipe(rx.share(), inTwo(solve))],
-  ])('stops the source if the pool is used in the branches of %s', async (_, branch) => {
+  ])('finishes what has reached the branches of %s, if they use the pool', async (_, branch) => {
     const pool = createPool(quick, SMALL);
     const pulled = vi.fn();
-    const solve = solveWith(pool, { onInterrupted: vi.fn() });
-    const run = collect(pullFrom(rows).pipe(rx.tap(pulled), branch(solve)));
+    const solve: Step = rx.pipe(rx.tap(pulled), batches, solveWith(pool, { onInterrupted: vi.fn() }));
+    const run = collect(pullFrom(rows).pipe(branch(solve)));
     await vi.advanceTimersByTimeAsync(100);
     await settle(pool.close());
-    expect([run.ending, run.values.length]).toEqual(['complete', pulled.mock.calls.length]);
+    expect([run.ending, run.values.length, vi.getTimerCount()]).toEqual(['complete', pulled.mock.calls.length, 0]);
   });
 
   it.each<[string, Step]>([
@@ -165,20 +131,14 @@ describe('a graceful shutdown', () => {
     it.each<[string, (inner: (n: number) => Numbers) => Step]>([
       ['mergeMap', (inner) => rx.mergeMap(inner, 4)],
       ['mapAsync', (inner) => mapAsync(inner, { concurrency: 4 })],
-    ])('stops a pipeline that opens a stream for each value in %s', async (_, flatten) => {
+    ])('rejects the next stream of a pipeline that opens one for each value in %s', async (_, flatten) => {
       const pool = createPool(quick, SMALL);
       const source = counted(10_000);
-      const reported: unknown[] = [];
-      const solve = solveWith(pool, { onInterrupted: ({ cancelledTasks }) => void reported.push(...cancelledTasks) });
-      const run = collect(
-        pullFrom(source).pipe(
-          flatten((n) => rx.of(n).pipe(solve)),
-          batches,
-        ),
-      );
+      const solve = solveWith(pool, { onInterrupted: vi.fn() });
+      const run = collect(pullFrom(source).pipe(flatten((n) => rx.of(n).pipe(solve))));
       await vi.advanceTimersByTimeAsync(100);
       await settle(pool.close({ waiting }));
-      expect([run.ending, run.values.length + reported.length]).toEqual(['complete', source.pulled]);
+      expect([run.ending, source.released]).toMatchObject([{ name: 'PoolClosedError' }, 1]);
       expect(source.pulled).toBeLessThan(200);
     });
   });

@@ -570,7 +570,7 @@ describe('lazy loading', () => {
         },
         { frame: (frame) => frames.push(frame), gone: (reason) => resolve(reason) },
       );
-      thread.request(2);
+      thread.post({ type: 'request', count: 2 });
       thread.close();
     });
     expect(await gone).toBe('exited unexpectedly');

@@ -89,7 +89,7 @@ async function connected() {
 describe('the thread of a scheduler', () => {
   it('receives its data, and receives requests through its port', async () => {
     const { thread, handle } = await connected();
-    handle.request(3);
+    handle.post({ type: 'request', count: 3 });
     expect(unpack(thread.data as Packed)).toBe('data');
     expect(thread.posted).toEqual([{ type: 'request', count: 3 }]);
   });

@@ -6,12 +6,19 @@ import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import {
   bufferCount,
+  concatAll,
+  concatMap,
+  defer,
   filter,
   from,
   lastValueFrom,
+  type MonoTypeOperatorFunction,
   map,
   merge,
+  NEVER,
   type Observable,
+  of,
+  pipe,
   retry,
   Subject,
   share,
@@ -193,6 +200,38 @@ it('buffered results are acknowledged with their batch, and filtered results wit
   await run();
   expect([saved, await next()]).toEqual([TASKS.filter((task) => task % 2 === 0), []]);
   await pool.close();
+});
+
+describe('a graceful shutdown of a downstream pool acknowledges no result that it discards', () => {
+  const batches: MonoTypeOperatorFunction<number> = pipe(bufferCount(7), concatAll());
+  const hold = (result: number) => (result < 7 ? of(result) : NEVER);
+
+  it.each<[string, MonoTypeOperatorFunction<number>, 'finish' | 'cancel']>([
+    ['a buffer that is flushed', batches, 'finish'],
+    ['a buffer that is flushed into cancelledTasks', batches, 'cancel'],
+    ['a buffer after share', pipe(share(), batches), 'finish'],
+    ['a buffer inside defer', (results$) => defer(() => results$.pipe(batches)), 'finish'],
+    ['a buffer inside pullFrom', (results$) => pullFrom(results$.pipe(batches)), 'finish'],
+    ['the calls of mapAsync', mapAsync(hold, { concurrency: 2 }), 'cancel'],
+    ['the queue of concatMap', concatMap(hold), 'cancel'],
+  ])('%s', async (_, between, waiting) => {
+    const gate = stuck<number>();
+    const { pool, options, next } = job((task) => (task < 10 ? task : gate.pass(task)), { ordered: true });
+    const downstream = open((result) => result);
+    const [emitted, saved]: [number[], number[]] = [[], []];
+    const results$ = solveOn(pool, TASKS, { ...options, onInterrupted() {} }).pipe(
+      tap((result) => emitted.push(result)),
+    );
+    const run = results$
+      .pipe(between, solveWith(downstream, { onInterrupted() {} }))
+      .forEach((result) => void saved.push(result));
+    await waitUntil(() => emitted.length >= 9 && saved.length === 7);
+    const closed = downstream.close({ waiting });
+    gate.release();
+    await Promise.all([run, closed]);
+    expect(sorted([...new Set([...saved, ...(await next())])])).toEqual(TASKS);
+    await pool.close();
+  });
 });
 
 it('a streaming task is acknowledged with its last result', async () => {
