@@ -288,8 +288,9 @@ describe('an error during a drain', () => {
     }
   }
   const piped = (scheduler: Scheduler<number>) => pullFrom(scheduler).pipe(map((n) => n));
-  const drained = async (...given: Parameters<typeof startPool>) => {
-    const { pool$, run } = startPool(...given);
+  const drained = async (scheduler: Scheduler<number>) => {
+    const pool$ = workerPool({ scheduler, worker, size: 1, queueCapacity: 8 });
+    const run = collect(pool$);
     await vi.advanceTimersByTimeAsync(150);
     pool$.drain();
     await settle();
