@@ -46,10 +46,7 @@ describe('the worker side', () => {
     const received: unknown[] = [];
     const end = vi.fn();
     let found: ForeignModule | undefined;
-    watchExpose(
-      port,
-      end,
-    )((foreign) => {
+    watchExpose(port, end, (foreign) => {
       found = foreign;
     });
     port.on('message', () => expect.unreachable('a listener of the file got a call'));

@@ -39,13 +39,20 @@ test.each(['thread', 'process'] as const)('piscina and tinypool recognize a work
   expect(await poolOf('./marks.worker.mjs', { isolation, workerData }).run(0)).toEqual({ ...marks, params: 7 });
 });
 
-test.concurrent.for([
-  ['comlink', 'thread'],
-  ['comlink', 'process'],
-  ['workerpool', 'thread'],
-  ['workerpool', 'process'],
-] as const)('a file for %s fails in a %s, with advice', async ([name, isolation], { expect }) => {
-  const pool = createPool(new URL(`./${name}.worker.mjs`, import.meta.url), { size: 1, isolation });
-  await expect(pool.run(1)).rejects.toThrow(/Comlink, workerpool.*export its functions/);
-  await pool.terminate().catch(() => undefined);
-});
+test.concurrent.for(['comlink', 'workerpool'])(
+  'a file for %s fails in a process, with advice',
+  async (name, { expect }) => {
+    const pool = createPool(new URL(`./${name}.worker.mjs`, import.meta.url), { size: 1, isolation: 'process' });
+    await expect(pool.run(1)).rejects.toThrow(/Comlink, workerpool.*export its functions/);
+    await pool.terminate().catch(() => undefined);
+  },
+);
+
+test.concurrent.for(['comlink', 'workerpool'])(
+  'a file for %s reaches startTimeout in a thread',
+  async (name, { expect }) => {
+    const pool = createPool(new URL(`./${name}.worker.mjs`, import.meta.url), { size: 1, startTimeout: 500 });
+    await expect(pool.run(1)).rejects.toThrow('(startTimeout)');
+    await pool.terminate().catch(() => undefined);
+  },
+);

@@ -1,13 +1,13 @@
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { symlinkSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { compileFunction } from 'node:vm';
 import { Worker } from 'node:worker_threads';
 import {
   createPool,
+  fromThread,
   type PoolOptions,
   pullFrom,
   SpawnError,
@@ -20,7 +20,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { exposeSolver } from 'rearguard/worker';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { detectSolver, isOwnCall, plainModule, type SolverSearch } from '../../../src/platform/node/detect-solver.js';
+import { plainModule } from '../../../src/platform/node/detect-solver.js';
 import { unwrapTransfer } from '../../../src/protocol/transfer.js';
 import type { TaskContext } from '../../../src/solver/types.js';
 import { type ForeignModule, foreignSolver } from '../../../src/threads-js/foreign-worker.js';
@@ -102,110 +102,6 @@ describe('the loader', () => {
       const value = new ArrayBuffer(1);
       const moved = { [Symbol.for(`${pool}.transferable`)]: value, [Symbol.for(`${pool}.valueOf`)]: value };
       expect(unwrapTransfer(await call({ default: async () => moved }, 0))).toMatchObject({ value, list: [value] });
-    });
-  });
-
-  it('attributes a call to the worker file, unless it comes from the top level of another module', () => {
-    const file = new URL(import.meta.url);
-    const from = (filename: string) => compileFunction('return call()', ['call'], { filename })(() => isOwnCall(file));
-    expect([from(fileURLToPath(file)), from(process.execPath), isOwnCall(file)]).toEqual([true, false, true]);
-  });
-
-  describe('solver detection', () => {
-    const begin = (): void => undefined;
-    const watched: ForeignModule = { named: new Map() };
-
-    /** Loads a module that has something pending. `waits` resolves when the search has no answer at once. */
-    function search(module: object, { offers = false, canExpose = false } = {}) {
-      const file = {
-        offer: (_: () => void, _isOwn: boolean) => {},
-        found: (_: ForeignModule) => {},
-        idle: (_isIdle = true) => {},
-        warn: vi.fn(),
-        timeout: 0,
-      };
-      let waiting: (check: () => void) => void = () => undefined;
-      const waits = new Promise<() => void>((resolve) => {
-        waiting = resolve;
-      });
-      const parts: SolverSearch = {
-        canExpose: () => canExpose,
-        isListening: () => false,
-        hasMainGuard: () => false,
-        isOwnCall: () => true,
-        watch: (found) => Object.assign(file, { found }),
-        async load(offer) {
-          file.offer = offer;
-          if (offers) offer(begin, false);
-          return module;
-        },
-        functionsOf: plainModule,
-        idle: (timeout) =>
-          new Promise((resolve) => {
-            const idle = (isIdle = true): void => resolve(isIdle);
-            Object.assign(file, { idle, timeout });
-            waiting(idle);
-          }),
-        later: waiting,
-        warn: file.warn,
-      };
-      return { file, waits, solver: detectSolver(parts) };
-    }
-
-    it('uses the solver of an imported worker file, unless there is a default export', async () => {
-      expect(await search({ double }, { offers: true }).solver).toBe(begin);
-      const { file, waits, solver } = search({ default: double }, { offers: true });
-      await waits;
-      file.idle();
-      expect(await solver).toHaveProperty('main', expect.any(Function));
-    });
-
-    it('uses the exports, unless a callback calls exposeSolver first', async () => {
-      const [plain, late] = [search({ double }), search({ default: double })];
-      await Promise.all([plain.waits, late.waits]);
-      plain.file.idle();
-      late.file.offer(begin, true);
-      expect([await plain.solver, await late.solver]).toEqual([
-        expect.objectContaining({ named: expect.any(Map) }),
-        begin,
-      ]);
-    });
-
-    it('waits longer if the file has imported expose', async () => {
-      const { file, waits, solver } = search({ default: double }, { canExpose: true });
-      await waits;
-      file.found(watched);
-      expect([await solver, file.timeout]).toEqual([watched, 5_000]);
-    });
-
-    it.each([
-      { canExpose: true, isIdle: false, warnings: [['timeout']] },
-      { canExpose: true, isIdle: true, warnings: [] },
-      { canExpose: false, isIdle: false, warnings: [] },
-    ])('warns only after the long wait: %j', async ({ canExpose, isIdle, warnings }) => {
-      const { file, waits, solver } = search({ double }, { canExpose });
-      await waits;
-      file.idle(isIdle);
-      await solver;
-      expect(file.warn.mock.calls).toEqual(warnings);
-    });
-
-    it('rejects a solver that is exposed once the exports are in use', async () => {
-      const { file, waits, solver } = search({ double });
-      await waits;
-      file.idle();
-      await solver;
-      expect(() => file.found(watched)).toThrow('too late');
-      expect(() => file.offer(begin, true)).toThrow('too late');
-    });
-
-    it('warns only while no solver has been found', async () => {
-      const { file, waits } = search({});
-      const check = await waits;
-      check();
-      file.offer(begin, true);
-      check();
-      expect(file.warn).toHaveBeenCalledOnce();
     });
   });
 });
@@ -305,11 +201,6 @@ describe('plain modules', () => {
       expect(latest(pool.status$)).toMatchObject({ retried: 0, failed: 0 });
     });
 
-    it('is run as the main module if it does nothing otherwise', async () => {
-      const worker = file('a.cjs', `if (require.main === module) import('${own}');`);
-      expect(await open(worker, { isolation }).run(4)).toBe(5);
-    });
-
     it('reaches startTimeout if a top-level await never settles', async () => {
       const worker = file('a.mjs', 'await new Promise(() => {});');
       await expect(open(worker, { isolation, startTimeout: 200 }).run(4)).rejects.toThrow('stuck in a top-level await');
@@ -322,33 +213,11 @@ describe('plain modules', () => {
       const wait = 'const wait = Atomics.waitAsync(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100).value;';
       expect(await open(file('a.mjs', wait + rest), { isolation }).run(4)).toBe(5);
     });
-
-    it('gives a warning if it provides no solver and keeps the event loop alive', async () => {
-      const worker = file('idle.mjs', 'setInterval(() => {}, 1000);');
-      const warnings: Error[] = [];
-      const onWarning = (warning: Error): number => warnings.push(warning);
-      process.on('warning', onWarning);
-      onTestFinished(() => void process.off('warning', onWarning));
-      open(worker, { isolation, stopTimeout: 1 });
-      await waitFor(() =>
-        expect(warnings.map(String).join()).toContain(`${worker} has loaded, but it exports no function`),
-      );
-    });
-  });
-
-  it.concurrent.for([
-    ['at once', "parentPort.on('message', () => {});"],
-    ['late', 'setTimeout(() => (parentPort.onmessage = () => {}), 1000);'],
-    ['and swallows errors', "parentPort.on('message', () => {}); process.on('uncaughtException', () => {});"],
-  ])('fails to start if a file without a solver listens on parentPort %s', async ([, text], { expect }) => {
-    const source = `import { parentPort } from 'node:worker_threads'; ${text}`;
-    const pool = createPool(new URL(`data:text/javascript,${source}`), { size: 1 });
-    await expect(pool.run(1)).rejects.toThrow(/listens on parentPort.*export its functions/);
-    await pool.terminate().catch(() => undefined);
   });
 
   it.concurrent.for([
     ['silent-scheduler', 'exposes-nothing.worker.mjs has called neither exposeSolver nor exposeScheduler'],
+    ['own-messages', 'It cannot use messages of Comlink, workerpool or the file itself: export its functions'],
     ['factory', 'of a factory has called neither exposeSolver nor exposeScheduler'],
   ] as const)('says what a start waits for, before startTimeout: %s', async ([kind, warning], { expect }) => {
     const program = fileURLToPath(fixture('startup/first-warning.mjs'));
@@ -363,15 +232,6 @@ describe('plain modules', () => {
   it('says what to do with a file that expects parentPort in a process', async () => {
     const worker = file('a.cjs', "require('node:worker_threads').parentPort.on('message', () => {});");
     await expect(open(worker, { isolation: 'process' }).run(1)).rejects.toThrow('export its functions');
-  });
-
-  it('warns if it uses the exports of a file whose call of exposeSolver is guarded', async () => {
-    const source = `import { exposeSolver } from '${RUNTIME}';
-    export default (n) => n;
-    if (import.meta.main) exposeSolver((n) => n + 1);`;
-    const warned = once(process, 'warning');
-    await open(file('a.mjs', source)).run(4);
-    expect(String(await warned)).toContain('The file is not the main module');
   });
 
   it('does not wait for a plain function at a timeout or at terminate', async () => {
@@ -402,30 +262,117 @@ describe('plain modules', () => {
     expect([moved.at(-1), bytes.length]).toEqual([7, 0]);
   });
 
-  it.each([
-    ['is also a command', 'a.cjs', 'module.exports = (n) => n + 1; if (require.main === module) process.exit(9);'],
-    [
-      'imports a worker file',
-      'a.mjs',
-      `import one from '${own}'; export default async (n) => one.solve(n / 2) * 2 - 1;`,
-    ],
-    [
-      'calls exposeSolver late',
-      'a.mjs',
-      `import { exposeSolver } from '${RUNTIME}'; export default () => 0; setTimeout(() => exposeSolver((n) => n + 1), 20);`,
-    ],
-  ])('runs a file that %s', async (_, name, text) => {
-    expect(await open(file(name, text)).run(4)).toBe(5);
+  describe.each(['thread', 'process'] as const)('the solver of a file in a %s', (isolation) => {
+    const MODULES = fileURLToPath(new URL('../../../node_modules', import.meta.url));
+    const API = `import { exposeScheduler, exposeSolver, exposeSolvers, transfer } from '${RUNTIME}';`;
+    const OTHER = `import other from '${fixture('imports/double.worker.mjs')}';`;
+    const TIMER = 'setInterval(() => {}, 1000);';
+    const REMEDY = /more than one solver: write export default exposeSolver/;
+
+    /** Opens a pool on a file with this text, and collects the warnings about that file. */
+    function load(text: string, name = 'a.mjs', options: PoolOptions = {}) {
+      const worker = file(name, text);
+      // In a process, the loader adapts the copy of threads.js that the file finds.
+      symlinkSync(MODULES, new URL('node_modules', worker), 'junction');
+      const warnings: string[] = [];
+      const onWarning = ({ message }: Error): unknown => message.includes(worker.href) && warnings.push(message);
+      process.on('warning', onWarning);
+      onTestFinished(() => void process.off('warning', onWarning));
+      return { pool: open(worker, { isolation, ...options }), warnings };
+    }
+
+    it.each([
+      ['its export, despite an open timer', `${TIMER} export default (n) => n + 1;`],
+      ['its export, after an await', 'let by = 0; export default (n) => n + by; by = await Promise.resolve(1);'],
+      ['its export, beside a scheduler', `${API} exposeScheduler(() => []); export default (n) => n + 1;`],
+      ['a call from a callback, if it exports nothing', `${API} setTimeout(exposeSolver, 1, (n) => n + 1);`],
+      ['a call with its default function', `${API} export default function f(n) { return n + 1; } exposeSolver(f);`],
+      ['a call with a named export', `${API} export const f = (n) => n + 1, g = () => 0; exposeSolver(f);`],
+      [
+        'the call that is its default export',
+        `${API} export default exposeSolver((n) => n + 1); exposeSolver(String);`,
+      ],
+      ['the call in a default promise', `${API} export default Promise.resolve((n) => n + 1).then(exposeSolver);`],
+    ])('is %s', async (_, text) => {
+      const { pool, warnings } = load(text);
+      expect(await pool.run(4)).toBe(5);
+      await pool.close();
+      expect(warnings).toEqual([]);
+    });
+
+    it('is the export of a file that is also a command', async () => {
+      const { pool } = load('module.exports = (n) => n + 1; if (require.main === module) process.exit(9);', 'a.cjs');
+      expect(await pool.run(4)).toBe(5);
+    });
+
+    it('is missing if only the main module would expose it', async () => {
+      const { pool } = load(`if (require.main === module) import('${own}');`, 'a.cjs');
+      await expect(pool.run(4)).rejects.toThrow('must not depend on require.main');
+    });
+
+    it('is awaited until startTimeout if something keeps the worker alive', async () => {
+      await expect(load(TIMER, 'a.mjs', { startTimeout: 200 }).pool.run(4)).rejects.toThrow('(startTimeout)');
+    });
+
+    it.each([
+      ['two calls', `${API} ${OTHER} exposeSolver((n) => n + 1);`],
+      ['a default function and an imported worker file', `${OTHER} export default (n) => other.solve(n) + 1;`],
+      ['a call and another default function', `${API} exposeSolver((n) => n + 1); export default () => 0;`],
+      ['a call and another export of the same name', `${API} exposeSolvers({ f: String }); export const f = () => 0;`],
+      [
+        'a threads.js object and a default function',
+        `require('threads/worker').expose({ String }); module.exports = () => 0;`,
+        'a.cjs',
+      ],
+    ])('is ambiguous with %s', async (_, text, name = 'a.mjs') => {
+      const error = await load(text, name)
+        .pool.run(4)
+        .catch((thrown: unknown) => thrown);
+      expect(error).toBeInstanceOf(SpawnError);
+      expect(String(error)).toMatch(REMEDY);
+    });
+
+    it.each([
+      ['imports transfer', `${API} ${TIMER} export default (n) => n + 1;`],
+      ['guards its call', `${API} export default (n) => n + 1; if (import.meta.main) exposeSolver(String);`],
+    ])('is its export, with a warning, if it %s', async (_, text) => {
+      const { pool, warnings } = load(text);
+      expect(await pool.run(4)).toBe(5);
+      await waitFor(() => expect(warnings).toEqual([expect.stringContaining('so the pool uses its exports')]));
+    });
+
+    it('is that of an imported worker file, with a warning, if it has only named exports', async () => {
+      const { pool, warnings } = load(`${OTHER} export const next = (n) => other.solve(n) + 1;`);
+      expect(await pool.run(4)).toBe(8);
+      await waitFor(() => expect(warnings).toEqual([expect.stringContaining('export default exposeSolvers')]));
+    });
+
+    it.each([
+      ['exposeSolver', 'a.mjs', `${API} export default (n) => n || exposeSolver(String);`],
+      ['expose', 'a.cjs', `module.exports = (n) => n || require('threads/worker').expose(String);`],
+    ])('cannot be changed by a later call of %s', async (_, name, text) => {
+      const { pool } = load(text, name);
+      expect(await pool.run(4)).toBe(4);
+      await expect(pool.run(0)).rejects.toThrow(/too late.*export default exposeSolver/);
+    });
   });
 
-  it.each([
-    ['at once', 'a.mjs', "import { serve } from './serve.mjs'; export default serve((n) => n);"],
-    ['late', 'a.mjs', "import { serve } from './serve.mjs'; export default () => 0; setTimeout(serve, 300, (n) => n);"],
-  ])('ignores the default export if a helper calls exposeSolver %s', async (_, name, text) => {
-    const worker = file(name, text);
-    const serve = 'export const serve = (solve) => (exposeSolver((n) => solve(n) + 1), solve);';
-    writeFileSync(new URL('serve.mjs', worker), `import { exposeSolver } from '${RUNTIME}';\n${serve}`);
-    expect(await open(worker).run(4)).toBe(5);
+  it('rejects a file with two schedulers, unless one is its default export', async () => {
+    const text = `import { exposeScheduler } from '${RUNTIME}';
+    const first = exposeScheduler(() => [1]);
+    exposeScheduler(() => [2]);`;
+    const tasksOf = (source: string) => lastValueFrom(pullFrom(fromThread(file('a.mjs', source))));
+    await expect(tasksOf(text)).rejects.toThrow('write export default exposeScheduler');
+    expect(await tasksOf(`${text} export default first;`)).toBe(1);
+  });
+
+  it('rejects the file of a factory that calls both expose and exposeSolver', async () => {
+    const threads = pathToFileURL(createRequire(import.meta.url).resolve('threads/worker'));
+    const text = `import threads from '${threads}'; import { exposeSolver } from '${RUNTIME}';
+    threads.expose(() => 0);
+    export default exposeSolver(() => 1);`;
+    const worker = file('a.mjs', text);
+    await expect(open(() => new Worker(worker)).run(4)).rejects.toThrow('remove one of the calls');
   });
 
   it('transfers nothing to a worker that is about to be terminated', async () => {

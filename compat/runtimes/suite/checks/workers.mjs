@@ -28,8 +28,18 @@ export const checks = {
     assert.equal(await doubled(file('common.cjs')), 42);
   },
 
-  'a solver that is exposed through a helper takes precedence over a default function': async () => {
+  'a solver may be exposed through a helper': async () => {
     assert.equal(await doubled(file('uses-helper.mjs')), 42);
+  },
+
+  'a plain module may keep a timer open': async () => {
+    assert.equal(await doubled(inData('setInterval(() => {}, 1000); export default (value) => value * 2;')), 42);
+  },
+
+  'a default function beside an imported worker file is rejected': async () => {
+    const error = await startError(inData(`import '${file('compiled.js')}'; export default () => 0;`));
+    assert.ok(error instanceof SpawnError);
+    assert.match(error.message, /export default exposeSolver/);
   },
 
   'a worker may be written in a data URL': async () => {
