@@ -33,11 +33,11 @@ export const checks = {
   },
 
   'a plain module may keep a timer open': async () => {
-    assert.equal(await doubled(inData('setInterval(() => {}, 1000); export default (value) => value * 2;')), 42);
+    assert.equal(await doubled(file('open-timer.mjs')), 42);
   },
 
   'a default function beside an imported worker file is rejected': async () => {
-    const error = await startError(inData(`import '${file('compiled.js')}'; export default () => 0;`));
+    const error = await startError(file('imports-worker.mjs'));
     assert.ok(error instanceof SpawnError);
     assert.match(error.message, /export default exposeSolver/);
   },
