@@ -14,6 +14,7 @@ export { RetryAfterError, transfer } from './task-context.js';
 export type {
   ResultGenerator,
   ResultStream,
+  SetupContext,
   Solve,
   SolverHooks,
   SolverModule,

@@ -90,14 +90,33 @@ export interface TaskContext<T = unknown> {
   recycleWorker(): void;
 }
 
-/** Hooks that a worker calls before, between and after its tasks, and its serializer. */
-export interface SolverHooks {
+/** The second argument of the `setup` hook. */
+export interface SetupContext {
+  /**
+   * The number of this worker, for choosing a GPU, a port or a file: the lowest integer, from 0, that no living worker
+   * of the pool had when this one started. Unlike `TaskContext.workerId`, it is used again once its worker has exited.
+   *
+   * It can be `size` or more while workers overlap: if the old one is stuck in a task or a native call, if the pool has
+   * started spare workers, or after `resize` has shrunk the pool. Each pool counts for itself, also on remote machines.
+   */
+  readonly workerIndex: number;
+}
+
+/**
+ * Hooks that a worker calls before, between and after its tasks, and its serializer.
+ *
+ * @typeParam D - the `workerData` that `setup` takes.
+ */
+export interface SolverHooks<D = unknown> {
   /**
    * Called once before the first task, with a copy of the pool's `workerData`. May be async. If it fails or takes
    * longer than `startTimeout`, another worker is tried. For what follows, see `PoolOptions.startTimeout`. Default:
    * none.
+   *
+   * The type of `data` is the type that the pool's `workerData` must have. Unless it includes `undefined`, that option
+   * is required.
    */
-  setup?(data: unknown): unknown;
+  setup?: ((data: D, context: SetupContext) => unknown) | undefined;
   /**
    * Called once before the worker stops. May be async. Not called if the worker is lost or terminated. A failure is
    * reported as a `TeardownError`. Default: none.
@@ -122,10 +141,10 @@ export type SolverNames = readonly string[];
 
 declare const types: unique symbol;
 
-/** A solver with its hooks, as `exposeSolver` returns it. It carries the types of task and result. */
-export interface SolverModule<T, R> {
+/** A solver with its hooks, as `exposeSolver` returns it. It carries the types of task, result and `workerData`. */
+export interface SolverModule<T, R, D = unknown> {
   readonly solve: Solve<T, R>;
-  readonly hooks: SolverHooks;
+  readonly hooks: SolverHooks<D>;
   /** @internal */
   readonly solverNames?: SolverNames | undefined;
   /** @internal Its functions get no context, so they cannot see an abort. */
@@ -151,16 +170,21 @@ export type Solvers = {
  * Named solvers with their hooks, as `exposeSolvers` returns them.
  *
  * @typeParam S - the solvers by their names.
+ * @typeParam D - the `workerData` that the worker's `setup` takes.
  */
-export interface SolversModule<S> {
+export interface SolversModule<S, D = unknown> {
   readonly solvers: S;
-  readonly hooks: SolverHooks;
+  readonly hooks: SolverHooks<D>;
   /**
    * Exists only as a type; see `WorkerSource`.
    *
    * @hidden
    */
-  readonly '~types'?: { readonly solve: (task: NeedsName) => never; readonly solvers: Signatures<S> };
+  readonly '~types'?: {
+    readonly solve: (task: NeedsName) => never;
+    readonly solvers: Signatures<S>;
+    readonly setup: (data: D) => void;
+  };
 }
 
 /** The task type of a worker that has only named solvers. The compiler quotes it when a task is submitted. */

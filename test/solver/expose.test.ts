@@ -12,7 +12,7 @@ describe('the role of a worker', () => {
   describe.each([
     ['exposeSolver', exposeSolver],
     ['exposeScheduler', exposeScheduler],
-  ])('%s', (name, expose) => {
+  ])('%s', (name, expose: (given: () => number[]) => object) => {
     it.each([
       [undefined, 'undefined'],
       [null, 'null'],

@@ -1,7 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createPool, type Pool, type Quorum } from 'rearguard';
+import { pathToFileURL } from 'node:url';
+import { createPool, type Pool, type PoolOptions, type Quorum, spreadArgs, type WorkerSource } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Recycle } from '../../src/options/types.js';
 import { read } from '../fixtures/shared-cells.mjs';
@@ -20,7 +24,9 @@ import {
   until,
   workersIn,
 } from '../support/pools.js';
+import { start, temporaryFolder } from '../support/programs.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
+import { spyOnWarnings } from '../support/warnings.js';
 
 expectNothingLeftBehind();
 
@@ -186,5 +192,169 @@ describe('recycling a worker that holds a lock', () => {
     await pool.close();
     expect(await expectEnd(pool)).toMatchObject({ done: 8, lostWorkers: 0 });
     expect(warnings).toEqual([]);
+  });
+});
+
+/** Writes a worker file. `deploy` overwrites it. */
+function deployed(source: string) {
+  const url = pathToFileURL(join(temporaryFolder(), 'a.worker.mjs'));
+  const deploy = (next: string): void => writeFileSync(url, next);
+  deploy(source);
+  return { url, deploy };
+}
+
+const pools: Pick<Pool<unknown, unknown>, 'terminate'>[] = [];
+const terminatePools = () => Promise.all(pools.splice(0).map((pool) => pool.terminate()));
+
+function poolOf<T, R>(worker: WorkerSource<T, R>, options: PoolOptions) {
+  const pool = createPool(worker, options);
+  pools.push(pool);
+  return pool;
+}
+
+describe('recycleWorkers', () => {
+  afterEach(terminatePools);
+  const version = (n: number): string => `export default () => ${n};`;
+
+  it.each(['thread', 'process'] as const)('loads new code and new solvers into each %s', async (isolation) => {
+    const { url, deploy } = deployed('export const old = () => 1;');
+    const pool = poolOf(url, { size: 2, isolation });
+    await pool.waitUntilReady();
+    deploy('export const old = () => 2; export const added = () => 3;');
+    const recycled = pool.solver('old').recycleWorkers();
+    const results = Promise.all([pool.solver('old').run(0), pool.solver('added').run(0)]);
+    await recycled;
+    expect(workersIn(latest(pool.quorum$), 'idle', 'busy')).toEqual([3, 4]);
+    expect(await results).toEqual([2, 3]);
+  });
+
+  it('waits for a running task, which runs once', async () => {
+    const log: string[] = [];
+    let finish = (): void => undefined;
+    const finished = new Promise<void>((resolve) => (finish = resolve));
+    const worker = inlineWorker(() => finished.then(() => log.push('task')), {
+      setup: () => log.push('setup'),
+      teardown: () => log.push('teardown'),
+    });
+    const pool = poolOf(worker, { size: 1 });
+    await pool.waitUntilReady();
+    const result = pool.run(0);
+    const recycled = pool.recycleWorkers();
+    finish();
+    await Promise.all([result, recycled]);
+    expect(log).toEqual(['setup', 'task', 'teardown', 'setup']);
+  });
+
+  it('replaces a worker that is starting, and gives it no task', async () => {
+    const pool = open({ size: 1 });
+    const recycled = [pool.recycleWorkers(), pool.recycleWorkers()];
+    expect(await pool.run({ do: 'context' })).toMatchObject({ workerId: 2 });
+    await Promise.all(recycled);
+    await pool.close();
+  });
+
+  it('resolves in a paused pool, and in one without workers', async () => {
+    const pool = open({ size: 1 });
+    await pool.waitUntilReady();
+    pool.pause();
+    await pool.recycleWorkers();
+    expect(workersIn(latest(pool.quorum$), 'idle')).toEqual([2]);
+    await pool.close();
+    await poolOf(deployed(version(1)).url, { size: { min: 0, max: 2 } }).recycleWorkers();
+  });
+
+  it('rejects if the new code cannot start, and recovers with the next call', async () => {
+    spyOnWarnings();
+    const { url, deploy } = deployed(version(1));
+    const pool = poolOf(url, { size: 2 });
+    await pool.waitUntilReady();
+    deploy('throw new Error("broken");');
+    await expect(pool.recycleWorkers()).rejects.toMatchObject({ name: 'SpawnError', cause: { message: 'broken' } });
+    deploy(version(2));
+    await pool.recycleWorkers();
+    expect(await pool.run(0)).toBe(2);
+  });
+
+  it('rejects once the pool is closing', async () => {
+    const pool = open({ size: 1 });
+    const pending = expect(pool.recycleWorkers()).rejects.toMatchObject({ name: 'PoolClosedError' });
+    await Promise.all([pool.close(), pending]);
+    await expect(pool.recycleWorkers()).rejects.toMatchObject({ name: 'PoolClosedError' });
+  });
+
+  it('keeps the process alive until it resolves, and no longer', async () => {
+    const program = `import { createPool } from 'rearguard';
+      const pool = createPool(new URL('${deployed(version(1)).url}'), { size: 2 });
+      await pool.waitUntilReady();
+      await pool.recycleWorkers();
+      console.log('recycled');`;
+    const { ended } = start('node', ['--input-type=module', '-e', program]);
+    expect(await ended).toMatchObject({ code: 0, stdout: 'recycled\n' });
+  });
+});
+
+describe('workerIndex', () => {
+  afterEach(terminatePools);
+  const INDEXED = `let index;
+    export function setup(_, { workerIndex }) { index = workerIndex; }
+    export default (task) => (task === index ? process.exit(1) : index);`;
+
+  it.each(['thread', 'process'] as const)('is used again after a %s has crashed or was recycled', async (isolation) => {
+    spyOnWarnings();
+    const pool = poolOf(deployed(INDEXED).url, { size: 2, isolation });
+    const onBoth = async (task: unknown) => {
+      await pool.waitUntilReady();
+      return (await Promise.all([pool.run(task), pool.run(task)])).sort();
+    };
+    expect(await onBoth('ask')).toEqual([0, 1]);
+    await onBoth(1);
+    expect(latest(pool.status$).lostWorkers).toBeGreaterThan(0);
+    expect(await onBoth('ask')).toEqual([0, 1]);
+    await pool.recycleWorkers();
+    expect(await onBoth('ask')).toEqual([0, 1]);
+  });
+
+  it('is the lowest free number when an inline pool grows again', async () => {
+    const seen: number[] = [];
+    const pool = poolOf(
+      inlineWorker(() => 0, { setup: (_, { workerIndex }) => seen.push(workerIndex) }),
+      { size: 3 },
+    );
+    await pool.waitUntilReady();
+    pool.resize(1);
+    await until(pool.quorum$, ({ members }) => members.length === 1);
+    pool.resize(2);
+    await pool.waitUntilReady();
+    expect(seen).toEqual([0, 1, 2, 1]);
+  });
+
+  it('stays taken while a thread lingers in a native call', async () => {
+    spyOnWarnings();
+    const server = createServer().listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    // The call returns when the test closes the connection.
+    const connect = `net.connect(${(server.address() as AddressInfo).port}, '127.0.0.1').resume()`;
+    const { url } = deployed(`import { execFileSync } from 'node:child_process';
+      let index;
+      export function setup(_, { workerIndex }) { index = workerIndex; }
+      export default (code) => (code ? execFileSync(process.execPath, ['-e', code]) : index);`);
+    const pool = poolOf(url, { size: 1, gracePeriod: 0 });
+    const controller = new AbortController();
+    const blocked = pool.run(connect, { signal: controller.signal }).catch(() => undefined);
+    const [socket] = await once(server, 'connection');
+    controller.abort();
+    await blocked;
+    const index = await pool.run('');
+    socket.end();
+    server.close();
+    expect(index).toBe(1);
+    await until(pool.status$, ({ lingering }) => lingering === 0);
+    await pool.recycleWorkers();
+    expect(await pool.run('')).toBe(0);
+  });
+
+  it('is not added to spread arguments', async () => {
+    const { url } = deployed('let got; export const setup = (...all) => { got = all; }; export default () => got;');
+    expect(await poolOf(spreadArgs(url), { size: 1, workerData: ['a'] }).run([])).toEqual(['a']);
   });
 });

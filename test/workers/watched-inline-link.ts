@@ -38,22 +38,26 @@ export function watch(
     resolve = done;
   });
   const module = { solve: solve as Solve<unknown, unknown>, hooks };
-  const link = links({ module, concurrency: 1, workerData: undefined, ...config })(worker, {
-    frame: (frame) => {
-      frames.push(frame);
-      listener(frame.type === 'outcomes' ? `outcomes ${frame.leases}` : frame.type);
+  const link = links({ module, concurrency: 1, workerData: undefined, ...config })(
+    worker,
+    {
+      frame: (frame) => {
+        frames.push(frame);
+        listener(frame.type === 'outcomes' ? `outcomes ${frame.leases}` : frame.type);
+      },
+      lost: (loss) => {
+        losses.push(loss);
+        watched.running = link.running();
+        listener(`lost: ${loss.reason}`);
+        resolve();
+      },
+      exited: () => {
+        listener('exited');
+        resolve();
+      },
     },
-    lost: (loss) => {
-      losses.push(loss);
-      watched.running = link.running();
-      listener(`lost: ${loss.reason}`);
-      resolve();
-    },
-    exited: () => {
-      listener('exited');
-      resolve();
-    },
-  });
+    0,
+  );
   const watched: Watched = { link, observed, frames, losses, running: undefined, over };
   return watched;
 }

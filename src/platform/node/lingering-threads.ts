@@ -60,6 +60,10 @@ export class NodeLingeringThreads implements LingeringThreads {
     return this.lingering.size;
   }
 
+  has(worker: WorkerId): boolean {
+    return this.lingering.has(worker);
+  }
+
   connect(...[pool, workers, holdsKeys]: Parameters<LingeringThreads['connect']>): void {
     this.changed = () => pool.changed();
     this.canRelease = (worker) => workers.isStopping || (this.count < this.config.max && !holdsKeys(worker));

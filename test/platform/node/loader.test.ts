@@ -74,10 +74,10 @@ describe('the loader', () => {
       const { hooks, solverNames } = foreignSolver(
         (await plainModule({ default: double, setup, teardown })) as ForeignModule,
       );
-      hooks.setup?.('data');
+      hooks.setup?.('data', { workerIndex: 0 });
       hooks.teardown?.();
       expect([setup.mock.calls, teardown.mock.calls, solverNames]).toEqual([
-        [['data']],
+        [['data', { workerIndex: 0 }]],
         [[]],
         ['setup', 'teardown', ''],
       ]);
@@ -86,7 +86,7 @@ describe('the loader', () => {
     it('are not hooks if they lack their argument', async () => {
       const [setup, teardown] = [vi.fn((_config) => undefined), vi.fn()];
       const { hooks } = foreignSolver((await plainModule({ setup, teardown })) as ForeignModule);
-      hooks.setup?.(undefined);
+      hooks.setup?.(undefined, { workerIndex: 0 });
       hooks.teardown?.();
       expect([setup.mock.calls, teardown.mock.calls]).toEqual([[], []]);
     });

@@ -3,8 +3,8 @@ import { exposeSolver } from 'rearguard/worker';
 let words = new Set<string>();
 
 export default exposeSolver((word: string) => words.has(word), {
-  setup(data) {
-    words = new Set(data as string[]);
+  setup(data: string[]) {
+    words = new Set(data);
   },
   teardown() {
     words.clear();
