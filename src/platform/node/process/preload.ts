@@ -69,8 +69,9 @@ const { isMainThread, Worker } = threads;
 
 function ${AT_LOAD}(thrown) {
   if (process.listenerCount('uncaughtException') > 0) return;
-  const { name, message, stack } = thrown instanceof Error ? thrown : new Error(String(thrown));
-  const part = { kind: 'error', names: [name], message, stack, fields: new Map(), links: new Map() };
+  const { name, message, stack, code } = thrown instanceof Error ? thrown : new Error(String(thrown));
+  const fields = new Map(typeof code === 'string' ? [['code', code]] : []);
+  const part = { kind: 'error', names: [name], message, stack, fields, links: new Map() };
   const frame = serialize({ rearguard: { type: 'died', error: [part], isFatal: true } });
   const bytes = Buffer.concat([Buffer.from('${EMPTY_HEADER.toString('hex')}', 'hex'), frame]);
   bytes.writeUInt32LE(frame.length);
