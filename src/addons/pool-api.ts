@@ -29,5 +29,9 @@ export { Claim, dropHeld, emitHeld, Held, isHeld } from '../backpressure/tickets
 // Summarizing run times as the status of a pool does (`journal`).
 export { DurationHistogram } from '../pool/metrics.js';
 
+// Deriving the status of one solver from that of its pool (`terminal`).
+export { ThroughputMeter } from '../pool/metrics.js';
+export { INITIAL_STATUS } from '../pool/status.js';
+
 // Providing workers (`nats`). Start with `Link`.
 export type { ExternalWorker, Link, LinkEvents } from '../workers/link.js';

@@ -113,8 +113,8 @@ export class ThroughputMeter {
   private samples: ThroughputSample[];
   private readonly concurrency: number;
 
-  constructor(beganAt: number, concurrency: number) {
-    this.samples = [{ at: beganAt, settled: 0, busyTime: new Map() }];
+  constructor(beganAt: number, concurrency: number, settled = 0) {
+    this.samples = [{ at: beganAt, settled, busyTime: new Map() }];
     this.concurrency = concurrency;
   }
 

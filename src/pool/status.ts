@@ -17,7 +17,7 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { zeroCounters } from '../dispatch/task-stream.js';
 import type { TaskCounters } from '../dispatch/types.js';
 import { rxjsClock } from '../platform/clocks.js';
-import type { Phase, PoolStatus, SolverStatus } from '../quorum/status.js';
+import type { Phase, PoolStatus, ResumeCounts, SolverStatus } from '../quorum/status.js';
 import { NOT_RESUMED } from './active-streams.js';
 import type { TaskDurations } from './metrics.js';
 import type { PoolParts } from './types.js';
@@ -67,7 +67,7 @@ export function countTasks({ closedCounters, streams }: Dispatcher, solver?: str
   return sum;
 }
 
-type TaskCounts = Omit<SolverStatus, 'waitTime' | 'runTime'>;
+type TaskCounts = Omit<SolverStatus, 'waitTime' | 'runTime' | 'total' | keyof ResumeCounts>;
 
 const zeroCounts = (): Record<keyof TaskCounts, number> => ({
   ...zeroCounters(),
@@ -76,14 +76,24 @@ const zeroCounts = (): Record<keyof TaskCounts, number> => ({
   waitingRetry: 0,
 });
 
+/** Counts the tasks of this run, of earlier runs and in total: those of one solver, or all. */
+export function progressOf(
+  parts: Pick<PoolParts, 'dispatcher' | 'streams'>,
+  solver?: string,
+): Omit<SolverStatus, 'waitTime' | 'runTime'> {
+  const counts = { ...countTasks(parts.dispatcher, solver), ...parts.streams.resumed(solver) };
+  return { ...counts, total: expectedTotal(parts, counts, solver) };
+}
+
 /** Returns the number of tasks so far plus those still to come, or undefined if the size of an open scheduler is unknown. */
-export function expectedTotal(
+function expectedTotal(
   { dispatcher, streams }: Pick<PoolParts, 'dispatcher' | 'streams'>,
   { pulled, enqueued, skipped }: Pick<PoolStatus, 'pulled' | 'enqueued' | 'skipped'>,
+  solver: string | undefined,
 ): number | undefined {
   let total = pulled + enqueued + skipped;
   for (const { id, phase, config, counters } of dispatcher.streams.values()) {
-    if (phase !== 'open' || config.kind === 'calls') continue;
+    if (phase !== 'open' || config.kind === 'calls' || (solver !== undefined && config.solver !== solver)) continue;
     const toCome = streams.tasksToCome(id, counters.pulled);
     if (toCome === undefined) return undefined;
     total += toCome;
@@ -93,13 +103,14 @@ export function expectedTotal(
 
 /** Returns the status of each named solver that has been used. */
 export function solverStatuses(
-  { dispatcher, checkSolver }: Pick<PoolParts, 'dispatcher' | 'checkSolver'>,
+  parts: Pick<PoolParts, 'dispatcher' | 'streams' | 'checkSolver'>,
   durations: TaskDurations,
 ): Pick<PoolStatus, 'solvers'> {
+  const { dispatcher, checkSolver } = parts;
   const entries = [...dispatcher.closedCounters.keys()]
     // A name may have been used before it was known to be wrong.
     .filter((name): name is string => name !== undefined && !checkSolver(name))
-    .map((name) => [name, { ...countTasks(dispatcher, name), ...durations.of(name).read() }]);
+    .map((name) => [name, { ...progressOf(parts, name), ...durations.of(name).read() }]);
   return entries.length > 0 ? { solvers: Object.fromEntries(entries) } : {};
 }
 

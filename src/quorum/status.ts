@@ -128,6 +128,11 @@ export type SolverStatus = Pick<
   | 'failed'
   | 'cancelled'
   | 'retried'
+  | 'skipped'
+  | 'skippedFailures'
+  | 'replayed'
+  | 'enqueuedEarlier'
+  | 'total'
   | 'waitTime'
   | 'runTime'
 >;

@@ -1,5 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
-import { BehaviorSubject } from 'rxjs';
+import { createPool, pullFrom, solveWith } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { BehaviorSubject, NEVER, startWith } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type ProgressOptions, type ProgressScreen, showProgress } from '../../../src/addons/terminal/index.js';
 import { INITIAL_STATUS } from '../../../src/pool/status.js';
@@ -285,4 +287,40 @@ it.each([
   const status$ = new BehaviorSubject(INITIAL_STATUS);
   expect(() => showProgress({ status$ }, options as ProgressOptions)).toThrow(message);
   expect(status$.observed).toBe(false);
+});
+
+describe('the view of a named solver', () => {
+  const worker = inlineWorker({
+    split: (text: string) => text.split(' '),
+    count: (words: string[]) => (words.length > 0 ? words.length : new Promise<number>(() => {})),
+  });
+
+  it('counts only that solver, against the given total and at its own rate', async () => {
+    const to = screen();
+    const pool = createPool(worker, { size: 2 });
+    using _ = showProgress(pool.solver('count'), { screen: to, total: 40 });
+    const texts$ = NEVER.pipe(startWith(...Array.from({ length: 10 }, () => 'a b')));
+    const run = texts$.pipe(solveWith(pool.solver('split')), solveWith(pool.solver('count'))).subscribe();
+    await vi.advanceTimersByTimeAsync(1_000);
+    run.unsubscribe();
+    await pool.terminate();
+    // The last status was sampled after 100 ms.
+    expect(to.text()).toMatch(/^10 of 40 tasks \(25\s?%\), 100\b/);
+  });
+
+  it('infers the total from the source of that solver', async () => {
+    const to = screen();
+    const pool = createPool(worker, { size: 2 });
+    using _ = showProgress(pool.solver('count'), { screen: to });
+    const runs = [
+      NEVER.pipe(startWith('a'), solveWith(pool.solver('split'))).subscribe(),
+      pullFrom([['a'], []])
+        .pipe(solveWith(pool.solver('count')))
+        .subscribe(),
+    ];
+    await vi.advanceTimersByTimeAsync(1_000);
+    for (const run of runs) run.unsubscribe();
+    await Promise.all([pool.terminate(), vi.runAllTimersAsync()]);
+    expect(to.text()).toMatch(/^1 of 2 tasks/);
+  });
 });
