@@ -1,5 +1,6 @@
-import { type DeadLetter, workerPool } from 'rearguard';
+import { createPool, type DeadLetter, workerPool } from 'rearguard';
 import { type InlineWorkerOptions, inlineWorker } from 'rearguard/testing';
+import { exposeSolver, exposeSolvers } from 'rearguard/worker';
 import { asapScheduler, asyncScheduler, count, map, type Observable, observeOn, takeUntil, timer } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -228,5 +229,39 @@ describe('the real clock', () => {
       onTestFinished(() => running.unsubscribe());
     });
     expect(events).toEqual(['pulled 1', 'yielded', 'pulled 2', 'yielded']);
+  });
+});
+
+describe('inlineWorker with the default export of a worker file', () => {
+  const crash: InlineWorkerOptions = { faults: [{ worker: 1, direction: 'from-worker', frame: 2, do: 'crash' }] };
+
+  it('crashes the solver, and sets up its replacement', async () => {
+    const setup = vi.fn();
+    const solver = exposeSolver((word: string, { attempt }) => `${word} ${attempt}`, { setup });
+    await using pool = createPool(inlineWorker(solver, undefined, crash), { size: 1 });
+    expect((await pool.run('attempt')) satisfies string).toBe('attempt 2');
+    expect(setup).toHaveBeenCalledTimes(2);
+    expect(solver).not.toHaveProperty('faults');
+  });
+
+  it('crashes a named solver', async () => {
+    const solvers = exposeSolvers({ attempt: (_: string, { attempt }) => attempt });
+    await using pool = createPool(inlineWorker(solvers, {}, crash), { size: 1 });
+    expect((await pool.solver('attempt').run('a')) satisfies number).toBe(2);
+  });
+
+  it('replaces only the hooks that are given', async () => {
+    const calls: string[] = [];
+    const hook = (name: string) => () => void calls.push(name);
+    const solver = exposeSolver((n: number) => n, { setup: hook('setup'), teardown: hook('teardown') });
+    const pool = createPool(inlineWorker(solver, { setup: hook('double') }), { size: 1 });
+    await pool.run(1);
+    await pool.close();
+    expect(calls).toEqual(['double', 'teardown']);
+  });
+
+  it('is not confused with solvers that are named solve and hooks', async () => {
+    await using pool = createPool(inlineWorker({ solve: () => 1, hooks: () => 2 }), { size: 1 });
+    expect(await pool.solver('hooks').run(undefined)).toBe(2);
   });
 });
