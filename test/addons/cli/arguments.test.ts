@@ -72,7 +72,7 @@ describe('the arguments of rearguard run', () => {
     ['w tasks --nats a --serve s', '--serve takes no FILE: its tasks come from remote() callers'],
     [
       'w --nats a --serve s --retry 2',
-      '--retry cannot be used with --serve, which accepts --size, --concurrency-per-worker, --isolation, --recycle, --spread, --timeout, --rate, --progress',
+      '--retry cannot be used with --serve, which accepts --size, --concurrency-per-worker, --isolation, --recycle, --spread, --timeout, --rate, --progress, --worker-data',
     ],
     ['w --queue q', '--queue needs --nats URL'],
     ['w --until-empty', '--until-empty needs --queue NAME'],

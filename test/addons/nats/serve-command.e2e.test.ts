@@ -69,6 +69,21 @@ test('stops at a signal while the server is down', async () => {
   expect((await machine.ended).code).toBe(143);
 });
 
+test('passes --worker-data to its workers', async () => {
+  const data = join(temporaryFolder(), 'data.json');
+  writeFileSync(data, '{"a":"found"}');
+  startMachine('lookup', ['test/fixtures/cli/lookup.worker.mjs', '--worker-data', data]);
+  expect(await call('lookup', 'a')).toBe('found');
+});
+
+test('shows a count without a total or a percentage', async () => {
+  const machine = startMachine('endless', ['test/fixtures/nats/queue.worker.mjs', '--progress', 'always']);
+  await call('endless', 'a');
+  await machine.until('stderr', /1 task.*\n/);
+  machine.signal('SIGTERM');
+  expect((await machine.ended).stderr).not.toMatch(/%| of /);
+});
+
 test('exits if its worker file does not load', async () => {
   const file = join(temporaryFolder(), 'broken.mjs');
   writeFileSync(file, 'throw new Error("no model")');

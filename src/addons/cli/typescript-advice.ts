@@ -1,0 +1,33 @@
+// What `rearguard run` says about a TypeScript worker that Node cannot load by itself.
+
+import type { SpawnError } from '../../errors.js';
+import { detectTool, isTypeScript } from '../../platform/node/typescript.js';
+import { resolveWorkerFile } from '../../platform/node/worker-file.js';
+import { hasContent } from './files.js';
+import type { RunArguments } from './run-arguments.js';
+
+/** Node 20 does not load TypeScript. Later versions strip types, but do not compile syntax such as `enum`. */
+const NEEDS_COMPILER: readonly unknown[] = ['ERR_UNKNOWN_FILE_EXTENSION', 'ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX'];
+
+/**
+ * Returns the command line that repeats a run with tsx, if the run has failed for lack of a compiler.
+ *
+ * @param args - the words after `rearguard run`
+ */
+export function lineWithTsx(
+  { cause }: SpawnError,
+  { worker, journal }: RunArguments,
+  args: readonly string[],
+): string | undefined {
+  if (!NEEDS_COMPILER.includes((cause as NodeJS.ErrnoException | undefined)?.code)) return undefined;
+  const file = resolveWorkerFile(worker);
+  if (!isTypeScript(file.pathname) || detectTool(file)) return undefined;
+  // The failed run may have created the journal.
+  const resume = journal && !journal.resume && hasContent(journal.file) ? ['--resume'] : [];
+  return ['npx', 'tsx', process.argv[1] as string, 'run', ...resume, ...args].map(quoteForShell).join(' ');
+}
+
+function quoteForShell(word: string): string {
+  if (process.platform === 'win32') return /^[\w./:\\-]+$/.test(word) ? word : `"${word.replaceAll('"', '""')}"`;
+  return /^[\w./:@=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
