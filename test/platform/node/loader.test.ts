@@ -287,6 +287,10 @@ describe('plain modules', () => {
       ['its export, beside a scheduler', `${API} exposeScheduler(() => []); export default (n) => n + 1;`],
       ['a call from a callback, if it exports nothing', `${API} setTimeout(exposeSolver, 1, (n) => n + 1);`],
       ['a call with its default function', `${API} export default function f(n) { return n + 1; } exposeSolver(f);`],
+      [
+        'a call beside an exported helper',
+        `${API} export const add = (a, b) => a + b; exposeSolver((n) => add(n, 1));`,
+      ],
       ['a call with a named export', `${API} export const f = (n) => n + 1, g = () => 0; exposeSolver(f);`],
       [
         'the call that is its default export',
@@ -318,7 +322,6 @@ describe('plain modules', () => {
       ['two calls', `${API} ${OTHER} exposeSolver((n) => n + 1);`],
       ['a default function and an imported worker file', `${OTHER} export default (n) => other.solve(n) + 1;`],
       ['a call and another default function', `${API} exposeSolver((n) => n + 1); export default () => 0;`],
-      ['a call and another export of the same name', `${API} exposeSolvers({ f: String }); export const f = () => 0;`],
       [
         'a threads.js object and a default function',
         `require('threads/worker').expose({ String }); module.exports = () => 0;`,
@@ -341,10 +344,16 @@ describe('plain modules', () => {
       await waitFor(() => expect(warnings).toEqual([expect.stringContaining('so the pool uses its exports')]));
     });
 
-    it('is that of an imported worker file, with a warning, if it has only named exports', async () => {
-      const { pool, warnings } = load(`${OTHER} export const next = (n) => other.solve(n) + 1;`);
-      expect(await pool.run(4)).toBe(8);
-      await waitFor(() => expect(warnings).toEqual([expect.stringContaining('export default exposeSolvers')]));
+    it.each([
+      ['a helper of the same name', 'export const f = (a, b) => a + b; exposeSolvers({ f: (n) => f(n, 1) });'],
+      ['one of them as the default', 'export default function f(n) { return n + 1; } exposeSolvers({ f });'],
+    ])('is a call with named solvers, if the file exports %s', async (_, text) => {
+      expect(await load(`${API} ${text}`).pool.solver('f').run(4)).toBe(5);
+    });
+
+    it('is that of an imported worker file, if it has only named exports', async () => {
+      const { pool } = load(`${OTHER} export const next = (n) => other.solve(n) + 1;`);
+      await expect(pool.solver('next').run(4)).rejects.toThrow('the worker does not call exposeSolvers');
     });
 
     it.each([
