@@ -245,6 +245,30 @@ describe('recycleWorkers', () => {
     expect(log).toEqual(['setup', 'task', 'teardown', 'setup']);
   });
 
+  it.each([
+    ['other solvers', 'export const added = () => 2;'],
+    ['one solver without a name', version(2)],
+  ])('finishes a running task of a solver that is replaced by %s', async (_, next) => {
+    const server = createServer().listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    // The task ends when the test closes the connection.
+    const { url, deploy } = deployed(`import { connect } from 'node:net';
+      export const old = (port) => new Promise((end) => connect(port, '127.0.0.1').resume().on('close', () => end(1)));`);
+    const pool = poolOf(url, { size: 2 });
+    await pool.waitUntilReady();
+    const { port } = server.address() as AddressInfo;
+    const running = pool.solver('old').run(port).catch(String);
+    const [socket] = await once(server, 'connection');
+    deploy(next);
+    const recycled = pool.recycleWorkers();
+    const later = await pool.solver('old').run(port).catch(String);
+    socket.end();
+    server.close();
+    expect(await running).toBe(1);
+    expect(later).toContain('this worker has no solver "old"');
+    await recycled;
+  });
+
   it('replaces a worker that is starting, and gives it no task', async () => {
     const pool = open({ size: 1 });
     const recycled = [pool.recycleWorkers(), pool.recycleWorkers()];
@@ -284,7 +308,7 @@ describe('recycleWorkers', () => {
 
   it('keeps the process alive until it resolves, and no longer', async () => {
     const program = `import { createPool } from 'rearguard';
-      const pool = createPool(new URL('${deployed(version(1)).url}'), { size: 2 });
+      const pool = createPool(new URL('${deployed(version(1)).url}'), { size: 1, isolation: 'process' });
       await pool.waitUntilReady();
       await pool.recycleWorkers();
       console.log('recycled');`;
