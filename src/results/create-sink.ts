@@ -20,7 +20,7 @@ export function createSink(
 ): ResultSink {
   const buffer =
     expects === 'values'
-      ? new PushBuffer(consumer, inContext, events, slicer)
+      ? new PushBuffer(consumer, inContext, events, options.maxWaitingResults, slicer)
       : new PullBuffer(consumer, inContext, events, options.maxWaitingResults);
   const handlesFailures = (options.deadLetters ?? options.onOutcome) !== undefined;
   const sink = handlesFailures || options.processResult ? new ProcessingSink(options, buffer, events, slicer) : buffer;
