@@ -73,7 +73,7 @@ const SLOW_MS = 0.5;
  * Maximum number of values between two clock readings. It reduces the cost for a fast iterator to about a nanosecond
  * per value. It is prime, so that values which are sampled along with the clock follow no short pattern.
  */
-const MAX_STRIDE = 31;
+export const MAX_STRIDE = 31;
 /**
  * Maximum number of values in a slice. They are processed after the slice, which takes about a microsecond for each.
  */
