@@ -4,7 +4,7 @@ import { calls } from './calls/index.mjs';
 import { jobs } from './jobs/index.mjs';
 import { tables } from './tables.mjs';
 
-const CALLS = 'start,serial,sparse,server,busy,transfer';
+const CALLS = 'start,serial,sparse,server,busy,transfer,observable,mapAsync';
 const POOLS = 'rearguard,piscina,tinypool';
 
 const saved = (name) => fileURLToPath(new URL(`../docs/assets/charts/${name}.json`, import.meta.url));

@@ -1,21 +1,24 @@
 // Runs one load with one pool and prints the measurements: `child.mjs <load> <pool> <scale>`.
 import { setTimeout as sleep } from 'node:timers/promises';
 // Every pool starts with RxJS loaded, as it is in an application that would choose Rearguard.
-import { NEVER } from 'rxjs';
+import { count, lastValueFrom, NEVER } from 'rxjs';
 import { report, settle, startClocks } from '../support/measurement.mjs';
 import { LOADS } from './loads.mjs';
+import { PIPELINES } from './pipelines.mjs';
 
 const SIZE = 2;
 
 const [loadName, poolName, scale] = process.argv.slice(2);
-const { callers, callsPerCaller, pauseMs, task, transferList, contestants } = LOADS.find(
+const { callers, callsPerCaller, pauseMs, values, task, transferList, contestants } = LOADS.find(
   ({ name }) => name === loadName,
 );
 const { idleStreams = 0 } = contestants.find(({ pool }) => pool === poolName);
 
+const loadRearguard = () => import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
+
 async function startPool() {
   if (poolName === 'rearguard' || idleStreams > 0) {
-    const { createPool, solveWith } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
+    const { createPool, solveWith } = await loadRearguard();
     const pool = createPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE });
     for (let i = 0; i < idleStreams; i++) NEVER.pipe(solveWith(pool)).subscribe();
     return pool;
@@ -23,7 +26,7 @@ async function startPool() {
   if (poolName === 'threads.js') return spawnThreads();
   const { default: Pool } = await import(poolName);
   const filename = new URL('./solver.mjs', import.meta.url).href;
-  return new Pool({ filename, minThreads: SIZE, maxThreads: SIZE });
+  return new Pool({ filename, minThreads: SIZE, maxThreads: SIZE, ...(values && { concurrentTasksPerWorker: 8 }) });
 }
 
 const stopPool = (pool) => (pool.destroy ? pool.destroy() : pool.close());
@@ -50,6 +53,14 @@ async function caller(pool) {
   }
 }
 
+async function pipeline(pool) {
+  const tasks = Array.from({ length: values * Number(scale) }, (_, id) => task(id));
+  const { rearguard, peer } = PIPELINES[loadName];
+  const results$ = poolName === 'rearguard' ? rearguard(tasks, pool, await loadRearguard()) : peer(tasks, pool);
+  const results = await lastValueFrom(results$.pipe(count()));
+  if (results !== tasks.length) throw new Error(`Expected ${tasks.length} results, got ${results}`);
+}
+
 async function measureStart() {
   await settle();
   const readClocks = startClocks();
@@ -65,7 +76,7 @@ async function measureCalls() {
   await Promise.all(Array.from({ length: SIZE }, () => pool.run({ id: 0 })));
   await settle();
   const readClocks = startClocks();
-  await Promise.all(Array.from({ length: callers }, () => caller(pool)));
+  await (values ? pipeline(pool) : Promise.all(Array.from({ length: callers }, () => caller(pool))));
   const measured = readClocks();
   await stopPool(pool);
   return measured;

@@ -1,4 +1,5 @@
 // The loads. `task` makes the task of each call, and `transferList` names the buffers that it hands over.
+// A load with `values` is one of `pipelines.mjs`.
 const contestant = (name) => ({ name, label: name, pool: name });
 const pools = ['rearguard', 'piscina', 'tinypool'].map(contestant);
 const contestants = [...pools, contestant('threads.js')];
@@ -23,6 +24,13 @@ export const LOADS = [
     callsPerCaller: 200,
     task: (id) => ({ id, steps: 400_000, bytes: new Uint8Array(2 ** 20) }),
     transferList: ({ bytes }) => [bytes.buffer],
+    contestants: pools,
+  },
+  { name: 'observable', title: '`run$` in `mergeMap`, 64 at a time', values: 25_000, contestants: pools },
+  {
+    name: 'mapAsync',
+    title: 'A pipeline with `mapAsync` before and after the pool',
+    values: 50_000,
     contestants: pools,
   },
   {
