@@ -356,6 +356,25 @@ describe('a source that cannot be paused', () => {
 });
 
 describe('pullFrom', () => {
+  it('stops soon when the rows that pass through an operator turn large', async () => {
+    const bytes = new Uint8Array(2 ** 23);
+    let large = 0;
+    function* rows() {
+      for (let id = 0; id < 100; id++) yield { id };
+      for (;;) yield { id: large++, bytes };
+    }
+    const pool = createPool(
+      inlineWorker((_: unknown) => 0),
+      { size: 1 },
+    );
+    pool.pause();
+    collect(pullFrom(rows).pipe(rx.filter(Boolean), solveWith(pool)));
+    await settle();
+    expect(large).toBeGreaterThan(0);
+    expect(large).toBeLessThan(64);
+    await settle(pool.terminate());
+  });
+
   it('emits each value before it takes the next, so a source may reuse its buffer', async () => {
     function* reusing() {
       for (const cell = [0]; (cell[0] as number) < 5; cell[0] = (cell[0] as number) + 1) yield cell;
@@ -478,6 +497,24 @@ describe('mapAsync', () => {
     const run = collect(rx.from(returned).pipe(mapAsync((each) => each, { concurrency: 5, ordered: true })));
     await settle();
     expect([run.values, run.ending]).toEqual([['a', ['b', 'c'], 'd', 'e', 'f'], 'complete']);
+  });
+
+  it('gives an aborted signal to a call that first reads it after the unsubscription', async () => {
+    const seen: boolean[] = [];
+    const subscription = rx
+      .of(1)
+      .pipe(mapAsync((_, context) => wait(10).then(() => seen.push(context.signal.aborted))))
+      .subscribe();
+    subscription.unsubscribe();
+    await settle();
+    expect(seen).toEqual([true]);
+  });
+
+  it('emits the results that waited during a pause in the order in which their calls finished', async () => {
+    const calls$ = rx.of(0, 30, 20, 10).pipe(mapAsync((ms) => wait(ms).then(() => ms), { concurrency: 4 }));
+    const run = collect(calls$.pipe(mapAsync((ms) => wait(100).then(() => ms))));
+    await settle();
+    expect(run.values).toEqual([0, 10, 20, 30]);
   });
 
   it('pauses the Observable of a call', () =>
