@@ -2,6 +2,7 @@
 
 import { DEVELOPMENT } from '#development';
 import { suggestForString, WORKER_EXAMPLE, WORKER_FORMS } from '#platform';
+import { SERVER } from '#server';
 import { OptionError } from '../errors.js';
 import { isThenable, safeOptions } from '../interop.js';
 import { isSerializer, type Serializer } from '../protocol/serializer.js';
@@ -66,7 +67,7 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
       tasks,
       postMessage,
     } = safeOptions(worker as Record<string, unknown>);
-    if (kind === 'external' && typeof links === 'function') return worker as ExternalWorker;
+    if (SERVER && kind === 'external' && typeof links === 'function') return worker as ExternalWorker;
     if (typeof solve === 'function') {
       hooksRule(hooks, 'worker.hooks');
       const { solverNames, solvers } = worker as { solverNames?: SolverNames; solvers?: object };

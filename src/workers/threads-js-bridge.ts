@@ -8,7 +8,8 @@ import type { StartFrame, WorkerInit } from '../protocol/handshake.js';
 import { postWithTransfer, type TransferPort, toTransfer } from '../protocol/transfer.js';
 import { SolverRuntime } from '../solver/runtime.js';
 import type { LeaseId, TransferList } from '../task.js';
-import { foreignSolver, type ThreadsJsMessage, threadsJsCalls } from '../threads-js/foreign-worker.js';
+import { foreignSolver, threadsJsCalls } from '../threads-js/foreign-worker.js';
+import type { ThreadsJsMessage } from '../threads-js/messages.js';
 import type { ThreadConnection } from '../threads-js/transport.js';
 import { queueMicrotask } from '../timers.js';
 

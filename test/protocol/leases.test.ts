@@ -2,18 +2,20 @@ import { describe, expect, test } from 'vitest';
 import {
   createLeaseBlock,
   elapsedMs,
-  isAborted,
   type LeaseBlock,
   markAborted,
+  RevocableTasks,
+  runningLeases,
+  tagOf,
+} from '../../src/protocol/leases.js';
+import {
+  isAborted,
   markEnded,
   markStarted,
   pauseTimer,
-  RevocableTasks,
   resumeTimer,
-  runningLeases,
   TaskClaims,
-  tagOf,
-} from '../../src/protocol/leases.js';
+} from '../../src/protocol/leases-in-worker.js';
 import {
   CLAIMED,
   createSharedBuffer,

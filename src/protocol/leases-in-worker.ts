@@ -1,0 +1,91 @@
+// The worker's side of `leases.ts`: it records what runs, reads aborts and credit, and claims tasks.
+
+import type { LeaseId } from '../task.js';
+import {
+  ABORTED,
+  CELLS,
+  CREDIT,
+  CREDITED,
+  type LeaseBlock,
+  type LeaseRange,
+  leaseOf,
+  revocationCell,
+  SINCE,
+  tagOf,
+  WAITS,
+} from './leases.js';
+import { CLAIMED, REVOCATIONS, REVOCATIONS_READ, type SharedCells } from './shared-memory.js';
+
+/**
+ * Records in shared memory that a lease (a dispatched task) is running in a concurrency slot of the worker.
+ *
+ * @param at - start time by the pool's clock
+ */
+export function markStarted(block: LeaseBlock | undefined, slot: number, lease: LeaseId, at: number): void {
+  if (!block) return;
+  // The time is written before the tag, so a reader that sees the tag also sees its time.
+  // It is rounded up and the current time is rounded down, so no timeout fires early.
+  const since = Math.ceil(at) | 0;
+  const isSameTime = block[slot * CELLS + SINCE] === since;
+  block[slot * CELLS + SINCE] = since;
+  block[slot * CELLS + WAITS] = 0;
+  if (isSameTime) block[slot * CELLS] = tagOf(lease);
+  else Atomics.store(block, slot * CELLS, tagOf(lease));
+}
+
+export function markEnded(block: LeaseBlock | undefined, slot: number): void {
+  if (block) block[slot * CELLS] = 0;
+}
+
+/** Pauses the running time of the lease in a slot, which has run for `runTime`. */
+export function pauseTimer(block: LeaseBlock | undefined, slot: number, runTime: number): void {
+  if (block) Atomics.store(block, slot * CELLS + WAITS, Math.max(0, runTime) + 1);
+}
+
+/** Resumes the running time of the lease in a slot, after a pause of `ms`. */
+export function resumeTimer(block: LeaseBlock | undefined, slot: number, ms: number): void {
+  if (!block) return;
+  block[slot * CELLS + SINCE] = (block[slot * CELLS + SINCE] as number) + ms;
+  Atomics.store(block, slot * CELLS + WAITS, 0);
+}
+
+/** Whether the pool has marked the lease in a slot as aborted. */
+export function isAborted(block: LeaseBlock | undefined, slot: number, lease: LeaseId): boolean {
+  return block !== undefined && Atomics.load(block, slot * CELLS + ABORTED) === tagOf(lease);
+}
+
+/** Returns how many streamed results the pool has allowed for the lease in a slot, or 0. */
+export function creditOf(block: LeaseBlock | undefined, slot: number, lease: LeaseId): number {
+  const at = slot * CELLS;
+  return block && Atomics.load(block, at + CREDITED) === tagOf(lease) ? Atomics.load(block, at + CREDIT) : 0;
+}
+
+/**
+ * The worker's side of revocation, with which the main thread takes back tasks that have not started. As in Dekker's
+ * algorithm, each side first writes what it wants and then reads what the other wants, so at least one of them sees a
+ * conflict. That needs no compare-and-exchange, which is unavailable where a file emulates shared memory.
+ */
+export class TaskClaims {
+  private read = 0;
+  private revoked: LeaseRange[] = [];
+  private readonly shared: SharedCells;
+
+  constructor(shared: SharedCells) {
+    this.shared = shared;
+  }
+
+  /** Claims a lease, which must be higher than all earlier ones. Returns false if the main thread has revoked it. */
+  claim(lease: LeaseId): boolean {
+    const { shared } = this;
+    shared.store(CLAIMED, lease + 1);
+    const count = shared.load(REVOCATIONS);
+    if (count === this.read && this.revoked.length === 0) return true;
+    for (; this.read !== count; this.read = (this.read + 1) | 0) {
+      const cell = revocationCell(this.read);
+      this.revoked.push({ from: leaseOf(shared.load(cell), lease), to: leaseOf(shared.load(cell + 1), lease) });
+    }
+    shared.store(REVOCATIONS_READ, count);
+    this.revoked = this.revoked.filter(({ to }) => to > lease);
+    return this.revoked.every(({ from }) => from > lease);
+  }
+}
