@@ -615,6 +615,22 @@ describe('mapAsync', () => {
     expect(generated.values).toEqual(ALL.map(() => 'c'));
   });
 
+  it('starves neither a generator nor the promises of other calls upstream of a slow stage', async () => {
+    async function* letters() {
+      for (const _ of ALL) yield 'generated';
+    }
+    const run = collect(
+      pullFrom(ALL).pipe(
+        mapAsync((_, { index }) => (index === 0 ? letters() : Promise.resolve('promised')), { concurrency: 4 }),
+        mapAsync((word) => wait(1).then(() => word)),
+        rx.take(100),
+      ),
+    );
+    await settle();
+    for (const word of ['generated', 'promised'])
+      expect(run.values.filter((each) => each === word).length).toBeGreaterThan(10);
+  });
+
   it('does not abort the signal of a finished call', async () => {
     const signal = await rx.firstValueFrom(rx.of(1).pipe(mapAsync(async (_, { signal }) => signal)));
     expect(signal.aborted).toBe(false);
