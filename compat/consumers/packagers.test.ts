@@ -12,9 +12,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { LINUX_NODES } from '../../test/support/node-versions.mjs';
 import { ROOT } from '../../test/support/programs.js';
 import { RUNTIMES } from '../../test/support/runtimes.mjs';
 import { installPackage, uninstallPackage } from '../package/install-package.js';
@@ -38,6 +39,12 @@ afterAll(() => {
   rmSync(alone, { recursive: true, force: true });
 });
 
+/** A single executable is a copy of Node, so it cannot be made from conda-forge's builds, which load a shared library. */
+const SELF_CONTAINED_NODES = [
+  process.execPath,
+  ...LINUX_NODES.flatMap(({ variable, path }) => (process.env[variable] ? path : [])),
+];
+
 /** Runs an executable without the folder in which it was built. */
 async function runAlone(app: string): Promise<string> {
   const program = join(alone, basename(app));
@@ -48,12 +55,10 @@ async function runAlone(app: string): Promise<string> {
 
 // Most of the time is spent in single-threaded programs.
 describe.concurrent('a pool runs', () => {
-  it.each([
-    ['Node 20', 'build-with-postject.sh'],
-    ['Node 26', 'build.sh'],
-  ])('in a single executable of %s', async (node, script) => {
+  it.each(SELF_CONTAINED_NODES)('in a single executable of %s', async (node) => {
     const app = copyExample(home, 'single-executable');
-    await runWith(node, `. ./${script}`, app);
+    const script = (await run(node, ['--help'], app)).includes('--build-sea') ? 'build.sh' : 'build-with-postject.sh';
+    await run('sh', ['-ec', `PATH="${dirname(node)}:$PATH"\n. ./${script}`], app);
     expect(await runAlone(app)).toBe('4 9');
   });
 
