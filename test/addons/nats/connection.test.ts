@@ -20,6 +20,12 @@ describe('the server version', () => {
   });
 });
 
+it.each([undefined, null, []])('rejects %j as the servers of a connection', (servers) => {
+  for (const open of [createNatsQueue, remote] as ((options: unknown) => unknown)[]) {
+    expect(() => open({ name: 'jobs', connection: { servers } })).toThrow('connection has no address');
+  }
+});
+
 describe('a password', () => {
   const url = 'nats://admin:hunter2@example.com';
   const name = 'jobs';
