@@ -123,6 +123,9 @@ export const isClass = (given: object): boolean =>
 export const suggestFactory = ({ name }: { readonly name: string }): string =>
   `a function that creates a worker: () => new ${name || 'Worker'}(…), not the class itself`;
 
+/** With these environments, Vitest rewrites `new URL(…, import.meta.url)` to the address of a development server. */
+const VITEST_HINT = ', so in Vitest with jsdom or happy-dom, start the test file with // @vitest-environment node';
+
 /** Returns the given URL, or `undefined` if it is not a URL. Throws if no worker can be started from it. */
 export function checkWorkerUrl(option: string, given: unknown, allowedProtocols: readonly string[]): URL | undefined {
   const { href, protocol } = given as Record<string, unknown>;
@@ -132,7 +135,8 @@ export function checkWorkerUrl(option: string, given: unknown, allowedProtocols:
   if (allowedProtocols.includes(protocol)) return Object.assign(new URL(href), given);
   // A bundler that does not recognize a worker file replaces its URL with a path.
   const reason = protocol ? `not ${protocol}` : 'not a path: use rearguard/plugin';
-  throw invalidOption(option, href, `a URL with ${allowedProtocols.join(' or ')} (${reason})`);
+  const hint = SERVER && protocol === 'http:' ? VITEST_HINT : '';
+  throw invalidOption(option, href, `a URL with ${allowedProtocols.join(' or ')} (${reason}${hint})`);
 }
 
 /** How tasks are passed to a worker, as set by `namedSolver`, `spreadArgs` and `withPayload`. */

@@ -162,6 +162,10 @@ describe('rejected as a worker, with advice:', () => {
     expect(messageOf(worker)).toBe(message);
   });
 
+  test('a URL that Vitest has rewritten for a DOM environment', () => {
+    expect(messageOf(new URL('http://localhost:3000/solve.js'))).toContain('// @vitest-environment node');
+  });
+
   test('a URL that this platform cannot start', () => {
     expect(messageOf(new URL('https://example.com/solve.js'))).toBe(
       'worker must be a URL with file: or data: (not https:): got "https://example.com/solve.js"',
