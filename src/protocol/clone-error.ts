@@ -1,8 +1,9 @@
 // Creates the `DataCloneError` for a value that cannot be sent, with the path to the part that is at fault.
 
+import { SERVER } from '#server';
 import { membersWithSteps } from './clone-checks.js';
 import { describeClass } from './object-graph.js';
-import { isProxy } from './value-format.js';
+import { isExternal, isProxy } from './value-format.js';
 
 /** The name of the checked value, with which a path begins: `task`, `result` … */
 export type CloneRoot = string;
@@ -46,7 +47,8 @@ function dataCloneError(message: string, cause: unknown, describe?: Describe): D
   });
 }
 
-const describeObject = (part: object): string => (isProxy?.(part) ? 'a Proxy' : describeClass(part));
+const describeObject = (part: object): string =>
+  SERVER && isExternal(part) ? 'a native handle' : isProxy?.(part) ? 'a Proxy' : describeClass(part);
 
 interface Path {
   readonly step: string;

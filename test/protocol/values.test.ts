@@ -5,6 +5,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { transfer } from 'rearguard/worker';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { probeSupportedValues } from '../../compat/browser/app/supported-values.js';
+import { nativeHandle } from '../fixtures/native-handle.mjs';
 import { describeOnThreads } from '../support/isolation.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, fixture, open, runPool, type TestTask } from '../support/pools.js';
@@ -34,6 +35,12 @@ describe('values that cannot be cloned', () => {
     expect(letters[0]?.error.message).toContain(`task 60 failed: DataCloneError: ${why}`);
     expect(letters[0]?.error.cause).toMatchObject({ name: 'DataCloneError' });
     expect(letters[0]?.task).toBe(task);
+  });
+
+  it('fails a task whose result holds a native handle', async () => {
+    const pool = createPool(fixture('native-handle.mjs'), { size: 1 });
+    await expect(pool.solver('withHandle').run(0)).rejects.toThrow('DataCloneError: result.chunk is a native handle');
+    await pool.close();
   });
 
   it('accepts every value that can be cloned in some form', async () => {
@@ -137,6 +144,7 @@ describeOnThreads('a small value that travels alone', () => {
   it.each([
     ['a symbol', Symbol('a')],
     ['a proxy', new Proxy({ id: 1 }, {})],
+    ['a native handle', nativeHandle()],
   ])('fails with its path if it cannot be cloned: %s', async (_, field) => {
     await expect(echo({ field })).rejects.toThrow('DataCloneError: task.value.field');
   });
