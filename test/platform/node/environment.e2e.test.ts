@@ -68,6 +68,26 @@ describe('the environment of a worker', () => {
     expect(stdout).toBe(`${outcome}\n`);
   });
 
+  it('has the time zone of its process', async () => {
+    const env = { TZ: 'Asia/Tokyo', LANG: 'de_DE.UTF-8' };
+    expect(await start('node', [path('time-zone.mjs')], ROOT, env).ended).toEqual({
+      code: 0,
+      stdout: '9\n4\n',
+      stderr: '',
+    });
+  });
+
+  it.each([
+    ['thread', /REARGUARD_MEMORY_LIMIT.*A pool in a worker thread cannot enforce resourceLimits/],
+    ['process', /^$/],
+  ])('with isolation %s, a pool in a worker thread reports what it cannot do', async (ISOLATION, warning) => {
+    expect(await start('node', [path('pool-in-thread.mjs')], ROOT, { ISOLATION }).ended).toEqual({
+      code: 0,
+      stdout: expect.stringContaining('drainOnSignals works only on the main thread'),
+      stderr: expect.stringMatching(warning),
+    });
+  });
+
   it('takes no option from Object.prototype', async () => {
     const { stdout, stderr } = await start('node', [path('polluted-prototype.mjs')]).ended;
     expect({ stdout, stderr }).toEqual({ stdout: `${'1,2,3,4,5\n'.repeat(3)}1\n`, stderr: '' });

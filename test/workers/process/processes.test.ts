@@ -51,6 +51,10 @@ describe('options', () => {
   it.each([
     [{ recycle: { maxRssMb: 100 }, isolation: 'thread' }, 'recycle.maxRssMb', /needs isolation: 'process'/],
     [{ env: { UV_THREADPOOL_SIZE: '32' }, isolation: 'thread' }, 'env.UV_THREADPOOL_SIZE', /share one thread pool/],
+    [{ env: { TZ: 'Pacific/Chatham' }, isolation: 'thread' }, 'env.TZ', /needs isolation: 'process'.*one time zone/],
+    [{ env: { LC_ALL: 'fo_FO' }, isolation: 'thread' }, 'env.LC_ALL', /share one locale/],
+    [{ env: { LC_MESSAGES: 'fo_FO' }, isolation: 'thread' }, 'env.LC_MESSAGES', /share one locale/],
+    [{ env: { LANG: 'fo_FO' }, isolation: 'thread' }, 'env.LANG', /share one locale/],
     [{ isolation: 'fork' }, 'isolation', /must be one of thread, process: got "fork"/],
   ])('rejects %j', (options, option, message) => {
     expect(refused(options)).toMatchObject({ name: 'OptionError', option, message: expect.stringMatching(message) });
