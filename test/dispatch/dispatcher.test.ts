@@ -57,6 +57,55 @@ describeOnThreads('the dispatcher', () => {
       await pool.close();
     }));
 
+  it('a new call does not take a free slot while an earlier one waits to run alone', () =>
+    inVirtualTime(async () => {
+      const faults = [{ worker: 1, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
+      let started = 0;
+      const setup = () => (++started > 2 ? wait(5_000) : undefined);
+      const pool = createPool(inlineWorker(sleep, { setup }, { faults }), { size: 2, concurrencyPerWorker: 2 });
+      await pool.waitUntilReady();
+      const [suspect, long] = [pool.run(5), pool.run(1_000)];
+      await wait(100);
+      const later = pool.run(2_000);
+      expect(await suspect).toBe((await long) + 5);
+      await Promise.all([later, pool.close()]);
+    }));
+
+  it('a paused generator is resumed although another stream always has a task running', () =>
+    inVirtualTime(async () => {
+      const worker = inlineWorker((ms: number) => (ms === 0 ? Array(20).fill(0).values() : sleep(ms)));
+      const pool = createPool(worker, { size: 1, concurrencyPerWorker: 2, queueCapacity: 4 });
+      const resumed = wait(500);
+      const generated = solveAll(pool, [0, 0], { ordered: false, processResult: () => resumed.then(Date.now) });
+      await wait(100);
+      // The two slots never become free at the same time.
+      const busy = solveAll(pool, [50, ...Array(100).fill(100)]);
+      expect(Math.max(...(await generated))).toBeLessThan(2_500);
+      await busy;
+      await pool.close();
+    }));
+
+  it('tasks do not wait behind a long one in a worker that is being recycled', () =>
+    inVirtualTime(async () => {
+      useBatchesOf(4);
+      const pool = createPool(inlineWorker(sleep), { size: 2, recycle: { maxTasks: 4 } });
+      await pool.waitUntilReady();
+      // There are so many tasks that the other worker is never idle.
+      const [, ...ends] = await solveAll(pool, [10_000, ...Array(200).fill(10)]);
+      expect(Math.max(...ends.slice(0, 3))).toBeLessThan(1_000);
+      await pool.close();
+    }));
+
+  it('a worker that is being recycled gets no further tasks', () =>
+    inVirtualTime(async () => {
+      const worker = inlineWorker((ms: number, { workerId }) => wait(ms).then(() => workerId));
+      const pool = createPool(worker, { size: 1, concurrencyPerWorker: 2, recycle: { maxAge: 500 } });
+      const long = pool.run(700);
+      await wait(600);
+      expect(await Promise.all([long, pool.run(10)])).toEqual([1, 2]);
+      await pool.close();
+    }));
+
   it('endless generators share a small result buffer, with each other and with new tasks', () =>
     inVirtualTime(async () => {
       const worker = inlineWorker(function* (name: string) {

@@ -220,6 +220,17 @@ describe('changing limits', () => {
     });
   });
 
+  it('counts an attempt against the rate if its worker is lost before it has reported the start', async () => {
+    const starts: number[] = [];
+    const faults = [{ worker: 1, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
+    const worker = inlineWorker((_: number) => void starts.push(Date.now()), {}, { faults });
+    const pool = createPool(worker, { size: 1, rate: { limit: 1, interval: 1_000 } });
+    pools.push(pool);
+    await settle('the call', [pool.run(0)]);
+    expect(latest(pool.status$).lostWorkers).toBe(1);
+    expect(starts.at(-1)).toBeGreaterThanOrEqual(1_000);
+  });
+
   it('with idleTimeout: Infinity, a pool grows and never shrinks', async () => {
     const { pool } = open({ size: { min: 0, max: 3 }, idleTimeout: Number.POSITIVE_INFINITY });
     await settle('the stream', [solveAll(pool, numbers(3))]);

@@ -99,6 +99,15 @@ describe('the frame codec', () => {
     expect(isPacked(packDown(frameOf(task), writer))).toBe(isSerialized);
   });
 
+  it('a Buffer that a getter returns stays a Buffer if its task travels alone', () => {
+    const task = {
+      get bytes() {
+        return Buffer.from('a');
+      },
+    };
+    expect(firstOf(task)).toStrictEqual({ bytes: Buffer.from('a') });
+  });
+
   it('a getter of a task that travels alone is called once', () => {
     let calls = 0;
     const task = {
