@@ -1,5 +1,6 @@
 import { createPool, TaskError, WorkerLostError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
+import { RetryAfterError } from 'rearguard/worker';
 import { EMPTY, expand, mergeMap, of, range, takeUntil, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { describeOnThreads } from '../support/isolation.js';
@@ -103,6 +104,107 @@ describeOnThreads('the dispatcher', () => {
       const long = pool.run(700);
       await wait(600);
       expect(await Promise.all([long, pool.run(10)])).toEqual([1, 2]);
+      await pool.close();
+    }));
+
+  it('queueTimeout does not apply to a retry that waits for a worker', () =>
+    inVirtualTime(async () => {
+      const worker = inlineWorker((ms: number, { attempt }) =>
+        ms === 0 && attempt === 1 ? Promise.reject(new Error('no')) : sleep(ms),
+      );
+      const pool = createPool(worker, { size: 1 });
+      await pool.waitUntilReady();
+      const [retried, long] = [pool.run(0, { queueTimeout: 200, retry: { count: 1, delay: 100 } }), pool.run(1_000)];
+      expect(await retried).toBeGreaterThanOrEqual(await long);
+      await pool.close();
+    }));
+
+  it('a stream whose queue is blocked by a key pulls more tasks as soon as the pool grows', () =>
+    inVirtualTime(async () => {
+      const pool = createPool(inlineWorker(sleep), { size: 1, queueCapacity: 1 });
+      const ends = solveAll(pool, [1_000, 1_000, 10], { key: (ms) => ms });
+      await wait(100);
+      pool.resize(2);
+      expect((await ends)[2]).toBeLessThan(200);
+      await pool.close();
+    }));
+
+  it('large tasks are not read far ahead, however short they are', () =>
+    inVirtualTime(async () => {
+      let [pulled, started, mostAhead] = [0, 0, 0];
+      function* tasks() {
+        for (; pulled < 100; pulled++) yield new Uint8Array(2 ** 18);
+      }
+      const worker = inlineWorker((_: Uint8Array) => {
+        mostAhead = Math.max(mostAhead, pulled - started++);
+      });
+      const pool = createPool(worker, { size: 1 });
+      await solveAll(pool, tasks);
+      expect(mostAhead).toBeLessThan(24);
+      await pool.close();
+    }));
+
+  it('a task that cannot be sent does not count against maxTasks', () =>
+    inVirtualTime(async () => {
+      const worker = inlineWorker((_: unknown, { workerId }) => workerId);
+      const pool = createPool(worker, { size: 1, recycle: { maxTasks: 2 } });
+      await expect(pool.run(() => 0)).rejects.toThrow(TaskError);
+      expect([await pool.run(0), await pool.run(0), await pool.run(0)]).toEqual([1, 1, 2]);
+      await pool.close();
+    }));
+
+  it('without shared memory, waiting behind other tasks does not count against a timeout', () =>
+    inVirtualTime(
+      async () => {
+        useBatchesOf(4);
+        const pool = createPool(inlineWorker(sleep), { size: 1 });
+        expect(await solveAll(pool, Array(8).fill(10), { timeout: 15 })).toHaveLength(8);
+        await pool.close();
+      },
+      { hasSharedMemory: false },
+    ));
+
+  it('a slow handler of dead letters slows down the scheduler', () =>
+    inVirtualTime(async () => {
+      const worker = inlineWorker((_: number) => Promise.reject(new Error('no')));
+      const pool = createPool(worker, { size: 1, queueCapacity: 4 });
+      const results = solveAll(pool, Array(50).fill(0), { ordered: false, deadLetters: () => wait(1_000) });
+      await wait(500);
+      expect(latest(pool.status$).pulled).toBeLessThan(10);
+      await results;
+      await pool.close();
+    }));
+
+  it('a call with maxCrashes: 1 does not run again after a crash', () =>
+    inVirtualTime(async () => {
+      const faults = [{ worker: 1, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
+      const pool = createPool(inlineWorker(sleep, {}, { faults }), { size: 1 });
+      await expect(pool.run(5, { maxCrashes: 1 })).rejects.toThrow(WorkerLostError);
+      await pool.close();
+    }));
+
+  it('time passes between attempts even if the solver asks for a delay of 0', () =>
+    inVirtualTime(async () => {
+      const starts: number[] = [];
+      const worker = inlineWorker((_: number) => {
+        if (starts.push(Date.now()) < 5) throw new RetryAfterError(0);
+      });
+      const pool = createPool(worker, { size: 1 });
+      await pool.run(0);
+      expect(new Set(starts).size).toBe(5);
+      await pool.close();
+    }));
+
+  it('resize() stops a spare worker that the new size has no room for', () =>
+    inVirtualTime(async () => {
+      const worker = inlineWorker((count: number) => (count > 0 ? Array(count).fill(0).values() : 0));
+      const pool = createPool(worker, { size: 1, queueCapacity: 1 });
+      // The consumer of the generator needs a second worker.
+      await solveAll(pool, [10], { processResult: () => pool.run(0) });
+      expect(workerCount(pool)).toBe(2);
+      pool.resize(1);
+      await wait(100);
+      expect(workerCount(pool)).toBe(1);
       await pool.close();
     }));
 

@@ -80,6 +80,12 @@ describe('key limits in virtual time', () => {
       expect(begun()).toBe('a1++@0 a2@3');
     });
 
+    it('starts the retry of a task that has timed out only when its earlier attempt has ended', async () => {
+      const { pool, begun } = await openVirtual({ size: 2, gracePeriod: 10_000 });
+      await finish(pool.run('a++', { key: 'a', timeout: 500, retry: 1 }));
+      expect(begun()).toBe('a++@0 a++@3');
+    });
+
     it('lets a key with a higher priority go first, and counts child tasks', async () => {
       const { pool, begun } = await openVirtual({ size: 1 });
       const priority = (task: string) => (initial(task) === 'b' ? 1.5 : 0);

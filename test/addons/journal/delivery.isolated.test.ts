@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith } from 'rearguard';
+import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith, workerPool } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import {
@@ -294,4 +294,15 @@ it('resumes when retry() resubscribes during the emission of a result', async ()
   await end(solveOn(pool, TASKS, options).pipe(mapAsync(save), retry(1)));
   expect(sorted([...saved])).toEqual(TASKS);
   await pool.close();
+});
+
+it('delivers a dead letter again if its handler has failed', async () => {
+  const journal = fileJournal(join(folder(), 'job.journal'), { id: String });
+  const worker = inlineWorker((_: number) => Promise.reject(new Error('broken')));
+  const run = (deadLetters: () => unknown) =>
+    lastValueFrom(workerPool({ scheduler: [0], worker, size: 1, journal, deadLetters }), { defaultValue: 0 });
+  await expect(run(() => Promise.reject(new Error('no room')))).rejects.toThrow('no room');
+  const deadLetters = vi.fn();
+  await run(deadLetters);
+  expect(deadLetters).toHaveBeenCalledOnce();
 });
