@@ -144,6 +144,25 @@ describe.concurrent('a pool runs', () => {
     expect(await runWith('Node 20', 'node worker-pool.cjs', folder)).toBe('1 4 9');
   });
 
+  it.each([
+    ['mjs', "import { createPool } from 'rearguard';", 'import.meta.url'],
+    ['cjs', "const { createPool } = require('rearguard');", "require('node:url').pathToFileURL(__filename)"],
+  ])('with a plain module, when only the traced dependencies of a .%s file are copied', async (type, imports, base) => {
+    const [main, worker] = [`traced.${type}`, `traced.worker.${type}`];
+    const program = `${imports}
+    const worker = new URL('./${worker}', ${base});
+    const calls = ['thread', 'process'].map((isolation) => createPool(worker, { size: 1, isolation }).run(3));
+    Promise.all(calls).then((squares) => console.log(...squares));`;
+    writeFileSync(join(home, main), program);
+    writeFileSync(join(home, worker), `${type === 'mjs' ? 'export default' : 'module.exports ='} (n) => n * n;`);
+    const files = await runWith('Node 20', `nft print ${main}`, home);
+    const folder = join(alone, `traced-${type}`);
+    for (const file of [worker, ...files.split('\n').filter((line) => /^\S+\.\w+$/.test(line))]) {
+      cpSync(join(home, file), join(folder, file));
+    }
+    expect(await runWith('Node 20', `node ${main}`, folder)).toBe('9 9');
+  });
+
   it('when installed with pnpm', async () => {
     const project = makeProject(home, join(alone, 'pnpm'));
     await run('pnpm', ['install', '--prefer-offline', '--no-frozen-lockfile'], project);
