@@ -107,6 +107,19 @@ describe('the output of a worker', () => {
     },
   );
 
+  it.each(['the main thread', 'another thread'])(
+    'a worker process of a pool in %s prints through a replaced write method',
+    async (place) => {
+      const file = fileURLToPath(fixture('environment/replaced-write.mjs'));
+      const { stdout, stderr } = await promisify(execFile)('node', [file, place]);
+      expect(stderr).toBe('');
+      expect(JSON.parse(stdout)).toEqual({
+        stdout: 'loads\nsets up\nsolves task\ntears down, without a line break',
+        stderr: expect.stringMatching(/^loads, to stderr\n/),
+      });
+    },
+  );
+
   describe.each(['thread', 'process'])('the inherited output of a %s', (isolation) => {
     const file = fileURLToPath(new URL('../../fixtures/environment/output-order.mjs', import.meta.url));
 

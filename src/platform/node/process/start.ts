@@ -3,7 +3,7 @@
 import type { Buffer } from 'node:buffer';
 import type { ChildProcess, SpawnOptions } from 'node:child_process';
 import { closeSync } from 'node:fs';
-import type { Readable, Writable } from 'node:stream';
+import { type Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
 import { safeOptions } from '../../../interop.js';
@@ -16,7 +16,7 @@ import { type DebugPort, takeDebugPort } from '../debugging.js';
 import { environmentOf, type WorkerEnvironment } from '../environment.js';
 import { type DisplayMessage, liveDisplays } from '../live-display.js';
 import { DOWN_FD, LIFELINE_FD, UP_FD, workerProcess } from '../marks.js';
-import { loadV8 } from '../runtime.js';
+import { isNode, loadV8 } from '../runtime.js';
 import { findLoader, loadRequest, resolveWorkerFile, warnOfMissingSolver } from '../worker-file.js';
 import { checkRecursion, isOwnEntry, startupChain } from '../worker-recursion.js';
 import { MessageReader, toBytes } from './framing.js';
@@ -63,8 +63,8 @@ class WorkerProcess implements WorkerCarrier {
     // Without a pid, the spawn has failed and there are no pipes.
     if (child.pid !== undefined) this.child = child;
     this.listen(child, events);
-    child.stdout?.pipe(process.stdout, { end: false });
-    child.stderr?.pipe(process.stderr, { end: false });
+    if (child.stdout) pipeOutput(child.stdout, process.stdout);
+    if (child.stderr) pipeOutput(child.stderr, process.stderr);
     return {
       post: (message) => this.post(message),
       async terminate() {
@@ -191,9 +191,23 @@ function spawnWorker(
   }
 }
 
-/** A worker process prints where a thread would, even if the application has replaced the streams of this process. */
-const stdioOf = (stream: 'stdout' | 'stderr'): number | 'pipe' | 'inherit' =>
-  isMainThread ? (process[stream].fd ?? 'pipe') : 'inherit';
+/** A worker process prints where a thread would, even if the application has replaced a stream or its `write`. */
+function stdioOf(name: 'stdout' | 'stderr'): number | 'pipe' {
+  // The threads of Bun and Deno write to the file descriptors directly.
+  if (!isNode() && !isMainThread) return name === 'stdout' ? 1 : 2;
+  const { fd, write, isTTY } = process[name];
+  // A progress display replaces `write` too, but worker processes make room for it themselves.
+  const isReplaced = isNode() && write !== Writable.prototype.write && !(isTTY && liveDisplays().size > 0);
+  return isReplaced ? 'pipe' : (fd ?? 'pipe');
+}
+
+function pipeOutput(output: Readable, target: Writable): void {
+  // Each worker adds listeners, and more than ten would cause a warning.
+  const limit = target.getMaxListeners();
+  output.pipe(target.setMaxListeners(0), { end: false });
+  target.setMaxListeners(limit);
+  output.once('close', () => output.unpipe(target));
+}
 
 /** Kills the subprocesses of a worker. Call it no later than the worker's exit, because the group id may be reused. */
 function killGroup({ pid }: ChildProcess): void {
