@@ -39,6 +39,16 @@ describe('options', () => {
     expect(String(limited.stdout)).toMatch(/^SpawnError .* EMFILE/);
   });
 
+  it.runIf(process.platform === 'linux').each([
+    ['the stack of a thread', 8192, [], 4],
+    ["V8's stack if the system allows no more", 2048, [], 1],
+    ['the stack that a flag of the application asks for', 8192, ['--stack-size=2048'], 2],
+  ])('has %s', (_, limit, flags, quarters) => {
+    const command = [process.execPath, ...flags, fileURLToPath(fixture('processes/recursion.mjs'))];
+    const limited = spawnSync('sh', ['-c', `ulimit -s ${limit}; exec "$0" "$@"`, ...command]);
+    expect(String(limited.stdout)).toBe(`${quarters}\n`);
+  });
+
   const refused = (options: object, worker: unknown = anyWorker): OptionError => {
     try {
       createPool(worker as URL, options);

@@ -8,6 +8,9 @@ import { EMPTY_HEADER } from './framing.js';
 /** Whether a worker process leads a process group, which contains its subprocesses. Windows has none. */
 export const HAS_GROUP: boolean = process.platform !== 'win32';
 
+/** Gives a process the default stack size of a thread. */
+export const DEFAULT_STACK_FLAG = '--stack-size=4096';
+
 /** Time that a worker process has to run its teardown after its parent has exited, in ms. */
 const ORPHAN_GRACE_MS = 1_000;
 
@@ -94,6 +97,8 @@ if (isMainThread) {
   // Other processes that are started from here do not need it.
   const at = process.execArgv.findIndex((flag) => flag.startsWith('data:text/javascript,') && flag.includes('${AT_LOAD}'));
   if (at > 0) process.execArgv.splice(at - 1, 2);
+  // Node would reject it in the flags of a thread.
+  if (process.execArgv[0] === '${DEFAULT_STACK_FLAG}') process.execArgv.shift();
   // Node queues output while a pipe is full, and a result would overtake it. The streams are created on first use.
   for (const name of process.versions.bun || process.versions.deno ? [] : ['stdout', 'stderr']) {
     const { get } = Object.getOwnPropertyDescriptor(process, name);

@@ -2,7 +2,7 @@
 
 import type { Buffer } from 'node:buffer';
 import type { ChildProcess, SpawnOptions } from 'node:child_process';
-import { closeSync } from 'node:fs';
+import { closeSync, readFileSync } from 'node:fs';
 import { type Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
@@ -16,12 +16,12 @@ import { type DebugPort, takeDebugPort } from '../debugging.js';
 import { environmentOf, type WorkerEnvironment } from '../environment.js';
 import { type DisplayMessage, liveDisplays } from '../live-display.js';
 import { DOWN_FD, LIFELINE_FD, UP_FD, workerProcess } from '../marks.js';
-import { isNode, loadV8 } from '../runtime.js';
+import { attempt, isNode, loadV8, MIB } from '../runtime.js';
 import { findLoader, loadRequest, resolveWorkerFile, warnOfMissingSolver } from '../worker-file.js';
 import { checkRecursion, isOwnEntry, startupChain } from '../worker-recursion.js';
 import { MessageReader, toBytes } from './framing.js';
 import { openUnnamedFile, PoolLeaseFile } from './lease-file.js';
-import { HAS_GROUP, preloadFlags } from './preload.js';
+import { DEFAULT_STACK_FLAG, HAS_GROUP, preloadFlags } from './preload.js';
 
 /** Time that a worker process may live on after it has closed its pipe to the pool, in ms. */
 const CLOSED_MS = 500;
@@ -161,6 +161,8 @@ function spawnWorker(
   const hasWorkerData = options.workerData !== undefined;
   const loader = findLoader(file);
   const args = [
+    // It comes first, so that a flag of the application or `resourceLimits` overrides it.
+    ...(hasRoomForDefaultStack() ? [DEFAULT_STACK_FLAG] : []),
     ...[...flags, ...(debugPort?.flags ?? [])].flat(),
     ...limitFlags(options.resourceLimits),
     ...preloadFlags({
@@ -226,6 +228,15 @@ const SIGNAL_HINTS: Partial<Record<NodeJS.Signals, string>> = {
 
 const killedBy = (signal: NodeJS.Signals | null): Killed | undefined =>
   signal ? { signal, what: `was killed by ${signal}${SIGNAL_HINTS[signal] ?? ''}` } : undefined;
+
+/** Whether the stack of a process holds 4 MiB and its native frames. If not, a deep recursion would crash it. */
+function hasRoomForDefaultStack(): boolean {
+  if (!isNode()) return false;
+  // These provide 8 MiB.
+  if (process.platform === 'darwin' || process.platform === 'win32') return true;
+  const limit = attempt(() => /^Max stack size +(\w+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]);
+  return limit === 'unlimited' || Number(limit) >= 5 * MIB;
+}
 
 /** Converts `resourceLimits` to the equivalent V8 flags. */
 function limitFlags(limits: ResourceLimits | undefined): string[] {
