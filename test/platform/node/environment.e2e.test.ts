@@ -137,3 +137,11 @@ describe('without code generation', () => {
     expect(await ended).toEqual({ code: 0, stdout: '42\n', stderr: '' });
   });
 });
+
+describe('with frozen intrinsics', () => {
+  it('threads, processes and the workers of a factory return results and errors', async () => {
+    const file = fileURLToPath(fixture('environment/frozen.mjs'));
+    const { ended } = start('node', ['--frozen-intrinsics', '--no-warnings', file]);
+    expect(await ended).toEqual({ code: 0, stdout: '42 TypeError\n'.repeat(3), stderr: '' });
+  });
+});
