@@ -214,7 +214,9 @@ export class Watchdog {
 }
 
 function inspect({ control, concurrency }: DispatchState, worker: WorkerLeases): Inspection {
-  const leases = control.running(worker.id);
+  // A worker sends an outcome before it frees the slot, so one that freezes in between still shows that lease.
+  const open = new Set([...worker.tasks.map(({ lease }) => lease), ...worker.abandoned.keys()].map(tagOf));
+  const leases = control.running(worker.id)?.filter(({ tag }) => open.has(tag));
   const running = leases && new Map(leases.map((lease) => [lease.tag, lease]));
   const hasLiveTasks = worker.tasks.some(({ lease }) => (running ? findLease(running, lease) : concurrency > 1));
   return { worker, running, hasLiveTasks };

@@ -137,6 +137,14 @@ describe('the environment', () => {
     expect(await closed(pool)).toMatchObject({ lostWorkers: 1 });
   });
 
+  it('is replaced if it freezes just after a result, and the next call has a timeout', async () => {
+    const worker = typedFixture<string, string>('processes/freezes.worker.mjs');
+    const pool = createPool(worker, { size: 1, isolation: 'process' });
+    expect(await pool.run('freeze')).toBe('freeze');
+    expect(await pool.run('next', { timeout: 1_000 })).toBe('next');
+    expect(await closed(pool)).toMatchObject({ lostWorkers: 1 });
+  });
+
   it('sees in a loop that one of many tiny tasks was cancelled', async () => {
     const looping = gate();
     const pool = open({ size: 1 });
