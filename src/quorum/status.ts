@@ -93,6 +93,8 @@ export type ResumeCounts = Pick<PoolStatus, 'skipped' | 'skippedFailures' | 'rep
 /** Status of one worker. */
 export interface WorkerStatus {
   readonly id: number;
+  /** The process id, if the worker is a process that has been started. */
+  readonly pid?: number;
   readonly state: MemberState;
   /** Number of attempts that have ended, including those of tasks that were cancelled in the meantime. */
   readonly tasks: number;

@@ -5,6 +5,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { createPool, type OptionError, type Pool } from 'rearguard';
+import { firstValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { gate, sharedCells } from '../../support/gate.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
@@ -162,6 +163,15 @@ describe('a killed process', () => {
   expectNothingLeftBehind();
 
   const otherTasks = echoes(40);
+
+  it('is named by its pid in the status and in the error', async () => {
+    const pool = open({ size: 1 });
+    const { pid } = (await pool.run({ do: 'environment' })) as { pid: number };
+    expect(await firstValueFrom(pool.status$)).toMatchObject({ workers: [{ pid }] });
+    const killed = pool.run({ do: 'kill', signal: 'SIGKILL' }, { maxCrashes: 1 });
+    await expect(killed).rejects.toMatchObject({ name: 'WorkerLostError', pid });
+    await closed(pool);
+  });
 
   const lost = (reason: string | RegExp, how: { signal?: string; exitCode?: number }) => ({
     name: 'WorkerLostError',

@@ -66,6 +66,7 @@ class WorkerProcess implements WorkerCarrier {
     if (child.stdout) pipeOutput(child.stdout, process.stdout);
     if (child.stderr) pipeOutput(child.stderr, process.stderr);
     return {
+      pid: child.pid,
       post: (message) => this.post(message),
       async terminate() {
         if (child.exitCode === null && child.signalCode === null) killGroup(child);
