@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { fixture } from '../../support/pools.js';
+import { itOnPosix } from '../../support/posix.js';
 import { ROOT, start, temporaryFolder } from '../../support/programs.js';
 
 // All workers of a pool start alike, whatever the process does in between.
@@ -143,5 +144,18 @@ describe('with frozen intrinsics', () => {
     const file = fileURLToPath(fixture('environment/frozen.mjs'));
     const { ended } = start('node', ['--frozen-intrinsics', '--no-warnings', file]);
     expect(await ended).toEqual({ code: 0, stdout: '42 TypeError\n'.repeat(3), stderr: '' });
+  });
+});
+
+describe('when file descriptors run short', () => {
+  itOnPosix.each([
+    ['thread', '0'],
+    ['thread', '2'],
+    ['process', '0'],
+    ['process', '1'],
+  ])('a pool with isolation %s and %s free ones names EMFILE, and recovers', async (...args) => {
+    const file = fileURLToPath(fixture('environment/no-descriptors.mjs'));
+    const { stdout } = await start('sh', ['-c', 'ulimit -n 100; exec node "$0" "$@"', file, ...args]).ended;
+    expect(stdout).toMatch(/^SpawnError .*EMFILE.*\n42\n$/s);
   });
 });

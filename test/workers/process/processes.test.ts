@@ -34,12 +34,6 @@ describe('options', () => {
     expect(await closed(pool)).toMatchObject({ lostWorkers: 0 });
   });
 
-  itOnPosix('reports that it cannot start because too many files are open', () => {
-    const program = fileURLToPath(fixture('processes/no-descriptors.mjs'));
-    const limited = spawnSync('sh', ['-c', 'ulimit -n 100; exec "$0" "$1"', process.execPath, program]);
-    expect(String(limited.stdout)).toMatch(/^SpawnError .* EMFILE/);
-  });
-
   it.runIf(process.platform === 'linux').each([
     ['the stack of a thread', 8192, [], 4],
     ["V8's stack if the system allows no more", 2048, [], 1],
