@@ -137,7 +137,8 @@ describe('the environment', () => {
     const pool = createPool(worker, { size: 1, isolation: 'process' });
     expect(await pool.run('freeze')).toBe('freeze');
     expect(await pool.run('next', { timeout: 1_000 })).toBe('next');
-    expect(await closed(pool)).toMatchObject({ lostWorkers: 1 });
+    expect(await firstValueFrom(pool.status$)).toMatchObject({ lostWorkers: 1 });
+    await pool.close();
   });
 
   it('sees in a loop that one of many tiny tasks was cancelled', async () => {
