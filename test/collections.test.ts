@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ArrayQueue, Heap } from '../src/collections.js';
-import { DurationHistogram, TaskDurations } from '../src/pool/metrics.js';
+import { DurationHistogram, TaskDurations } from '../src/monitoring/metrics.js';
 import { taskOf } from './dispatch/make-task.js';
 import { runs } from './support/property-runs.js';
 

@@ -3,7 +3,7 @@
 
 // The public API, which add-ons cannot import from an entry point.
 export { drainOnSignals } from '../pool/drain-on-signals.js';
-export { mapAsync } from '../pool/map-async.js';
+export { mapAsync } from '../operators/map-async.js';
 export { createPool } from '../pool/create-pool.js';
 export type { Pool } from '../pool/pool.js';
 export { namedSolver, spreadArgs, withPayload } from '../pool/worker-adapters.js';
@@ -16,9 +16,9 @@ export type {
   StreamInfo,
   StreamMiddleware,
   StreamOptions,
-} from '../pool/middleware.js';
+} from '../streams/middleware.js';
 export { type ResultConsumer, type ResultSink, type SinkEvents, withNext } from '../results/sink.js';
-export { plainSource, SOURCE } from '../pool/stream-definition.js';
+export { plainSource, SOURCE } from '../streams/stream-definition.js';
 export { taskError } from '../dispatch/task-lifecycle.js';
 export { serializerRule } from '../options/worker.js';
 export { MAX_BYTES } from '../dispatch/types.js';
@@ -27,11 +27,11 @@ export { MAX_BYTES } from '../dispatch/types.js';
 export { Claim, dropHeld, emitHeld, Held, isHeld } from '../backpressure/tickets.js';
 
 // Summarizing run times as the status of a pool does (`journal`).
-export { DurationHistogram } from '../pool/metrics.js';
+export { DurationHistogram } from '../monitoring/metrics.js';
 
 // Deriving the status of one solver from that of its pool (`terminal`).
-export { ThroughputMeter } from '../pool/metrics.js';
-export { INITIAL_STATUS } from '../pool/status.js';
+export { ThroughputMeter } from '../monitoring/metrics.js';
+export { INITIAL_STATUS } from '../monitoring/status.js';
 
 // Providing workers (`nats`). Start with `Link`.
 export type { ExternalWorker, Link, LinkEvents } from '../workers/link.js';

@@ -3,7 +3,7 @@
 
 import type { Observable, Subscriber } from 'rxjs';
 import { isAsyncIterable, isObservableLike } from '../interop.js';
-import { forwardsTo, lastStepOf, observableLike } from '../platform/rxjs-internals.js';
+import { forwardsTo, lastStepOf, observableLike } from './rxjs-internals.js';
 
 /** One Observable of a pipe, while it is subscribed to. */
 interface Step {

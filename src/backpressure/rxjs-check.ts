@@ -2,7 +2,7 @@
 
 import { mergeMap, Observable, of, Subscriber } from 'rxjs';
 import { warnOnce } from '#platform';
-import { downstreamOf, hasInners, isRxjsSubscriber } from '../platform/rxjs-internals.js';
+import { downstreamOf, hasInners, isRxjsSubscriber } from './rxjs-internals.js';
 import type { ChainSubscriber } from './types.js';
 
 const UNREADABLE =

@@ -1,6 +1,6 @@
 // The events of a pool, for tracing, metrics and progress displays.
 
-import type { Phase } from '../quorum/status.js';
+import type { Phase } from '../monitoring/types.js';
 import type { FailedAttempt, StreamId, Task, WorkerId } from '../task.js';
 
 /**

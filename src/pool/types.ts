@@ -7,11 +7,11 @@ import type { CheckedPoolOptions, CheckedWorker } from '../options/check.js';
 import type { TimeSlicer } from '../platform/types.js';
 import type { Members } from '../quorum/quorum.js';
 import type { SourceStartOptions } from '../scheduler/types.js';
+import type { ActiveStreams } from '../streams/active-streams.js';
+import type { Ending } from '../streams/stream.js';
 import type { OpenLink } from '../workers/link.js';
 import type { Supervisor } from '../workers/supervisor.js';
-import type { ActiveStreams } from './active-streams.js';
 import type { Calls } from './calls.js';
-import type { Ending } from './stream.js';
 
 export interface PoolConfig {
   readonly worker: CheckedWorker;

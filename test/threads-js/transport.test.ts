@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { createPool } from 'rearguard';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { watchExpose } from '../../src/platform/node/detect-solver.js';
+import { watchExpose } from '../../src/loader/detect-solver.js';
 import { removeThreadsJsListeners } from '../../src/platform/node/load-threads.js';
 import { transferredArguments } from '../../src/protocol/transfer.js';
 import type { ForeignModule } from '../../src/threads-js/foreign-worker.js';

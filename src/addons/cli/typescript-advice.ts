@@ -1,8 +1,8 @@
 // What `rearguard run` says about a TypeScript worker that Node cannot load by itself.
 
 import type { SpawnError } from '../../errors.js';
-import { detectTool, isTypeScript } from '../../platform/node/typescript.js';
-import { resolveWorkerFile } from '../../platform/node/worker-file.js';
+import { detectTool, isTypeScript } from '../../loader/typescript.js';
+import { resolveWorkerFile } from '../../loader/worker-file.js';
 import { hasContent } from './files.js';
 import type { RunArguments } from './run-arguments.js';
 

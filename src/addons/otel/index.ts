@@ -5,14 +5,14 @@
  * @group Reference
  */
 
-export type { MemberState } from '../../quorum/quorum.js';
 export type {
   Percentiles,
   Phase,
   PoolStatus,
   SolverStatus,
   WorkerStatus,
-} from '../../quorum/status.js';
+} from '../../monitoring/types.js';
+export type { MemberState } from '../../quorum/quorum.js';
 export type { ResultGenerator, ResultStream, Solve, SolverResult, TaskContext } from '../../solver/types.js';
 export { type Instrumentable, type InstrumentOptions, instrument } from './instrument.js';
 export { traced } from './traced.js';

@@ -2,7 +2,7 @@
 
 import { closeSync, writeSync } from 'node:fs';
 import { describeThrown, originalError } from '../../errors.js';
-import type { Phase } from '../../quorum/status.js';
+import type { Phase } from '../../monitoring/types.js';
 import {
   AttemptObserver,
   observeInto,

@@ -5,14 +5,14 @@
  * @group Reference
  */
 
-export type { MemberState } from '../../quorum/quorum.js';
 export type {
   Percentiles,
   Phase,
   PoolStatus,
   SolverStatus,
   WorkerStatus,
-} from '../../quorum/status.js';
+} from '../../monitoring/types.js';
+export type { MemberState } from '../../quorum/quorum.js';
 export type { ProgressScreen } from './progress-writer.js';
 export {
   type Progress,

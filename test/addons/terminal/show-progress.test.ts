@@ -4,8 +4,8 @@ import { inlineWorker } from 'rearguard/testing';
 import { BehaviorSubject, NEVER, startWith } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type ProgressOptions, type ProgressScreen, showProgress } from '../../../src/addons/terminal/index.js';
-import { INITIAL_STATUS } from '../../../src/pool/status.js';
-import type { PoolStatus } from '../../../src/quorum/status.js';
+import { INITIAL_STATUS } from '../../../src/monitoring/status.js';
+import type { PoolStatus } from '../../../src/monitoring/types.js';
 
 const RUNNING: PoolStatus = {
   ...INITIAL_STATUS,

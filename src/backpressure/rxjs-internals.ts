@@ -1,0 +1,128 @@
+// The only file that touches non-public fields of RxJS 7. Every field is optional: where one is missing, these
+// functions find nothing, and stages fall back to the buffering that they use across a Subject.
+//
+// The file is frozen: a pipeline that it does not recognize gets a documented limit, not a new inference.
+
+import type { Observable, Operator, Subscriber, TeardownLogic } from 'rxjs';
+import type { ChainSubscriber } from './types.js';
+
+const IS_INNER: unique symbol = Symbol('is inner');
+
+interface Internals extends ChainSubscriber {
+  /** Caches `isInner`. */
+  [IS_INNER]?: boolean;
+  /** The next subscriber downstream, or the final observer. RxJS sets it to null on unsubscription. */
+  readonly destination?: Internals | null;
+  /** Teardown logic, in the order in which it was added. Includes the subscribers that have this one as destination. */
+  readonly _finalizers?: unknown;
+  /** Set on the inner subscribers of `mergeMap` and its relatives, and on the source subscribers of a few operators. */
+  readonly onFinalize?: unknown;
+  /** Set on the subscription that a Subject returns. */
+  readonly initialTeardown?: unknown;
+}
+
+const internals = (subscriber: ChainSubscriber): Internals => subscriber as Internals;
+
+/** Whether a subscriber was created by any copy of RxJS, as opposed to an observer that acts like one. */
+export const isRxjsSubscriber = (subscriber: ChainSubscriber): boolean =>
+  internals(subscriber).destination !== undefined;
+
+/** Whether `subscriber` is `output`, or passes its values to it through operators alone. */
+export function forwardsTo(subscriber: ChainSubscriber, output: ChainSubscriber): boolean {
+  const { destination } = internals(subscriber);
+  return subscriber === output || (!!destination && forwardsTo(destination, output));
+}
+
+/** Returns the subscriber that an operator forwards to. The last subscriber of a chain has none. */
+export function downstreamOf(subscriber: ChainSubscriber): ChainSubscriber | undefined {
+  const { destination } = internals(subscriber);
+  return destination?.destination ? destination : undefined;
+}
+
+function teardownsOf(subscriber: ChainSubscriber): readonly Internals[] {
+  const { _finalizers } = internals(subscriber);
+  return Array.isArray(_finalizers) ? _finalizers : [];
+}
+
+/** Returns the open subscribers that forward to this one. */
+export const upstreamOf = (subscriber: ChainSubscriber): ChainSubscriber[] =>
+  teardownsOf(subscriber).filter((each) => each.destination === subscriber);
+
+/**
+ * Whether this is an inner subscriber of `mergeMap`, or of an operator built on it, such as `concatMap` and `merge`. No
+ * field says so. But of all finalizers in RxJS 7 only theirs catches errors, and that keyword survives minification.
+ */
+export function isInner(subscriber: ChainSubscriber): boolean {
+  const fields = internals(subscriber);
+  if (!fields.onFinalize) return false;
+  fields[IS_INNER] ??= String(fields.onFinalize).includes('catch');
+  return fields[IS_INNER];
+}
+
+/** Whether this is the output of such an operator, and an inner subscriber is open. */
+export const hasInners = (output: ChainSubscriber): boolean => teardownsOf(output).some(isInner);
+
+/** If `input` is the source subscriber of such an operator, returns the operator's open inner subscribers. */
+export const innersOf = (input: ChainSubscriber, output: ChainSubscriber): ChainSubscriber[] =>
+  isInner(input) ? [] : upstreamOf(output).filter(isInner);
+
+/** Reports when such an operator has received a value, and when it subscribes to an inner Observable. */
+export function observeInners(
+  input: ChainSubscriber,
+  output: ChainSubscriber,
+  observer: { received(value: unknown): void; subscribed(): void },
+): void {
+  const { next } = internals(input);
+  const { add } = internals(output);
+  internals(input).next = (value) => {
+    observer.received(value);
+    next.call(input, value);
+  };
+  internals(output).add = (teardown) => {
+    add.call(output, teardown);
+    if ((teardown as Internals | undefined)?.destination === output) observer.subscribed();
+  };
+}
+
+/** Whether a subscriber has subscribed to a Subject. */
+export const isSubjectObserver = (subscriber: ChainSubscriber): boolean =>
+  teardownsOf(subscriber).some(({ initialTeardown }) => initialTeardown);
+
+/** Whether an Observable is a group that `groupBy` has emitted, or was derived from one with RxJS operators. */
+export function isGroup(observable: { readonly source?: unknown }): boolean {
+  const { source } = observable;
+  return source ? isGroup(source) : Object.hasOwn(observable, 'key') && !('next' in observable);
+}
+
+/** Whether a value is an Observable of any copy of RxJS 7. Those of earlier versions have `_isScalar`. */
+export function isRxjs7(value: object): value is Observable<unknown> {
+  const { _trySubscribe, _isScalar } = value as Record<string, unknown>;
+  return typeof _trySubscribe === 'function' && _isScalar === undefined;
+}
+
+/** Returns `Observable.prototype` of the copy of RxJS that has created an Observable. */
+function basePrototypeOf(observable: object): Observable<unknown> {
+  const prototype = Object.getPrototypeOf(observable);
+  return isRxjs7(prototype ?? {}) ? basePrototypeOf(prototype) : (observable as Observable<unknown>);
+}
+
+/** Like `new Observable(subscribe)`, with the copy of RxJS that has created `observable`. */
+export const observableLike = <T>(
+  observable: Observable<T>,
+  subscribe: (subscriber: Subscriber<T>) => TeardownLogic,
+): Observable<T> => new (basePrototypeOf(observable).constructor as typeof Observable)(subscribe);
+
+/** If subscribing to an Observable does no more than apply an operator to a source, returns these two. */
+export function lastStepOf<T>(
+  pipe$: Observable<T>,
+): { readonly source: Observable<unknown>; readonly operator: Operator<unknown, T> } | undefined {
+  const { source, operator, subscribe } = pipe$;
+  // The `refCount` operator keeps its count on its source, so it needs the original.
+  if (!operator || !source || (source as { refCount?: unknown }).refCount) return undefined;
+  return subscribe === basePrototypeOf(pipe$).subscribe ? { source, operator } : undefined;
+}
+
+/** Keeps a scheduled action from holding a Node process open. In browsers and in virtual time, `id` is a number. */
+export function unrefAction(action: object): void {
+  (action as { id?: { unref?(): void } }).id?.unref?.();
+}

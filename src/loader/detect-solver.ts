@@ -1,0 +1,200 @@
+// How the loader finds the solver of a worker file. The file may call `exposeSolver`, call `expose` of threads.js, or
+// be a plain module that exports functions.
+
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import { resolveInstalled } from '../platform/node/runtime.js';
+import type { ExposeCall } from '../platform/types.js';
+import { isSerializer, type Serializer } from '../protocol/serializer.js';
+import type { SolverHooks } from '../solver/types.js';
+import type { TransferList } from '../task.js';
+import {
+  type ForeignCall,
+  type ForeignModule,
+  type ThreadsJsCalls,
+  threadsJsCalls,
+} from '../threads-js/foreign-worker.js';
+import { isExposeMessage, type ThreadsJsMessage } from '../threads-js/messages.js';
+
+type ModuleExports = Readonly<Record<string, unknown>>;
+type Handler = (...args: readonly unknown[]) => unknown;
+
+const PROVIDED = { connect: 'solver', schedule: 'scheduler' };
+
+const REMEDIES = {
+  connect: 'write export default exposeSolver(…) at the top level of the worker file, after an await if necessary',
+  schedule: 'write export default exposeScheduler(…) at the top level of the file, after an await if necessary',
+};
+
+export const lateCallError = ({ role }: ExposeCall): Error =>
+  new Error(`a ${PROVIDED[role]} was exposed too late, when another one was already in use: ${REMEDIES[role]}`);
+
+export const isDefaultExport = ({ result }: ExposeCall, module: unknown): boolean =>
+  result !== undefined && defaultsOf(module).includes(result);
+
+/**
+ * Returns the call whose result is the default export, or else the only call. Who made a call is never examined,
+ * because a helper or a bundler would change the answer.
+ *
+ * @param calls - at least one, all for the same role
+ * @throws Error: there are several calls, or the file exports a different function in the place of the call's solver
+ */
+export function chooseCall(calls: readonly ExposeCall[], module: unknown): ExposeCall {
+  const exported = calls.find((call) => isDefaultExport(call, module));
+  if (exported) return exported;
+  const [call] = calls as [ExposeCall];
+  if (calls.length === 1 && !contradictsExports(call, module)) return call;
+  throw new Error(`the file and its imports provide more than one ${PROVIDED[call.role]}: ${REMEDIES[call.role]}`);
+}
+
+/** Whether the file has a default function that the call was not given. Its named exports may be helpers. */
+function contradictsExports({ role, result }: ExposeCall, module: unknown): boolean {
+  if (role !== 'connect' || !result) return false;
+  const given = [result.solve, ...Object.values(result.solvers ?? {})];
+  return defaultsOf(module).some((exported) => isHandler(exported) && !given.includes(exported));
+}
+
+/**
+ * Returns the functions of a module, in the forms that piscina, tinypool and jest-worker accept. Undefined if it has
+ * none.
+ *
+ * @param module - the result of `import()`
+ * @throws the rejection reason, if the default export is a promise that rejects
+ */
+export async function plainModule(module: unknown): Promise<ForeignModule | undefined> {
+  // As in `defaultsOf`, but either may be a promise.
+  const outer = await defaultOf(module);
+  const inner = await defaultOf(outer);
+  const callOf =
+    (handler: Handler, holder: unknown): ForeignCall =>
+    (args) =>
+      Reflect.apply(handler, holder, args);
+  const named = new Map<string, ForeignCall>();
+  const hooks: { setup?: Handler; teardown?: Handler } = {};
+  let serializer: Serializer | undefined;
+  // Named ES exports come last, so they take precedence. In CommonJS they are only copies, which need their `this`.
+  for (const holder of [inner, outer, module] as ModuleExports[]) {
+    for (const name of namesIn(holder)) {
+      const value = holder[name];
+      if (holder === module && named.has(name) && value === (outer as ModuleExports)[name]) continue;
+      if (name === 'serializer' && isSerializer(value)) serializer = value;
+      else if (isHandler(value)) {
+        named.set(name, callOf(value, holder));
+        if (name === 'setup' || name === 'teardown') hooks[name] = value.bind(holder);
+      } else if (value instanceof Promise) {
+        // It may never settle, so only its own tasks wait for it.
+        named.set(name, async (args, context) => callOf(handlerIn(name, await value), holder)(args, context));
+      }
+    }
+  }
+  const main = isHandler(inner) ? callOf(inner, outer) : isHandler(outer) ? callOf(outer, outer) : undefined;
+  return main || named.size > 0 ? { main, named, hooks: { ...hooksOf(hooks), serializer } } : undefined;
+}
+
+type PortListener = (message: unknown) => void;
+
+/** What threads.js uses of `parentPort`. */
+export interface ParentPort {
+  postMessage(message: unknown, transfer?: TransferList): void;
+  on(event: string, listener: PortListener): unknown;
+  off(event: string, listener: PortListener): unknown;
+}
+
+/**
+ * Watches for a call of `expose` of threads.js, and then takes the place of its main thread. Its messages never leave
+ * the worker, so nothing is copied twice. All other messages pass.
+ *
+ * @param end - see `ThreadsJsWorker.end`
+ * @param found - receives the functions that the call exposes
+ */
+export function watchExpose(port: ParentPort, end: () => void, found: (foreign: ForeignModule) => void): void {
+  const pass = port.postMessage.bind(port);
+  const on = port.on.bind(port);
+  let calls: ThreadsJsCalls | undefined;
+  // `expose` adds a listener right before it posts `init`, and one right after. Only in Node would `emit` reach them.
+  const listeners: PortListener[] = [];
+  port.on = (event, listener) => {
+    if (event === 'message' && listeners.length < 2) listeners[calls ? 1 : 0] = listener;
+    return on(event, listener);
+  };
+  const post = (message: object): void => {
+    for (const listener of listeners) listener(message);
+  };
+  port.postMessage = (data, transfer) => {
+    const message = (data ?? {}) as ThreadsJsMessage;
+    if (!calls && isExposeMessage(message)) {
+      // The calls that arrive at the port are meant for the pool's instance of threads.js.
+      for (const listener of listeners) port.off('message', listener);
+      calls = threadsJsCalls(message, { post, end });
+      found(calls);
+    } else if (!calls?.handleMessage(message, transfer)) pass(data, transfer);
+  };
+}
+
+const THREADS_WORKER = /[\\/]threads[\\/]dist[\\/]worker[\\/]index\.js$/;
+
+/** Whether a module in this worker has imported `expose` of threads.js. */
+export const isThreadsJsImported = (): boolean =>
+  Object.keys(createRequire(import.meta.url).cache).some((path) => THREADS_WORKER.test(path));
+
+/**
+ * Returns a port for a worker process, which has none. Only the copy of threads.js that `file` imports gets to see it.
+ */
+export function portInProcess(file: URL): ParentPort {
+  const parentPort = { postMessage: () => undefined, on: () => undefined, off: () => undefined };
+  try {
+    const require = createRequire(file);
+    const dist = dirname(resolveInstalled('threads', file));
+    require(join(dist, 'worker_threads.js')).default = () => ({ isMainThread: false, parentPort });
+    require(join(dist, 'master/implementation.node.js')).isWorkerRuntime = () => true;
+  } catch {
+    // threads.js is not installed. If the file bundles a copy, `expose` throws, and the pool reports the reason.
+  }
+  return parentPort;
+}
+
+/** A class is a function that cannot be called. */
+const isHandler = (given: unknown): given is Handler =>
+  typeof given === 'function' && !/^class\b/.test(Function.prototype.toString.call(given));
+
+const defaultOf = (given: unknown): unknown => (given as ModuleExports | undefined)?.default;
+
+/** CommonJS has `module.exports` as its default. If it was compiled from a module, that has a default again. */
+const defaultsOf = (module: unknown): unknown[] => [defaultOf(module), defaultOf(defaultOf(module))];
+
+/**
+ * jest-worker calls these as lifecycle hooks. For other pools they are tasks, which must not run without their
+ * argument.
+ */
+function hooksOf({ setup, teardown }: { setup?: Handler; teardown?: Handler }): SolverHooks {
+  let areHooks = true;
+  return {
+    setup(...data: unknown[]) {
+      const lacksData = data.length > 0 && data[0] === undefined;
+      const takesContext = data.length > 1 && setup?.length === 2;
+      areHooks = !setup?.length || !lacksData || takesContext;
+      return areHooks ? setup?.(...data) : undefined;
+    },
+    teardown: () => (areHooks && teardown?.length === 0 ? teardown() : undefined),
+  };
+}
+
+function handlerIn(name: string, value: unknown): Handler {
+  if (isHandler(value)) return value;
+  throw new TypeError(`the export "${name}" must be a function or a promise of one: got a promise of ${typeof value}`);
+}
+
+/** Names that the language or the module system uses. */
+const RESERVED_NAMES = ['', 'default', 'module.exports', 'constructor', 'then', 'toJSON'];
+
+/** Returns an object's own property names and class methods. Built-in values such as arrays and maps have none. */
+function namesIn(holder: unknown): string[] {
+  const isObject = /^\[object (Object|Module)]$/.test(Object.prototype.toString.call(holder));
+  const names = isObject || typeof holder === 'function' ? Object.keys(holder as object) : [];
+  let from: object | null = isObject ? Object.getPrototypeOf(holder) : null;
+  for (; from && from !== Object.prototype; from = Object.getPrototypeOf(from)) {
+    const members = Object.entries(Object.getOwnPropertyDescriptors(from));
+    names.push(...members.filter(([, { value }]) => isHandler(value)).map(([name]) => name));
+  }
+  return names.filter((name) => !RESERVED_NAMES.includes(name));
+}

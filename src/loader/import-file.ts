@@ -1,0 +1,82 @@
+// How the loader imports a worker file: with the TypeScript tool of the main thread, and with what the file would find
+// in the pool that it was written for.
+
+import { createRequire } from 'node:module';
+import { dirname, extname, join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { isMainThread, workerData } from 'node:worker_threads';
+import { attempt, isNode, resolveInstalled } from '../platform/node/runtime.js';
+import type { TypeScriptTool } from './typescript.js';
+import { isTypeScript } from './typescript.js';
+
+/** Loads a worker file with the TypeScript tool of the main thread. Resolves to its module namespace. */
+export async function importFile(url: URL, tool: TypeScriptTool | undefined): Promise<unknown> {
+  if (url.protocol !== 'file:' || !isNode()) return import(url.href);
+  if (tool) await registerTool(tool);
+  if (tool?.name === 'tsx') return import(url.href);
+  try {
+    return requireWithHook(url) ?? (await import(url.href));
+  } catch (error) {
+    if (codeOf(error) !== 'ERR_UNKNOWN_FILE_EXTENSION' || !isTypeScript(url.pathname)) throw error;
+    // Like `Worker` of threads.js, fall back to ts-node if the project has it.
+    const require = createRequire(url);
+    const tsNode = attempt(() => require.resolve('ts-node/register/transpile-only'));
+    if (tsNode) require(tsNode);
+    const module = requireWithHook(url);
+    if (!module) throw error;
+    return module;
+  }
+}
+
+/** Sets what the worker scripts of piscina and tinypool set: `isWorkerThread`, `workerData` and `workerId`. */
+export function imitateOtherPools(file: URL, workerId: number | undefined): void {
+  const kind = isMainThread ? { isChildProcess: true } : { isWorkerThread: true };
+  Reflect.set(process, '__tinypool_state__', { ...kind, isTinypoolWorker: true, workerData, workerId });
+  attempt(() => {
+    const { commonState } = createRequire(file)(join(dirname(resolveInstalled('piscina', file)), 'common.js'));
+    // piscina has no processes, so its files use this flag to tell any worker from the main program.
+    Object.assign(commonState, { isWorkerThread: true, workerData });
+  });
+}
+
+const codeOf = (error: unknown): string => String((error as NodeJS.ErrnoException | undefined)?.code);
+
+/** Compilers such as ts-node hook only `require`. Undefined if there is no such hook, or the file is an ES module. */
+function requireWithHook(url: URL): object | undefined {
+  const require = createRequire(url);
+  const path = fileURLToPath(url);
+  // ts-node handles .cts in its hook for .js, so the hook for .ts stands for all TypeScript extensions.
+  const extension = isTypeScript(path) ? '.ts' : extname(path);
+  if (/^\.[cm]?js$/.test(extension) || !require.extensions[extension]) return undefined;
+  try {
+    return { default: require(path) };
+  } catch (error) {
+    if (['ERR_REQUIRE_ESM', 'ERR_REQUIRE_ASYNC_MODULE'].includes(codeOf(error))) return undefined;
+    throw error;
+  }
+}
+
+async function registerTool(tool: TypeScriptTool): Promise<void> {
+  const requireTool = createRequire(tool.from);
+  if (tool.name === 'tsx') return registerTsx(requireTool);
+  if (tool.name === 'ts-node') {
+    // With `node --require ts-node/register`, the worker has inherited it.
+    if (!(Symbol.for('ts-node.register.instance') in process)) requireTool('ts-node').register(tool.options);
+    return;
+  }
+  const hooks: typeof import('./typescript-hooks.js') = await import(
+    new URL('typescript-hooks.js', import.meta.url).href
+  );
+  hooks.installHooks(tool);
+}
+
+/** A thread inherits `--import tsx`, but on Node 20 tsx registers its hooks only in the main thread. */
+async function registerTsx(requireTool: NodeJS.Require): Promise<void> {
+  // Unlike Node, tsx resolves a URL that lacks its extension.
+  const isActive = attempt(() => import.meta.resolve(import.meta.url.replace(/\.js$/, ''))) === import.meta.url;
+  const api = attempt(() => requireTool.resolve('tsx/esm/api'));
+  if (isActive || !api) return;
+  if (!requireTool.extensions['.ts']) requireTool('tsx/cjs');
+  const tsx = await import(pathToFileURL(api.replace(/\.cjs$/, '.mjs')).href);
+  tsx.register();
+}

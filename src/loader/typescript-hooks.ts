@@ -1,0 +1,216 @@
+// The module hooks of a worker that a test runner has started. Test runners compile only the modules in their own
+// sandbox, so the worker uses the compiler that is installed with them. This is a separate entry point, because
+// `Module.register` loads it again in another thread.
+
+import { readFileSync, statSync } from 'node:fs';
+import { createRequire, type LoadHook, Module, type ResolveHook } from 'node:module';
+import { dirname } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { attempt } from '../platform/node/runtime.js';
+import { inlineHelpers } from './oxc-helpers.js';
+import type { TestRunner } from './typescript.js';
+import { alternativePaths, isTypeScript } from './typescript.js';
+
+/** Compiles one TypeScript file, without checking its types. Throws if it has a syntax error. */
+type Compile = (source: string, path: string) => string;
+
+/** Returns the file that the `paths` of tsconfig.json give for an import in the file `parent`, if there is one. */
+type FindAlias = (specifier: string, parent: string) => string | undefined;
+
+/** The parts of `Module` that are private, or missing in Node 20. */
+interface ModuleInternals {
+  registerHooks?(hooks: { resolve: ResolveHook; load: LoadHook }): void;
+  _resolveFilename(specifier: string, parent: NodeJS.Module | undefined, ...rest: unknown[]): string;
+}
+
+const moduleInternals = Module as unknown as ModuleInternals;
+let compile: Compile | undefined;
+let findAlias: FindAlias | undefined;
+
+/** Lets this thread load TypeScript. Does nothing if the compiler of the test runner cannot be found. */
+export function installHooks(runner: TestRunner): void {
+  if (!findCompiler(runner)) return;
+  if (runner.format === 'commonjs') {
+    initialize(runner);
+    hookRequire();
+  } else if (moduleInternals.registerHooks) {
+    initialize(runner);
+    moduleInternals.registerHooks({ resolve, load });
+  } else {
+    Module.register(import.meta.url, { data: runner });
+  }
+}
+
+/** The hook that `Module.register` calls first, with its `data`. */
+export function initialize(runner: TestRunner): void {
+  compile = findCompiler(runner)?.();
+  findAlias = runner.name === 'vitest' ? oxcAliases(runner) : undefined;
+}
+
+/** Marks a JSON file that is imported without `with { type: 'json' }`. Test runners allow that, but Node does not. */
+const AS_MODULE = '?as-module';
+
+export const resolve: ResolveHook = (specifier, context, next) => {
+  const { parentURL } = context;
+  const needsModule = (path: string): boolean =>
+    path.endsWith('.json') && [...context.conditions].includes('import') && !context.importAttributes?.type;
+  if (specifier.startsWith('.')) {
+    return next(needsModule(specifier) ? specifier + AS_MODULE : completeSpecifier(specifier, parentURL), context);
+  }
+  // Installed packages come first, because `paths` may be meant only for the type checker.
+  const tryAlias = (error: unknown) => {
+    const path = parentURL?.startsWith('file:') && findAlias?.(specifier, fileURLToPath(parentURL));
+    if (!path) throw error;
+    return { url: pathToFileURL(path).href + (needsModule(path) ? AS_MODULE : ''), shortCircuit: true };
+  };
+  try {
+    // It is a promise with `Module.register`, but not with `registerHooks`.
+    const resolved = next(specifier, context);
+    return resolved instanceof Promise ? resolved.catch(tryAlias) : resolved;
+  } catch (error) {
+    return tryAlias(error);
+  }
+};
+
+export const load: LoadHook = (url, context, next) => {
+  const path = url.startsWith('file:') ? fileURLToPath(url) : '';
+  if (url.endsWith(AS_MODULE)) return { format: 'module', source: jsonModule(path), shortCircuit: true };
+  if (!isTypeScript(path)) return next(url, context);
+  return { format: path.endsWith('.cts') ? 'commonjs' : 'module', source: compileFile(path), shortCircuit: true };
+};
+
+/** Returns a function that loads the compiler of a test runner. Undefined if none is installed. */
+export function findCompiler(runner: TestRunner): (() => Compile) | undefined {
+  for (const { packages, create } of COMPILERS[runner.name]) {
+    const path = resolveChain(packages, runner);
+    if (path) return () => create(createRequire(path)(path), runner, path);
+  }
+  return undefined;
+}
+
+const resolveChain = (packages: readonly string[], runner: TestRunner): string | undefined =>
+  attempt(() => packages.reduce(resolveDependency, runner.from));
+
+/** Other tools also install Rolldown and esbuild, so only the manifest of Vite tells which of them it uses. */
+function resolveDependency(from: string, name: string): string {
+  const require = createRequire(from);
+  if (/vite[\\/]package\.json$/.test(from) && !require(from).dependencies[name.split('/')[0] as string])
+    throw new Error(`this version of Vite does not use ${name}`);
+  return require.resolve(name);
+}
+
+const compileFile = (path: string): string | undefined => compile?.(readFileSync(path, 'utf8'), path);
+
+/** Returns the source of a module that exports the value in a JSON file, and each of its properties by name. */
+function jsonModule(path: string): string {
+  const text = readFileSync(path, 'utf8').trim();
+  const names = Object.keys(JSON.parse(text) ?? {}).filter(
+    (name) => /^[a-z_$][\w$]*$/i.test(name) && name !== 'default',
+  );
+  return [
+    `const value = JSON.parse(${JSON.stringify(text)});`,
+    'export default value;',
+    ...names.map((name) => `const _${name} = value.${name}; export { _${name} as ${name} };`),
+  ].join('\n');
+}
+
+function hookRequire(): void {
+  const { extensions } = createRequire(import.meta.url);
+  for (const extension of ['.ts', '.cts', '.mts', '.tsx']) {
+    extensions[extension] = (module, path) => Reflect.get(module, '_compile').call(module, compileFile(path), path);
+  }
+  const resolveFilename = moduleInternals._resolveFilename.bind(Module);
+  moduleInternals._resolveFilename = (specifier, parent, ...rest) => {
+    const parentUrl = parent?.filename ? pathToFileURL(parent.filename).href : undefined;
+    return resolveFilename(completeSpecifier(specifier, parentUrl), parent, ...rest);
+  };
+}
+
+/** In a TypeScript file, `./math` and `./math.js` may both refer to `./math.ts`. */
+function completeSpecifier(specifier: string, parentUrl: string | undefined): string {
+  if (!parentUrl || !specifier.startsWith('.') || !isTypeScript(new URL(parentUrl).pathname)) return specifier;
+  const isFile = (path: string) => attempt(() => statSync(new URL(path, parentUrl)).isFile());
+  return [specifier, ...alternativePaths(specifier)].find(isFile) ?? specifier;
+}
+
+interface RunnerCompiler {
+  /** A chain of packages, each a dependency of the one before. The last one is the compiler. */
+  readonly packages: readonly string[];
+  // biome-ignore lint/suspicious/noExplicitAny: The packages belong to the application, so their types are not available.
+  create(api: any, runner: TestRunner, apiPath: string): Compile;
+}
+
+/** The options for both compilers of Vite. Vitest provides `__dirname` and `__filename` even in ES modules. */
+const vitestOptions = (path: string) => ({
+  target: `node${process.versions.node}`,
+  define: { __dirname: JSON.stringify(dirname(path)), __filename: JSON.stringify(path) },
+});
+
+/** Vite 8 and later. */
+const oxc: RunnerCompiler = {
+  packages: ['vitest/package.json', 'vite/package.json', 'rolldown/utils'],
+  create: (api, _runner, apiPath) => (source, path) => {
+    // Oxc would take a file without imports and exports for a script, and load its helpers with `require`.
+    const sourceType = path.endsWith('.cts') ? undefined : 'module';
+    const { code, errors, helpersUsed } = api.transformSync(path, source, { ...vitestOptions(path), sourceType });
+    if (errors.length > 0) throw new SyntaxError(errors[0].message);
+    return inlineHelpers(code, Object.values(helpersUsed), apiPath);
+  },
+};
+
+/** The resolver of Vite 8 and later. It is loaded only when Node cannot resolve an import. */
+const oxcAliases =
+  (runner: TestRunner): FindAlias =>
+  (specifier, parent) => {
+    const path = resolveChain(['vitest/package.json', 'vite/package.json', 'rolldown/experimental'], runner);
+    if (!path) return undefined;
+    const { ResolverFactory } = createRequire(path)(path);
+    const resolver = new ResolverFactory({
+      tsconfig: 'auto',
+      // Packages are left to Node.
+      modules: [],
+      extensions: ['.js', '.ts', '.tsx', '.json'],
+      extensionAlias: { '.js': ['.js', '.ts', '.tsx'], '.mjs': ['.mjs', '.mts'], '.cjs': ['.cjs', '.cts'] },
+    });
+    return resolver.resolveFileSync(parent, specifier).path;
+  };
+
+/** Vite 7 and earlier. Unlike `transformSync`, `buildSync` reads tsconfig.json. */
+const esbuild: RunnerCompiler = {
+  packages: ['vitest/package.json', 'vite/package.json', 'esbuild'],
+  create: (api) => (_source, path) => {
+    const options = { ...vitestOptions(path), entryPoints: [path], write: false, logLevel: 'silent' };
+    return api.buildSync(options).outputFiles[0].text;
+  },
+};
+
+const typescript: RunnerCompiler = {
+  packages: ['ts-jest', 'typescript'],
+  create(api, { from, format }) {
+    const configFile = api.findConfigFile(dirname(fileURLToPath(from)), api.sys.fileExists);
+    const compilerOptions = {
+      target: api.ScriptTarget.ES2022,
+      esModuleInterop: true,
+      ...(configFile && api.getParsedCommandLineOfConfigFile(configFile, {}, api.sys).options),
+      module: format === 'module' ? api.ModuleKind.ESNext : api.ModuleKind.CommonJS,
+    };
+    return (source, fileName) => {
+      const output = api.transpileModule(source, { fileName, compilerOptions, reportDiagnostics: true });
+      // Diagnostics without a file are about the options.
+      const error = output.diagnostics.find(({ file }: { file?: unknown }) => file);
+      if (error) throw new SyntaxError(`${fileName}: ${api.flattenDiagnosticMessageText(error.messageText, '\n')}`);
+      return output.outputText;
+    };
+  },
+};
+
+/** The default of Jest. It reads the Babel configuration of the project. */
+const babel: RunnerCompiler = {
+  packages: ['jest', '@jest/core', '@jest/transform', '@babel/core'],
+  create(api, { format }) {
+    const caller = { name: 'rearguard', supportsStaticESM: format === 'module', supportsDynamicImport: true };
+    return (source, filename) => api.transformSync(source, { filename, caller, retainLines: true })?.code ?? source;
+  },
+};
+
+const COMPILERS = { vitest: [oxc, esbuild], jest: [typescript, babel] };

@@ -1,0 +1,85 @@
+// Worker files in TypeScript: which tool compiles them for the main thread, so that a worker can set up the same one,
+// and which files a path may stand for.
+
+import { isAbsolute } from 'node:path';
+import { parseFlags } from '../platform/node/flags.js';
+import { isNode } from '../platform/node/runtime.js';
+
+/** A tool that compiles TypeScript for the main thread, but that workers do not inherit. It is sent to them as JSON. */
+export type TypeScriptTool = Tsx | TsNode | TestRunner;
+
+interface Tsx {
+  readonly name: 'tsx';
+  /** A file from which the package can be resolved. `npx` installs it outside the project. */
+  readonly from: string;
+}
+
+interface TsNode {
+  readonly name: 'ts-node';
+  readonly from: string;
+  readonly options: object;
+}
+
+export interface TestRunner {
+  readonly name: 'vitest' | 'jest';
+  readonly from: string;
+  /** The format to which it compiles the tests. */
+  readonly format: 'module' | 'commonjs';
+}
+
+/**
+ * Returns the tool that a worker has to set up in order to load `file` as this thread would.
+ *
+ * @param execArgv - the flags of the worker, unless it inherits them
+ */
+export function detectTool(file: URL, execArgv: readonly string[] = process.execArgv): TypeScriptTool | undefined {
+  if (!isNode() || file.protocol !== 'file:') return undefined;
+  if (!isTypeScript(file.pathname)) return detectTsx(file, execArgv);
+  return detectTsx(file, [...execArgv, ...process.execArgv]) ?? detectTsNode(file) ?? detectTestRunner(file);
+}
+
+export const isTypeScript = (path: string): boolean => /\.([cm]?ts|tsx)$/.test(path);
+
+/** The paths to try if `path` does not exist: its compiled file, its source, or the path with an extension. */
+export function alternativePaths(path: string): string[] {
+  if (isTypeScript(path)) return [path.replace(/tsx?$/, 'js')];
+  if (/\.[cm]js$/.test(path)) return [path.replace(/js$/, 'ts')];
+  if (path.endsWith('.js')) return [path.replace(/js$/, 'ts'), path.replace(/js$/, 'tsx')];
+  return ['.js', '.ts', '.tsx', '/index.js', '/index.ts'].map((suffix) => path + suffix);
+}
+
+/** The script of the `ts-node` command, which adds itself and its arguments to `process.execArgv`. */
+export const isTsNodeCommand = (word: string): boolean => /[\\/]ts-node[\\/]dist[\\/]bin[\w-]*\.js$/.test(word);
+
+/** The value of `--import` that loads tsx, by name or by path. */
+const TSX = /^tsx(\/esm)?$|[\\/]tsx[\\/]dist[\\/](loader|esm[\\/]index)\.mjs$/;
+
+function detectTsx(file: URL, execArgv: readonly string[]): Tsx | undefined {
+  const specifier = [...execArgv, ...parseFlags(process.env.NODE_OPTIONS).flat()]
+    .map((word) => word.replace(/^--import=/, ''))
+    .find((word) => TSX.test(word));
+  if (!specifier) return undefined;
+  return { name: 'tsx', from: isAbsolute(specifier) || specifier.startsWith('file:') ? specifier : file.href };
+}
+
+interface TsNodeService {
+  readonly configFilePath?: string;
+  readonly options: Readonly<Record<string, unknown>>;
+}
+
+function detectTsNode(file: URL): TsNode | undefined {
+  const service: TsNodeService | undefined = Reflect.get(process, Symbol.for('ts-node.register.instance'));
+  if (!service) return undefined;
+  // Checking the types again would add seconds to the start of every worker.
+  const options = { ...service.options, project: service.configFilePath, transpileOnly: true, typeCheck: false };
+  return { name: 'ts-node', from: process.execArgv.find(isTsNodeCommand) ?? file.href, options };
+}
+
+function detectTestRunner({ href: from }: URL): TestRunner | undefined {
+  if (process.env.JEST_WORKER_ID) {
+    // Jest runs ES modules only with --experimental-vm-modules, which adds this class.
+    const runsModules = 'SourceTextModule' in process.getBuiltinModule('node:vm');
+    return { name: 'jest', from, format: runsModules ? 'module' : 'commonjs' };
+  }
+  return process.env.VITEST ? { name: 'vitest', from, format: 'module' } : undefined;
+}

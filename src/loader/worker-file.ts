@@ -1,0 +1,144 @@
+// The worker file, seen from the pool: how its URL is resolved, how the loader is asked to load it, and what the user
+// is told when either fails.
+
+import { existsSync, statSync } from 'node:fs';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { describeValue, workerFileNotFound } from '../errors.js';
+import { canImportPackages } from '../platform/node/environment.js';
+import type { LoadRequest } from '../platform/node/marks.js';
+import { attempt, resolveInstalled } from '../platform/node/runtime.js';
+import { warnOnce } from '../platform/node/warnings.js';
+import type { LoadHints, ThreadOptions } from '../platform/types.js';
+import { type NoSolverReason, SLOW_START_MS } from '../protocol/handshake.js';
+import { alternativePaths, detectTool, isTypeScript } from './typescript.js';
+
+/** The URL protocols that a worker file may have. */
+export const workerProtocols: readonly string[] = ['file:', 'data:'];
+
+/** The virtual file system of a Bun executable, where only Bun knows the name under which a file is stored. */
+const EMBEDDED_IN_BUN = /^\/(\$bunfs|B:\/(~|%7E)BUN)\//;
+
+/**
+ * Returns the file that a worker URL refers to. Compilers do not rewrite `new URL(…)`, so the same URL has to find both
+ * the TypeScript source and the compiled file. A file with the exact name takes precedence, except that tsx prefers the
+ * source, as it does for imports. A compiled file next to it may be outdated.
+ *
+ * @throws Error: there is no such file
+ */
+export function resolveWorkerFile(url: URL): URL {
+  if (url.protocol !== 'file:') return url;
+  const exists = !isMissing(url) && !isDirectory(url);
+  if (exists && (isTypeScript(url.pathname) || detectTool(url)?.name !== 'tsx')) return url;
+  const alternatives = alternativePaths(url.pathname).map((pathname) => Object.assign(new URL(url), { pathname }));
+  const found = alternatives.find((each) => attempt(() => statSync(each).isFile()));
+  if (found) return found;
+  if (exists || EMBEDDED_IN_BUN.test(url.pathname)) return url;
+  if (isDirectory(url)) throw workerFileNotFound(`${fileURLToPath(url)} is a directory without an index.js`);
+  throw workerFileNotFound(fileURLToPath(url));
+}
+
+/** A value that changes when a worker file is written. Undefined if there is no file. */
+export const fileVersion = (url: URL): number | undefined => attempt(() => statSync(resolveWorkerFile(url)).mtimeMs);
+
+/**
+ * Returns the entry point of all workers. Undefined in a bundled program that is deployed without this package: there
+ * the worker file is the entry point, and contains the worker runtime.
+ */
+export function findLoader(file: URL): URL | undefined {
+  return canImportPackages() ? (loaderNear(import.meta.url) ?? loaderNear(file.href)) : undefined;
+}
+
+/** Returns the `LoadRequest` for a file, as JSON. */
+export function loadRequest(file: URL, { worker, execArgv }: Pick<ThreadOptions, 'worker' | 'execArgv'>): string {
+  const request: LoadRequest = { file: file.href, workerId: worker, tool: detectTool(file, execArgv) };
+  return JSON.stringify(request);
+}
+
+export const WORKER_EXAMPLE = "new URL('./solve.worker.js', import.meta.url)";
+
+/** What the `worker` option accepts, for error messages. */
+export const WORKER_FORMS: string = `a URL such as ${WORKER_EXAMPLE}, a function that creates a worker, or an inlineWorker`;
+
+/** The correct form to suggest if a string was given. */
+export function suggestForString(value: string): string {
+  if (/^[a-z]:[\\/]/i.test(value)) return `a URL, not a path: pathToFileURL(${describeValue(value)}) of node:url`;
+  const isAbsolute = /^[a-z][a-z\d+.-]+:/i.test(value);
+  return `a URL, not a string: new URL(${describeValue(value)}${isAbsolute ? '' : ', import.meta.url'})`;
+}
+
+const NOT_MAIN_HINT = ' The file is imported, so the call must not depend on require.main or import.meta.main.';
+const PLAIN_MODULE_HINT =
+  ' A plain module must export a function, and needs a URL in Node, with the package rearguard installed';
+
+/** How Node reports an import in a TypeScript file that is not a path, and that it cannot resolve. */
+const UNRESOLVED_NAME =
+  /^(Cannot find (package|module)|Invalid module|Package import specifier) ['"](?![./]|\w:).*\.([cm]?ts|tsx)$/ms;
+
+/** How a file fails that expects the globals of a Web Worker, or a channel to its parent that a process lacks. */
+const MISSING_CHANNEL = [
+  /^(self|onmessage|postMessage|addEventListener) is not defined$/,
+  /^(process\.send|\w+\.addEventListener) is not a function$/,
+  /^Cannot (read|set) properties of null \(\w+ '(on|once|onmessage|start|postMessage|addEventListener)'\)$/,
+];
+
+const UNSETTLED_AWAIT_CODE = 13;
+
+export const loadHints: LoadHints | undefined = {
+  forError(error) {
+    const { name, message } = (error ?? {}) as { name?: unknown; message?: unknown };
+    if (name === 'SyntaxError') return ', or a file that it imports: `node --check` shows the line';
+    if (/^Unknown file extension "\.[cm]?ts"/.test(String(message)))
+      return ': compile it, run the program with tsx, or use Node 22.18 or later';
+    if (message === 'expose() called in the master thread.')
+      return (
+        ': in a process, it needs the packages threads and rearguard installed, not bundled. ' +
+        "Leave out isolation: 'process'"
+      );
+    if (UNRESOLVED_NAME.test(String(message)))
+      return (
+        ': install that package or, if it is an alias, use a relative path. ' +
+        "With execArgv: ['--import', 'tsx'], a worker follows the paths of tsconfig.json"
+      );
+    if (MISSING_CHANNEL.some((pattern) => pattern.test(String(message))))
+      return (
+        ': if the file was written for Comlink, workerpool or messages of its own, ' +
+        'export its functions instead, or pass them to exposeSolver of rearguard/worker'
+      );
+    return '';
+  },
+  forExitCode: (code) =>
+    code === UNSETTLED_AWAIT_CODE
+      ? ': Node ends a thread whose top-level await leaves the event loop empty. If that await can settle, ' +
+        'pass the URL of the file instead of a factory'
+      : '',
+  forCleanExit: (file, call) =>
+    `ended before it was ready (exit code 0): does ${file} call ${call}?` +
+    `${NOT_MAIN_HINT}${call === 'exposeSolver' ? PLAIN_MODULE_HINT : ''}`,
+};
+
+const NO_SOLVER_WARNINGS: Record<NoSolverReason, string> = {
+  'uses-exports':
+    'imports rearguard/worker or threads.js, but has loaded without calling exposeSolver or expose, so the pool uses ' +
+    'its exports. Pass your function to one of them at the top level, after an await if necessary, and without a ' +
+    'test of require.main or import.meta.main',
+  'no-call':
+    `has called neither exposeSolver nor exposeScheduler after ${SLOW_START_MS / 1000} s. The pool waits for such a ` +
+    'call until startTimeout. It cannot use messages of Comlink, workerpool or the file itself: export its functions',
+};
+
+/** Warns, once for each file and reason, that it has exposed no solver, or perhaps not the intended one. */
+export function warnOfMissingSolver(file: string, reason: NoSolverReason): void {
+  const message = (): string => `the worker file ${file.slice(0, 200)} ${NO_SOLVER_WARNINGS[reason]}`;
+  warnOnce('REARGUARD_NO_SOLVER', message, file + reason);
+}
+
+/** False if the file cannot be examined, for lack of permission for example. The runtime then reports the reason. */
+const isMissing = (url: URL): boolean => attempt(() => !statSync(url, { throwIfNoEntry: false })) === true;
+
+const isDirectory = (url: URL): boolean => attempt(() => statSync(url).isDirectory()) === true;
+
+const loaderNear = (module: string): URL | undefined =>
+  attempt(() => {
+    const loader = new URL('dist/node/loader.js', pathToFileURL(resolveInstalled('rearguard/package.json', module)));
+    return existsSync(loader) ? loader : undefined;
+  });

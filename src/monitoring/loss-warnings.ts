@@ -1,0 +1,95 @@
+// Warns of lost workers that the user would not hear of otherwise.
+
+import { DEVELOPMENT } from '#development';
+import { warn } from '#platform';
+import type { WorkerLostError } from '../errors.js';
+import type { PoolParts } from '../pool/types.js';
+import type { Task, WorkerId } from '../task.js';
+import { describeLoss, framesOf } from '../workers/circuit-breaker.js';
+import { type Loss, SIMULATED_CRASH } from '../workers/link.js';
+
+/** Terminating a worker is a normal way to stop a task, so there is a warning only once this many were terminated. */
+const MANY_TERMINATIONS = 3;
+
+const TERMINATION_ADVICE =
+  '. Each replacement loads the file and runs setup again. Let the solver yield and check context.aborted, ' +
+  'which needs exposeSolver, or raise gracePeriod';
+
+/** A loss with which a task or the pool may still fail. */
+interface OpenLoss {
+  readonly id: WorkerId;
+  readonly loss: Loss;
+  /** See `causeOf`. */
+  readonly cause: string;
+  /** The tasks that the worker held. */
+  readonly tasks: readonly Task[];
+  /** Whether the worker ended because it did not stop an aborted task. */
+  readonly isTermination: boolean;
+}
+
+/**
+ * Warns once for each cause of a lost worker, unless an error or another warning reports that cause. A warning
+ * therefore waits until the worker's tasks have settled or, after a failed start, until the pool has its workers.
+ */
+export class LossWarnings {
+  private open: OpenLoss[] = [];
+  private terminations = 0;
+  private readonly reported = new Set<string>();
+  private readonly pool: Pick<PoolParts, 'workers' | 'dispatcher'>;
+
+  constructor(pool: LossWarnings['pool']) {
+    this.pool = pool;
+    pool.workers.breaker.reported$.subscribe((loss) => this.reported.add(causeOf(loss)));
+  }
+
+  /** Records a loss. The dispatcher must not have removed the worker yet. */
+  add(id: WorkerId, loss: Loss): void {
+    const { dispatcher, workers } = this.pool;
+    const isTermination = loss.cause === undefined && dispatcher.runsAbandoned(id);
+    if (loss.reason === SIMULATED_CRASH || (isTermination && workers.isStopping)) return;
+    this.open.push({ id, loss, cause: causeOf(loss), isTermination, tasks: dispatcher.tasksOf(id) });
+  }
+
+  /** Gives the warnings that are due. It is called after every change of the pool. */
+  update(): void {
+    if (this.open.length === 0) return;
+    const unreported = this.open.filter((each) => !this.isReported(each));
+    this.open = unreported.filter((each) => this.mustWait(each));
+    for (const each of unreported) if (!this.mustWait(each)) this.warn(each);
+  }
+
+  private isReported({ cause, tasks, isTermination }: OpenLoss): boolean {
+    const failed = tasks.filter(({ status }) => status === 'failed');
+    if (isTermination) return failed.length > 0;
+    if (failed.some(({ history }) => causeOf(history?.at(-1)?.error as WorkerLostError) === cause))
+      this.reported.add(cause);
+    return this.reported.has(cause);
+  }
+
+  private mustWait({ loss, tasks }: OpenLoss): boolean {
+    const { isStopping, isStarting, breaker } = this.pool.workers;
+    if (loss.atStart) return !isStopping && (isStarting || breaker.down.size > 0);
+    return tasks.some(({ status }) => !status);
+  }
+
+  private warn({ id, loss, cause, isTermination }: OpenLoss): void {
+    if (isTermination) {
+      if (++this.terminations !== MANY_TERMINATIONS) return;
+      const advice = DEVELOPMENT ? TERMINATION_ADVICE : '';
+      return warn(`${MANY_TERMINATIONS} workers were replaced because they did not stop an aborted task${advice}`);
+    }
+    if (this.reported.has(cause)) return;
+    this.reported.add(cause);
+    warn(`a worker was lost, and no task failed with the cause: worker ${id} ${describeLoss(loss)}`);
+  }
+}
+
+/**
+ * Identifies the cause of a loss. An error is known by its code and the place where it was created, because its message
+ * often differs for each task.
+ */
+function causeOf({ reason, cause }: Pick<WorkerLostError, 'reason' | 'cause'>): string {
+  if (cause === undefined) return reason;
+  const { name, code } = Object(cause) as { name?: unknown; code?: unknown };
+  return [typeof cause, name, code, framesOf(cause).split('\n')[1]].filter((part) => typeof part === 'string').join();
+}

@@ -1,0 +1,169 @@
+// The measured parts of a pool's status: durations, rate and utilization.
+
+import type { Observer } from '../dispatch/observers.js';
+import type { StreamId, Task } from '../task.js';
+import type { Percentiles, PoolStatus, WorkerStatus } from './types.js';
+
+/** Measures how long tasks wait and run. The cost of a batch does not depend on its size. */
+export class TaskDurations implements Observer {
+  readonly queued: DurationHistogram = new DurationHistogram();
+  readonly ran: DurationHistogram = new DurationHistogram();
+  private readonly bySolver = new Map<string, TaskDurations>();
+  private solvers: ReadonlyMap<StreamId, string> | undefined;
+
+  read(): Pick<PoolStatus, 'waitTime' | 'runTime'> {
+    return { waitTime: this.queued.read(), runTime: this.ran.read() };
+  }
+
+  /** Returns the durations of one named solver. */
+  of(solver: string): TaskDurations {
+    if (!this.bySolver.has(solver)) this.bySolver.set(solver, new TaskDurations());
+    return this.bySolver.get(solver) as TaskDurations;
+  }
+
+  attached(solvers: ReadonlyMap<StreamId, string>): void {
+    this.solvers = solvers;
+  }
+
+  started(worker: number, tasks: readonly Task[], at: number): void {
+    sample(tasks, this.queued, (task) => at - task.queuedAt);
+    this.ofTask(tasks[0])?.started(worker, tasks, at);
+  }
+
+  done(worker: number, tasks: readonly Task[], times: readonly number[] | number): void {
+    if (typeof times === 'number') this.ran.record(times, tasks.length);
+    else sample(times, this.ran, (ms) => ms);
+    this.ofTask(tasks[0])?.done(worker, tasks, times);
+  }
+
+  failed(task: Task, last: { readonly runTime: number }): void {
+    this.ran.record(last.runTime);
+    this.ofTask(task)?.failed(task, last);
+  }
+
+  retried(task: Task, last: { readonly runTime: number }): void {
+    this.failed(task, last);
+  }
+
+  private ofTask(task: Task | undefined): TaskDurations | undefined {
+    const solver = task && this.solvers?.get(task.streamId);
+    return solver === undefined ? undefined : this.of(solver);
+  }
+}
+
+/** Number of tasks that are sampled from a batch. They are evenly spread, and each stands for its neighbours. */
+const SAMPLES_PER_BATCH = 8;
+
+function sample<V>(values: readonly V[], into: DurationHistogram, ms: (value: V) => number): void {
+  const step = Math.max(values.length / SAMPLES_PER_BATCH, 1);
+  for (let at = 0; at < values.length; at += step) into.record(ms(values[Math.floor(at)] as V), step);
+}
+/** Number of buckets for each doubling: a reading is at most 4.5 % too high. */
+const BUCKETS_PER_DOUBLING = 16;
+const MIN_MS = 0.001;
+const BUCKETS = 700;
+
+/** A histogram of durations. Its buckets grow with the duration, so microseconds and hours fit into a few kilobytes. */
+export class DurationHistogram {
+  private readonly counts = new Float64Array(BUCKETS);
+  private count = 0;
+  private max = 0;
+
+  record(ms: number, times = 1): void {
+    const bucket = ms > MIN_MS ? Math.min(Math.ceil(Math.log2(ms / MIN_MS) * BUCKETS_PER_DOUBLING), BUCKETS - 1) : 0;
+    this.counts[bucket] = (this.counts[bucket] as number) + times;
+    this.count += times;
+    if (ms > this.max) this.max = ms;
+  }
+
+  /** Returns undefined if nothing was recorded. */
+  read(): Percentiles | undefined {
+    if (this.count === 0) return undefined;
+    return { p50: this.at(0.5), p90: this.at(0.9), p99: this.at(0.99), max: this.max };
+  }
+
+  private at(share: number): number {
+    let left = this.count * share;
+    const bucket = this.counts.findIndex((count) => {
+      left -= count;
+      return count > 0 && left <= 1e-9;
+    });
+    return Math.min(bucket === 0 ? MIN_MS : MIN_MS * 2 ** (bucket / BUCKETS_PER_DOUBLING), this.max);
+  }
+}
+interface ThroughputSample {
+  readonly at: number;
+  readonly settled: number;
+  readonly busyTime: ReadonlyMap<number, number>;
+}
+/** The rate is measured over at least this time, and over at least `MIN_SETTLED` settled tasks. */
+const MIN_WINDOW_MS = 3000;
+const MIN_SETTLED = 20;
+/** If too few tasks were settled, the rate is measured over a longer time, up to about this. */
+const MAX_WINDOW_MS = 30000;
+const SAMPLE_INTERVAL_MS = 250;
+
+/** A status without the values that are computed from earlier ones. */
+export type PlainStatus = Omit<PoolStatus, 'rate' | 'remainingTime' | 'workers' | 'utilization' | 'toString'> & {
+  readonly workers: readonly Omit<WorkerStatus, 'utilization'>[];
+};
+
+/** Computes rates from the statuses that were read. Costs nothing between two reads. */
+export class ThroughputMeter {
+  private samples: ThroughputSample[];
+  private readonly concurrency: number;
+
+  constructor(beganAt: number, concurrency: number, settled = 0) {
+    this.samples = [{ at: beganAt, settled, busyTime: new Map() }];
+    this.concurrency = concurrency;
+  }
+
+  read(status: PlainStatus, now: number): PoolStatus {
+    const { done, failed, cancelled, skipped, replayed } = status;
+    // Replaying an outcome takes no time, so it says nothing about the remaining tasks.
+    const settled = Math.max(done + failed + cancelled - replayed, 0);
+    const base = this.base(settled, now);
+    const elapsedMs = now - base.at;
+    const rate = elapsedMs > 0 ? ((settled - base.settled) * 1000) / elapsedMs : 0;
+    this.record(settled, now, status.workers);
+    const workers = status.workers.map((worker) => ({ ...worker, utilization: this.share(worker, base, elapsedMs) }));
+    const remainingTime = remainingTimeOf(status.total, done + failed + cancelled + skipped, rate);
+    return { ...status, rate, remainingTime, workers, utilization: utilizationOf(workers) };
+  }
+
+  private share(
+    { id, state, busyTime }: Omit<WorkerStatus, 'utilization'>,
+    base: ThroughputSample,
+    elapsedMs: number,
+  ): number {
+    const runTime = busyTime - (base.busyTime.get(id) ?? 0);
+    // The worker runs a task that takes longer than the measured time.
+    if (runTime === 0 && state === 'busy') return 1;
+    return elapsedMs > 0 ? Math.min(runTime / (elapsedMs * this.concurrency), 1) : 0;
+  }
+
+  /** Returns the latest sample that is old enough and has enough settled tasks since; otherwise the oldest one. */
+  private base(settled: number, now: number): ThroughputSample {
+    const isFarEnough = ({ at, settled: then }: ThroughputSample): boolean =>
+      now - at >= MIN_WINDOW_MS && settled - then >= MIN_SETTLED;
+    return this.samples.findLast(isFarEnough) ?? (this.samples[0] as ThroughputSample);
+  }
+
+  private record(settled: number, now: number, workers: PlainStatus['workers']): void {
+    const last = this.samples.at(-1) as ThroughputSample;
+    if (now - last.at < SAMPLE_INTERVAL_MS) return;
+    this.samples.push({ at: now, settled, busyTime: new Map(workers.map(({ id, busyTime }) => [id, busyTime])) });
+    const oldest = this.samples.findLastIndex(({ at }) => now - at >= MAX_WINDOW_MS);
+    if (oldest > 0) this.samples.splice(0, oldest);
+  }
+}
+function remainingTimeOf(total: number | undefined, settled: number, rate: number): number | undefined {
+  if (total === undefined) return undefined;
+  if (total <= settled) return 0;
+  return rate > 0 ? ((total - settled) * 1000) / rate : undefined;
+}
+/** Mean share of time that the workers which have not stopped were busy. */
+function utilizationOf(workers: PoolStatus['workers']): number {
+  const present = workers.filter(({ state }) => state !== 'stopped' && state !== 'lost');
+  return present.length === 0 ? 0 : present.reduce((sum, { utilization }) => sum + utilization, 0) / present.length;
+}

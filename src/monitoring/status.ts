@@ -1,0 +1,178 @@
+// Builds `status$`: counts the tasks of a pool, and describes its status in one line.
+
+import {
+  auditTime,
+  distinctUntilChanged,
+  EMPTY,
+  map,
+  merge,
+  mergeWith,
+  type Observable,
+  of,
+  type SchedulerLike,
+  switchMap,
+  takeWhile,
+} from 'rxjs';
+import type { Dispatcher } from '../dispatch/dispatcher.js';
+import { zeroCounters } from '../dispatch/task-stream.js';
+import type { TaskCounters } from '../dispatch/types.js';
+import { rxjsClock } from '../platform/clocks.js';
+import type { PoolParts } from '../pool/types.js';
+import { NOT_RESUMED } from '../streams/active-streams.js';
+import type { TaskDurations } from './metrics.js';
+import type { Phase, PoolStatus, ResumeCounts, SolverStatus } from './types.js';
+
+const STATUS_INTERVAL_MS = 100;
+
+/** Emits the status on subscription and when the phase changes, and samples other changes. Completes after the final one. */
+export function statusStream(pool: StatusSource, clock: SchedulerLike = rxjsClock): Observable<PoolStatus> {
+  const samples$ = pool.changed$.pipe(auditTime(STATUS_INTERVAL_MS, clock));
+  // Unlike `startWith`, this subscribes before it emits, so a change that the subscriber causes is not missed.
+  const withInitialTick = mergeWith<void, [undefined]>(of(undefined));
+  return merge(pool.measuring$, pool.changed$).pipe(
+    withInitialTick,
+    map(() => (pool.hasStopped ? 'stopped' : pool.phase)),
+    distinctUntilChanged(),
+    takeWhile((phase) => phase !== 'stopped', true),
+    // A failed pool still has workers to stop, but a stopped one must leave no timer behind.
+    switchMap((phase) => (phase === 'stopped' ? EMPTY : samples$).pipe(withInitialTick)),
+    map(() => pool.status()),
+  );
+}
+
+interface StatusSource {
+  readonly phase: Phase;
+  /** A failed pool keeps its phase when it stops. */
+  readonly hasStopped?: boolean;
+  readonly changed$: Observable<void>;
+  /** Task durations are measured while this has a subscriber. */
+  readonly measuring$: Observable<never>;
+  status(): PoolStatus;
+}
+
+/** Counts the tasks in each state, over open and closed streams: those of one solver, or all. */
+export function countTasks({ closedCounters, streams }: Dispatcher, solver?: string): TaskCounts {
+  const sum = zeroCounts();
+  const add = (counters: TaskCounters): void => {
+    for (const name of Object.keys(counters) as (keyof TaskCounters)[]) sum[name] += counters[name];
+  };
+  for (const [name, counters] of closedCounters) if (solver === undefined || name === solver) add(counters);
+  for (const stream of streams.values()) {
+    if (solver !== undefined && stream.config.solver !== solver) continue;
+    add(stream.counters);
+    sum.queued += stream.queue.size;
+    sum.inFlight += stream.inFlight;
+    sum.waitingRetry += stream.parked.size;
+  }
+  return sum;
+}
+
+type TaskCounts = Omit<SolverStatus, 'waitTime' | 'runTime' | 'total' | keyof ResumeCounts>;
+
+const zeroCounts = (): Record<keyof TaskCounts, number> => ({
+  ...zeroCounters(),
+  queued: 0,
+  inFlight: 0,
+  waitingRetry: 0,
+});
+
+/** Counts the tasks of this run, of earlier runs and in total: those of one solver, or all. */
+export function progressOf(
+  parts: Pick<PoolParts, 'dispatcher' | 'streams'>,
+  solver?: string,
+): Omit<SolverStatus, 'waitTime' | 'runTime'> {
+  const counts = { ...countTasks(parts.dispatcher, solver), ...parts.streams.resumed(solver) };
+  return { ...counts, total: expectedTotal(parts, counts, solver) };
+}
+
+/** Returns the number of tasks so far plus those still to come, or undefined if the size of an open scheduler is unknown. */
+function expectedTotal(
+  { dispatcher, streams }: Pick<PoolParts, 'dispatcher' | 'streams'>,
+  { pulled, enqueued, skipped }: Pick<PoolStatus, 'pulled' | 'enqueued' | 'skipped'>,
+  solver: string | undefined,
+): number | undefined {
+  let total = pulled + enqueued + skipped;
+  for (const { id, phase, config, counters } of dispatcher.streams.values()) {
+    if (phase !== 'open' || config.kind === 'calls' || (solver !== undefined && config.solver !== solver)) continue;
+    const toCome = streams.tasksToCome(id, counters.pulled);
+    if (toCome === undefined) return undefined;
+    total += toCome;
+  }
+  return total;
+}
+
+/** Returns the status of each named solver that has been used. */
+export function solverStatuses(
+  parts: Pick<PoolParts, 'dispatcher' | 'streams' | 'checkSolver'>,
+  durations: TaskDurations,
+): Pick<PoolStatus, 'solvers'> {
+  const { dispatcher, checkSolver } = parts;
+  const entries = [...dispatcher.closedCounters.keys()]
+    // A name may have been used before it was known to be wrong.
+    .filter((name): name is string => name !== undefined && !checkSolver(name))
+    .map((name) => [name, { ...progressOf(parts, name), ...durations.of(name).read() }]);
+  return entries.length > 0 ? { solvers: Object.fromEntries(entries) } : {};
+}
+
+/** Gives a status its text. The function is not enumerable, so that a status stays plain data. */
+export const withText = (status: Omit<PoolStatus, 'toString'>): PoolStatus =>
+  Object.defineProperty(status as PoolStatus, 'toString', {
+    value(this: PoolStatus) {
+      return statusText(this);
+    },
+  });
+
+/** The status before anything has happened. */
+export const INITIAL_STATUS: PoolStatus = /* @__PURE__ */ withText({
+  phase: 'new',
+  closing: false,
+  paused: false,
+  ...zeroCounts(),
+  ...NOT_RESUMED,
+  dropped: 0,
+  lostWorkers: 0,
+  lingering: 0,
+  concurrency: 0,
+  total: undefined,
+  rate: 0,
+  remainingTime: undefined,
+  waitTime: undefined,
+  runTime: undefined,
+  workers: [],
+  utilization: 0,
+});
+
+/** `running, 1204 of 5000 tasks (24 %), 3 failed, 64 queued, 4 in flight, 310/s, 12s left, 4 workers 93 % busy` */
+export function statusText(status: PoolStatus): string {
+  const { phase, closing, paused, done, failed, cancelled, queued, waitingRetry, inFlight } = status;
+  const { total, rate, remainingTime, lostWorkers, workers, utilization, skipped } = status;
+  const settled = done + failed + cancelled + skipped;
+  const present = workers.filter(({ state }) => state !== 'stopped' && state !== 'lost').length;
+  const state = phase === 'running' && closing ? 'draining' : phase;
+  const isComplete = total === undefined || total <= settled;
+  const pieces = [
+    paused ? `${state}, paused` : state,
+    isComplete ? `${settled} tasks` : `${settled} of ${total} tasks (${percentage(settled, total)})`,
+    skipped > 0 && `${skipped} skipped`,
+    failed > 0 && `${failed} failed`,
+    cancelled > 0 && `${cancelled} cancelled`,
+    queued > 0 && `${queued} queued`,
+    waitingRetry > 0 && `${waitingRetry} waiting for a retry`,
+    inFlight > 0 && `${inFlight} in flight`,
+    rate > 0 && phase === 'running' && `${Number(rate.toPrecision(3))}/s`,
+    !isComplete && remainingTime !== undefined && `${timeLeft(remainingTime)} left`,
+    lostWorkers > 0 && `${lostWorkers} ${lostWorkers === 1 ? 'worker' : 'workers'} lost`,
+    present > 0 && `${present} worker${present === 1 ? '' : 's'} ${percentage(utilization, 1)} busy`,
+  ];
+  return pieces.filter(Boolean).join(', ');
+}
+
+const percentage = (part: number, whole: number): string => `${Math.floor((part / whole) * 100)} %`;
+
+/** `1h 2m`, `3m 20s`, `12s` */
+function timeLeft(ms: number): string {
+  const seconds = Math.max(1, Math.round(ms / 1000));
+  if (seconds < 60) return `${seconds}s`;
+  const minutes = Math.floor(seconds / 60);
+  return minutes < 60 ? `${minutes}m ${seconds % 60}s` : `${Math.floor(minutes / 60)}h ${minutes % 60}m`;
+}

@@ -1,0 +1,140 @@
+// The public types of `status$`.
+
+import type { MemberState } from '../quorum/quorum.js';
+
+/**
+ * A snapshot of a pool's counters and metrics.
+ * `pulled + enqueued = queued + inFlight + waitingRetry + done + failed + cancelled` always holds.
+ */
+export interface PoolStatus {
+  readonly phase: Phase;
+  /**
+   * Whether the pool was asked to shut down by `close()`, `drain()`, `terminate()`, or a signal that `drainOnSignals`
+   * handles. False if a run ends because its scheduler has finished.
+   */
+  readonly closing: boolean;
+  /** Whether the pool is paused and hands no new tasks to workers; see `pause()`. */
+  readonly paused: boolean;
+  /** Maximum number of tasks that the pool runs at a time, in all workers together; 0 before it has started. */
+  readonly concurrency: number;
+  /** Number of tasks taken from schedulers or given to `run()`. */
+  readonly pulled: number;
+  /** Number of child tasks. */
+  readonly enqueued: number;
+  readonly queued: number;
+  /** Number of tasks that were sent to workers and have not settled. */
+  readonly inFlight: number;
+  /** Number of tasks that wait for the delay of `retry`, or for the time of a `RetryAfterError`. */
+  readonly waitingRetry: number;
+  readonly done: number;
+  readonly failed: number;
+  readonly cancelled: number;
+  /** Number of attempts that failed or lost their worker, and that were or will be followed by another attempt. */
+  readonly retried: number;
+  /**
+   * Number of tasks that were taken from a scheduler but never entered the queue: the `overflow` policy dropped them, or
+   * their stream ended early. They do not count as pulled. `PullFromOptions.onDropped` receives them.
+   */
+  readonly dropped: number;
+  /**
+   * Number of tasks that are not executed because a `journal` has their outcome. They count towards `total`, but not as
+   * pulled, done or failed. All stored outcomes count from the start of the run. One stops counting when it is
+   * replayed, or when the scheduler finishes without having produced its `id`. Messages of a broker are never skipped.
+   */
+  readonly skipped: number;
+  /** Number of skipped tasks whose stored outcome is a failure. */
+  readonly skippedFailures: number;
+  /** Number of outcomes that a `journal` has delivered again. They also count as pulled, and as done or failed. */
+  readonly replayed: number;
+  /** Number of child tasks that a `journal` has from earlier runs. Each is skipped or pulled in this run. */
+  readonly enqueuedEarlier: number;
+  /** Number of workers that stopped unexpectedly or were terminated because of a task. */
+  readonly lostWorkers: number;
+  /** Number of abandoned workers that are still running a native call; see `PoolOptions.stopTimeout`. */
+  readonly lingering: number;
+  /**
+   * Expected number of tasks in total, including skipped tasks and the child tasks found so far. It is known for a
+   * stream once its scheduler has finished. Before that, it is known only for an array, a Set or a Map, also inside
+   * `pullFrom`. `undefined` while the number is unknown for any open stream.
+   */
+  readonly total: number | undefined;
+  /**
+   * Number of tasks settled per second, without skipped and replayed ones. Measured over about three seconds, or longer
+   * if few tasks finish. The first status that is read covers the time since the start.
+   */
+  readonly rate: number;
+  /** Estimated milliseconds that the remaining tasks of `total` take at the current `rate`; `undefined` if unknown. */
+  readonly remainingTime: number | undefined;
+  /**
+   * How long tasks waited until they were sent to a worker. Measured while `status$` has subscribers, and `undefined`
+   * before. Eight tasks are sampled from each large batch.
+   */
+  readonly waitTime: Percentiles | undefined;
+  /** How long attempts ran. Measured like `waitTime`. For batched tasks, only the mean may be known. */
+  readonly runTime: Percentiles | undefined;
+  readonly workers: readonly WorkerStatus[];
+  /** The status of each named solver that has received a call or a stream, keyed by name. Absent if there is none. */
+  readonly solvers?: Readonly<Record<string, SolverStatus>>;
+  /** Mean `utilization` of the workers that have not stopped, from 0 to 1. */
+  readonly utilization: number;
+  /** Returns a one-line summary for logs, as in `String(status)`. A copy of the status does not have this method. */
+  toString(): string;
+}
+
+/**
+ * Lifecycle phase of a pool: `new` (not started), `running`, `draining` (accepts no new tasks), then `stopped` or
+ * `failed`. A pool never returns to an earlier phase, but each run of a `workerPool` starts from the beginning.
+ */
+export type Phase = 'new' | 'running' | 'draining' | 'stopped' | 'failed';
+
+/** What a stream has taken over from earlier runs. */
+export type ResumeCounts = Pick<PoolStatus, 'skipped' | 'skippedFailures' | 'replayed' | 'enqueuedEarlier'>;
+
+/** Status of one worker. */
+export interface WorkerStatus {
+  readonly id: number;
+  /** The process id, if the worker is a process that has been started. */
+  readonly pid?: number;
+  readonly state: MemberState;
+  /** Number of attempts that have ended, including those of tasks that were cancelled in the meantime. */
+  readonly tasks: number;
+  /** Milliseconds that the worker has spent running tasks. */
+  readonly busyTime: number;
+  /**
+   * Fraction of time that the worker recently spent running tasks, from 0 to 1. Measured over about three seconds, or
+   * longer if few tasks finish.
+   */
+  readonly utilization: number;
+}
+
+/**
+ * Percentiles of a duration in milliseconds: 50, 90 and 99 % of the tasks took at most `p50`, `p90` and `p99`. These
+ * are up to 5 % too high. `max` is the longest duration.
+ */
+export interface Percentiles {
+  readonly p50: number;
+  readonly p90: number;
+  readonly p99: number;
+  readonly max: number;
+}
+
+/** The counts and durations of one named solver. They mean the same as those of the whole pool. */
+export type SolverStatus = Pick<
+  PoolStatus,
+  | 'pulled'
+  | 'enqueued'
+  | 'queued'
+  | 'inFlight'
+  | 'waitingRetry'
+  | 'done'
+  | 'failed'
+  | 'cancelled'
+  | 'retried'
+  | 'skipped'
+  | 'skippedFailures'
+  | 'replayed'
+  | 'enqueuedEarlier'
+  | 'total'
+  | 'waitTime'
+  | 'runTime'
+>;

@@ -1,0 +1,405 @@
+// `mapAsync`: a pipeline stage that runs on the main thread.
+
+import { type InteropObservable, type Observable, type OperatorFunction, type Subscriber, tap } from 'rxjs';
+import { captureContext } from '#platform';
+import { Outlet } from '../backpressure/outlet.js';
+import { emitAs } from '../backpressure/subscriber-chain.js';
+import { dropHeld, type Held, isHeld } from '../backpressure/tickets.js';
+import type { ConsumerFailure, StopRequest, Supplier, Ticket } from '../backpressure/types.js';
+import { ArrayQueue } from '../collections.js';
+import { isThenable } from '../interop.js';
+import { callable, checkAll, flag, integerAtLeast, optional } from '../options/rules.js';
+import { platformClassOf } from '../protocol/byte-size.js';
+import { fromAsyncIterable } from '../scheduler/from-async-iterable.js';
+import { fromObservable, isAnyObservable, toObservable } from '../scheduler/from-observable.js';
+import { EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
+import type { OpenSource, Source, SourceSink, Stage } from '../scheduler/types.js';
+import { PausableEmitter } from './pausable-emitter.js';
+import { PausableObservable } from './pausable-observable.js';
+
+/**
+ * Maps each value with an asynchronous function on the current thread, with backpressure. It works like `concatMap` or
+ * `mergeMap`, but pauses upstream instead of buffering its values. It is modelled on the operator of the same name in
+ * Akka Streams.
+ *
+ * ```marbles
+ * mapAsync: concurrency 2, ordered
+ *
+ * source    abc(d|)
+ * call 1    a========c=====------
+ * call 2    -b=------d=======----
+ * mapAsync  ---------(AB)--C-(D|)
+ * ```
+ *
+ * **Backpressure** While `concurrency` calls are running, it pauses the upstream stage. Nothing is read ahead, so
+ * `pullFrom(source).pipe(mapAsync(fn))` behaves like a `for await` loop. Downstream stages can pause it in turn. A source
+ * that cannot be paused is buffered; to set a limit, write `pullFrom(source$, { overflow })`.
+ *
+ * **Journal** If an upstream pool has a `journal`, a result counts as consumed once its call and all downstream stages
+ * have finished with it.
+ *
+ * **Errors** Unlike `mergeMap`, it finishes the values that it has accepted before it forwards an upstream error. If a
+ * call fails, the other calls are aborted, and the error follows the results that were ready to be emitted.
+ *
+ * **Graceful shutdown** When a downstream pool closes, the calls finish. If it cancels its waiting tasks, a call that
+ * returns an Observable or a generator is ended, and no further call starts after that. A promise is still awaited.
+ *
+ * **Cancellation** Unsubscribing drops the waiting values and aborts the signals of the running calls. So does
+ * `terminate()` or the `signal` of an upstream pool.
+ *
+ * @typeParam T - the value type.
+ * @typeParam R - the result type.
+ * @param project - returns a result, a promise of one, or an Observable or async generator of any number of them. An
+ * array or a stream is one result.
+ * @returns an operator. The Observable that it returns is a `PausableObservable`, and cold if its source is.
+ * @throws OptionError: `project` is not a function, or an option is unknown or invalid.
+ * @example
+ * {@includeCode ../../docs/assets/snippets/guides/whole-pipe.ts}
+ */
+export function mapAsync<T, R>(
+  project: (
+    value: T,
+    context: MapAsyncContext,
+  ) => Observable<R> | InteropObservable<R> | AsyncGenerator<R> | PromiseLike<R> | R,
+  options?: MapAsyncOptions,
+): OperatorFunction<T, R> {
+  callable()(project, 'the first argument of mapAsync');
+  const { concurrency, ordered } = checkAll(options, {
+    concurrency: optional(integerAtLeast(1), 1),
+    ordered: optional(flag, false),
+  });
+  return (source$) =>
+    new PausableObservable(source$, (subscriber) =>
+      new MapAsyncStage<T, R>(subscriber, project, concurrency, ordered).subscribeTo(source$),
+    );
+}
+
+/** Options of `mapAsync`. Options that are `undefined` use their defaults. */
+export interface MapAsyncOptions {
+  /** Maximum number of calls that run or whose results wait to be emitted, a positive integer. Default 1. */
+  readonly concurrency?: number | undefined;
+  /** Whether results are emitted in the order of their values. Default false: they are emitted as the calls finish. */
+  readonly ordered?: boolean | undefined;
+}
+
+/** The second argument of a `mapAsync` callback. */
+export interface MapAsyncContext {
+  /**
+   * Aborted if the pipeline is cancelled, or another call fails, before this call has finished. It is a getter, so
+   * spreading the context leaves it out.
+   */
+  readonly signal: AbortSignal;
+  /** Zero-based index of the value. */
+  readonly index: number;
+}
+
+/** Most callbacks never read `signal`, and creating one costs more than the rest of a call. */
+class CallContext implements MapAsyncContext {
+  readonly index: number;
+  #controller: AbortController | undefined;
+
+  constructor(index: number) {
+    this.index = index;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    return this.#controller.signal;
+  }
+
+  static abort(context: CallContext): void {
+    context.#controller ??= new AbortController();
+    context.#controller.abort();
+  }
+}
+
+/** A call that runs, or whose results wait to be emitted. */
+interface Call<R> {
+  readonly context: CallContext;
+  readonly ticket: Ticket | undefined;
+  /** Set once a call with a single result has returned it. */
+  returned: { readonly result: R } | undefined;
+  /** Set if the call has returned an Observable or a generator. */
+  stream: PausableEmitter<R> | undefined;
+  failure: ConsumerFailure | undefined;
+}
+
+/** One subscription to `mapAsync`. It is a `Stage` to its source, and a `Supplier` to downstream stages. */
+class MapAsyncStage<T, R> implements SourceSink<T | Held>, Stage, Supplier {
+  readonly outlet = new Outlet();
+  readonly holds = true;
+  private readonly inContext = captureContext();
+  private readonly subscriber: Subscriber<R>;
+  private readonly project: (value: T, context: MapAsyncContext) => unknown;
+  private readonly concurrency: number;
+  private readonly ordered: boolean;
+  private source: Source = EMPTY_SOURCE;
+  /** In the order of their values. */
+  private readonly calls = new Set<Call<R>>();
+  /** Unless it is `ordered`: the calls that have returned their result, in the order in which they did. */
+  private readonly returned = new ArrayQueue<Call<R>>();
+  /** The calls that stream their results, in the order in which they get their turn after a pause. */
+  private readonly streams = new Set<Call<R>>();
+  private areStreamsFirst = false;
+  private nextIndex = 0;
+  /** Number of calls that have ended since values were last requested. */
+  private freeSlots = 0;
+  /** Set once upstream has ended. Forwards its completion or error. */
+  private forwardEnd: (() => void) | undefined;
+  private isAdvancing = false;
+  private isAdvanceDue = false;
+  /** Set when a downstream pool cancels its waiting tasks. */
+  private isCancelling = false;
+  /** Whether that has ended a call early. */
+  private isCut = false;
+
+  constructor(
+    subscriber: Subscriber<R>,
+    project: MapAsyncStage<T, R>['project'],
+    concurrency: number,
+    ordered: boolean,
+  ) {
+    this.subscriber = subscriber;
+    this.project = project;
+    this.concurrency = concurrency;
+    this.ordered = ordered;
+  }
+
+  get isLossy(): boolean {
+    return this.source.upstream?.isLossy ?? false;
+  }
+
+  get hasUnreadInput(): boolean {
+    return this.isCut || this.source.upstream?.hasUnreadInput === true;
+  }
+
+  subscribeTo(source$: Observable<T>): void {
+    const { subscriber, outlet } = this;
+    subscriber.add(() => {
+      this.source.close();
+      for (const call of this.calls) this.discard(call);
+    });
+    outlet.supplier = this;
+    outlet.connect(subscriber);
+    outlet.onResume = () => this.resume();
+    fromObservable<T | Held>(source$, undefined)(this, { stage: this });
+  }
+
+  opening(source: Pick<Source, 'close'>): void {
+    this.source = source as Source;
+    if (this.subscriber.closed) source.close();
+    else this.source.request(this.concurrency);
+  }
+
+  next(values: (T | Held)[]): void {
+    // What a call emits into a Subject, or subscribes to, has nothing to do with the upstream stage.
+    emitAs(undefined, () =>
+      this.inContext(() => {
+        for (const value of values) this.receive(value);
+      }),
+    );
+  }
+
+  end(): void {
+    this.forwardEnd = () => this.subscriber.complete();
+    this.advance();
+  }
+
+  fail(error: unknown): void {
+    this.forwardEnd = () => this.subscriber.error(error);
+    this.advance();
+  }
+
+  /** Errors at once, after the results that are ready, even while it is paused. */
+  cancel(error: unknown): void {
+    this.inContext(() => {
+      this.source.close();
+      if (!this.outlet.cancellation) this.outlet.batch(() => this.flush());
+      this.subscriber.error(error);
+    });
+  }
+
+  abort(reason: unknown): void {
+    this.outlet.cancellation ??= { reason };
+    this.cancel(reason);
+  }
+
+  stopHead(request: StopRequest): void {
+    this.isCancelling ||= request.early.cancelsWaiting === true;
+    this.source.upstream?.stopHead(request);
+    if (this.isCancelling) this.cutStreams();
+  }
+
+  private receive(given: T | Held): void {
+    // Even if waiting tasks are cancelled, each value is passed on so that the pool can report it.
+    if (this.subscriber.closed || this.isCut) {
+      dropHeld(given);
+      return this.source.request(1);
+    }
+    const { project } = this;
+    const ticket = isHeld(given) ? given.ticket : undefined;
+    const context = new CallContext(this.nextIndex++);
+    const call: Call<R> = { context, ticket, returned: undefined, stream: undefined, failure: undefined };
+    this.calls.add(call);
+    try {
+      this.follow(call, project((ticket ? (given as Held).value : given) as T, context));
+    } catch (error) {
+      this.failCall(call, error);
+    }
+  }
+
+  /** Waits for the results of what a call has returned. */
+  private follow(call: Call<R>, returned: unknown): void {
+    const fail = (error: unknown): void => this.failCall(call, error);
+    const open = streamOf<R>(returned, fail);
+    if (open) this.openStream(call, open, fail);
+    else if (isThenable(returned)) Promise.resolve(returned).then((result) => this.resolve(call, result as R), fail);
+    else {
+      this.addResult(call, returned as R);
+      this.advance();
+    }
+  }
+
+  private openStream(call: Call<R>, open: OpenSource<R>, error: (error: unknown) => void): void {
+    const complete = (): void => {
+      // A call whose own stream was cut short has not finished with its value.
+      if (this.remove(call)) call.ticket?.release(!stream.hasUnreadInput);
+      this.advance();
+    };
+    const next = (result: R): void => this.emit(call, result);
+    const stream = new PausableEmitter<R>(this.outlet, { next, error, complete }, this.inContext);
+    call.stream = stream;
+    // The callback itself may have unsubscribed.
+    if (this.calls.has(call)) this.streams.add(call);
+    else stream.close();
+    if (!this.ordered || this.calls.size === 1) stream.start();
+    stream.open(open);
+    if (this.isCancelling) this.cutStreams();
+  }
+
+  /** The results of promises that resolve together are emitted together, so that a pool can send them in one message. */
+  private resolve(call: Call<R>, result: R): void {
+    this.addResult(call, result);
+    if (this.calls.size === 1) return this.advance();
+    if (this.isAdvanceDue) return;
+    this.isAdvanceDue = true;
+    Promise.resolve().then(() => {
+      this.isAdvanceDue = false;
+      this.advance();
+    });
+  }
+
+  private addResult(call: Call<R>, result: R): void {
+    call.returned = { result };
+    if (!this.ordered) this.returned.push(call);
+  }
+
+  private failCall(call: Call<R>, error: unknown): void {
+    if (!this.calls.has(call)) return;
+    call.failure = { error };
+    this.cancel(error);
+  }
+
+  /** Emits the results that may be emitted now, requests values for the free slots, and ends after the last call. */
+  private advance(): void {
+    if (this.isAdvancing || this.subscriber.closed) return;
+    this.inContext(() =>
+      // The end of a batch may resume the outlet, so the flag is cleared before.
+      this.outlet.batch(() => {
+        this.isAdvancing = true;
+        while (this.emitNext());
+        this.isAdvancing = false;
+      }),
+    );
+    const { freeSlots } = this;
+    this.freeSlots = 0;
+    if (freeSlots > 0) this.source.request(freeSlots);
+    if (this.forwardEnd && this.calls.size === 0) this.inContext(this.forwardEnd);
+  }
+
+  /** Gives the next call its turn. Returns whether that call has ended. */
+  private emitNext(): boolean {
+    const call = this.ordered ? this.calls.values().next().value : this.returned.peek();
+    if (call?.stream) {
+      call.stream.start();
+      return !this.calls.has(call);
+    }
+    if (!call?.returned || this.outlet.isPaused) return false;
+    if (!this.ordered) this.returned.take();
+    this.emitReturned(call);
+    this.outlet.emitted();
+    return true;
+  }
+
+  private flush(): void {
+    for (const call of this.returned.takeUpTo(Infinity)) this.emitReturned(call);
+    for (const call of this.calls) {
+      if (call.returned) this.emitReturned(call);
+      else if (!call.stream?.flush() && this.ordered) return;
+    }
+  }
+
+  /** The call counts as done even if the subscriber unsubscribes in response to its result. */
+  private emitReturned(call: Call<R>): void {
+    if (!call.returned || !this.remove(call)) return;
+    this.emit(call, call.returned.result);
+    call.ticket?.release(true);
+  }
+
+  private emit({ ticket }: Call<R>, result: R): void {
+    if (ticket) ticket.propagate(this.outlet, () => this.subscriber.next(result));
+    else this.subscriber.next(result);
+  }
+
+  private resume(): void {
+    // Whichever goes first may fill the downstream stage again, so streams and single results take turns.
+    this.areStreamsFirst = !this.areStreamsFirst;
+    if (this.areStreamsFirst) {
+      this.resumeStreams();
+      this.advance();
+    } else {
+      this.advance();
+      this.resumeStreams();
+    }
+  }
+
+  private resumeStreams(): void {
+    if (this.ordered || this.streams.size === 0 || this.outlet.isPaused) return;
+    const waiting = [...this.streams];
+    // For the same reason, the first stream goes last the next time.
+    const [first] = waiting;
+    if (first && this.streams.delete(first)) this.streams.add(first);
+    for (const { stream } of waiting) stream?.run();
+  }
+
+  /** A pool that cancels its waiting tasks awaits only promises. */
+  private cutStreams(): void {
+    this.isCut ||= this.streams.size > 0;
+    for (const call of this.streams) this.discard(call);
+    this.advance();
+  }
+
+  private discard(call: Call<R>): void {
+    if (!this.remove(call)) return;
+    call.stream?.close();
+    call.ticket?.release(false, call.failure);
+    // The result may still use the signal, as the body of a response does.
+    if (!call.returned) CallContext.abort(call.context);
+  }
+
+  /** Returns false if the call has ended before. */
+  private remove(call: Call<R>): boolean {
+    if (call.stream) this.streams.delete(call);
+    if (!this.calls.delete(call)) return false;
+    this.freeSlots++;
+    return true;
+  }
+}
+
+/** If a call has returned an Observable or an async generator, returns how to read it. */
+function streamOf<R>(returned: unknown, error: (error: unknown) => void): OpenSource<R> | undefined {
+  if (typeof returned !== 'object' || returned === null) return undefined;
+  if (isAnyObservable(returned))
+    return fromObservable(toObservable(returned as Observable<R>).pipe(tap({ error })), undefined, true);
+  return platformClassOf(returned) === 'AsyncGenerator' ? fromAsyncIterable(returned as AsyncGenerator<R>) : undefined;
+}

@@ -1,0 +1,248 @@
+// Turns a source that is pulled back into an Observable that can be paused, for `pullFrom` and the calls of `mapAsync`.
+
+import type { Observer, Subscription } from 'rxjs';
+import { warn } from '#platform';
+import type { Outlet } from '../backpressure/outlet.js';
+import { dropHeld, emitHeld } from '../backpressure/tickets.js';
+import type { StopRequest, Supplier } from '../backpressure/types.js';
+import { ArrayQueue } from '../collections.js';
+import { describeThrown } from '../errors.js';
+import { eventLoop, eventLoopOf, rxjsClock } from '../platform/clocks.js';
+import type { InContext } from '../results/sink.js';
+import { type LeavingLoop, leavingLoop } from '../scheduler/leaving-loop.js';
+import { OverflowBuffer } from '../scheduler/overflow-buffer.js';
+import type { EventLoop, OpenSource, Source, SourceSink, Stage, StageIntake } from '../scheduler/types.js';
+import { TimeSlice } from '../timers.js';
+
+/** Number of values that a source is asked for at once if each request costs a query or a message. */
+const PAGE = 256;
+/** A source that is draining is asked for everything, so that a slow consumer does not use up its timeout. */
+const ALL = 2 ** 30;
+
+const ONE_AT_A_TIME: StageIntake = { slots: 1, queueCapacity: 0, takesBatches: false, sizeOf: undefined };
+
+/** The emitter has time slices of its own, so an iterator need not read the clock for each value. */
+const UNTIMED: EventLoop = { now: () => 0, yieldToLoop: (resume) => eventLoop.yieldToLoop(resume) };
+
+const whenReleased = (source: Source): Promise<void> | undefined =>
+  source.watch
+    ? new Promise((resolve) => source.watch?.((state) => (state === 'stopped' || state === 'lost') && resolve()))
+    : source.released;
+
+/**
+ * Emits the values of a source while its outlet (the downstream side) is not paused. It pulls a value only when it can
+ * emit it.
+ */
+export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
+  readonly outlet: Outlet;
+  readonly holds = true;
+  readonly intake: StageIntake = ONE_AT_A_TIME;
+  private readonly observer: Observer<T>;
+  private readonly inContext: InContext;
+  private readonly onDropped: ((value: T) => void) | undefined;
+  private readonly loop = eventLoopOf(rxjsClock);
+  private readonly slice = new TimeSlice(this.loop);
+  private readonly values = new ArrayQueue<T>();
+  private source: Source | undefined;
+  private stopper: AbortController | undefined;
+  private leftBy: LeavingLoop | undefined;
+  private credits = 0;
+  private ending: { readonly error: unknown } | 'complete' | undefined;
+  private phase: 'waiting' | 'started' | 'closed' = 'waiting';
+  /** Set by `stopHead`. The timer runs while the source hands over the values that it has already fetched. */
+  private stopping: { timer?: Subscription; hasUnreadInput: boolean } | undefined;
+  private isRunning = false;
+  private cancelYield: (() => void) | undefined;
+
+  constructor(outlet: Outlet, observer: Observer<T>, inContext: InContext, onDropped?: (value: T) => void) {
+    this.onDropped = onDropped;
+    this.inContext = inContext;
+    this.outlet = outlet;
+    this.observer = observer;
+  }
+
+  /** The emitter of `pullFrom` supplies its outlet alone, while calls share theirs. */
+  get isCall(): boolean {
+    return this.outlet.supplier !== this;
+  }
+
+  get isLossy(): boolean {
+    return this.source?.upstream?.isLossy ?? false;
+  }
+
+  get hasUnreadInput(): boolean {
+    return (this.source?.upstream ?? this.stopping)?.hasUnreadInput ?? false;
+  }
+
+  get stopSignal(): AbortSignal {
+    this.stopper ??= new AbortController();
+    return this.stopper.signal;
+  }
+
+  get isSignalled(): boolean {
+    return this.stopper?.signal.aborted === true;
+  }
+
+  cancel(reason: unknown): void {
+    this.inContext(() => this.observer.error(reason));
+  }
+
+  abort(reason: unknown): void {
+    this.outlet.cancellation ??= { reason };
+    this.cancel(reason);
+  }
+
+  stopHead(request: StopRequest): void {
+    const { source } = this;
+    if (source?.upstream) return source.upstream.stopHead(request);
+    if (this.stopping || this.ending || this.phase === 'closed') return;
+    const stopping: PausableEmitter<T>['stopping'] = { hasUnreadInput: true };
+    this.stopping = stopping;
+    this.inContext(() => {
+      const hasMore = source?.drain?.();
+      if (hasMore && !this.ending) {
+        stopping.timer = rxjsClock.schedule(() => this.end(), request.timeout);
+        this.request(ALL);
+      } else if (!hasMore && source?.isExhausted?.()) stopping.hasUnreadInput = false;
+      this.stopper?.abort();
+    });
+    this.run();
+  }
+
+  /**
+   * Emits the buffered values even while paused, because an error is about to end the stream. Returns whether no values
+   * remain.
+   */
+  flush(): boolean {
+    const { source, outlet, observer } = this;
+    const held = this.values.takeUpTo(Infinity).concat(source instanceof OverflowBuffer ? source.takeAll() : []);
+    outlet.batch(() => {
+      for (const value of held) emitHeld(value, outlet, observer);
+    });
+    return this.ending === 'complete' || (source instanceof OverflowBuffer && source.isExhausted());
+  }
+
+  drop(values: readonly unknown[]): void {
+    if (this.stopping && !this.onDropped && values.length > 0)
+      warn(`a shutdown has discarded ${values.length} values of pullFrom. To receive them, set its onDropped option.`);
+    try {
+      for (const value of values.map(dropHeld)) this.onDropped?.(value as T);
+    } catch (error) {
+      warn(`onDropped threw ${describeThrown(error)}`);
+    }
+  }
+
+  /** Opens the source. Nothing is requested or emitted before `start`, which may come first, but an error is passed on. */
+  open(open: OpenSource<T>): void {
+    this.source = open(this, { stage: this, eventLoop: UNTIMED });
+    if (this.phase === 'closed') this.source.close();
+    else if (this.phase === 'started') this.run();
+  }
+
+  start(): void {
+    if (this.phase === 'waiting') {
+      this.phase = 'started';
+      this.slice.begin();
+    }
+    this.run();
+  }
+
+  close(): void {
+    if (this.phase === 'closed') return;
+    this.phase = 'closed';
+    this.leftBy = leavingLoop();
+    this.drop(this.values.takeUpTo(Infinity));
+    this.cancelYield?.();
+    this.stopping?.timer?.unsubscribe();
+    this.source?.close();
+    if (!this.ending) this.stopper?.abort();
+    if (this.source) this.leftBy?.releases.push(whenReleased(this.source));
+  }
+
+  releaseFailed(error: unknown): boolean {
+    return this.leftBy?.fail(error) ?? false;
+  }
+
+  /** Emits what can be emitted now. Call it when the outlet was resumed. */
+  run(): void {
+    if (this.isRunning || this.phase === 'closed') return;
+    this.inContext(() => {
+      // The end of a batch may resume the outlet, so the flag is cleared before.
+      this.outlet.batch(() => {
+        this.isRunning = true;
+        this.emit();
+        this.isRunning = false;
+      });
+      this.endIfEmpty();
+    });
+  }
+
+  /** An Observable may emit while it is subscribed to. */
+  opening(source: Partial<Source>): void {
+    if (!source.request) return;
+    this.source = source as Source;
+    if (this.phase === 'closed') this.source.close();
+    else this.run();
+  }
+
+  next(values: T[]): void {
+    if (this.phase === 'closed') return this.drop(values);
+    for (const value of values) this.values.push(value);
+    this.credits -= values.length;
+    this.run();
+  }
+
+  end(): void {
+    this.ending ??= 'complete';
+    this.run();
+  }
+
+  fail(error: unknown): void {
+    this.ending = { error };
+    this.run();
+  }
+
+  private emit(): void {
+    const { outlet, values, source } = this;
+    const page = source?.isPaged || source?.watch ? PAGE : 1;
+    while (this.phase === 'started' && !outlet.isPaused) {
+      if (values.size > 0) {
+        emitHeld(values.take(), outlet, this.observer);
+        outlet.emitted();
+        // An infinite source must not starve timers and worker messages.
+        if (!(source instanceof OverflowBuffer) && this.slice.count()) this.requestLater(page);
+      } else if (this.stopping) {
+        // As with `break` in a loop, the source is closed only when the consumer is ready for another value.
+        if (!this.stopping.timer) this.ending ??= 'complete';
+        return;
+      } else if (!source || this.ending || this.cancelYield || this.credits >= page) return;
+      // A page may arrive value by value, and may be short.
+      else if (page > 1) this.requestLater(page);
+      else this.request(1);
+    }
+  }
+
+  private endIfEmpty(): void {
+    const { ending, phase } = this;
+    if (!ending || this.values.size > 0 || phase === 'closed' || (phase === 'waiting' && ending === 'complete')) return;
+    this.close();
+    if (ending === 'complete') this.observer.complete();
+    else this.observer.error(ending.error);
+  }
+
+  private request(count: number): void {
+    this.credits += count;
+    this.source?.request(count);
+  }
+
+  private requestLater(page: number): void {
+    if (this.phase === 'closed') return;
+    this.cancelYield ??= this.loop.yieldToLoop(() => {
+      this.cancelYield = undefined;
+      this.slice.begin();
+      if (page > 1 && !this.stopping && this.values.size === 0 && this.credits < page)
+        this.request(page - this.credits);
+      this.run();
+    });
+  }
+}

@@ -1,0 +1,287 @@
+// The Observable that every stage returns, and the iterator with which `for await` reads it.
+
+import {
+  BehaviorSubject,
+  filter,
+  firstValueFrom,
+  Observable,
+  type Operator,
+  type Subscriber,
+  type TeardownLogic,
+} from 'rxjs';
+import { SERVER } from '#server';
+import { originOf, recordBranch, type StageOrigin, setOrigin } from '../backpressure/subscriber-chain.js';
+import { dropHeld, Held, type HoldingIterator } from '../backpressure/tickets.js';
+import type { ConsumerFailure, StopRequest, Supplier, Ticket } from '../backpressure/types.js';
+import type { TimeSlicer } from '../platform/types.js';
+import type { PullingConsumer, ReadableBuffer } from '../results/sink.js';
+import { fromObservable, isPulled } from '../scheduler/from-observable.js';
+import { leaveLoop } from '../scheduler/leaving-loop.js';
+import type { Ending, Stream } from '../streams/stream.js';
+
+/**
+ * An Observable with backpressure. Downstream stages can pause it: `solveWith`, `mapAsync`, a pool that uses the
+ * pipeline as its scheduler (task source), or a `for await` loop. Ordinary RxJS operators may come between them.
+ *
+ * ```marbles
+ * A full stage pauses the source, across a filter
+ *
+ * pullFrom   (ab)--c--(xd)--e--(yf)--g--|
+ * filter     (ab)--c--d-----e--f-----g--|
+ * worker 1   a=====b==c=====d==e=====f==g==----
+ * solveWith  ------A--B-----C--D-----E--F--(G|)
+ * ```
+ *
+ * **Backpressure** It emits nothing while the next stage has no capacity. With several subscribers, across a Subject,
+ * or before `concatMap` and `mergeMap`, it pauses only for a large backlog, and each pause has a timeout, so that it
+ * cannot deadlock. A plain subscriber never pauses it. Completion and errors follow the results that it holds.
+ *
+ * @typeParam T - the emitted type.
+ * @example
+ * {@includeCode ../../docs/assets/snippets/guides/iterate-pipe.ts}
+ */
+export class PausableObservable<T> extends Observable<T> implements AsyncIterable<T> {
+  /**
+   * Keeps Vue from wrapping the stage and its pool in proxies, as for `Pool`.
+   *
+   * @internal
+   */
+  get [Symbol.toStringTag](): string {
+    return 'PausableObservable';
+  }
+
+  /**
+   * @param source - the scheduler or the Observable that the stage reads
+   * @internal
+   */
+  constructor(source: unknown, subscribe: (subscriber: Subscriber<T>) => TeardownLogic) {
+    const origin: StageOrigin = { isPulled: isPulled(source), branches: new Set() };
+    super((subscriber) => {
+      if (subscriber.closed) return undefined;
+      setOrigin(subscriber, origin);
+      return subscribe(subscriber);
+    });
+    setOrigin(this, origin);
+  }
+
+  /**
+   * Subscribes at the first `next()`, and requests one value for each call. Values that came before an
+   * error are returned before it.
+   *
+   * **Cancellation** Leaving the loop unsubscribes, and waits up to `stopTimeout` for the cleanup of the schedulers that
+   * this closes, such as a generator's `finally`. After a `break`, the loop throws what that cleanup throws. The
+   * iterator's `throw(error)` does the same, and then rejects with `error`.
+   *
+   * **Graceful shutdown** If `close()` or a signal cuts the input of a pool short, the loop receives all finished results
+   * and then throws `PoolClosedError`, unless the option `onInterrupted` handles it.
+   *
+   * **Acknowledgement** A journal or a queue counts a result as consumed when the next one is requested. So the current
+   * result is delivered again after a `break`, and one that a stream has buffered is not.
+   *
+   * It also serves `Readable.from`, `ReadableStream.from` and the `Observable.from` of browsers. What `pipe` returns can
+   * be iterated too, but RxJS types it as a plain Observable: in TypeScript, write `pullFrom(piped$)`.
+   */
+  [Symbol.asyncIterator](): AsyncIterableIterator<T> {
+    return iterate(this);
+  }
+
+  /** @internal The operators of RxJS make their result with this. */
+  override lift<R>(operator?: Operator<T, R>): Observable<R> {
+    const origin = originOf(this);
+    const recording: Operator<T, R> | undefined = operator && {
+      call(subscriber, source$) {
+        const teardown = operator.call(subscriber, source$);
+        recordBranch(origin, subscriber);
+        return teardown;
+      },
+    };
+    const lifted$ = Object.setPrototypeOf(super.lift(recording), PausableObservable.prototype);
+    setOrigin(lifted$, origin);
+    return lifted$;
+  }
+}
+
+/** Returns an iterator that subscribes to an Observable, and pauses upstream while the consumer is busy. */
+const iterate = <T>(values$: Observable<T>): AsyncIterableIterator<T> =>
+  new ResultIterator<T>((consumer, ended) => {
+    const requested: unknown[] = [];
+    const fail = (error: unknown): void => ended({ error });
+    const next = (values: T[]): void => {
+      requested.push(...values);
+      consumer.arrived();
+    };
+    let interruption: { error: Error } | undefined;
+    const interrupted = (error: Error): void => {
+      interruption ??= { error };
+    };
+    const source = fromObservable(values$, undefined)(
+      { next, end: () => ended(interruption), fail },
+      { stage: { holds: true, cancel: fail, interrupted } },
+    );
+    consumer.attach({
+      get size() {
+        return requested.length;
+      },
+      take: () => requested.shift(),
+      demand: () => source.request(1),
+      clear: () => requested.splice(0).forEach(dropHeld),
+    });
+    const close = (): void => {
+      source.close();
+      ended(undefined);
+    };
+    return { abandon: close, supplier: source.upstream };
+  });
+
+/**
+ * Iterates over the result buffer of a stream, which the first `next()` starts. Results that came before an error are
+ * returned before it, and concurrent calls of `next()` are answered in order.
+ *
+ * A loop has finished with a result when it asks for the next. `return()` follows a `break` and a throw alike, so it
+ * reports that the consumer has failed on the current result.
+ */
+export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingIterator {
+  /** See `endsReads`. */
+  readonly returnEndsReads = true;
+  /** With this, a scheduler thread ends the input of the pipe that it reads. */
+  readonly pipeControl: Pick<Supplier, 'stopHead' | 'hasUnreadInput'> = this;
+  private readonly open: OpenStream;
+  private readonly shouldYield: (() => boolean) | undefined;
+  private readonly phase$ = new BehaviorSubject<'unstarted' | 'open' | 'ended'>('unstarted');
+  private stream: Cancellable | undefined;
+  private buffer: ReadableBuffer | undefined;
+  /** What `next()` reports, once, after the last result. */
+  private ending: Ending;
+  /** Set once the consumer has left. */
+  private left: { readonly reason: unknown } | undefined;
+  private readonly reads: PendingRead<R>[] = [];
+  private readonly ticketsByLoop: [Ticket[], ...Ticket[][]] = [[]];
+  private hasLoop = false;
+
+  constructor(open: OpenStream, slicer?: TimeSlicer) {
+    this.open = open;
+    this.shouldYield = slicer?.yieldPoint(() => this.answerReads());
+  }
+
+  /** Starts the stream, unless it was started before. */
+  private begin(): void {
+    if (this.phase$.value !== 'unstarted') return;
+    this.phase$.next('open');
+    const attach = (buffer: ReadableBuffer): void => {
+      this.buffer = buffer;
+    };
+    this.stream = this.open({ attach, arrived: () => this.answerReads() }, (ending) => {
+      this.ending = ending;
+      this.phase$.next('ended');
+      this.answerReads();
+    });
+    // The consumer may have left while the stream was starting.
+    if (this.left) this.stream?.abandon(this.left.reason);
+  }
+
+  next(): Promise<IteratorResult<R, undefined>> {
+    return this.read(this.ticketsByLoop[0]);
+  }
+
+  /**
+   * Cancels all unsettled tasks. Resolves once the scheduler is released, or rejects with what its cleanup throws.
+   *
+   * @param reason - `ReadableStream.from` passes the reason for which its stream was cancelled.
+   */
+  async return(
+    reason: unknown = new DOMException('the consumer left the loop', 'AbortError'),
+  ): Promise<IteratorResult<R, undefined>> {
+    this.left ??= { reason };
+    if (this.phase$.value === 'unstarted') this.phase$.next('ended');
+    const released = leaveLoop(() => this.stream?.abandon(reason));
+    this.answerReads();
+    await Promise.all([released, firstValueFrom(this.phase$.pipe(filter((phase) => phase === 'ended')))]);
+    return { done: true, value: undefined };
+  }
+
+  /** Like `return`, and then rejects with `error`, as a generator does that does not catch it. */
+  async throw(error: unknown): Promise<never> {
+    await this.return(error);
+    throw error;
+  }
+
+  [Symbol.asyncIterator](): AsyncIterableIterator<R> {
+    const isShared = SERVER && this.hasLoop && this.buffer?.holds;
+    this.hasLoop = true;
+    if (!isShared) return this;
+    // One loop asking for more does not mean that another has finished with its result.
+    const tickets: Ticket[] = [];
+    this.ticketsByLoop.push(tickets);
+    const loop = {
+      next: () => this.read(tickets),
+      return: () => this.return(),
+      throw: (error: unknown) => this.throw(error),
+      [Symbol.asyncIterator]: () => loop,
+    };
+    return loop;
+  }
+
+  get hasUnreadInput(): boolean {
+    return this.stream?.supplier?.hasUnreadInput ?? true;
+  }
+
+  stopHead(request: StopRequest): void {
+    if (this.stream) this.stream.supplier?.stopHead(request);
+    else void this.return();
+  }
+
+  handOverTicket(): Ticket | undefined {
+    return this.ticketsByLoop[0].pop();
+  }
+
+  private read(tickets: Ticket[]): Promise<IteratorResult<R, undefined>> {
+    release(tickets, true);
+    return new Promise((resolve, reject) => {
+      this.reads.push({ tickets, resolve, reject });
+      if (!this.stream) this.begin();
+      this.buffer?.demand?.();
+      this.answerReads();
+    });
+  }
+
+  private answerReads(): void {
+    const { reads, buffer } = this;
+    if (this.left) {
+      this.ending = undefined;
+      buffer?.clear();
+      for (const tickets of this.ticketsByLoop) release(tickets, false, { error: this.left.reason });
+    }
+    while (reads.length > 0 && buffer && buffer.size > 0) {
+      if (this.shouldYield?.()) return;
+      const read = reads.shift() as PendingRead<R>;
+      const result = buffer.take();
+      const isHeld = result instanceof Held;
+      if (isHeld) read.tickets.push(result.ticket);
+      read.resolve({ done: false, value: (isHeld ? result.value : result) as R });
+    }
+    while (reads.length > 0 && (this.left || this.phase$.value === 'ended')) {
+      const read = reads.shift() as PendingRead<R>;
+      const { ending } = this;
+      this.ending = undefined;
+      release(read.tickets, !ending);
+      if (ending) read.reject(ending.error);
+      else read.resolve({ done: true, value: undefined });
+    }
+  }
+}
+
+type Cancellable = Pick<Stream, 'abandon'> & { readonly supplier?: Supplier | undefined };
+
+/** Starts a stream, and may call `ended` before it returns. Returns undefined if the pool has rejected the stream. */
+type OpenStream = (consumer: PullingConsumer, ended: (ending: Ending) => void) => Cancellable | undefined;
+
+interface PendingRead<R> {
+  /** The tickets of the results that the calling loop is working on. */
+  readonly tickets: Ticket[];
+  resolve(step: IteratorResult<R, undefined>): void;
+  reject(error: unknown): void;
+}
+
+function release(tickets: Ticket[], isDone: boolean, failure?: ConsumerFailure): void {
+  while (tickets.length > 0) tickets.pop()?.release(isDone, failure);
+}

@@ -1,0 +1,198 @@
+// Processes cannot share memory, so a pool and a worker process share a temporary file. It tells the pool which tasks
+// were running when the worker crashed, and tells a busy worker of aborts and credit.
+
+import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { performance } from 'node:perf_hooks';
+import { describeThrown } from '../errors.js';
+import {
+  CELLS,
+  type LeaseBlock,
+  type LeaseFile,
+  lengthOfBlock,
+  type RunningLease,
+  runningLeases,
+} from '../protocol/leases.js';
+import {
+  OUTBOX_BYTES,
+  OUTBOX_STATE,
+  PROGRESS_BYTES,
+  REVOCATIONS,
+  SHARED_CELLS,
+  type SharedMemory,
+} from '../protocol/shared-memory.js';
+
+/** Minimum interval between reads of the pool's abort and credit marks, in ms. A read takes about a microsecond. */
+const POLL_INTERVAL_MS = 0.05;
+
+/**
+ * An in-memory copy of the lease file, which replaces shared memory between the pool and a worker process. It holds a
+ * progress report, the pool's abort and credit marks, the running tasks (the lease block), the cells and the outbox.
+ * The fields that change before each task are adjacent, so one write saves them all.
+ */
+class FileCopy {
+  readonly block: LeaseBlock;
+  readonly outbox: Uint8Array;
+  readonly progress: Uint8Array;
+  private readonly version: Int32Array;
+  protected readonly marked: LeaseBlock;
+  protected readonly cells: Int32Array;
+  protected readonly bytes: Uint8Array;
+  /** Where the cells of the link begin. */
+  protected readonly endOfWorkerCells: number;
+  protected fd = -1;
+
+  constructor(slots: number) {
+    const length = lengthOfBlock(slots);
+    const start = 4 + PROGRESS_BYTES;
+    const buffer = new ArrayBuffer(start + 4 * (2 * length + SHARED_CELLS) + OUTBOX_BYTES);
+    this.bytes = new Uint8Array(buffer);
+    this.version = new Int32Array(buffer, 0, 1);
+    this.progress = new Uint8Array(buffer, 4, PROGRESS_BYTES);
+    this.marked = new Int32Array(buffer, start, length);
+    this.block = new Int32Array(buffer, start + 4 * length, length);
+    this.cells = new Int32Array(buffer, start + 8 * length, SHARED_CELLS);
+    this.outbox = new Uint8Array(buffer, buffer.byteLength - OUTBOX_BYTES);
+    this.endOfWorkerCells = this.cells.byteOffset + 4 * REVOCATIONS;
+  }
+
+  copyOutbox(length: number): Uint8Array {
+    this.read(this.outbox.byteOffset, length);
+    return this.outbox.slice(0, length);
+  }
+
+  publish(from: number, state: number): void {
+    this.write(this.outbox.byteOffset + from, (state & OUTBOX_BYTES) - from);
+    this.cells[OUTBOX_STATE] = state;
+  }
+
+  progressVersion(): number {
+    this.read(0, 4 + PROGRESS_BYTES);
+    return this.version[0] as number;
+  }
+
+  writeProgress(version: number, bytes: Uint8Array): void {
+    this.version[0] = version;
+    this.progress.set(bytes);
+    this.write(0, 4 + bytes.length);
+  }
+
+  protected readCell(cell: number): number {
+    this.read(this.cells.byteOffset + 4 * cell, 4);
+    return this.cells[cell] as number;
+  }
+
+  protected read(at: number, length: number): void {
+    if (this.fd >= 0) readSync(this.fd, this.bytes, at, length, at);
+  }
+
+  protected write(at: number, length: number): void {
+    if (this.fd >= 0) writeSync(this.fd, this.bytes, at, length, at);
+  }
+}
+
+/** The worker's side of a lease file. */
+export class WorkerLeaseFile extends FileCopy implements LeaseFile {
+  private polledAt = Number.NEGATIVE_INFINITY;
+
+  constructor(fd: number, slots: number) {
+    super(slots);
+    this.fd = fd;
+  }
+
+  load(cell: number): number {
+    this.save();
+    return this.readCell(cell);
+  }
+
+  store(cell: number, value: number): void {
+    this.cells[cell] = value;
+  }
+
+  save(): void {
+    this.write(this.block.byteOffset, this.endOfWorkerCells - this.block.byteOffset);
+  }
+
+  controlBlock(): LeaseBlock {
+    const now = performance.now();
+    if (now - this.polledAt >= POLL_INTERVAL_MS) {
+      this.polledAt = now;
+      this.read(this.marked.byteOffset, this.marked.byteLength);
+    }
+    return this.marked;
+  }
+}
+
+/** The pool's side of a lease file. It outlives the worker. */
+export class PoolLeaseFile extends FileCopy implements SharedMemory {
+  get isOpen(): boolean {
+    return this.fd >= 0;
+  }
+
+  /** Creates the file. Returns its descriptor, for the worker. */
+  open(): number {
+    this.fd = openUnnamedFile(new Uint8Array(this.bytes.length));
+    return this.fd;
+  }
+
+  load(cell: number): number {
+    return this.readCell(cell);
+  }
+
+  store(cell: number, value: number): void {
+    this.cells[cell] = value;
+    this.write(this.cells.byteOffset + 4 * cell, 4);
+  }
+
+  running(): RunningLease[] {
+    this.read(this.block.byteOffset, this.block.byteLength);
+    return runningLeases(this.block) as RunningLease[];
+  }
+
+  mark(write: (block: LeaseBlock) => void): void {
+    const { marked, block } = this;
+    this.read(block.byteOffset, block.byteLength);
+    for (let at = 0; at < block.length; at += CELLS) marked[at] = block[at] as number;
+    write(marked);
+    this.write(marked.byteOffset, marked.byteLength);
+  }
+
+  /** Reads the file a last time and closes it. The in-memory copy remains readable. */
+  close(): void {
+    this.read(0, this.bytes.length);
+    closeSync(this.fd);
+    this.fd = -1;
+  }
+}
+
+/** An in-memory file system, available only on Linux. */
+const IN_MEMORY = '/dev/shm';
+
+/**
+ * Creates an unlinked temporary file with the given content. It disappears when its last descriptor is closed, even
+ * after a crash.
+ */
+export function openUnnamedFile(content: Uint8Array): number {
+  let lastError: unknown;
+  for (const folder of [IN_MEMORY, tmpdir()]) {
+    const path = join(folder, `rearguard-${crypto.randomUUID()}`);
+    try {
+      const fd = openSync(path, 'wx+', 0o600);
+      rmSync(path, { force: true });
+      try {
+        // The file system may be full, which only a write reveals.
+        let written = 0;
+        // With an explicit position, the offset of the descriptor stays at the start for its reader.
+        while (written < content.length) written += writeSync(fd, content, written, content.length - written, written);
+        return fd;
+      } catch (error) {
+        closeSync(fd);
+        throw error;
+      }
+    } catch (error) {
+      lastError = error;
+    }
+  }
+  throw new Error(`a worker process needs a temporary file (${describeThrown(lastError)})`, { cause: lastError });
+}

@@ -1,3 +1,0 @@
-import { describeOnProcesses } from '../../support/isolation.js';
-
-describeOnProcesses('protocol/values', 'dispatch/dispatcher', 'pool/create-pool');
