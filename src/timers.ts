@@ -1,8 +1,6 @@
 // Access to the event loop: timers that test doubles do not affect, the zones of Angular, and the time slices in which
 // a long series of pulls yields.
 
-import type { EventLoop } from './scheduler/types.js';
-
 /** A longer delay overflows the 32 bits of a timer, which then fires at once. */
 export const MAX_DELAY_MS: number = 2 ** 31 - 1;
 
@@ -126,4 +124,12 @@ export class TimeSlice {
     this.checked = now;
     return now - this.startedAt >= SLICE_MS && this.left <= this.leftWhenTimed;
   }
+}
+
+/** The clock and the event loop, as far as pulling needs them. */
+export interface EventLoop {
+  /** Milliseconds since any fixed moment. */
+  now(): number;
+  /** Calls `resume` once in a later macrotask. Returns a function that cancels the call. */
+  yieldToLoop(resume: () => void): () => void;
 }

@@ -18,9 +18,9 @@ export type {
   StreamOptions,
 } from '../streams/middleware.js';
 export { type ResultConsumer, type ResultSink, type SinkEvents, withNext } from '../results/sink.js';
-export { plainSource, SOURCE } from '../streams/stream-definition.js';
+export { plainSource, SOURCE } from '../scheduler/source-definition.js';
 export { taskError } from '../dispatch/task-lifecycle.js';
-export { serializerRule } from '../options/worker.js';
+export { serializerRule } from '../options/rules.js';
 export { MAX_BYTES } from '../dispatch/types.js';
 
 // Learning when the consumer has finished with a result (`journal`, `nats`). Start with `Claim`.

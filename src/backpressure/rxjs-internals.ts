@@ -121,8 +121,3 @@ export function lastStepOf<T>(
   if (!operator || !source || (source as { refCount?: unknown }).refCount) return undefined;
   return subscribe === basePrototypeOf(pipe$).subscribe ? { source, operator } : undefined;
 }
-
-/** Keeps a scheduled action from holding a Node process open. In browsers and in virtual time, `id` is a number. */
-export function unrefAction(action: object): void {
-  (action as { id?: { unref?(): void } }).id?.unref?.();
-}

@@ -1,8 +1,9 @@
 // The queue of a stream whose tasks have keys: per-key order, concurrency, rate and fairness.
 
 import { ArrayQueue, Heap } from '../collections.js';
+import type { KeyRules } from '../options/types.js';
 import type { Task } from '../task.js';
-import { type KeyRules, NO_KEY, type QueueContext, type TaskQueue } from './types.js';
+import { NO_KEY, type QueueContext, type TaskQueue } from './types.js';
 
 /** What a keyed queue knows about a task, from when it is queued until it settles and releases its key. */
 interface QueueEntry {

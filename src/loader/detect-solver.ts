@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { resolveInstalled } from '../platform/node/runtime.js';
 import type { ExposeCall } from '../platform/types.js';
 import { isSerializer, type Serializer } from '../protocol/serializer.js';
-import type { SolverHooks } from '../solver/types.js';
+import type { SolverHooks } from '../protocol/solver-types.js';
 import type { TransferList } from '../task.js';
 import {
   type ForeignCall,

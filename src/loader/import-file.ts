@@ -5,8 +5,8 @@ import { createRequire } from 'node:module';
 import { dirname, extname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { isMainThread, workerData } from 'node:worker_threads';
+import type { TypeScriptTool } from '../platform/node/marks.js';
 import { attempt, isNode, resolveInstalled } from '../platform/node/runtime.js';
-import type { TypeScriptTool } from './typescript.js';
 import { isTypeScript } from './typescript.js';
 
 /** Loads a worker file with the TypeScript tool of the main thread. Resolves to its module namespace. */

@@ -4,12 +4,12 @@
 import { writeSync } from 'node:fs';
 import { clearInterval, clearTimeout, setInterval, setTimeout } from 'node:timers';
 import { getEnvironmentData, isMainThread, parentPort } from 'node:worker_threads';
+import { toBytes } from '../platform/node/framing.js';
 import { removeThreadsJsListeners } from '../platform/node/load-threads.js';
 import { LOAD_REQUEST, LOADER, type Loader, type LoadRequest, UP_FD } from '../platform/node/marks.js';
 import type { ExposeCall } from '../platform/types.js';
-import { toBytes } from '../process/framing.js';
 import { type Envelope, type NoSolverReason, SLOW_START_MS } from '../protocol/handshake.js';
-import type { Solve } from '../solver/types.js';
+import type { Solve } from '../protocol/solver-types.js';
 import { type ForeignModule, foreignSolver } from '../threads-js/foreign-worker.js';
 import {
   chooseCall,

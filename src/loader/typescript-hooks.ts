@@ -6,9 +6,9 @@ import { readFileSync, statSync } from 'node:fs';
 import { createRequire, type LoadHook, Module, type ResolveHook } from 'node:module';
 import { dirname } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import type { TestRunner } from '../platform/node/marks.js';
 import { attempt } from '../platform/node/runtime.js';
 import { inlineHelpers } from './oxc-helpers.js';
-import type { TestRunner } from './typescript.js';
 import { alternativePaths, isTypeScript } from './typescript.js';
 
 /** Compiles one TypeScript file, without checking its types. Throws if it has a syntax error. */

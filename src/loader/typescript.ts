@@ -2,30 +2,9 @@
 // and which files a path may stand for.
 
 import { isAbsolute } from 'node:path';
-import { parseFlags } from '../platform/node/flags.js';
+import { isTsNodeCommand, parseFlags } from '../platform/node/flags.js';
+import type { TestRunner, TsNode, Tsx, TypeScriptTool } from '../platform/node/marks.js';
 import { isNode } from '../platform/node/runtime.js';
-
-/** A tool that compiles TypeScript for the main thread, but that workers do not inherit. It is sent to them as JSON. */
-export type TypeScriptTool = Tsx | TsNode | TestRunner;
-
-interface Tsx {
-  readonly name: 'tsx';
-  /** A file from which the package can be resolved. `npx` installs it outside the project. */
-  readonly from: string;
-}
-
-interface TsNode {
-  readonly name: 'ts-node';
-  readonly from: string;
-  readonly options: object;
-}
-
-export interface TestRunner {
-  readonly name: 'vitest' | 'jest';
-  readonly from: string;
-  /** The format to which it compiles the tests. */
-  readonly format: 'module' | 'commonjs';
-}
 
 /**
  * Returns the tool that a worker has to set up in order to load `file` as this thread would.
@@ -47,9 +26,6 @@ export function alternativePaths(path: string): string[] {
   if (path.endsWith('.js')) return [path.replace(/js$/, 'ts'), path.replace(/js$/, 'tsx')];
   return ['.js', '.ts', '.tsx', '/index.js', '/index.ts'].map((suffix) => path + suffix);
 }
-
-/** The script of the `ts-node` command, which adds itself and its arguments to `process.execArgv`. */
-export const isTsNodeCommand = (word: string): boolean => /[\\/]ts-node[\\/]dist[\\/]bin[\w-]*\.js$/.test(word);
 
 /** The value of `--import` that loads tsx, by name or by path. */
 const TSX = /^tsx(\/esm)?$|[\\/]tsx[\\/]dist[\\/](loader|esm[\\/]index)\.mjs$/;

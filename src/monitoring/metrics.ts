@@ -1,8 +1,9 @@
 // The measured parts of a pool's status: durations, rate and utilization.
 
-import type { Observer } from '../dispatch/observers.js';
+import type { Observer } from '../observer.js';
 import type { StreamId, Task } from '../task.js';
-import type { Percentiles, PoolStatus, WorkerStatus } from './types.js';
+import type { WorkerStatus } from '../workers/types.js';
+import type { Percentiles, PoolStatus } from './types.js';
 
 /** Measures how long tasks wait and run. The cost of a batch does not depend on its size. */
 export class TaskDurations implements Observer {

@@ -16,11 +16,13 @@ import {
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { zeroCounters } from '../dispatch/task-stream.js';
 import type { TaskCounters } from '../dispatch/types.js';
+import type { Phase } from '../observer.js';
 import { rxjsClock } from '../platform/clocks.js';
 import type { PoolParts } from '../pool/types.js';
+import type { ResumeCounts } from '../scheduler/types.js';
 import { NOT_RESUMED } from '../streams/active-streams.js';
 import type { TaskDurations } from './metrics.js';
-import type { Phase, PoolStatus, ResumeCounts, SolverStatus } from './types.js';
+import type { PoolStatus, SolverStatus } from './types.js';
 
 const STATUS_INTERVAL_MS = 100;
 

@@ -1,6 +1,7 @@
 // The public types of `status$`.
 
-import type { MemberState } from '../quorum/quorum.js';
+import type { Phase } from '../observer.js';
+import type { WorkerStatus } from '../workers/types.js';
 
 /**
  * A snapshot of a pool's counters and metrics.
@@ -79,32 +80,6 @@ export interface PoolStatus {
   readonly utilization: number;
   /** Returns a one-line summary for logs, as in `String(status)`. A copy of the status does not have this method. */
   toString(): string;
-}
-
-/**
- * Lifecycle phase of a pool: `new` (not started), `running`, `draining` (accepts no new tasks), then `stopped` or
- * `failed`. A pool never returns to an earlier phase, but each run of a `workerPool` starts from the beginning.
- */
-export type Phase = 'new' | 'running' | 'draining' | 'stopped' | 'failed';
-
-/** What a stream has taken over from earlier runs. */
-export type ResumeCounts = Pick<PoolStatus, 'skipped' | 'skippedFailures' | 'replayed' | 'enqueuedEarlier'>;
-
-/** Status of one worker. */
-export interface WorkerStatus {
-  readonly id: number;
-  /** The process id, if the worker is a process that has been started. */
-  readonly pid?: number;
-  readonly state: MemberState;
-  /** Number of attempts that have ended, including those of tasks that were cancelled in the meantime. */
-  readonly tasks: number;
-  /** Milliseconds that the worker has spent running tasks. */
-  readonly busyTime: number;
-  /**
-   * Fraction of time that the worker recently spent running tasks, from 0 to 1. Measured over about three seconds, or
-   * longer if few tasks finish.
-   */
-  readonly utilization: number;
 }
 
 /**

@@ -4,14 +4,16 @@ import type { Observer, Subscription } from 'rxjs';
 import { warn } from '#platform';
 import type { Outlet } from '../backpressure/outlet.js';
 import { dropHeld, emitHeld } from '../backpressure/tickets.js';
-import type { StopRequest, Supplier } from '../backpressure/types.js';
+import type { Supplier } from '../backpressure/types.js';
 import { ArrayQueue } from '../collections.js';
 import { describeThrown } from '../errors.js';
 import { eventLoop, eventLoopOf, rxjsClock } from '../platform/clocks.js';
+import type { StopRequest } from '../protocol/frames.js';
 import type { InContext } from '../results/sink.js';
 import { type LeavingLoop, leavingLoop } from '../scheduler/leaving-loop.js';
 import { OverflowBuffer } from '../scheduler/overflow-buffer.js';
-import type { EventLoop, OpenSource, Source, SourceSink, Stage, StageIntake } from '../scheduler/types.js';
+import type { OpenSource, Source, SourceSink, Stage, StageIntake } from '../scheduler/types.js';
+import type { EventLoop } from '../timers.js';
 import { TimeSlice } from '../timers.js';
 
 /** Number of values that a source is asked for at once if each request costs a query or a message. */

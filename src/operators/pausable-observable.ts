@@ -12,12 +12,12 @@ import {
 import { SERVER } from '#server';
 import { originOf, recordBranch, type StageOrigin, setOrigin } from '../backpressure/subscriber-chain.js';
 import { dropHeld, Held, type HoldingIterator } from '../backpressure/tickets.js';
-import type { ConsumerFailure, StopRequest, Supplier, Ticket } from '../backpressure/types.js';
+import type { ConsumerFailure, Supplier, Ticket } from '../backpressure/types.js';
 import type { TimeSlicer } from '../platform/types.js';
+import type { StopRequest } from '../protocol/frames.js';
 import type { PullingConsumer, ReadableBuffer } from '../results/sink.js';
 import { fromObservable, isPulled } from '../scheduler/from-observable.js';
 import { leaveLoop } from '../scheduler/leaving-loop.js';
-import type { Ending, Stream } from '../streams/stream.js';
 
 /**
  * An Observable with backpressure. Downstream stages can pause it: `solveWith`, `mapAsync`, a pool that uses the
@@ -270,7 +270,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   }
 }
 
-type Cancellable = Pick<Stream, 'abandon'> & { readonly supplier?: Supplier | undefined };
+type Cancellable = { abandon(reason: unknown): void; readonly supplier?: Supplier | undefined };
 
 /** Starts a stream, and may call `ended` before it returns. Returns undefined if the pool has rejected the stream. */
 type OpenStream = (consumer: PullingConsumer, ended: (ending: Ending) => void) => Cancellable | undefined;
@@ -285,3 +285,6 @@ interface PendingRead<R> {
 function release(tickets: Ticket[], isDone: boolean, failure?: ConsumerFailure): void {
   while (tickets.length > 0) tickets.pop()?.release(isDone, failure);
 }
+
+/** How something ended: undefined for completion. An error `isGraceful` if it only reports a graceful shutdown. */
+export type Ending = { readonly error: unknown; readonly isGraceful?: true } | undefined;

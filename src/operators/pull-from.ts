@@ -4,8 +4,9 @@ import { asapScheduler } from 'rxjs';
 import { captureContext } from '#platform';
 import { Outlet } from '../backpressure/outlet.js';
 import { byteCount, callable, checkAll, integerAtLeast, nested, oneOf, optional, type Rule } from '../options/rules.js';
-import type { Overflow, Scheduler } from '../scheduler/types.js';
-import { SOURCE, sourceFor } from '../streams/stream-definition.js';
+import type { Scheduler } from '../options/scheduler-types.js';
+import { SOURCE, sourceFor } from '../scheduler/source-definition.js';
+import type { Overflow } from '../scheduler/types.js';
 import { PausableEmitter } from './pausable-emitter.js';
 import { PausableObservable } from './pausable-observable.js';
 

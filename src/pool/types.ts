@@ -3,15 +3,16 @@
 import type { Observable, SchedulerLike } from 'rxjs';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { ObserverHub } from '../dispatch/observers.js';
-import type { CheckedPoolOptions, CheckedWorker } from '../options/check.js';
+import type { Ending } from '../operators/pausable-observable.js';
 import type { TimeSlicer } from '../platform/types.js';
 import type { Members } from '../quorum/quorum.js';
 import type { SourceStartOptions } from '../scheduler/types.js';
 import type { ActiveStreams } from '../streams/active-streams.js';
-import type { Ending } from '../streams/stream.js';
+import type { CheckedWorker } from '../workers/check-worker.js';
 import type { OpenLink } from '../workers/link.js';
 import type { Supervisor } from '../workers/supervisor.js';
 import type { Calls } from './calls.js';
+import type { CheckedPoolOptions } from './check-options.js';
 
 export interface PoolConfig {
   readonly worker: CheckedWorker;

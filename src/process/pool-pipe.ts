@@ -3,12 +3,12 @@
 import { Buffer } from 'node:buffer';
 import { writeSync } from 'node:fs';
 import { Socket, type SocketConstructorOpts } from 'node:net';
+import { MessageReader, toBytes } from '../platform/node/framing.js';
 import { type DisplayMessage, ERASE_BELOW, endsLine, interceptTerminalWrites } from '../platform/node/live-display.js';
 import { DOWN_FD, LEASES_FD, UP_FD, workerProcess } from '../platform/node/marks.js';
 import { encodeError } from '../protocol/errors.js';
 import type { DownFrame } from '../protocol/frames.js';
 import type { WorkerInit } from '../protocol/handshake.js';
-import { MessageReader, toBytes } from './framing.js';
 import { WorkerLeaseFile } from './lease-file.js';
 
 export { endReportsAtLoad } from './preload.js';

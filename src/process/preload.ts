@@ -1,9 +1,9 @@
 // The script that a worker process runs before any file of the application. It ends the process when its pool is gone,
 // and reports an error of a file that never gets to call `exposeSolver`.
 
+import { EMPTY_HEADER } from '../platform/node/framing.js';
 import { LIFELINE_FD, PROCESS_MARK, UP_FD, WORKER_DATA_FD } from '../platform/node/marks.js';
 import { isNode } from '../platform/node/runtime.js';
-import { EMPTY_HEADER } from './framing.js';
 
 /** Whether a worker process leads a process group, which contains its subprocesses. Windows has none. */
 export const HAS_GROUP: boolean = process.platform !== 'win32';

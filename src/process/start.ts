@@ -8,18 +8,25 @@ import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
 import { safeOptions } from '../interop.js';
 import { findLoader, loadRequest, resolveWorkerFile, warnOfMissingSolver } from '../loader/worker-file.js';
-import type { ResourceLimits } from '../options/types.js';
 import { type DebugPort, takeDebugPort } from '../platform/node/debugging.js';
 import { environmentOf, type WorkerEnvironment } from '../platform/node/environment.js';
+import { MessageReader, toBytes } from '../platform/node/framing.js';
 import { type DisplayMessage, liveDisplays } from '../platform/node/live-display.js';
 import { DOWN_FD, LIFELINE_FD, UP_FD, workerProcess } from '../platform/node/marks.js';
 import { attempt, isNode, loadV8, MIB } from '../platform/node/runtime.js';
 import { checkRecursion, isOwnEntry, startupChain } from '../platform/node/worker-recursion.js';
-import type { Killed, RawThread, ThreadEvents, ThreadOptions, ThreadSpec, WorkerCarrier } from '../platform/types.js';
+import type {
+  Killed,
+  RawThread,
+  ResourceLimits,
+  ThreadEvents,
+  ThreadOptions,
+  ThreadSpec,
+  WorkerCarrier,
+} from '../platform/types.js';
 import { decodeError } from '../protocol/errors.js';
 import { noticeOf } from '../protocol/handshake.js';
 import { clearTimeout, setTimeout } from '../timers.js';
-import { MessageReader, toBytes } from './framing.js';
 import { openUnnamedFile, PoolLeaseFile } from './lease-file.js';
 import { DEFAULT_STACK_FLAG, HAS_GROUP, preloadFlags } from './preload.js';
 

@@ -6,11 +6,8 @@
  * @group Reference
  */
 
+export type { SchedulerModule, TaskFactory } from '../options/scheduler-types.js';
 export type { Serializer } from '../protocol/serializer.js';
-export type { SchedulerModule, TaskFactory } from '../scheduler/types.js';
-export type { TransferList } from '../task.js';
-export { exposeScheduler, exposeSolver, exposeSolvers } from './expose.js';
-export { RetryAfterError, transfer } from './task-context.js';
 export type {
   ResultGenerator,
   ResultStream,
@@ -22,4 +19,7 @@ export type {
   Solvers,
   SolversModule,
   TaskContext,
-} from './types.js';
+} from '../protocol/solver-types.js';
+export type { TransferList } from '../task.js';
+export { exposeScheduler, exposeSolver, exposeSolvers } from './expose.js';
+export { RetryAfterError, transfer } from './task-context.js';

@@ -1,8 +1,8 @@
 // The registry of the open streams of a pool.
 
 import { SERVER } from '#server';
-import type { EarlyEnd } from '../backpressure/types.js';
-import type { ResumeCounts } from '../monitoring/types.js';
+import type { EarlyEnd } from '../protocol/frames.js';
+import type { ResumeCounts } from '../scheduler/types.js';
 import type { StreamId } from '../task.js';
 import type { Stream, StreamPool } from './stream.js';
 

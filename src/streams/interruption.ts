@@ -1,7 +1,7 @@
 // The reasons for a graceful shutdown, and the error that reports what it has left undone.
 
-import type { EarlyEnd } from '../backpressure/types.js';
 import { PoolClosedError, type StreamCounts } from '../errors.js';
+import type { EarlyEnd } from '../protocol/frames.js';
 
 export const CLOSED: EarlyEnd = { description: 'the pool was closed' };
 

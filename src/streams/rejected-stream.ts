@@ -4,8 +4,8 @@ import { concatMap, Observable, of, subscribeOn, take, tap, throwError } from 'r
 import { originOf, subscribeAs } from '../backpressure/subscriber-chain.js';
 import { rxjsClock } from '../platform/clocks.js';
 import { isPulled, toObservable } from '../scheduler/from-observable.js';
+import type { SourceDefinition } from '../scheduler/source-definition.js';
 import { queueMicrotask } from '../timers.js';
-import type { SourceDefinition } from './stream-definition.js';
 
 /**
  * A handler that subscribes again, as `retry` does, recurses if the error comes during the subscription. After this many

@@ -4,13 +4,13 @@ import type { Subscriber, TeardownLogic } from 'rxjs';
 import { captureContext } from '#platform';
 import { createDownstream, type Downstream } from '../backpressure/downstream.js';
 import { Outlet } from '../backpressure/outlet.js';
-import { PausableObservable, ResultIterator } from '../operators/pausable-observable.js';
+import { type Ending, PausableObservable, ResultIterator } from '../operators/pausable-observable.js';
 import type { CheckedPoolOptions, TaskDefaults } from '../options/schema.js';
 import type { PoolEngine } from '../pool/engine.js';
 import type { Consumer } from '../results/sink.js';
 import type { StreamOptions } from './middleware.js';
 import { rejectStream } from './rejected-stream.js';
-import { type Destination, type Ending, Stream } from './stream.js';
+import { type Destination, Stream } from './stream.js';
 import { defineStream, type StreamDefinition } from './stream-definition.js';
 
 const streamsByPool = /* @__PURE__ */ new WeakMap<PoolEngine, ResultStreams>();

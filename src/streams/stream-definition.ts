@@ -1,16 +1,16 @@
 // A scheduler with its validated options, and the settings that the dispatcher derives from them.
 
-import { isObservable } from 'rxjs';
 import { isLastAttempt, retryAfter } from '../dispatch/retries.js';
 import { createAttributeReader } from '../dispatch/task-lifecycle.js';
 import { DEFAULT_QUEUE_CAPACITY, MAX_BYTES, type StreamConfig, type StreamHandlers } from '../dispatch/types.js';
 import { isThenable } from '../interop.js';
 import { invalidOption } from '../options/rules.js';
+import type { Scheduler } from '../options/scheduler-types.js';
 import { keyRulesOf } from '../options/schema.js';
 import type { InContext } from '../results/sink.js';
-import { sourceOf } from '../scheduler/open-scheduler.js';
 import { isDropping, queueShareOf } from '../scheduler/overflow-buffer.js';
-import type { OpenSource, Overflow, Scheduler, Source } from '../scheduler/types.js';
+import { type SourceDefinition, sourceFor } from '../scheduler/source-definition.js';
+import type { Overflow, Source } from '../scheduler/types.js';
 import type { StreamId } from '../task.js';
 import type { CreateSession, StreamInfo, StreamMiddleware, StreamOptions } from './middleware.js';
 
@@ -35,17 +35,6 @@ export interface StreamDefinition extends StreamInfo, SourceDefinition<unknown> 
   readonly createSession: CreateSession | undefined;
 }
 
-/** How to open a scheduler, with the options that `pullFrom` has given it. */
-export interface SourceDefinition<T> {
-  /** The scheduler, without any `pullFrom` around it. */
-  readonly scheduler: unknown;
-  readonly open: OpenSource<T>;
-  readonly overflow: Overflow | undefined;
-  readonly onDropped: ((value: T) => void) | undefined;
-  /** Returns the number of tasks, if it is known without reading them. */
-  count(): number | undefined;
-}
-
 function checkOverflow(overflow: Overflow | undefined, { ordered, onOutcome, priority }: StreamOptions): void {
   const strategy = overflow?.strategy;
   // An offset would be committed past a message that was dropped.
@@ -58,47 +47,6 @@ function checkOverflow(overflow: Overflow | undefined, { ordered, onOutcome, pri
       strategy,
       'error or buffer if tasks have a priority, unless overflow.limit is above 100 and overflow.bytes is not set',
     );
-}
-
-/** Holds the `TaskSource` of a scheduler such as `pullFrom(…)`. The pool reads it directly, so that a drain loses nothing. */
-export const SOURCE: unique symbol = Symbol('source');
-
-/**
- * Returns the source of a scheduler, without opening it.
- *
- * @param options - given by `pullFrom`, whose argument counts as one source in a graceful shutdown
- * @throws OptionError: `scheduler` is not a scheduler.
- */
-export function sourceFor<T>(
-  scheduler: Scheduler<T>,
-  options?: Pick<SourceDefinition<T>, 'overflow' | 'onDropped'>,
-): SourceDefinition<T> {
-  const [overflow, onDropped] = [options?.overflow, options?.onDropped];
-  const own = (scheduler as { [SOURCE]?: SourceDefinition<T> } | undefined)?.[SOURCE];
-  // These options apply to what an Observable emits, so it has to be subscribed to.
-  const mustSubscribe = own && isObservable(scheduler) && (isDropping(overflow) || (onDropped && own.onDropped));
-  if (own && !mustSubscribe) return { ...own, onDropped: onDropped ?? own.onDropped };
-  return {
-    scheduler,
-    open: sourceOf<T>(scheduler, overflow, options !== undefined).open,
-    overflow,
-    onDropped,
-    count: () => sizeOf(scheduler),
-  };
-}
-
-/** Describes a source of unknown size that has no options. */
-export const plainSource = <T>(scheduler: unknown, open: OpenSource<T>): SourceDefinition<T> => ({
-  scheduler,
-  open,
-  overflow: undefined,
-  onDropped: undefined,
-  count: () => undefined,
-});
-
-function sizeOf(scheduler: unknown): number | undefined {
-  if (Array.isArray(scheduler)) return scheduler.length;
-  return scheduler instanceof Set || scheduler instanceof Map ? scheduler.size : undefined;
 }
 
 /** Derives the dispatcher's settings for a stream whose source is open. */

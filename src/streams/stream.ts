@@ -20,15 +20,16 @@ import { SERVER } from '#server';
 import { loopsDownstreamOf, type Outlet } from '../backpressure/outlet.js';
 import { isInInnerStream } from '../backpressure/subscriber-chain.js';
 import { isHeld } from '../backpressure/tickets.js';
-import type { EarlyEnd, StopRequest, Supplier } from '../backpressure/types.js';
+import type { Supplier } from '../backpressure/types.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { flowControl } from '../dispatch/streaming-results.js';
 import type { StreamHandlers } from '../dispatch/types.js';
 import type { PoolClosedError, StreamCounts } from '../errors.js';
 import { asSourceError, describeThrown } from '../errors.js';
 import { abortedBy, onAbort } from '../interop.js';
-import type { ResumeCounts } from '../monitoring/types.js';
+import type { Ending } from '../operators/pausable-observable.js';
 import type { TimeSlicer } from '../platform/types.js';
+import type { EarlyEnd, StopRequest } from '../protocol/frames.js';
 import type { MemberState, Members } from '../quorum/quorum.js';
 import { createSink } from '../results/create-sink.js';
 import type { InContext, ResultConsumer, ResultSink, SinkEvents } from '../results/sink.js';
@@ -36,7 +37,15 @@ import { TicketRelay } from '../results/sink.js';
 import { type LeavingLoop, leavingLoop } from '../scheduler/leaving-loop.js';
 import { isDropping } from '../scheduler/overflow-buffer.js';
 import { EMPTY_SOURCE, sourceInContext } from '../scheduler/source-lifecycle.js';
-import type { BrokerConsumer, Source, SourceSink, SourceStartOptions, Stage, StageIntake } from '../scheduler/types.js';
+import type {
+  BrokerConsumer,
+  ResumeCounts,
+  Source,
+  SourceSink,
+  SourceStartOptions,
+  Stage,
+  StageIntake,
+} from '../scheduler/types.js';
 import { StateSubject } from '../state-subject.js';
 import type { StreamId } from '../task.js';
 import { discardWarning, groupError, incompleteError, innerStreamError, interruptionWarning } from './interruption.js';
@@ -574,9 +583,6 @@ export class Stream implements SinkEvents, Stage, StageIntake, Supplier {
     return undefined;
   }
 }
-
-/** How something ended: undefined for completion. An error `isGraceful` if it only reports a graceful shutdown. */
-export type Ending = { readonly error: unknown; readonly isGraceful?: true } | undefined;
 
 /** Where the results of a stream go. */
 export type Destination = ResultConsumer & {

@@ -12,8 +12,8 @@ import {
 import { inlineWorker } from 'rearguard/testing';
 import { firstValueFrom, map, of, range, timer } from 'rxjs';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { checkSolveOptions, checkWorkerPoolOptions } from '../../src/options/check.js';
 import { optionHint } from '../../src/options/hints.js';
+import { checkSolveOptions, checkWorkerPoolOptions } from '../../src/pool/check-options.js';
 import { all, expectConservation, latest } from '../support/pools.js';
 import { solveAll, solveOn } from '../support/solve-on.js';
 import { finish, open } from '../support/virtual-pool.js';

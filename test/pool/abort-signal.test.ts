@@ -7,11 +7,11 @@ import { concat, defer, lastValueFrom, NEVER, Observable, of, range, Subject, st
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { fromDemand, fromThread } from '../../src/index.js';
 import { onAbort } from '../../src/interop.js';
+import type { Scheduler } from '../../src/options/scheduler-types.js';
 import { createPool } from '../../src/pool/create-pool.js';
 import { drainOnSignals } from '../../src/pool/drain-on-signals.js';
 import { solveWith } from '../../src/pool/solve-with.js';
 import { workerPool } from '../../src/pool/worker-pool.js';
-import type { Scheduler } from '../../src/scheduler/types.js';
 import { browserObservable } from '../support/interop-fakes.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';

@@ -7,9 +7,9 @@ import { inlineWorker } from 'rearguard/testing';
 import { EMPTY, lastValueFrom, NEVER, Observable, of, Subject, type Subscriber, take } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { fromDemand } from '../../src/index.js';
+import type { Scheduler } from '../../src/options/scheduler-types.js';
 import { createPool } from '../../src/pool/create-pool.js';
 import { solveWith } from '../../src/pool/solve-with.js';
-import type { Scheduler } from '../../src/scheduler/types.js';
 import { openInline } from '../support/inline-pool.js';
 import {
   browserObservable,

@@ -5,10 +5,10 @@ import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import type { SolveOptions } from '../../src/index.js';
 import { pullFrom } from '../../src/operators/pull-from.js';
+import type { Scheduler } from '../../src/options/scheduler-types.js';
 import { createPool } from '../../src/pool/create-pool.js';
 import { workerPool } from '../../src/pool/worker-pool.js';
 import { sourceOf } from '../../src/scheduler/open-scheduler.js';
-import type { Scheduler } from '../../src/scheduler/types.js';
 import {
   browserObservable,
   draftObservable,

@@ -1,7 +1,7 @@
 import type { LinkFault } from '../../src/options/types.js';
 import type { UpFrame } from '../../src/protocol/frames.js';
 import type { RunningLease } from '../../src/protocol/leases.js';
-import type { Solve, SolverHooks } from '../../src/solver/types.js';
+import type { Solve, SolverHooks } from '../../src/protocol/solver-types.js';
 import { type InlineLinkConfig, inlineLinks } from '../../src/workers/inline-link.js';
 import type { Link, Loss } from '../../src/workers/link.js';
 

@@ -5,14 +5,10 @@
  * @group Reference
  */
 
-export type {
-  Percentiles,
-  Phase,
-  PoolStatus,
-  SolverStatus,
-  WorkerStatus,
-} from '../../monitoring/types.js';
+export type { Percentiles, PoolStatus, SolverStatus } from '../../monitoring/types.js';
+export type { Phase } from '../../observer.js';
+export type { ResultGenerator, ResultStream, Solve, SolverResult, TaskContext } from '../../protocol/solver-types.js';
 export type { MemberState } from '../../quorum/quorum.js';
-export type { ResultGenerator, ResultStream, Solve, SolverResult, TaskContext } from '../../solver/types.js';
+export type { WorkerStatus } from '../../workers/types.js';
 export { type Instrumentable, type InstrumentOptions, instrument } from './instrument.js';
 export { traced } from './traced.js';

@@ -2,7 +2,7 @@
 
 import { closeSync, writeSync } from 'node:fs';
 import { describeThrown, originalError } from '../../errors.js';
-import type { Phase } from '../../monitoring/types.js';
+import type { Phase } from '../../observer.js';
 import {
   AttemptObserver,
   observeInto,

@@ -5,14 +5,10 @@
  * @group Reference
  */
 
-export type {
-  Percentiles,
-  Phase,
-  PoolStatus,
-  SolverStatus,
-  WorkerStatus,
-} from '../../monitoring/types.js';
+export type { Percentiles, PoolStatus, SolverStatus } from '../../monitoring/types.js';
+export type { Phase } from '../../observer.js';
 export type { MemberState } from '../../quorum/quorum.js';
+export type { WorkerStatus } from '../../workers/types.js';
 export type { ProgressScreen } from './progress-writer.js';
 export {
   type Progress,

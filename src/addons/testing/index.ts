@@ -16,5 +16,5 @@ export type {
   Solvers,
   SolversModule,
   TaskContext,
-} from '../../solver/types.js';
+} from '../../protocol/solver-types.js';
 export { type InlineWorkerOptions, inlineWorker } from './inline-worker.js';

@@ -1,7 +1,7 @@
 // Publishes the events of pools on `node:diagnostics_channel`, for monitoring tools.
 
 import { type Channel, channel } from 'node:diagnostics_channel';
-import type { Observer } from '../../dispatch/observers.js';
+import type { Observer } from '../../observer.js';
 import type { StreamId, Task } from '../../task.js';
 
 const start: Channel = channel('rearguard:task:start');

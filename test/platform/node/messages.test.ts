@@ -6,7 +6,7 @@ import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { paceMessages } from '#platform';
-import { MessageReader, toBytes } from '../../../src/process/framing.js';
+import { MessageReader, toBytes } from '../../../src/platform/node/framing.js';
 import { runs } from '../../support/property-runs.js';
 
 describe('the messages of a worker', () => {

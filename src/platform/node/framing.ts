@@ -1,7 +1,7 @@
 // The format of the messages on the pipes between a pool and a worker process.
 
 import { Buffer } from 'node:buffer';
-import { loadV8 } from '../platform/node/runtime.js';
+import { loadV8 } from './runtime.js';
 
 /** The header of a message is 4 bytes for the length of the body, and 1 byte for its encoding. */
 const HEADER_BYTES = 5;

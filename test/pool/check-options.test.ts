@@ -3,10 +3,10 @@ import fc from 'fast-check';
 import { Subject } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { OptionError } from '../../src/errors.js';
-import { checkSolveOptions, checkTaskOptions, checkWorkerPoolOptions } from '../../src/options/check.js';
 import { optionHint } from '../../src/options/hints.js';
 import { checkAll } from '../../src/options/rules.js';
 import { poolRules } from '../../src/options/schema.js';
+import { checkSolveOptions, checkTaskOptions, checkWorkerPoolOptions } from '../../src/pool/check-options.js';
 import { CloneWarning } from '../../src/protocol/clone-checks.js';
 import { runs } from '../support/property-runs.js';
 

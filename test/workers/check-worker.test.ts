@@ -2,8 +2,8 @@ import { Worker } from 'node:worker_threads';
 import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, test } from 'vitest';
 import { OptionError } from '../../src/errors.js';
-import { checkWorker } from '../../src/options/check.js';
-import type { SolverModule } from '../../src/solver/types.js';
+import type { SolverModule } from '../../src/protocol/solver-types.js';
+import { checkWorker } from '../../src/workers/check-worker.js';
 import { inlineLinks } from '../../src/workers/inline-link.js';
 
 const node = ['file:', 'data:'];

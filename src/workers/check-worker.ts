@@ -5,12 +5,11 @@ import { suggestForString, WORKER_EXAMPLE, WORKER_FORMS } from '#platform';
 import { SERVER } from '#server';
 import { OptionError } from '../errors.js';
 import { isThenable, safeOptions } from '../interop.js';
-import { isSerializer, type Serializer } from '../protocol/serializer.js';
-import type { Solve, SolverHooks, SolverNames } from '../solver/types.js';
-import type { InlineLinks } from '../workers/inline-link.js';
-import type { ExternalWorker } from '../workers/link.js';
-import { callable, guardReads, invalidOption, nested, optional, type Rule, satisfying } from './rules.js';
-import type { LinkFault } from './types.js';
+import { callable, guardReads, invalidOption, nested, optional, type Rule, serializerRule } from '../options/rules.js';
+import type { LinkFault } from '../options/types.js';
+import type { Solve, SolverHooks, SolverNames } from '../protocol/solver-types.js';
+import type { InlineLinks } from './inline-link.js';
+import type { ExternalWorker } from './link.js';
 
 /** The checked `worker` option. */
 export type CheckedWorker<T = unknown, R = unknown> =
@@ -102,10 +101,6 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
     );
   });
 }
-
-export const serializerRule: Rule<Serializer | undefined> = optional(
-  satisfying('an object with the functions encode and decode, such as new Packr() of msgpackr', isSerializer),
-);
 
 /** Checks the hooks of a solver that runs on this thread. */
 export const hooksRule: Rule<object> = nested({

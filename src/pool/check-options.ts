@@ -5,9 +5,9 @@ import { closestName } from '#platform';
 import { SERVER } from '#server';
 import { describeValue, OptionError } from '../errors.js';
 import { bareObject } from '../interop.js';
-import type { Scheduler } from '../scheduler/types.js';
-import { optionHint } from './hints.js';
-import { checkAll, invalidOption, oneOf, optional, type Rule, type Rules } from './rules.js';
+import { optionHint } from '../options/hints.js';
+import { checkAll, invalidOption, oneOf, optional, type Rule, type Rules } from '../options/rules.js';
+import type { Scheduler } from '../options/scheduler-types.js';
 import {
   type CheckedPoolOptions,
   type CheckedSolveOptions,
@@ -20,7 +20,7 @@ import {
   sizeRule,
   solveRules,
   taskRules,
-} from './schema.js';
+} from '../options/schema.js';
 import type {
   CloseOptions,
   CreatePoolOptions,
@@ -28,11 +28,10 @@ import type {
   SolveOptions,
   TaskOptions,
   WorkerPoolOptions,
-} from './types.js';
-import { type Adapters, type CheckedWorker, checkWorker, unwrapWorker } from './worker.js';
+} from '../options/types.js';
+import { type Adapters, type CheckedWorker, checkWorker, unwrapWorker } from '../workers/check-worker.js';
 
-export type { CheckedPoolOptions, CheckedSolveOptions, CheckedTaskOptions } from './schema.js';
-export { type CheckedWorker, checkWorker } from './worker.js';
+export type { CheckedPoolOptions, CheckedSolveOptions, CheckedTaskOptions } from '../options/schema.js';
 
 const hint = DEVELOPMENT ? optionHint : undefined;
 
