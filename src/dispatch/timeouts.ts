@@ -70,7 +70,7 @@ export class Watchdog {
       if (unresponsive.has(worker)) {
         worker.phase = 'terminating';
         worker.isTerminatedForAbort = worker.abandoned.size > 0;
-        state.effects.push(() => state.control.terminateWorker(worker.id, `was forcibly terminated: ${violation}`));
+        state.effects.push(() => worker.port.terminate(`was forcibly terminated: ${violation}`));
       } else {
         // If it was the main thread that was slow, the answer is waiting, and is received before a second check.
         this.unresponsive.add(worker);
@@ -168,7 +168,7 @@ export class Watchdog {
     if (worker.phase === 'stuck') return;
     worker.phase = 'stuck';
     revoke(this.state, worker, worker.load);
-    this.state.effects.push(() => this.state.control.replaceWorker(worker.id));
+    this.state.effects.push(() => worker.port.replace());
   }
 
   /** Whether a task waits for any worker, in this worker, or for the key of the cancelled task. */
@@ -180,7 +180,7 @@ export class Watchdog {
 
   /** Keeps pinging a worker. Returns false once it has left a ping unanswered for `ms`. */
   private respondsWithin(ms: number, worker: WorkerLeases): boolean {
-    if (worker.pingedAt === undefined) this.state.control.send(worker.id, { type: 'return', count: 0 });
+    if (worker.pingedAt === undefined) worker.port.send({ type: 'return', count: 0 });
     worker.pingedAt ??= this.state.now;
     this.checkAgainIn(POLL_MS);
     return this.timeLeft(Math.max(ms, POLL_MS), worker.pingedAt) > 0;
@@ -213,10 +213,10 @@ export class Watchdog {
   }
 }
 
-function inspect({ control, concurrency }: DispatchState, worker: WorkerLeases): Inspection {
+function inspect({ concurrency }: DispatchState, worker: WorkerLeases): Inspection {
   // A worker sends an outcome before it frees the slot, so one that freezes in between still shows that lease.
   const open = new Set([...worker.tasks.map(({ lease }) => lease), ...worker.abandoned.keys()].map(tagOf));
-  const leases = control.running(worker.id)?.filter(({ tag }) => open.has(tag));
+  const leases = worker.port.running()?.filter(({ tag }) => open.has(tag));
   const running = leases && new Map(leases.map((lease) => [lease.tag, lease]));
   const hasLiveTasks = worker.tasks.some(({ lease }) => (running ? findLease(running, lease) : concurrency > 1));
   return { worker, running, hasLiveTasks };
