@@ -24,7 +24,11 @@ itOnPosix(
     const failed: JournalRecord[] = [];
     for await (const record of readJournal(path)) if (record.status === 'failed') failed.push(record);
     expect(failed).toMatchObject([{ number: 7, task: { n: 7, kills: true }, attempts: 3 }]);
-    expect(failed[0]?.history.at(-1)?.error).toMatchObject({ name: 'WorkerLostError', signal: 'SIGKILL' });
+    expect(failed[0]?.history.at(-1)?.error).toMatchObject({
+      name: 'WorkerLostError',
+      signal: 'SIGKILL',
+      pid: expect.any(Number),
+    });
     expect(await readJournal(path).summary()).toMatchObject({ done: 19, failed: 1, runs: 2 });
   },
 );
