@@ -3,12 +3,13 @@
 import { Buffer } from 'node:buffer';
 import { writeSync } from 'node:fs';
 import { Socket, type SocketConstructorOpts } from 'node:net';
-import { MessageReader, toBytes } from '../platform/node/framing.js';
+import type { Writable } from 'node:stream';
+import { type ForwardMessage, MessageReader, toBytes } from '../platform/node/framing.js';
 import { type DisplayMessage, ERASE_BELOW, endsLine, interceptTerminalWrites } from '../platform/node/live-display.js';
 import { DOWN_FD, LEASES_FD, UP_FD, workerProcess } from '../platform/node/marks.js';
 import { encodeError } from '../protocol/errors.js';
 import type { DownFrame } from '../protocol/frames.js';
-import type { WorkerInit } from '../protocol/handshake.js';
+import type { Envelope, Output, WorkerInit } from '../protocol/handshake.js';
 import { WorkerLeaseFile } from './lease-file.js';
 
 export { endReportsAtLoad } from './preload.js';
@@ -23,6 +24,8 @@ const STOP: DownFrame = { type: 'stop', abort: encodeError(new Error('the parent
 export function readFromPool(receive: (frame: unknown) => void, unreadable: (error: unknown) => void): Socket {
   let stopErasing: (() => void) | undefined;
   const reader = new MessageReader((message) => {
+    const stream = (message as Partial<ForwardMessage> | undefined)?.rearguardForward;
+    if (stream) return forwardToPool(stream);
     const hasDisplay = (message as Partial<DisplayMessage> | undefined)?.rearguardDisplay;
     if (hasDisplay === undefined) return receive(message);
     stopErasing?.();
@@ -47,6 +50,16 @@ export function readFromPool(receive: (frame: unknown) => void, unreadable: (err
   };
   socket.resume();
   return socket.on('error', closed).on('end', closed);
+}
+
+/** Sends what is written to a stream to the pool, instead of to the file descriptor that this process has inherited. */
+function forwardToPool(stream: Output['stream']): void {
+  const write: Writable['_write'] = (data, encoding, written) => {
+    const chunk = Buffer.from(data, encoding);
+    writeToPool({ rearguard: { type: 'output', stream, chunk, resume: undefined } } satisfies Envelope);
+    written();
+  };
+  Object.assign(process[stream], { _write: write, _writev: undefined });
 }
 
 /** Keeps what this process prints from mixing with the progress display of its parent. */

@@ -10,7 +10,7 @@ import { safeOptions } from '../interop.js';
 import { findLoader, loadRequest, resolveWorkerFile, warnOfMissingSolver } from '../loader/worker-file.js';
 import { type DebugPort, takeDebugPort } from '../platform/node/debugging.js';
 import { environmentOf, type WorkerEnvironment } from '../platform/node/environment.js';
-import { MessageReader, toBytes } from '../platform/node/framing.js';
+import { type ForwardMessage, MessageReader, toBytes } from '../platform/node/framing.js';
 import { type DisplayMessage, liveDisplays } from '../platform/node/live-display.js';
 import { DOWN_FD, LIFELINE_FD, UP_FD, workerProcess } from '../platform/node/marks.js';
 import { attempt, isNode, loadV8, MIB } from '../platform/node/runtime.js';
@@ -25,7 +25,7 @@ import type {
   WorkerCarrier,
 } from '../platform/types.js';
 import { decodeError } from '../protocol/errors.js';
-import { noticeOf } from '../protocol/handshake.js';
+import { noticeOf, type Output } from '../protocol/handshake.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 import { openUnnamedFile, PoolLeaseFile } from './lease-file.js';
 import { DEFAULT_STACK_FLAG, HAS_GROUP, preloadFlags } from './preload.js';
@@ -47,6 +47,8 @@ class WorkerProcess implements WorkerCarrier {
   private fatal: { readonly error: unknown } | undefined;
   /** What the process was last told about a progress display. */
   private hasDisplay = false;
+  /** The streams for which the process writes to a file descriptor of this process. */
+  private readonly inherited = new Set<Output['stream']>();
 
   constructor(slots: number) {
     this.leaseFile = new PoolLeaseFile(slots);
@@ -70,11 +72,15 @@ class WorkerProcess implements WorkerCarrier {
     // Without a pid, the spawn has failed and there are no pipes.
     if (child.pid !== undefined) this.child = child;
     this.listen(child, events);
-    if (child.stdout) pipeOutput(child.stdout, process.stdout);
-    if (child.stderr) pipeOutput(child.stderr, process.stderr);
+    for (const name of ['stdout', 'stderr'] as const) {
+      const output = child[name];
+      if (output) pipeOutput(output, process[name]);
+      else this.inherited.add(name);
+    }
     return {
       pid: child.pid,
       post: (message) => this.post(message),
+      writeOutput: ({ stream, chunk }) => process[stream].write(chunk),
       async terminate() {
         if (child.exitCode === null && child.signalCode === null) killGroup(child);
         child.kill('SIGKILL');
@@ -100,6 +106,11 @@ class WorkerProcess implements WorkerCarrier {
     if (this.hasDisplay !== liveDisplays().size > 0) {
       this.hasDisplay = !this.hasDisplay;
       down.write(toBytes({ rearguardDisplay: this.hasDisplay } satisfies DisplayMessage));
+    }
+    for (const name of this.inherited) {
+      if (!hasReplacedWrite(name)) continue;
+      this.inherited.delete(name);
+      down.write(toBytes({ rearguardForward: name } satisfies ForwardMessage));
     }
     down.write(bytes);
   }
@@ -202,13 +213,17 @@ function spawnWorker(
 }
 
 /** A worker process prints where a thread would, even if the application has replaced a stream or its `write`. */
-function stdioOf(name: 'stdout' | 'stderr'): number | 'pipe' {
+function stdioOf(name: Output['stream']): number | 'pipe' {
   // The threads of Bun and Deno write to the file descriptors directly.
   if (!isNode() && !isMainThread) return name === 'stdout' ? 1 : 2;
-  const { fd, write, isTTY } = process[name];
+  return hasReplacedWrite(name) ? 'pipe' : (process[name].fd ?? 'pipe');
+}
+
+function hasReplacedWrite(name: Output['stream']): boolean {
+  if (!isNode()) return false;
+  const { write, isTTY } = process[name];
   // A progress display replaces `write` too, but worker processes make room for it themselves.
-  const isReplaced = isNode() && write !== Writable.prototype.write && !(isTTY && liveDisplays().size > 0);
-  return isReplaced ? 'pipe' : (fd ?? 'pipe');
+  return write !== Writable.prototype.write && !(isTTY && liveDisplays().size > 0);
 }
 
 function pipeOutput(output: Readable, target: Writable): void {
@@ -216,6 +231,8 @@ function pipeOutput(output: Readable, target: Writable): void {
   const limit = target.getMaxListeners();
   output.pipe(target.setMaxListeners(0), { end: false });
   target.setMaxListeners(limit);
+  // A `write` that redirects returns false when the other stream is full, and then this one emits no `drain`.
+  output.on('data', () => target.writableNeedDrain || output.resume());
   output.once('close', () => output.unpipe(target));
 }
 

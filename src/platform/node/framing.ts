@@ -116,3 +116,8 @@ function fromBytes(bytes: Buffer): unknown {
 }
 
 const sizeOf = (header: Buffer): number => HEADER_BYTES + header.readUInt32LE();
+
+/** Tells a worker process that the application has replaced the `write` method of a stream since the worker started. */
+export interface ForwardMessage {
+  readonly rearguardForward: 'stdout' | 'stderr';
+}

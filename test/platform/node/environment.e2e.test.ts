@@ -121,6 +121,15 @@ describe('the output of a worker', () => {
     },
   );
 
+  describe.each(['thread', 'process'])('much output of a %s', (isolation) => {
+    const file = fileURLToPath(fixture('environment/redirected-write.mjs'));
+
+    it.each(['drops its callback', 'returns false', 'is replaced late'])('reaches a write that %s', async (how) => {
+      const { code, stderr } = await start('node', [file, isolation, how]).ended;
+      expect({ code, stderr }).toEqual({ code: 0, stderr: '3000000\n' });
+    });
+  });
+
   describe.each(['thread', 'process'])('the inherited output of a %s', (isolation) => {
     const file = fileURLToPath(new URL('../../fixtures/environment/output-order.mjs', import.meta.url));
 
