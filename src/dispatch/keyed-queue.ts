@@ -3,7 +3,7 @@
 import { ArrayQueue, Heap } from '../collections.js';
 import type { KeyRules } from '../options/types.js';
 import type { Task } from '../task.js';
-import { NO_KEY, type QueueContext, type TaskQueue } from './types.js';
+import { NO_KEY, type TaskQueue } from './types.js';
 
 /** What a keyed queue knows about a task, from when it is queued until it settles and releases its key. */
 interface QueueEntry {
@@ -50,7 +50,6 @@ type ReadyQueue = Pick<KeyedQueue, 'addReady' | 'withdraw'>;
 export class KeyedQueue implements TaskQueue {
   size = 0;
   returned = 0;
-  private readonly context: QueueContext;
   private readonly entries = new Map<number, QueueEntry>();
   private readonly limits: KeyLimits;
   private readonly candidates = entryHeap(byRank);
@@ -59,9 +58,8 @@ export class KeyedQueue implements TaskQueue {
   private readonly rules: KeyRules;
   private turns = 0;
 
-  constructor(rules: KeyRules, ordered: boolean, context: QueueContext) {
+  constructor(rules: KeyRules, ordered: boolean) {
     this.rules = rules;
-    this.context = context;
     this.limits = new KeyLimits(rules, this);
     this.resultSlots = ordered ? new ResultSlots() : undefined;
   }
@@ -70,16 +68,12 @@ export class KeyedQueue implements TaskQueue {
     return this.limits.ready;
   }
 
-  get hasRate(): boolean {
-    return this.rules.rate !== undefined;
-  }
-
   get wakeAt(): number | undefined {
     return this.limits.wakeAt;
   }
 
-  advance(): void {
-    this.limits.expire(this.context.now);
+  advance(now: number): void {
+    this.limits.expire(now);
   }
 
   peek(fresh: number): Task | undefined {
@@ -134,9 +128,9 @@ export class KeyedQueue implements TaskQueue {
     for (const { group } of this.entries.values()) if (group.key === NO_KEY) limits.update(group);
   }
 
-  resolveStart({ id }: Task, hasStarted: boolean): void {
+  resolveStart({ id }: Task, startedAt?: number): void {
     const entry = this.entries.get(id);
-    if (entry) this.limits.resolveStart(entry, hasStarted ? this.context.now : undefined);
+    if (entry) this.limits.resolveStart(entry, startedAt);
   }
 
   awaitsKey(key: unknown): boolean {

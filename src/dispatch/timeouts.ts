@@ -5,6 +5,7 @@ import { DEFAULT_GRACE_MS } from '../options/rules.js';
 import { lagCompensatedClock, wallClock } from '../platform/clocks.js';
 import { elapsedMs, type RunningLease, tagOf } from '../protocol/leases.js';
 import type { LeaseId, Task } from '../task.js';
+import type { Policies } from './load-balancer.js';
 import { retryOrFail } from './retries.js';
 import type { DispatchState } from './state.js';
 import { abort, canRerun, timeoutError } from './task-lifecycle.js';
@@ -37,6 +38,7 @@ interface Inspection {
  */
 export class Watchdog {
   private readonly state: DispatchState;
+  private readonly policies: Policies;
   private readonly timer: TimerQueue;
   private readonly graceMs: number;
   private readonly cancelGraceMs: number;
@@ -44,8 +46,9 @@ export class Watchdog {
   /** The workers that were unresponsive at the last check. */
   private unresponsive = new Set<WorkerLeases>();
 
-  constructor(state: DispatchState) {
+  constructor(state: DispatchState, policies: Policies) {
     this.state = state;
+    this.policies = policies;
     this.graceMs = state.options.gracePeriod ?? DEFAULT_GRACE_MS;
     this.cancelGraceMs = state.options.gracePeriod ?? CANCEL_GRACE_MS;
     this.hasRealWorkers = state.clock === wallClock;
@@ -145,7 +148,7 @@ export class Watchdog {
       if (missed) this.retire(worker);
       // The consumers of paused tasks may be waiting for the very work that this worker holds up.
       const isPaused = worker.tasks.every(awaitsCredit) && this.timeLeft(patienceMs, worker.emittedAt) === 0;
-      return isPaused && (isKeyAwaited(state, task) || lacksSpare(state)) ? missed : undefined;
+      return isPaused && (isKeyAwaited(state, task) || this.policies.spares.areLacking) ? missed : undefined;
     }
     // The shorter limits are not worth failing another task.
     if (missed || !mayBeRunning || !worker.tasks.every(canRerun)) return missed;
@@ -173,9 +176,9 @@ export class Watchdog {
 
   /** Whether a task waits for any worker, in this worker, or for the key of the cancelled task. */
   private delaysWork(cancelled: Task, { worker, running }: Inspection): boolean {
-    const { state } = this;
+    const { limiter, retries } = this.policies;
     const hasUnstarted = worker.tasks.some(({ lease }) => !findLease(running, lease));
-    return state.hasWaitingTask || state.retryQueues.size > 0 || hasUnstarted || isKeyAwaited(state, cancelled);
+    return limiter.admitsTask || retries.hasParked || hasUnstarted || isKeyAwaited(this.state, cancelled);
   }
 
   /** Keeps pinging a worker. Returns false once it has left a ping unanswered for `ms`. */
@@ -227,10 +230,6 @@ function isKeyAwaited({ streams }: DispatchState, task: Task): boolean {
   const stream = streams.get(task.streamId);
   return stream?.parked.get(task)?.reason === 'key' || stream?.queue.awaitsKey?.(task.key) === true;
 }
-
-/** Whether a task waits only because no more spare workers can be started. */
-const lacksSpare = (state: DispatchState): boolean =>
-  state.hasWaitingTask && state.isBelowSize && !state.hasStartingWorker;
 
 const findLease = (running: Inspection['running'], lease: LeaseId): RunningLease | undefined =>
   running?.get(tagOf(lease));

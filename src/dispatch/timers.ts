@@ -1,8 +1,7 @@
-// The dispatcher's bookkeeping of time: many deadlines on one timer, and the pool's rate limit.
+// The dispatcher's bookkeeping of time: many deadlines on one timer.
 
 import type { SchedulerLike, Subscription } from 'rxjs';
-import { ArrayQueue, Heap } from '../collections.js';
-import type { Rate } from '../options/types.js';
+import { Heap } from '../collections.js';
 
 export interface Timer {
   readonly at: number;
@@ -64,29 +63,5 @@ export class TimerQueue {
       };
       this.armed = { at, subscription: clock.schedule(fire, Math.max(0, Math.ceil(at - clock.now()))) };
     }
-  }
-}
-
-/** A sliding-window log: at most `rate.limit` attempts in any period of `rate.interval`. */
-export class RateLimiter {
-  rate: Rate;
-  private readonly log = new ArrayQueue<number>();
-
-  constructor(rate: Rate) {
-    this.rate = rate;
-  }
-
-  /** When the oldest attempt leaves the window. */
-  get nextExpiry(): number {
-    return (this.log.peek() ?? Infinity) + this.rate.interval;
-  }
-
-  remaining(now: number): number {
-    while (this.nextExpiry <= now) this.log.take();
-    return this.rate.limit - this.log.size;
-  }
-
-  record(at: number): void {
-    this.log.push(at);
   }
 }

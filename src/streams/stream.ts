@@ -22,7 +22,7 @@ import { isInInnerStream } from '../backpressure/subscriber-chain.js';
 import { isHeld } from '../backpressure/tickets.js';
 import type { Supplier } from '../backpressure/types.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
-import { flowControl } from '../dispatch/streaming-results.js';
+import { FlowControl } from '../dispatch/streaming-results.js';
 import type { StreamHandlers } from '../dispatch/types.js';
 import type { PoolClosedError, StreamCounts } from '../errors.js';
 import { asSourceError, describeThrown } from '../errors.js';
@@ -135,7 +135,7 @@ export class Stream implements SinkEvents, Stage, StageIntake, Supplier {
     pool.members.add('scheduler', id, state$);
     // What happened during the opening takes effect before the first task is requested.
     pool.dispatcher.transaction(() => {
-      pool.dispatcher.open(dispatchConfig(id, definition, this.source), this.handlers(reuse), flowControl);
+      pool.dispatcher.open(dispatchConfig(id, definition, this.source), this.handlers(reuse), FlowControl);
       this.phase$.next('reading');
     });
   }

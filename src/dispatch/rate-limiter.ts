@@ -1,0 +1,81 @@
+// When attempts may start: the pool's `rate`, and a pause. The rate of a key is kept by the queue of its stream.
+
+import { ArrayQueue } from '../collections.js';
+import type { Rate } from '../options/types.js';
+import type { OutcomesFrame } from '../protocol/frames.js';
+import type { LeaseId, Task } from '../task.js';
+import type { DispatchState } from './state.js';
+import type { TaskStream } from './task-stream.js';
+import { revoke } from './work-stealing.js';
+import type { WorkerLeases } from './worker-leases.js';
+
+/**
+ * A sliding-window log: at most `rate.limit` attempts in any period of `rate.interval`. An attempt reserves its start
+ * when it is sent, and enters the log when its worker reports that start.
+ */
+export class RateLimiter {
+  private rate: Rate | undefined;
+  private log = new ArrayQueue<number>();
+  private readonly state: DispatchState;
+
+  constructor(state: DispatchState) {
+    this.state = state;
+    this.rate = state.options.rate;
+  }
+
+  /** Number of attempts that may be sent now. */
+  get startsAllowed(): number {
+    const { rate, log, state } = this;
+    if (state.isPaused) return 0;
+    if (!rate) return Infinity;
+    while (this.nextExpiry <= state.now) log.take();
+    const reserved = state.workers.reduce((sum, { unstarted }) => sum + unstarted.size, 0);
+    return Math.max(0, rate.limit - log.size - reserved);
+  }
+
+  /** Whether a task would start now if there were a worker for it. */
+  get admitsTask(): boolean {
+    return this.state.ready.size > 0 && this.startsAllowed > 0;
+  }
+
+  /** When the oldest attempt leaves the window, so that another may start. */
+  get nextExpiry(): number {
+    return this.rate && !this.state.isPaused ? (this.log.peek() ?? Infinity) + this.rate.interval : Infinity;
+  }
+
+  setRate(rate: Rate | undefined): void {
+    const { state } = this;
+    // Tasks that wait in a worker would start regardless of a new rate.
+    if (rate && !this.rate) for (const worker of state.workers) revoke(state, worker, worker.load);
+    if (!rate) this.log = new ArrayQueue();
+    this.rate = rate;
+  }
+
+  /** Whether the attempts of a stream count against the rate of the pool or of their key. */
+  appliesTo({ config }: TaskStream): boolean {
+    return (this.rate ?? config.queue.keyRules?.rate) !== undefined;
+  }
+
+  reserve(stream: TaskStream, worker: WorkerLeases, tasks: readonly Task[]): void {
+    if (this.appliesTo(stream)) for (const task of tasks) worker.unstarted.set(task.lease, task);
+  }
+
+  /** An outcome in shared memory can overtake the report of its start. */
+  onOutcomes(worker: WorkerLeases, { leases, values }: OutcomesFrame): void {
+    if (worker.unstarted.size > 0)
+      this.onStarted(worker, typeof leases === 'number' ? leases + values.length - 1 : Math.max(...leases));
+  }
+
+  /** Counts the attempts up to the lease `last` against the rates. A worker starts its tasks in order. */
+  onStarted(worker: WorkerLeases, last: LeaseId): void {
+    const { state } = this;
+    for (const [lease, task] of worker.unstarted) {
+      if (lease > last) return;
+      worker.unstarted.delete(lease);
+      worker.startedBelow = Math.max(worker.startedBelow, lease + 1);
+      if (this.rate) this.log.push(state.now);
+      const stream = state.streams.get(task.streamId);
+      if (stream) state.touch(stream).queue.resolveStart?.(task, state.now);
+    }
+  }
+}

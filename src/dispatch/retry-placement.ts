@@ -1,0 +1,143 @@
+// Which worker gets a retry.
+//
+// A retry takes another free worker if there is one, and otherwise its own. But a broken worker fails immediately, so
+// it is always free and would get every attempt of a task. `mustWait` has the two exceptions that prevent this.
+
+import type { Task } from '../task.js';
+import type { SpareWorkers } from './spare-workers.js';
+import type { DispatchState } from './state.js';
+import { park, unpark } from './task-lifecycle.js';
+import type { WorkerLeases } from './worker-leases.js';
+
+/** How long a call waits for another worker at most, because the tasks of the others may never end. */
+const MAX_CALL_WAIT_MS = 10_000;
+
+/** Chooses the worker for a retry, and keeps the retries that wait for one. */
+export class RetryPlacement {
+  /** Lines of retries that are parked because they wait for another worker. */
+  private readonly lines = new Map<string, Set<Task>>();
+  /** When each call that has had to wait for another worker stops doing so. */
+  private readonly deadlines = new WeakMap<Task, number>();
+  private readonly state: DispatchState;
+  private readonly spares: SpareWorkers;
+
+  constructor(state: DispatchState, spares: SpareWorkers) {
+    this.state = state;
+    this.spares = spares;
+  }
+
+  get hasParked(): boolean {
+    return this.lines.size > 0;
+  }
+
+  /** How many slots an elastic pool should add for retries: a worker that they avoid is of no use to them. */
+  get wantedSlots(): number {
+    const { workers, concurrency } = this.state;
+    let slots = 0;
+    if (this.hasParked) for (const tasks of this.lines.values()) slots += tasks.size + concurrency;
+    const only = workers.length === 1 ? workers[0] : undefined;
+    const retriesOnOnlyWorker = only && only.failedTasks.size > 0 && only.tasks.some((task) => hasFailedOn(task, only));
+    return retriesOnOnlyWorker ? slots + concurrency : slots;
+  }
+
+  /** Whether `release` has more to do. */
+  get canRelease(): boolean {
+    return this.hasParked && this.heads.some((task) => !isParked(this.state, task) || this.workerFor(task));
+  }
+
+  /** A parked retry for which every acceptable worker is suspended or busy with other streams. */
+  get blocked(): Task | undefined {
+    const { workers, concurrency } = this.state;
+    const willBeFree = (task: Task, worker: WorkerLeases): boolean =>
+      mayTakeOver(task, worker) &&
+      (worker.load === 0 || worker.runs(task.streamId)) &&
+      !worker.isSuspended(concurrency);
+    return this.heads.find((task) => !workers.some((worker) => willBeFree(task, worker)));
+  }
+
+  /** Whether a task should not run on this worker now, because another suits it better or it has to wait for one. */
+  avoids(task: Task, worker: WorkerLeases): boolean {
+    if (!hasFailedOn(task, worker)) return false;
+    const best = this.workerFor(task);
+    return (
+      this.mustWait(task, worker) || (best !== undefined && lastFailureOn(task, best) < lastFailureOn(task, worker))
+    );
+  }
+
+  /** Returns a free worker that a retry may take: one on which it has not failed, or else has failed longest ago. */
+  workerFor(task: Task): WorkerLeases | undefined {
+    const { state } = this;
+    return state.workers
+      .filter(({ acceptsTasks, load }) => acceptsTasks && load < (task.suspect ? 1 : state.concurrency))
+      .sort((a, b) => lastFailureOn(task, a) - lastFailureOn(task, b) || a.load - b.load)
+      .find((worker) => this.spares.mayCompute(worker) && !this.mustWait(task, worker));
+  }
+
+  /** Parks a task that was taken from its queue, so that the tasks behind it can use the worker that it avoids. */
+  park(task: Task): void {
+    const { lines, deadlines, state } = this;
+    // Only the first task of a line is checked, so all of its tasks must wait for the same workers.
+    const key = `${task.streamId} ${state.workers.filter((worker) => hasFailedOn(task, worker)).map(({ id }) => id)}`;
+    lines.set(key, (lines.get(key) ?? new Set<Task>()).add(task));
+    if (state.streamOf(task).config.kind === 'stream') return park(state, task, 'worker');
+    const deadline = deadlines.get(task) ?? state.now + MAX_CALL_WAIT_MS;
+    deadlines.set(task, deadline);
+    park(state, task, 'worker', deadline - state.now);
+  }
+
+  /** Requeues the parked retries that need not wait any longer, and a batch of those for which a worker is free. */
+  release(): void {
+    const { state } = this;
+    for (const [key, tasks] of this.lines) {
+      let freeSlots: number | undefined;
+      for (const task of tasks) {
+        // A task that is no longer parked was cancelled, or has reached its deadline.
+        if (isParked(state, task)) {
+          if (state.workers.some((worker) => this.mustWait(task, worker))) {
+            freeSlots ??= this.workerFor(task) ? state.streamOf(task).batchSize * state.concurrency : 0;
+            if (freeSlots-- === 0) break;
+          }
+          unpark(state, task);
+        }
+        tasks.delete(task);
+      }
+      if (tasks.size === 0) this.lines.delete(key);
+    }
+  }
+
+  /** The first task of each line. */
+  private get heads(): Task[] {
+    return [...this.lines.values()].map(([task]) => task as Task);
+  }
+
+  /** Whether a retry has to wait for another worker even if this one is free. */
+  private mustWait(task: Task, worker: WorkerLeases): boolean {
+    const { state } = this;
+    const { workers, concurrency } = state;
+    // A task suspected of crashing a worker needs an idle worker, and one with several slots may never be idle.
+    if (!hasFailedOn(task, worker) || (task.suspect && concurrency > 1)) return false;
+    const { config, handlers } = state.streamOf(task);
+    // A worker that is about to be recycled stands for its replacement.
+    const isStarting = state.hasStartingWorker || workers.some(({ isInService, load }) => !isInService && load === 0);
+    // If no spare worker can be started, a suspended worker may be waiting for this very task.
+    const others = workers.filter((other) => mayTakeOver(task, other) && !this.spares.isDeadlocked(other));
+    // A stream has to wait for its own tasks anyway, so this wait needs no limit.
+    if (config.kind === 'stream')
+      return !!handlers.isLastAttempt?.(task) && (isStarting || others.some((other) => other.runs(task.streamId)));
+    const isOverdue = state.now >= (this.deadlines.get(task) ?? Infinity);
+    return worker.seemsBroken && !isOverdue && (isStarting || others.length > 0);
+  }
+}
+
+/** A stuck worker is not worth waiting for, because it takes no more tasks and has been replaced already. */
+const mayTakeOver = (task: Task, worker: WorkerLeases): boolean =>
+  worker.phase !== 'stuck' && !hasFailedOn(task, worker);
+
+/** Returns the position in the history of a task of its last failure on a worker, or -1. */
+const lastFailureOn = ({ history }: Task, { id }: WorkerLeases): number =>
+  history?.map(({ workerId }) => workerId).lastIndexOf(id) ?? -1;
+
+const hasFailedOn = (task: Task, worker: WorkerLeases): boolean => lastFailureOn(task, worker) >= 0;
+
+const isParked = ({ streams }: DispatchState, task: Task): boolean =>
+  streams.get(task.streamId)?.parked.get(task)?.reason === 'worker';

@@ -1,0 +1,150 @@
+// Workers beyond `size`. They start in the place of workers that are suspended or stuck, and only `size` workers may
+// compute at a time.
+
+import { DEVELOPMENT } from '#development';
+import { warn } from '#platform';
+import { OptionError } from '../errors.js';
+import type { StreamingProgress, Task } from '../task.js';
+import { isHead, maxCredit, nextTask, resultCapacity } from './demand.js';
+import type { RateLimiter } from './rate-limiter.js';
+import type { DispatchState } from './state.js';
+import type { Streaming, TaskStream } from './task-stream.js';
+import { awaitsCredit, type WorkerLeases } from './worker-leases.js';
+
+/** An ordered stream fails if breaking a deadlock would buffer more than this. */
+const MAX_OVERRUN_BYTES = 256 * 2 ** 20;
+const BUFFER_ENTRY_BYTES = 32;
+const MAX_NAMED_STREAMS = 5;
+
+/** How paused tasks get credit. See `FlowControl`. */
+interface Credit {
+  creditDue(stream: TaskStream, task: Task): number;
+  sendCredit(task: Task, count: number): void;
+}
+
+/**
+ * A paused task keeps its worker, which then does not count against `size`. A spare worker takes its place if a task
+ * needs one, as in Java's `ForkJoinPool`. Paused tasks and the queues then take turns at computing.
+ */
+export class SpareWorkers {
+  /** Whether a paused task has its turn, and waits only for a worker to stop computing. */
+  private isResumeDue = false;
+  /** `unresolved`: no spare worker could be started. `reported`: the user was warned of that. */
+  private deadlock: 'none' | 'unresolved' | 'reported' = 'none';
+  /** Each grant of credit and each batch is one turn. */
+  private turns = 0;
+  private queueTurn = 0;
+  private readonly state: DispatchState;
+  private readonly limiter: RateLimiter;
+
+  constructor(state: DispatchState, limiter: RateLimiter) {
+    this.state = state;
+    this.limiter = limiter;
+  }
+
+  /** Whether a task waits only because no more spare workers can be started. */
+  get areLacking(): boolean {
+    return this.limiter.admitsTask && this.isBelowSize && !this.state.hasStartingWorker;
+  }
+
+  /** Whether a worker is suspended while no spare one can be started, so that it is futile to wait for it. */
+  isDeadlocked(worker: WorkerLeases): boolean {
+    return this.deadlock !== 'none' && worker.isSuspended(this.state.concurrency);
+  }
+
+  /** Whether a worker may get tasks or credit. One that computes must run out of both when a paused task is due. */
+  mayCompute(worker: WorkerLeases): boolean {
+    if (!this.state.hasSpares) return true;
+    return worker.isComputing(this.state.concurrency) ? !this.isResumeDue : this.isBelowSize;
+  }
+
+  /** Records the turn of a running task, or else of the queues. */
+  takeTurn(progress?: StreamingProgress): void {
+    if (progress) progress.turn = ++this.turns;
+    else this.queueTurn = ++this.turns;
+  }
+
+  /**
+   * Grants credit while there are more workers than may compute. A task gets it only once it has paused, and the one
+   * that has waited longest goes first. This is called before and after queued tasks are assigned.
+   */
+  resumeInTurn(credit: Credit, position: 'before queue' | 'after queue'): void {
+    const { state } = this;
+    this.isResumeDue = false;
+    if (!state.hasSpares) return;
+    const turnOf = ({ streamed }: Task): number => (streamed as StreamingProgress).turn;
+    const paused = [...state.emitting].flatMap(({ streaming }) =>
+      [...(streaming as Streaming).tasks].filter(awaitsCredit),
+    );
+    for (const task of paused.sort((a, b) => turnOf(a) - turnOf(b))) {
+      const stream = state.touch(state.streamOf(task));
+      // While the consumer has half a buffer to read, a turn would be spent on only a few results.
+      const canWait = 2 * (stream.unconsumed - (stream.order?.blocked ?? 0)) > resultCapacity(state, stream);
+      if (position === 'before queue' && (canWait || turnOf(task) > this.queueTurn)) continue;
+      const count = credit.creditDue(stream, task);
+      if (this.mayCompute(state.worker(task.worker) as WorkerLeases)) credit.sendCredit(task, count);
+      else this.isResumeDue ||= count > 0;
+    }
+  }
+
+  /** Forgets a deadlock once no task streams its results. */
+  reset(): void {
+    this.deadlock = 'none';
+  }
+
+  /** @param retry - a parked retry that no worker will become free for */
+  replaceSuspended(credit: Credit, retry: Task | undefined): void {
+    const { state } = this;
+    const { workers, concurrency } = state;
+    const suspended = workers.filter((worker) => worker.isSuspended(concurrency)).length;
+    const needsWorker = this.limiter.admitsTask && !workers.some((worker) => worker.load === 0 && worker.acceptsTasks);
+    if (suspended === 0 || !(retry || needsWorker) || !this.isBelowSize) {
+      if (this.deadlock === 'unresolved') this.deadlock = 'none';
+      return;
+    }
+    if (state.control.addSpare()) return;
+    if (this.deadlock === 'none') {
+      this.deadlock = 'unresolved';
+      // Parked retries must now make do with the worker that they avoid.
+      if (retry) state.wakeBy(state.now);
+    }
+    if (suspended < workers.length) return;
+    // An ordered stream whose head has no worker is certain to wait forever.
+    const headless = [...state.emitting].find((stream) => {
+      const next = retry?.streamId === stream.id ? retry : nextTask(state, stream);
+      return next && isHead(stream, next);
+    });
+    if (headless) return this.overrunBuffer(credit, headless);
+    if (DEVELOPMENT && this.deadlock !== 'reported') warn(describeDeadlock(state));
+    this.deadlock = 'reported';
+  }
+
+  /** Whether fewer than `size` workers compute. */
+  private get isBelowSize(): boolean {
+    const { workers, concurrency, slots } = this.state;
+    const computing = workers.filter((worker) => worker.isComputing(concurrency) && worker.port.countsAgainstSize);
+    return computing.length * concurrency < slots;
+  }
+
+  /** Frees a worker for the head of an ordered stream by letting the earliest running task overfill the buffer. */
+  private overrunBuffer(credit: Credit, stream: TaskStream): void {
+    if (stream.unconsumed * (stream.resultBytes + BUFFER_ENTRY_BYTES) > MAX_OVERRUN_BYTES) {
+      const message = `${stream.unconsumed} ordered results wait for an earlier task that has no worker, and no spare worker can be started: split the tasks into smaller ones, or remove ordered`;
+      return stream.handlers.fatal(new OptionError('ordered', true, message));
+    }
+    const earliest = [...(stream.streaming as Streaming).tasks].reduce((a, b) => (a.seq < b.seq ? a : b));
+    credit.sendCredit(earliest, maxCredit(this.state, stream));
+  }
+}
+
+function describeDeadlock({ emitting, workers }: DispatchState): string {
+  const named = [...emitting].slice(0, MAX_NAMED_STREAMS).map(({ id, config: { solver }, streaming }) => {
+    const [task] = (streaming as Streaming).tasks;
+    return `stream ${id}${solver ? ` of the solver "${solver}"` : ''} at task ${task?.index}`;
+  });
+  if (emitting.size > named.length) named.push(`${emitting.size - named.length} more`);
+  return (
+    `all ${workers.length} workers are blocked by tasks whose results are not being consumed, and other tasks wait: ${named.join('; ')}. ` +
+    'Read or cancel these streams, run them in a separate pool, or increase size'
+  );
+}
