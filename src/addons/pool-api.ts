@@ -19,6 +19,7 @@ export type {
 } from '../streams/middleware.js';
 export { type ResultConsumer, type ResultSink, type SinkEvents, withNext } from '../results/sink.js';
 export { plainSource, SOURCE } from '../scheduler/source-definition.js';
+export { StreamInput } from '../streams/stream-input.js';
 export { taskError } from '../dispatch/task-lifecycle.js';
 export { serializerRule } from '../options/rules.js';
 export { MAX_BYTES } from '../dispatch/types.js';

@@ -2,11 +2,12 @@
 
 import { DEVELOPMENT } from '#development';
 import { warn } from '#platform';
+import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { WorkerLostError } from '../errors.js';
-import type { PoolParts } from '../pool/types.js';
 import type { Task, WorkerId } from '../task.js';
 import { describeLoss, framesOf } from '../workers/circuit-breaker.js';
 import { type Loss, SIMULATED_CRASH } from '../workers/link.js';
+import type { Supervisor } from '../workers/supervisor.js';
 
 /** Terminating a worker is a normal way to stop a task, so there is a warning only once this many were terminated. */
 const MANY_TERMINATIONS = 3;
@@ -35,16 +36,16 @@ export class LossWarnings {
   private open: OpenLoss[] = [];
   private terminations = 0;
   private readonly reported = new Set<string>();
-  private readonly pool: Pick<PoolParts, 'workers' | 'dispatcher'>;
+  private readonly engine: { readonly workers: Supervisor; readonly dispatcher: Dispatcher };
 
-  constructor(pool: LossWarnings['pool']) {
-    this.pool = pool;
-    pool.workers.breaker.reported$.subscribe((loss) => this.reported.add(causeOf(loss)));
+  constructor(engine: LossWarnings['engine']) {
+    this.engine = engine;
+    engine.workers.breaker.reported$.subscribe((loss) => this.reported.add(causeOf(loss)));
   }
 
   /** Records a loss. The dispatcher must not have removed the worker yet. */
   add(id: WorkerId, loss: Loss): void {
-    const { dispatcher, workers } = this.pool;
+    const { dispatcher, workers } = this.engine;
     const isTermination = loss.cause === undefined && dispatcher.runsAbandoned(id);
     if (loss.reason === SIMULATED_CRASH || (isTermination && workers.isStopping)) return;
     this.open.push({ id, loss, cause: causeOf(loss), isTermination, tasks: dispatcher.tasksOf(id) });
@@ -67,7 +68,7 @@ export class LossWarnings {
   }
 
   private mustWait({ loss, tasks }: OpenLoss): boolean {
-    const { isStopping, isStarting, breaker } = this.pool.workers;
+    const { isStopping, isStarting, breaker } = this.engine.workers;
     if (loss.atStart) return !isStopping && (isStarting || breaker.down.size > 0);
     return tasks.some(({ status }) => !status);
   }

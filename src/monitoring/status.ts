@@ -7,49 +7,107 @@ import {
   map,
   merge,
   mergeWith,
-  type Observable,
+  Observable,
   of,
   type SchedulerLike,
+  share,
   switchMap,
   takeWhile,
 } from 'rxjs';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
+import type { ObserverHub } from '../dispatch/observers.js';
 import { zeroCounters } from '../dispatch/task-stream.js';
 import type { TaskCounters } from '../dispatch/types.js';
 import type { Phase } from '../observer.js';
 import { rxjsClock } from '../platform/clocks.js';
-import type { PoolParts } from '../pool/types.js';
 import type { ResumeCounts } from '../scheduler/types.js';
-import { NOT_RESUMED } from '../streams/active-streams.js';
-import type { TaskDurations } from './metrics.js';
+import { type ActiveStreams, NOT_RESUMED } from '../streams/active-streams.js';
+import type { SolverNames } from '../streams/solver-names.js';
+import type { Supervisor } from '../workers/supervisor.js';
+import { LossWarnings } from './loss-warnings.js';
+import { TaskDurations, ThroughputMeter } from './metrics.js';
 import type { PoolStatus, SolverStatus } from './types.js';
 
 const STATUS_INTERVAL_MS = 100;
 
+/** What monitoring reads of the `PoolEngine`. */
+interface Engine {
+  readonly options: { readonly concurrencyPerWorker: number };
+  readonly clock: SchedulerLike;
+  readonly workers: Supervisor;
+  readonly dispatcher: Dispatcher;
+  readonly streams: ActiveStreams;
+  readonly observers: ObserverHub;
+  readonly solvers: SolverNames;
+  readonly shutdown: {
+    readonly phase: Phase;
+    readonly state: { readonly early: unknown; readonly cancellation: unknown };
+  };
+}
+
+/** Measures a pool, and reads its status. */
+export class PoolMonitor {
+  readonly losses: LossWarnings;
+  /** Task durations are measured while this has a subscriber. */
+  readonly measuring$: Observable<never> = new Observable<never>(() => this.engine.observers.add(this.durations)).pipe(
+    share(),
+  );
+  private readonly durations = new TaskDurations();
+  private readonly throughput: ThroughputMeter;
+  private readonly engine: Engine;
+  private readonly lingering: { readonly count: number } | undefined;
+
+  constructor(engine: Engine, lingering: PoolMonitor['lingering']) {
+    this.engine = engine;
+    this.lingering = lingering;
+    this.losses = new LossWarnings(engine);
+    this.throughput = new ThroughputMeter(engine.clock.now(), engine.options.concurrencyPerWorker);
+  }
+
+  status(): PoolStatus {
+    const { workers, dispatcher, streams, shutdown, clock } = this.engine;
+    const { early, cancellation } = shutdown.state;
+    const status = {
+      phase: shutdown.phase,
+      paused: dispatcher.isPaused,
+      concurrency: dispatcher.slots,
+      ...progressOf(this.engine),
+      closing: (early ?? cancellation) !== undefined,
+      dropped: streams.dropped,
+      lostWorkers: workers.lostWorkers,
+      lingering: this.lingering?.count ?? 0,
+      workers: workers.status(),
+      ...this.durations.read(),
+      ...solverStatuses(this.engine, this.durations),
+    };
+    return withText(this.throughput.read(status, clock.now()));
+  }
+}
+
 /** Emits the status on subscription and when the phase changes, and samples other changes. Completes after the final one. */
-export function statusStream(pool: StatusSource, clock: SchedulerLike = rxjsClock): Observable<PoolStatus> {
-  const samples$ = pool.changed$.pipe(auditTime(STATUS_INTERVAL_MS, clock));
+export function statusStream(
+  { changed$, monitor, shutdown }: StatusSource,
+  clock: SchedulerLike = rxjsClock,
+): Observable<PoolStatus> {
+  const samples$ = changed$.pipe(auditTime(STATUS_INTERVAL_MS, clock));
   // Unlike `startWith`, this subscribes before it emits, so a change that the subscriber causes is not missed.
   const withInitialTick = mergeWith<void, [undefined]>(of(undefined));
-  return merge(pool.measuring$, pool.changed$).pipe(
+  return merge(monitor.measuring$, changed$).pipe(
     withInitialTick,
-    map(() => (pool.hasStopped ? 'stopped' : pool.phase)),
+    map(() => (shutdown.state.step === 'stopped' ? 'stopped' : shutdown.phase)),
     distinctUntilChanged(),
     takeWhile((phase) => phase !== 'stopped', true),
     // A failed pool still has workers to stop, but a stopped one must leave no timer behind.
     switchMap((phase) => (phase === 'stopped' ? EMPTY : samples$).pipe(withInitialTick)),
-    map(() => pool.status()),
+    map(() => monitor.status()),
   );
 }
 
 interface StatusSource {
-  readonly phase: Phase;
-  /** A failed pool keeps its phase when it stops. */
-  readonly hasStopped?: boolean;
   readonly changed$: Observable<void>;
-  /** Task durations are measured while this has a subscriber. */
-  readonly measuring$: Observable<never>;
-  status(): PoolStatus;
+  readonly monitor: Pick<PoolMonitor, 'measuring$' | 'status'>;
+  /** A failed pool keeps its phase when it stops. */
+  readonly shutdown: { readonly phase: Phase; readonly state: { readonly step: string } };
 }
 
 /** Counts the tasks in each state, over open and closed streams: those of one solver, or all. */
@@ -79,17 +137,14 @@ const zeroCounts = (): Record<keyof TaskCounts, number> => ({
 });
 
 /** Counts the tasks of this run, of earlier runs and in total: those of one solver, or all. */
-export function progressOf(
-  parts: Pick<PoolParts, 'dispatcher' | 'streams'>,
-  solver?: string,
-): Omit<SolverStatus, 'waitTime' | 'runTime'> {
-  const counts = { ...countTasks(parts.dispatcher, solver), ...parts.streams.resumed(solver) };
-  return { ...counts, total: expectedTotal(parts, counts, solver) };
+function progressOf(engine: Engine, solver?: string): Omit<SolverStatus, 'waitTime' | 'runTime'> {
+  const counts = { ...countTasks(engine.dispatcher, solver), ...engine.streams.resumed(solver) };
+  return { ...counts, total: expectedTotal(engine, counts, solver) };
 }
 
 /** Returns the number of tasks so far plus those still to come, or undefined if the size of an open scheduler is unknown. */
 function expectedTotal(
-  { dispatcher, streams }: Pick<PoolParts, 'dispatcher' | 'streams'>,
+  { dispatcher, streams }: Engine,
   { pulled, enqueued, skipped }: Pick<PoolStatus, 'pulled' | 'enqueued' | 'skipped'>,
   solver: string | undefined,
 ): number | undefined {
@@ -104,15 +159,12 @@ function expectedTotal(
 }
 
 /** Returns the status of each named solver that has been used. */
-export function solverStatuses(
-  parts: Pick<PoolParts, 'dispatcher' | 'streams' | 'checkSolver'>,
-  durations: TaskDurations,
-): Pick<PoolStatus, 'solvers'> {
-  const { dispatcher, checkSolver } = parts;
+function solverStatuses(engine: Engine, durations: TaskDurations): Pick<PoolStatus, 'solvers'> {
+  const { dispatcher, solvers } = engine;
   const entries = [...dispatcher.closedCounters.keys()]
     // A name may have been used before it was known to be wrong.
-    .filter((name): name is string => name !== undefined && !checkSolver(name))
-    .map((name) => [name, { ...progressOf(parts, name), ...durations.of(name).read() }]);
+    .filter((name): name is string => name !== undefined && !solvers.check(name))
+    .map((name) => [name, { ...progressOf(engine, name), ...durations.of(name).read() }]);
   return entries.length > 0 ? { solvers: Object.fromEntries(entries) } : {};
 }
 

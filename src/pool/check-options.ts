@@ -1,12 +1,11 @@
 // Checks the options of each public function against the rules in `schema.ts`, and applies their defaults.
 
 import { DEVELOPMENT } from '#development';
-import { closestName } from '#platform';
 import { SERVER } from '#server';
-import { describeValue, OptionError } from '../errors.js';
+import { OptionError } from '../errors.js';
 import { bareObject } from '../interop.js';
 import { optionHint } from '../options/hints.js';
-import { checkAll, invalidOption, oneOf, optional, type Rule, type Rules } from '../options/rules.js';
+import { checkAll, oneOf, optional, type Rule, type Rules } from '../options/rules.js';
 import type { Scheduler } from '../options/scheduler-types.js';
 import {
   type CheckedPoolOptions,
@@ -141,28 +140,6 @@ export function adaptToWorker<O extends Pick<Adapters, 'spread'>>(
   worker.checkOptions(value);
   worker.checkOptions({ spreadArgs: checked.spread });
   return { ...checked, size: { min: 1, max: 1 }, concurrencyPerWorker: 1, maxConcurrency: value.concurrencyPerWorker };
-}
-
-/**
- * Returns why a worker cannot solve tasks with this solver name, or undefined if it can.
- *
- * @param names - the names of the worker's solvers. It is empty if there is only a default solver; alongside named
- *   solvers, the default one is listed as `''`.
- */
-export function solverNameError(solver: string | undefined, names: readonly string[]): OptionError | undefined {
-  if (names.includes(solver ?? '') || (solver === undefined && names.length === 0)) return undefined;
-  if (names.length === 0)
-    return invalidOption('solver', solver, 'omitted, because the worker does not call exposeSolvers');
-  const all = names.filter(Boolean).join(', ');
-  if (solver === undefined)
-    return new OptionError(
-      'solver',
-      solver,
-      `solver is missing: pass one of ${all} to pool.solver(), namedSolver() or --solver`,
-    );
-  const near = closestName(solver, names);
-  const suggestion = near === undefined ? '' : `; did you mean "${near}"?`;
-  return new OptionError('solver', solver, `solver must be one of ${all}: got ${describeValue(solver)}${suggestion}`);
 }
 
 /**

@@ -5,96 +5,77 @@ import { captureContext } from '#platform';
 import { createDownstream, type Downstream } from '../backpressure/downstream.js';
 import { Outlet } from '../backpressure/outlet.js';
 import { type Ending, PausableObservable, ResultIterator } from '../operators/pausable-observable.js';
-import type { CheckedPoolOptions, TaskDefaults } from '../options/schema.js';
-import type { PoolEngine } from '../pool/engine.js';
+import type { TaskDefaults } from '../options/schema.js';
 import type { Consumer } from '../results/sink.js';
+import type { CheckedWorker } from '../workers/check-worker.js';
+import type { ActiveStreams } from './active-streams.js';
 import type { StreamOptions } from './middleware.js';
 import { rejectStream } from './rejected-stream.js';
-import { type Destination, Stream } from './stream.js';
+import { Stream } from './stream.js';
 import { defineStream, type StreamDefinition } from './stream-definition.js';
+import type { Destination, StreamEngine } from './stream-output.js';
 
-const streamsByPool = /* @__PURE__ */ new WeakMap<PoolEngine, ResultStreams>();
-
-/** Returns the streams of a `Pool`. They are not a field of it, so a page that only makes calls does without them. */
-export function streamsOf({ core, streamOptions }: StreamOwner): ResultStreams {
-  const streams = streamsByPool.get(core) ?? new ResultStreams(core, streamOptions);
-  streamsByPool.set(core, streams);
-  return streams;
+/** The engine of a pool from `createPool`. */
+interface SharedEngine extends StreamEngine {
+  readonly worker: CheckedWorker;
+  readonly streams: ActiveStreams;
+  readonly shutdown: { rejection(): Ending };
 }
 
-interface StreamOwner {
-  readonly core: PoolEngine;
-  readonly streamOptions: StreamPoolOptions;
+const downstreams = /* @__PURE__ */ new WeakMap<SharedEngine, Downstream>();
+
+/** Returns the stages that follow a pool. They are not a field of it, so a page that only makes calls does without them. */
+export function downstreamOf(engine: SharedEngine): Downstream {
+  const downstream = downstreams.get(engine) ?? createDownstream();
+  downstreams.set(engine, downstream);
+  return downstream;
 }
 
-/** The results of `solveWith` on a pool from `createPool`. Each subscription or iteration is one `Stream`. */
-export class ResultStreams {
-  readonly downstream: Downstream = createDownstream();
-  private readonly pool: PoolEngine;
-  private readonly poolOptions: StreamPoolOptions;
-
-  constructor(pool: PoolEngine, poolOptions: StreamPoolOptions) {
-    this.pool = pool;
-    this.poolOptions = poolOptions;
-  }
-
-  /** Returns an Observable that a graceful shutdown completes. */
-  observable<V>(scheduler: unknown, options: StreamOptions): PausableObservable<V> {
-    const definition = this.define(scheduler, options);
-    const results$ = new PausableObservable<V>(scheduler, (subscriber) => this.subscribe(definition, subscriber));
-    results$[Symbol.asyncIterator] = () => this.iterator(definition);
-    return results$;
-  }
-
-  /** A loop that follows directly reads the result buffer, which outlives the pool, so it may await `close()`. */
-  private iterator<V>(definition: StreamDefinition): AsyncIterableIterator<V> {
-    return new ResultIterator<V>(
-      (consumer, ended) =>
-        this.open(definition, {
-          expects: 'pulled values',
-          consumer,
-          inContext: captureContext(),
-          ended,
-        }),
-      this.pool.parts.slicer,
-    );
-  }
-
-  private define(scheduler: unknown, options: StreamOptions): StreamDefinition {
-    const { worker } = this.poolOptions;
-    if (worker.kind === 'external') worker.checkOptions(options);
-    return defineStream(scheduler, withDefaults(options, this.poolOptions.taskDefaults), this.poolOptions);
-  }
-
-  private subscribe(definition: StreamDefinition, subscriber: Subscriber<unknown>): TeardownLogic {
-    const rejection = this.pool.shutdown.rejection();
-    if (rejection) return rejectStream(definition, rejection.error).subscribe(subscriber);
-    const { parts } = this.pool;
-    const inContext = captureContext();
-    let hasEnded = false;
-    const ended = (ending: Ending): void => {
-      hasEnded = true;
-      const notify = () => (ending ? subscriber.error(ending.error) : subscriber.complete());
-      this.downstream.follow([subscriber], () => inContext(notify));
-    };
-    const consumer = new PausableSubscriber(subscriber);
-    const stream = parts.streams.open(new Stream(definition, { expects: 'values', consumer, inContext, ended }, parts));
-    return () => {
-      if (!hasEnded) stream.abandon(new DOMException('the subscriber unsubscribed', 'AbortError'));
-    };
-  }
-
-  private open(definition: StreamDefinition, destination: Destination): Stream | undefined {
-    const { parts, shutdown } = this.pool;
-    const rejection = shutdown.rejection();
-    if (!rejection) return parts.streams.open(new Stream(definition, destination, parts));
-    destination.ended(rejection);
-    return undefined;
-  }
+/** Returns the results of `solveWith(pool)`. Each subscription or iteration is one `Stream`. */
+export function streamResults<V>(
+  engine: SharedEngine,
+  scheduler: unknown,
+  options: StreamOptions,
+): PausableObservable<V> {
+  const { worker } = engine;
+  const { taskDefaults, serializer, queueCapacity } = engine.options;
+  if (worker.kind === 'external') worker.checkOptions(options);
+  const definition = defineStream(scheduler, withDefaults(options, taskDefaults), {
+    worker,
+    serializer,
+    queueCapacity,
+  });
+  const results$ = new PausableObservable<V>(scheduler, (subscriber) => subscribe(engine, definition, subscriber));
+  results$[Symbol.asyncIterator] = () => iterate(engine, definition);
+  return results$;
 }
 
-export type StreamPoolOptions = StreamDefinition['poolOptions'] &
-  Pick<CheckedPoolOptions, 'stopTimeout' | 'taskDefaults'>;
+function subscribe(engine: SharedEngine, definition: StreamDefinition, subscriber: Subscriber<unknown>): TeardownLogic {
+  const rejection = engine.shutdown.rejection();
+  if (rejection) return rejectStream(definition, rejection.error).subscribe(subscriber);
+  const inContext = captureContext();
+  let hasEnded = false;
+  const ended = (ending: Ending): void => {
+    hasEnded = true;
+    const notify = () => (ending ? subscriber.error(ending.error) : subscriber.complete());
+    downstreamOf(engine).follow([subscriber], () => inContext(notify));
+  };
+  const consumer = new PausableSubscriber(subscriber);
+  const stream = engine.streams.open(new Stream(definition, { expects: 'values', consumer, inContext, ended }, engine));
+  return () => {
+    if (!hasEnded) stream.abandon(new DOMException('the subscriber unsubscribed', 'AbortError'));
+  };
+}
+
+/** A loop that follows directly reads the result buffer, which outlives the pool, so it may await `close()`. */
+function iterate<V>(engine: SharedEngine, definition: StreamDefinition): AsyncIterableIterator<V> {
+  return new ResultIterator<V>((consumer, ended) => {
+    const rejection = engine.shutdown.rejection();
+    if (rejection) return void ended(rejection);
+    const destination: Destination = { expects: 'pulled values', consumer, inContext: captureContext(), ended };
+    return engine.streams.open(new Stream(definition, destination, engine));
+  }, engine.slicer);
+}
 
 class PausableSubscriber implements Consumer<unknown> {
   readonly outlet = new Outlet();

@@ -14,16 +14,15 @@ describe('status$', () => {
     const clock = new VirtualTimeScheduler();
     const changed$ = new Subject<void>();
     let status: PoolStatus = { ...INITIAL_STATUS, phase: 'running' };
-    const core = {
+    const shutdown = {
       get phase(): Phase {
         return status.phase;
       },
-      changed$,
-      measuring$: NEVER,
-      status: () => status,
+      state: { step: 'open' },
     };
+    const engine = { shutdown, changed$, monitor: { measuring$: NEVER, status: () => status } };
     const notified: [number, Phase, number][] = [];
-    const subscription = statusStream(core, clock).subscribe(({ phase, cancelled }) =>
+    const subscription = statusStream(engine, clock).subscribe(({ phase, cancelled }) =>
       notified.push([clock.frame, phase, cancelled]),
     );
     return {

@@ -138,15 +138,15 @@ it.each(['early', 'late'])('completes only after a subscriber that came %s has s
 
 it('does not close while a member of the quorum has not stopped', async () => {
   const pool = open({ size: 1 });
-  const { members, changed } = pool.core.parts;
+  const { members, shutdown } = pool.engine;
   const member$ = new StateSubject<MemberState>('stopping');
   members.add('scheduler', 99, member$);
   const closing = closed(pool);
   await until(pool.quorum$, (quorum) =>
     quorum.members.every(({ kind, state }) => kind !== 'worker' || state === 'stopped'),
   );
-  expect(pool.core.hasStopped).toBe(false);
+  expect(shutdown.state.step === 'stopped').toBe(false);
   member$.next('stopped');
-  changed();
+  pool.engine.changed();
   await closing;
 });

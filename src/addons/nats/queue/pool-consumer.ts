@@ -1,0 +1,49 @@
+// What a queue needs to know of a pool to share its tasks fairly with consumers in other processes.
+
+import type { Stage } from '../../../scheduler/types.js';
+import { StreamInput } from '../../pool-api.js';
+
+/** The stream of a pool that reads a queue. If another stage reads it, all numbers are zero. */
+export class PoolConsumer {
+  private readonly stream: StreamInput['stream'] | undefined;
+
+  constructor(stage: Stage | undefined) {
+    this.stream = stage instanceof StreamInput ? stage.stream : undefined;
+  }
+
+  /** Number of worker slots minus the tasks that are running or ready. Negative if tasks are waiting for a worker. */
+  get freeSlots(): number {
+    const { stream, tasks } = this;
+    return stream && tasks ? stream.engine.dispatcher.slots - tasks.inFlight - tasks.queue.ready : 0;
+  }
+
+  /** Number of results that wait because their consumer is busy. */
+  get backlog(): number {
+    const { stream, tasks } = this;
+    if (!stream || !tasks) return 0;
+    const { processResult, processConcurrency } = stream.definition.options;
+    return Math.max(0, tasks.unconsumed - (tasks.order?.blocked ?? 0) - (processResult ? processConcurrency : 0));
+  }
+
+  /** Whether the outcome of at least one task was taken. */
+  get hasOutcomesTaken(): boolean {
+    const { tasks } = this;
+    return (
+      tasks !== undefined && tasks.counters.done + tasks.counters.failed > tasks.unconsumed + tasks.pendingOutcomes
+    );
+  }
+
+  /** Whether the `signal` of the stream was aborted. */
+  get isAborted(): boolean {
+    return this.stream?.definition.options.signal?.aborted === true;
+  }
+
+  /** Returns the tasks that wait for a worker to the source's `broker`, if it has one. */
+  returnQueued(): void {
+    this.stream?.engine.dispatcher.returnQueued(this.stream.id);
+  }
+
+  private get tasks() {
+    return this.stream?.engine.dispatcher.streams.get(this.stream.id);
+  }
+}

@@ -1,0 +1,159 @@
+// The output of a stream: the way of its results to the consumer, and the error with which it ends.
+
+import { firstValueFrom, type SchedulerLike } from 'rxjs';
+import type { Outlet } from '../backpressure/outlet.js';
+import type { Dispatcher } from '../dispatch/dispatcher.js';
+import { asSourceError } from '../errors.js';
+import type { Ending } from '../operators/pausable-observable.js';
+import type { CheckedPoolOptions } from '../options/schema.js';
+import type { TimeSlicer } from '../platform/types.js';
+import type { Members } from '../quorum/quorum.js';
+import { createSink } from '../results/create-sink.js';
+import type { InContext, ResultConsumer, ResultSink, SinkEvents, TicketRelay } from '../results/sink.js';
+import { type LeavingLoop, leavingLoop } from '../scheduler/leaving-loop.js';
+import type { StreamId } from '../task.js';
+import type { MakeSink, MiddlewareSession } from './middleware.js';
+import type { SolverNames } from './solver-names.js';
+import type { StreamDefinition } from './stream-definition.js';
+import type { StreamPhase } from './stream-phase.js';
+
+/** Delivers the outcomes of a stream, and decides how it ends. */
+export class StreamOutput implements SinkEvents {
+  readonly outlet: Outlet | undefined;
+  readonly sink: ResultSink;
+  tickets: TicketRelay | undefined = undefined;
+  error: StreamError | undefined;
+  /** Set once the consumer has left. Only a loop still takes an error of the scheduler's cleanup. */
+  private left: { readonly loop: LeavingLoop | undefined } | undefined;
+  private readonly stream: StreamContext;
+
+  constructor(stream: StreamContext) {
+    const { definition, destination, session, engine } = stream;
+    this.stream = stream;
+    this.outlet = destination.expects === 'pulled values' ? undefined : destination.consumer.outlet;
+    const make: MakeSink = (target, options, events) =>
+      createSink(
+        target,
+        { ...options, maxWaitingResults: definition.maxWaitingResults },
+        destination.inContext,
+        events,
+        engine.slicer,
+      );
+    this.sink = session?.sink(make, destination, this) ?? make(destination, definition.options, this);
+  }
+
+  get isDelivered(): boolean {
+    const phase = this.stream.phase$.value;
+    return phase === 'releasing' || phase === 'ended';
+  }
+
+  /** The error, if it has cancelled the tasks. */
+  get cancellation(): StreamError | undefined {
+    return this.error?.after === 'all tasks' ? undefined : this.error;
+  }
+
+  get isActive(): boolean {
+    return !this.isDelivered && !this.cancellation;
+  }
+
+  /**
+   * Ends the stream with an error. The first error that cancels the tasks is final, with one exception below.
+   *
+   * @param after - what is still delivered: see `StreamError`. `nothing` is a cancellation that discards all results.
+   */
+  end(error: unknown, after: StreamError['after'] | 'nothing' = 'cancellation'): void {
+    const awaitsResults = this.error?.after === 'earlier results';
+    if (after === 'nothing') {
+      // An error in processing one of the earlier results comes before the error that waits for them.
+      if (awaitsResults) this.error = { error, after: 'cancellation' };
+      this.mute(error);
+    } else if (after === 'earlier results' && !awaitsResults) {
+      if (this.isActive) this.sink.mute(error, true);
+      else this.mute(error);
+    }
+    if (!this.isActive) return;
+    this.error = { error, after: after === 'nothing' ? 'cancellation' : after };
+    if (after !== 'all tasks') this.stream.cancelTasks(error);
+  }
+
+  /** Tells downstream stages that the coming error is a cancellation, after which they must not finish their work. */
+  markAborted(reason: unknown): void {
+    if (this.outlet && !this.isDelivered) this.outlet.cancellation ??= { reason };
+  }
+
+  /** The consumer has left: nothing more is delivered to it. */
+  leave(reason: unknown): void {
+    const loop = leavingLoop();
+    this.left ??= { loop };
+    loop?.releases.push(firstValueFrom(this.stream.phase$.entered('ended')));
+    this.mute(reason);
+  }
+
+  /** Discards further results. */
+  mute(reason: unknown): void {
+    const { cancellation } = this;
+    if (cancellation) cancellation.after = 'cancellation';
+    this.sink.mute(cancellation ? cancellation.error : reason);
+  }
+
+  /** See `SourceOwner.releaseFailed`. */
+  releaseFailed(error: unknown): boolean {
+    if (this.stream.phase$.value === 'ended') return false;
+    if (this.left) return this.left.loop?.fail(error) ?? false;
+    // As in `for await`, an earlier error hides this one.
+    this.error ??= { error: asSourceError(error), after: 'all tasks' };
+    return true;
+  }
+
+  consumed(count: number): void {
+    this.stream.engine.dispatcher.consumed(this.stream.id, count);
+  }
+
+  waiting(count: number): void {
+    this.stream.engine.dispatcher.outcomesPending(this.stream.id, count);
+  }
+}
+
+/** Where the results of a stream go. */
+export type Destination = ResultConsumer & {
+  /** The async context in which the scheduler, the options and the consumer are called. */
+  readonly inContext: InContext;
+  /** Present if the pool exists only for this stream. It is called, perhaps repeatedly, once no more tasks will come. */
+  readonly onInputEnd?: () => void;
+  /** Called once, after the last result. */
+  ended(ending: Ending): void;
+};
+
+/** What a stream uses of the `PoolEngine`. */
+export interface StreamEngine {
+  readonly options: CheckedPoolOptions;
+  readonly clock: SchedulerLike;
+  readonly dispatcher: Dispatcher;
+  readonly streams: { newId(): StreamId; remove(id: StreamId): void };
+  readonly slicer: TimeSlicer | undefined;
+  readonly members: Members;
+  readonly solvers: SolverNames;
+  changed(): void;
+}
+
+/** A stream, as its input and its output see it. */
+export interface StreamContext {
+  readonly id: StreamId;
+  readonly definition: StreamDefinition;
+  readonly destination: Destination;
+  readonly engine: StreamEngine;
+  readonly session: MiddlewareSession | undefined;
+  readonly phase$: StreamPhase;
+  cancelTasks(reason: unknown): void;
+}
+
+/**
+ * The error with which a stream will end, and what is still delivered before it:
+ * - `all tasks`: the scheduler has thrown, and the tasks that it gave before remain valid.
+ * - `earlier results`: a task has failed. The other tasks are cancelled.
+ * - `cancellation`: all tasks are cancelled, and no other error can replace this one.
+ */
+interface StreamError {
+  readonly error: unknown;
+  after: 'all tasks' | 'earlier results' | 'cancellation';
+}
