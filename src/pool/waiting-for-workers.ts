@@ -1,6 +1,3 @@
-// The waits for workers: `waitUntilReady`, `recycleWorkers`, and tasks during an outage.
-
-import type { SchedulerLike } from 'rxjs';
 import {
   distinctUntilChanged,
   EMPTY,
@@ -10,7 +7,6 @@ import {
   interval,
   map,
   merge,
-  type Observable,
   of,
   Subject,
   startWith,
@@ -18,15 +14,11 @@ import {
   take,
   tap,
 } from 'rxjs';
-import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { isWorkerFileNotFound, SpawnError } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
-import type { ActiveStreams } from '../streams/active-streams.js';
 import type { Outage } from '../workers/circuit-breaker.js';
 import type { Loss } from '../workers/link.js';
-import type { Supervisor } from '../workers/supervisor.js';
-import type { Calls } from './calls.js';
-import type { Shutdown } from './shutdown.js';
+import type { Engine, Shutdown } from './shutdown.js';
 
 export const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
   new SpawnError(isWorkerFileNotFound(cause) ? cause.message : `no worker could be started: the last one ${reason}`, {
@@ -48,16 +40,7 @@ export class WaitingForWorkers {
   private readonly timedOut$ = new Subject<Ending>();
   /** Number of pending calls of `recycleWorkers`. */
   private recyclings = 0;
-  private readonly engine: {
-    readonly clock: SchedulerLike;
-    readonly workers: Supervisor;
-    readonly dispatcher: Dispatcher;
-    readonly streams: ActiveStreams;
-    readonly calls: Calls;
-    readonly shutdown: Shutdown;
-    readonly changed$: Observable<void>;
-    changed(): void;
-  };
+  private readonly engine: Engine & { readonly shutdown: Shutdown };
 
   constructor(engine: WaitingForWorkers['engine']) {
     this.engine = engine;

@@ -7,26 +7,23 @@ export const CLOSED: EarlyEnd = { description: 'the pool was closed' };
 
 export const DRAIN_CALLED: EarlyEnd = { description: 'drain() was called', isWanted: true };
 
-/** Adds to a shutdown request the error with which waiting tasks are cancelled. */
-export const withCause = ({
-  description,
-}: Pick<EarlyEnd, 'description'>): Required<Pick<EarlyEnd, 'description' | 'cause'>> => ({
+/** Returns a shutdown request that cancels the waiting tasks. */
+export const cancelling = ({ description }: EarlyEnd): EarlyEnd & { readonly cause: Error } => ({
   description,
   cause: new PoolClosedError(`${description} before this task started`),
+  cancelsWaiting: true,
 });
 
-/** The progress of an interrupted stream, and the work that it left unfinished. */
-export interface Shortfall {
-  readonly counts: StreamCounts;
-  /** Whether the scheduler has ended. */
-  readonly isAtEnd: boolean;
-  readonly cancelledTasks: readonly unknown[];
-}
-
-/** Returns the error of a stream that was ended early, or undefined if the stream is complete. */
+/**
+ * Returns the error of a stream that was ended early, or undefined if the stream is complete.
+ *
+ * @param isAtEnd - whether the scheduler has ended
+ */
 export function incompleteError(
   { description, cause }: EarlyEnd,
-  { counts, isAtEnd, cancelledTasks }: Shortfall,
+  counts: StreamCounts,
+  isAtEnd: boolean,
+  cancelledTasks: readonly unknown[],
 ): PoolClosedError | undefined {
   const { pulled, enqueued, done, failed, cancelled } = counts;
   if (isAtEnd && cancelled === 0) return undefined;
@@ -36,11 +33,7 @@ export function incompleteError(
   const of = `${formatTasks(pulled)} pulled${enqueued > 0 ? ` and ${formatTasks(enqueued)} enqueued` : ''}`;
   return new PoolClosedError(
     `${description} ${before}: of ${of}, ${formatCount(done)} done, ${formatCount(failed)} failed, ${formatCount(cancelled)} cancelled`,
-    {
-      counts,
-      cancelledTasks,
-      ...(cause && { cause }),
-    },
+    { counts, cancelledTasks, ...(cause && { cause }) },
   );
 }
 

@@ -154,12 +154,9 @@ export class StreamInput implements Stage, StageIntake, Supplier {
 
   /** Returns the error that reports what a graceful shutdown has left undone, if anything. */
   interruptionError(): PoolClosedError | undefined {
-    const { interruption, finalCounts: counts, isComplete: isAtEnd } = this;
-    return (
-      interruption &&
-      counts &&
-      incompleteError(interruption.request, { counts, isAtEnd, cancelledTasks: interruption.unsolved })
-    );
+    const { interruption, finalCounts } = this;
+    if (!interruption || !finalCounts) return undefined;
+    return incompleteError(interruption.request, finalCounts, this.isComplete, interruption.unsolved);
   }
 
   /** Number of values of the scheduler that never became tasks. */
