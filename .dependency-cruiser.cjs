@@ -1,33 +1,40 @@
 // Import rules for src, checked by `npm run arch`. docs/architecture.md explains them.
 
 /**
- * The folders from which each folder of the core may import code. Types may come from any folder.
+ * The folders from which each folder of the core may import code and types.
  * A row names only rows below it, so the folders form no cycle.
  */
 // biome-ignore format: a table
-const CODE_IMPORTS = {
-  pool:         ['scheduler', 'dispatch', 'results', 'backpressure', 'workers', 'quorum', 'options', 'platform', 'threads-js', 'protocol'],
-  scheduler:    ['backpressure', 'workers', 'options', 'platform', 'protocol'],
-  dispatch:     ['options', 'platform', 'protocol'],
+const IMPORTS = {
+  pool:         ['monitoring', 'streams', 'operators', 'dispatch', 'scheduler', 'results', 'workers', 'backpressure', 'quorum', 'options', 'platform', 'threads-js', 'protocol'],
+  monitoring:   ['streams', 'dispatch', 'scheduler', 'workers', 'quorum', 'platform'],
+  streams:      ['operators', 'dispatch', 'scheduler', 'results', 'workers', 'backpressure', 'quorum', 'options', 'platform', 'protocol'],
+  operators:    ['scheduler', 'results', 'backpressure', 'options', 'platform', 'protocol'],
+  dispatch:     ['scheduler', 'results', 'workers', 'options', 'platform', 'threads-js', 'protocol'],
+  scheduler:    ['results', 'workers', 'backpressure', 'quorum', 'options', 'platform', 'protocol'],
   results:      ['backpressure', 'platform', 'protocol'],
-  workers:      ['solver', 'platform', 'threads-js', 'protocol'],
-  solver:       ['backpressure', 'platform', 'protocol'],
+  workers:      ['solver', 'quorum', 'options', 'platform', 'threads-js', 'protocol'],
+  solver:       ['backpressure', 'options', 'platform', 'protocol'],
   backpressure: ['platform', 'protocol'],
   quorum:       [],
   options:      ['platform', 'protocol'],
+  process:      ['loader', 'platform', 'protocol'],
+  loader:       ['platform', 'threads-js', 'protocol'],
   platform:     ['threads-js', 'protocol'],
   'threads-js': ['protocol'],
   protocol:     [],
 };
 
 /** The folders from which add-ons may import code directly. The rest of the core is behind `ADDON_API`. */
-const OPEN_TO_ADDONS = ['options', 'platform', 'protocol'];
+const OPEN_TO_ADDONS = ['options', 'loader', 'platform', 'protocol'];
 const ADDON_API = '^src/addons/(pool-api|cli-and-testing-api)\\.ts$';
 
 /** Modules that every folder may use, and that use no folder themselves. Those in `platform` are the flags of a build. */
 const SHARED =
-  '^src/(collections|errors|interop|state-subject|task|timers|platform/(development|production|server|page))\\.ts$';
+  '^src/(collections|errors|interop|observer|state-subject|task|timers|platform/(development|production|server|page))\\.ts$';
 const ENTRY_POINTS = '^src/(|solver/|addons/[^/]+/)index\\.ts$';
+/** The file behind `#platform` in Node. Like an entry point, it assembles folders that lie above its own. */
+const NODE_PLATFORM = '^src/platform/node/main\\.ts$';
 
 const pathOf = (folder) => (folder === 'pool' ? '^src/(pool/|topology\\.ts$)' : `^src/${folder}/`);
 const folders = (...names) => names.map(pathOf);
@@ -54,10 +61,19 @@ module.exports = {
     }),
 
     // The core.
-    forbid('unlisted-folder', outside(SHARED, ENTRY_POINTS, folders('addons', ...Object.keys(CODE_IMPORTS))), {}),
-    forbid('shared-imports', { path: SHARED }, code(outside(SHARED))),
-    ...Object.entries(CODE_IMPORTS).map(([name, allowed]) =>
-      forbid(`${name}-imports`, { path: pathOf(name) }, code(outside(SHARED, folders(name, ...allowed)))),
+    forbid('unlisted-folder', outside(SHARED, ENTRY_POINTS, folders('addons', ...Object.keys(IMPORTS))), {}),
+    forbid('shared-imports', { path: SHARED }, outside(SHARED)),
+    ...Object.entries(IMPORTS).map(([name, allowed]) =>
+      forbid(
+        `${name}-imports`,
+        { path: pathOf(name), pathNot: NODE_PLATFORM },
+        outside(SHARED, folders(name, ...allowed)),
+      ),
+    ),
+    forbid(
+      'node-platform-imports',
+      { path: NODE_PLATFORM },
+      outside(SHARED, folders('options', 'process', 'loader', 'platform')),
     ),
     // These two run a solver on the main thread.
     forbid(
@@ -94,7 +110,7 @@ module.exports = {
     forbid(
       'no-node-builtins',
       outside(
-        folders('platform/node', 'addons/(cli|journal|nats|plugin|report|terminal)'),
+        folders('platform/node', 'loader', 'process', 'addons/(cli|journal|nats|plugin|report|terminal)'),
         '^src/addons/require-package\\.ts$',
       ),
       { dependencyTypes: ['core'] },
