@@ -2,10 +2,10 @@ import { inlineWorker } from 'rearguard/testing';
 import { BehaviorSubject, NEVER, take, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { OptionError } from '../../src/errors.js';
-import { drainOn } from '../../src/platform/node/signals.js';
 import type { Signals } from '../../src/platform/types.js';
 import { createPool } from '../../src/pool/create-pool.js';
 import { drainOnSignals } from '../../src/pool/drain-on-signals.js';
+import { drainOn } from '../../src/pool/signal-handler.js';
 import { workerPool } from '../../src/pool/worker-pool.js';
 
 const NUMBERS: Record<string, number> = { SIGINT: 2, SIGTERM: 15, SIGHUP: 1 };

@@ -1,0 +1,148 @@
+// What a signal does to a pool: it drains the pool, and turns the failures that it has caused into cancellations.
+
+import { asyncScheduler, type Observable, type SchedulerLike, type Subscription } from 'rxjs';
+import { PoolClosedError } from '../errors.js';
+import type { Observer } from '../observer.js';
+import type { Signals } from '../platform/types.js';
+import { clearImmediate, clearTimeout, setImmediate, setTimeout } from '../timers.js';
+
+/** A pool that can be drained and terminated. */
+export interface Drainable {
+  readonly isActive$: Observable<boolean>;
+  observe?(observer: Observer): () => void;
+  /** Returns the number of finished results that wait for their consumer. The timeout restarts while it changes. */
+  readonly unsaved?: (() => number) | undefined;
+  drain(signal: string): void;
+  /** @param immediately - whether to end the workers without time for `teardown` */
+  terminate(reason: DOMException, immediately: boolean): void;
+}
+
+/** The signals that drain a pool, and the timeout in ms. */
+export interface DrainOn {
+  readonly timeout: number;
+  readonly signals: readonly string[];
+}
+
+/**
+ * Time in which a repeated signal is ignored. One Ctrl-C may arrive twice: from the terminal, and from `npm`, which
+ * forwards it.
+ */
+const DUPLICATE_SIGNAL_MS = 100;
+
+/** Shells report the end by a signal as this exit code plus the number of the signal. */
+const SIGNAL_EXIT_BASE = 128;
+
+const NO_SIGNALS_IN_THREAD =
+  'drainOnSignals works only on the main thread, because worker threads receive no signals. Handle the signal there, ' +
+  'and send this thread a message on which it calls close() or drain()';
+
+/**
+ * Drains a pool when the process gets a signal. It listens while the pool is running. Returns a function that removes
+ * the listeners.
+ *
+ * @param source - undefined if the platform has no signals; then nothing happens
+ * @throws Error: this is a worker thread.
+ */
+export function drainOn(
+  pool: Drainable,
+  { timeout, signals }: DrainOn,
+  source: Signals | undefined,
+  clock: SchedulerLike = asyncScheduler,
+): () => void {
+  if (!source) return () => undefined;
+  if (source.isInThread) throw new Error(NO_SIGNALS_IN_THREAD);
+  let removeListeners: (() => void)[] = [];
+  let failures: DeferredFailures | undefined;
+  let deadline: Subscription | undefined;
+  let first: { readonly signal: string; readonly at: number } | undefined;
+
+  const terminate = (reason: string, immediately = false): void =>
+    pool.terminate(new DOMException(reason, 'AbortError'), immediately);
+  const startDeadline = (signal: string): void => {
+    const before = pool.unsaved?.();
+    deadline = clock.schedule(() => {
+      if (before && pool.unsaved?.() !== before) startDeadline(signal);
+      else terminate(`the pool was not drained within ${timeout} ms of ${signal}`);
+    }, timeout);
+  };
+  const onSignal = (signal: string): void => {
+    if (first) {
+      if (signal === first.signal && clock.now() - first.at < DUPLICATE_SIGNAL_MS) return;
+      return terminate(`${signal} was received while the pool was draining because of ${first.signal}`, true);
+    }
+    first = { signal, at: clock.now() };
+    source.exitCode(SIGNAL_EXIT_BASE + (source.number(signal) ?? 0));
+    startDeadline(signal);
+    pool.drain(signal);
+    failures?.end(signal);
+  };
+  const listen = (): void => {
+    removeListeners = [...new Set(signals)].map((signal) => source.listen(signal, () => onSignal(signal)));
+    failures = new DeferredFailures();
+    if (pool.observe) removeListeners.push(pool.observe(failures));
+  };
+  const reset = (): void => {
+    for (const stop of removeListeners.splice(0)) stop();
+    deadline?.unsubscribe();
+    first = undefined;
+    failures?.end();
+  };
+
+  const watch = pool.isActive$.subscribe((isActive) => (isActive ? listen() : reset()));
+  return () => {
+    watch.unsubscribe();
+    reset();
+  };
+}
+
+/**
+ * A signal to a process group reaches all members at once, but a worker may see its subprocess die before this thread
+ * sees the signal.
+ */
+const GROUP_MS = 10;
+/** A service manager or a script signals one process after the other. */
+const SEQUENTIAL_SIGNAL_MS = 1_000;
+
+/** Delays each failure until it is known whether a shutdown signal caused it. If so, the task is cancelled instead. */
+class DeferredFailures implements Observer {
+  private readonly waiting = new Set<() => void>();
+  private signal: string | undefined;
+
+  readonly deferFailure = (error: Error, end: (reason?: Error) => void): void => {
+    let turn: NodeJS.Immediate | undefined;
+    const decide = (): void => {
+      clearTimeout(timer);
+      clearImmediate(turn);
+      this.waiting.delete(decide);
+      const { signal } = this;
+      end(
+        signal
+          ? new PoolClosedError(`${signal} was received while this task was running`, { cause: error })
+          : undefined,
+      );
+    };
+    // Node looks for signals after the timers and before the immediates.
+    const timer = setTimeout(() => (turn = setImmediate(decide)), namesSignal(error) ? SEQUENTIAL_SIGNAL_MS : GROUP_MS);
+    this.waiting.add(decide);
+    if (this.signal) decide();
+  };
+
+  /** Settles the deferred failures. With a signal, they and all later ones become cancellations. */
+  end(signal?: string): void {
+    this.signal = signal;
+    for (const decide of [...this.waiting]) decide();
+  }
+}
+
+/** The signals that end a job, and the exit codes by which shells report them. */
+const SIGNAL_PATTERN = /\b(SIG(INT|TERM|HUP)|129|130|143)\b/;
+
+/**
+ * Whether the solver's error indicates that a subprocess was signalled, in its `child_process` fields or its message.
+ */
+function namesSignal({ cause }: Error): boolean {
+  const { signal, code, status, exitCode, message = cause } = Object(cause) as Record<string, unknown>;
+  return [signal, code, status, exitCode, message].some(
+    (field) => (typeof field === 'string' || typeof field === 'number') && SIGNAL_PATTERN.test(String(field)),
+  );
+}
