@@ -1,0 +1,172 @@
+import { mapAsync, pullFrom } from 'rearguard';
+import * as rx from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { collect, fakeTimeForEach, settle, stuck } from '../support/pipes.js';
+import { wait } from '../support/virtual-pool.js';
+
+fakeTimeForEach();
+
+const COUNT = 200;
+const ALL = Array.from({ length: COUNT }, (_, n) => n);
+
+describe('mapAsync', () => {
+  const DELAYS = [30, 10, 5, 1];
+  it.each([
+    [{}, [30, 10, 5, 1], 1],
+    [{ concurrency: 2 }, [10, 5, 1, 30], 2],
+    [{ concurrency: 2, ordered: true }, [30, 10, 5, 1], 2],
+  ])('with %j', async (options, expected, most) => {
+    const running = { now: 0, most: 0 };
+    const call = async (ms: number) => {
+      running.most = Math.max(running.most, ++running.now);
+      await wait(ms);
+      running.now--;
+      return ms;
+    };
+    const run = collect(rx.from(DELAYS).pipe(mapAsync(call, options)));
+    await settle();
+    expect([run.values, run.ending, running.most]).toEqual([expected, 'complete', most]);
+  });
+
+  it('accepts a plain value, treats an array as one result, and flattens an Observable', async () => {
+    const returned = ['a', ['b', 'c'], rx.of('d', 'e').pipe(rx.delay(9)), rx.EMPTY, rx.of('f')];
+    const run = collect(rx.from(returned).pipe(mapAsync((each) => each, { concurrency: 5, ordered: true })));
+    await settle();
+    expect([run.values, run.ending]).toEqual([['a', ['b', 'c'], 'd', 'e', 'f'], 'complete']);
+  });
+
+  it('gives an aborted signal to a call that first reads it after the unsubscription', async () => {
+    const seen: boolean[] = [];
+    const subscription = rx
+      .of(1)
+      .pipe(mapAsync((_, context) => wait(10).then(() => seen.push(context.signal.aborted))))
+      .subscribe();
+    subscription.unsubscribe();
+    await settle();
+    expect(seen).toEqual([true]);
+  });
+
+  it('emits the results that waited during a pause in the order in which their calls finished', async () => {
+    const calls$ = rx.of(0, 30, 20, 10).pipe(mapAsync((ms) => wait(ms).then(() => ms), { concurrency: 4 }));
+    const run = collect(calls$.pipe(mapAsync((ms) => wait(100).then(() => ms))));
+    await settle();
+    expect(run.values).toEqual([0, 10, 20, 30]);
+  });
+
+  it('does not overflow the stack with many synchronous calls', () => {
+    const run = collect(
+      rx.range(0, 20_000).pipe(
+        mapAsync((_, { index }) => index, { concurrency: 10_000, ordered: true }),
+        rx.last(),
+      ),
+    );
+    expect(run.values).toEqual([19_999]);
+  });
+
+  it.each<[string, rx.Observable<number>, (n: number) => unknown]>([
+    ['a call throws', rx.of(0, 1, 2), () => JSON.parse('')],
+    ['a call rejects', rx.of(0, 1, 2), () => Promise.reject(new SyntaxError())],
+  ])('errors immediately and aborts the calls in flight if %s', async (_, values$, last) => {
+    const signals: AbortSignal[] = [];
+    const call = (n: number, { signal }: { signal: AbortSignal }) => {
+      signals[n] = signal;
+      return n === 0 ? n : n === 1 ? stuck().pass(n) : last(n);
+    };
+    const run = collect(values$.pipe(mapAsync(call, { concurrency: 2, ordered: true })));
+    await settle();
+    expect(run.ending).toBeInstanceOf(SyntaxError);
+    expect(signals.slice(0, 2).map(({ aborted }) => aborted)).toEqual([false, true]);
+  });
+
+  it('emits the results that came before an error of an operator', async () => {
+    const run = collect(
+      pullFrom(['1', '2', '']).pipe(
+        rx.map((text) => JSON.parse(text)),
+        mapAsync((n) => n),
+      ),
+    );
+    await settle();
+    expect([run.values, run.ending]).toEqual([[1, 2], expect.any(SyntaxError)]);
+  });
+
+  it('processes a synchronous source while it emits, as concatMap does', () => {
+    const failing$ = rx.concat(
+      rx.of(1, 2),
+      rx.throwError(() => 'broken'),
+    );
+    expect(collect(failing$.pipe(mapAsync((n) => rx.of(n))))).toEqual({ values: [1, 2], ending: 'broken' });
+    expect(
+      collect(
+        rx.range(0, 1e9).pipe(
+          mapAsync(() => rx.range(0, 1e9)),
+          rx.take(2),
+        ),
+      ).values,
+    ).toEqual([0, 1]);
+  });
+
+  it('forwards the error of a later call without waiting for earlier calls', async () => {
+    const calls = [
+      rx.NEVER,
+      rx.concat(
+        rx.of(1),
+        rx.throwError(() => 'broken'),
+      ),
+    ];
+    expect(collect(rx.from(calls).pipe(mapAsync((each) => each, { concurrency: 2, ordered: true }))).ending).toBe(
+      'broken',
+    );
+  });
+
+  it('does not let a waiting later call pause the source of the first call', async () => {
+    const shared$ = pullFrom(ALL).pipe(rx.share());
+    const half = (rest: number) => shared$.pipe(rx.filter((n) => n % 2 === rest));
+    const run = collect(rx.of(0, 1).pipe(mapAsync(half, { concurrency: 2, ordered: true })));
+    await settle();
+    expect([run.values.length, run.ending]).toEqual([COUNT, 'complete']);
+  });
+
+  it('starves no call upstream of a slow stage', async () => {
+    async function* letters(letter: string) {
+      for (const _ of ALL) yield letter;
+    }
+    const slow = mapAsync((letter: string) => wait(1).then(() => letter));
+    const run = collect(
+      rx.of('a', 'b').pipe(
+        mapAsync((letter) => pullFrom(ALL).pipe(rx.map(() => letter)), { concurrency: 2 }),
+        slow,
+      ),
+    );
+    const generated = collect(rx.of('c').pipe(mapAsync(letters)));
+    await settle();
+    expect(run.values.slice(0, COUNT).filter((letter) => letter === 'b').length).toBeGreaterThan(COUNT / 4);
+    expect(generated.values).toEqual(ALL.map(() => 'c'));
+  });
+
+  it('starves neither a generator nor the promises of other calls upstream of a slow stage', async () => {
+    async function* letters() {
+      for (const _ of ALL) yield 'generated';
+    }
+    const run = collect(
+      pullFrom(ALL).pipe(
+        mapAsync((_, { index }) => (index === 0 ? letters() : Promise.resolve('promised')), { concurrency: 4 }),
+        mapAsync((word) => wait(1).then(() => word)),
+        rx.take(100),
+      ),
+    );
+    await settle();
+    for (const word of ['generated', 'promised'])
+      expect(run.values.filter((each) => each === word).length).toBeGreaterThan(10);
+  });
+
+  it('does not abort the signal of a finished call', async () => {
+    const signal = await rx.firstValueFrom(rx.of(1).pipe(mapAsync(async (_, { signal }) => signal)));
+    expect(signal.aborted).toBe(false);
+  });
+
+  it('names an invalid argument in its error', () => {
+    expect(() => mapAsync(String, { concurrency: 0 })).toThrow('concurrency must be a positive integer: got 0');
+    expect(() => mapAsync(String, 4 as never)).toThrow('options must be an object: got 4');
+    expect(() => mapAsync(undefined as never)).toThrow('the first argument of mapAsync must be a function');
+  });
+});

@@ -1,0 +1,87 @@
+import { createPool, fromThread, mapAsync, OptionError, pullFrom, solveWith } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { exposeScheduler } from 'rearguard/worker';
+import * as rx from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
+import { collect, counted, fakeTimeForEach, settle, stuck } from '../support/pipes.js';
+
+fakeTimeForEach();
+
+const COUNT = 200;
+const ALL = Array.from({ length: COUNT }, (_, n) => n);
+
+describe('pullFrom', () => {
+  it('stops soon when the rows that pass through an operator turn large', async () => {
+    const bytes = new Uint8Array(2 ** 23);
+    let large = 0;
+    function* rows() {
+      for (let id = 0; id < 100; id++) yield { id };
+      for (;;) yield { id: large++, bytes };
+    }
+    const pool = createPool(
+      inlineWorker((_: unknown) => 0),
+      { size: 1 },
+    );
+    pool.pause();
+    collect(pullFrom(rows).pipe(rx.filter(Boolean), solveWith(pool)));
+    await settle();
+    expect(large).toBeGreaterThan(0);
+    expect(large).toBeLessThan(64);
+    await settle(pool.terminate());
+  });
+
+  it('emits each value before it takes the next, so a source may reuse its buffer', async () => {
+    function* reusing() {
+      for (const cell = [0]; (cell[0] as number) < 5; cell[0] = (cell[0] as number) + 1) yield cell;
+    }
+    const run = collect(pullFrom(reusing).pipe(rx.map(([n]) => n)));
+    await settle();
+    expect(run.values).toEqual([0, 1, 2, 3, 4]);
+  });
+
+  it('forwards an error from its source after the preceding values', async () => {
+    const run = collect(
+      pullFrom(async function* () {
+        yield 1;
+        throw 'broken';
+      }),
+    );
+    await settle();
+    expect([run.values, run.ending]).toEqual([[1], 'broken']);
+  });
+
+  it('lets timers run although its source never ends', async () => {
+    vi.useRealTimers();
+    const endless = pullFrom(counted(Infinity)).pipe(mapAsync(async (n) => n));
+    expect(await rx.lastValueFrom(endless.pipe(rx.takeUntil(rx.timer(20)), rx.count()))).toBeGreaterThan(0);
+  });
+
+  it('applies an overflow policy to an Observable', async () => {
+    const end = stuck<number>();
+    const values$ = new rx.Subject<number>();
+    const run = collect(
+      pullFrom(values$, { overflow: { strategy: 'drop-oldest', limit: 1 } }).pipe(mapAsync(end.pass)),
+    );
+    await settle();
+    for (const n of ALL) values$.next(n);
+    end.release();
+    await settle();
+    expect(run.values).toEqual([0, COUNT - 1]);
+  });
+
+  it('reads a scheduler of fromThread in pages', async () => {
+    const source = counted(1000);
+    const end = stuck<number>();
+    const run = collect(pullFrom(fromThread(exposeScheduler(() => source))).pipe(mapAsync(end.pass)));
+    await settle();
+    expect(source.pulled).toBe(256);
+    end.release();
+    await settle();
+    expect([run.values.length, run.ending, source.released]).toEqual([1000, 'complete', 1]);
+  });
+
+  it('rejects an invalid scheduler', () => {
+    expect(() => pullFrom('letters')).toThrow(OptionError);
+    expect(() => pullFrom([], { limit: 1 } as never)).toThrow('unknown option "limit"');
+  });
+});
