@@ -166,7 +166,7 @@ describe('loading a worker', () => {
 describe('plain modules', () => {
   const plain = fixture('loader/plain-module.mjs');
   const own = fixture('plain.worker.mjs');
-  const RUNTIME = new URL('../../../dist/node/worker.js', import.meta.url);
+  const RUNTIME = new URL('../../dist/node/worker.js', import.meta.url);
   /** A test would time out if it had to wait for these. */
   const POLLING = { stopTimeout: 600_000, gracePeriod: 600_000 };
 
