@@ -40,16 +40,14 @@ const NO_SIGNALS_IN_THREAD =
  * Drains a pool when the process gets a signal. It listens while the pool is running. Returns a function that removes
  * the listeners.
  *
- * @param source - undefined if the platform has no signals; then nothing happens
  * @throws Error: this is a worker thread.
  */
 export function drainOn(
   pool: Drainable,
   { timeout, signals }: DrainOn,
-  source: Signals | undefined,
+  source: Signals,
   clock: SchedulerLike = asyncScheduler,
 ): () => void {
-  if (!source) return () => undefined;
   if (source.isInThread) throw new Error(NO_SIGNALS_IN_THREAD);
   let removeListeners: (() => void)[] = [];
   let failures: DeferredFailures | undefined;
