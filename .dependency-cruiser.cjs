@@ -33,8 +33,8 @@ const ADDON_API = '^src/addons/(pool-api|cli-and-testing-api)\\.ts$';
 const SHARED =
   '^src/(collections|errors|interop|observer|state-subject|task|timers|platform/(development|production|server|page))\\.ts$';
 const ENTRY_POINTS = '^src/(|solver/|addons/[^/]+/)index\\.ts$';
-/** The file behind `#platform` in Node. Like an entry point, it assembles folders that lie above its own. */
-const NODE_PLATFORM = '^src/platform/node/main\\.ts$';
+/** The files behind the platform aliases in Node. Like entry points, they assemble folders above their own. */
+const NODE_PLATFORM = '^src/platform/node/(main|worker)\\.ts$';
 
 const pathOf = (folder) => (folder === 'pool' ? '^src/(pool/|topology\\.ts$)' : `^src/${folder}/`);
 const folders = (...names) => names.map(pathOf);
@@ -73,7 +73,7 @@ module.exports = {
     forbid(
       'node-platform-imports',
       { path: NODE_PLATFORM },
-      outside(SHARED, folders('options', 'process', 'loader', 'platform')),
+      outside(SHARED, folders('options', 'process', 'loader', 'platform', 'threads-js', 'protocol')),
     ),
     // These two run a solver on the main thread.
     forbid(
