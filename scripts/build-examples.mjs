@@ -8,7 +8,8 @@ for (const folder of ['examples', 'docs/assets/snippets']) {
   rmSync(join('build', folder), { recursive: true, force: true });
   cpSync(folder, join('build', folder), {
     recursive: true,
-    filter: (file) => !/\.ts$|tsconfig|node_modules/.test(file),
+    // Without a package.json of their own, the programs find `rearguard` as the package that contains them.
+    filter: (file) => !/\.ts$|tsconfig|node_modules|package(-lock)?\.json$/.test(file),
   });
   const tsc = ['node_modules/@typescript/native/bin/tsc', '--project', folder, '--noCheck'];
   execFileSync(process.execPath, tsc, { stdio: 'inherit' });
