@@ -40,186 +40,24 @@ interface KeyGroup {
   isThrottled: boolean;
 }
 
-/** Receives the first task of each key, for as long as the limits let it start. */
-type ReadyQueue = Pick<KeyedQueue, 'addReady' | 'withdraw'>;
-
-/**
- * The queue for tasks that have a `key`. Tasks are grouped by key. The first task of a group is ready when the limits
- * of its key allow it, and ready tasks are taken by priority.
- */
-export class KeyedQueue implements TaskQueue {
-  size = 0;
-  returned = 0;
-  private readonly entries = new Map<number, QueueEntry>();
-  private readonly limits: KeyLimits;
-  private readonly candidates = entryHeap(byRank);
-  private readonly returnedCandidates = entryHeap(byRank);
-  private readonly resultSlots: ResultSlots | undefined;
-  private readonly rules: KeyRules;
-  private turns = 0;
-
-  constructor(rules: KeyRules, ordered: boolean) {
-    this.rules = rules;
-    this.limits = new KeyLimits(rules, this);
-    this.resultSlots = ordered ? new ResultSlots() : undefined;
-  }
-
-  get ready(): number {
-    return this.limits.ready;
-  }
-
-  get wakeAt(): number | undefined {
-    return this.limits.wakeAt;
-  }
-
-  advance(now: number): void {
-    this.limits.expire(now);
-  }
-
-  peek(fresh: number): Task | undefined {
-    return this.next(fresh)?.task;
-  }
-
-  push(task: Task): void {
-    const entry: QueueEntry = {
-      task,
-      group: this.limits.groupOf(task.key),
-      isWaiting: true,
-      holdsKey: false,
-      reservesStart: false,
-      isReturned: false,
-      turn: task.id,
-      queueIndex: -1,
-    };
-    this.entries.set(task.id, entry);
-    this.size++;
-    this.limits.add(entry);
-  }
-
-  putBack(tasks: readonly Task[]): void {
-    for (const task of tasks) {
-      const entry = this.entries.get(task.id) as QueueEntry;
-      this.limits.resolveStart(entry);
-      entry.isReturned = !this.resultSlots;
-      this.size++;
-      this.returned++;
-      this.limits.add(entry);
-    }
-  }
-
-  take(count: number, fresh: number): Task[] {
-    const taken: Task[] = [];
-    let capacity = fresh;
-    while (taken.length < count) {
-      const entry = this.next(capacity);
-      if (!entry || (entry.task.suspect && taken.length > 0)) break;
-      capacity -= this.cost(entry);
-      taken.push(this.start(entry));
-      if (entry.task.suspect) break;
-    }
-    return taken;
-  }
-
-  setBackoff(key: unknown, isBackingOff: boolean): void {
-    const { limits } = this;
-    if (isBackingOff) limits.backingOff.add(key);
-    else limits.backingOff.delete(key);
-    if (key !== NO_KEY) return limits.update(limits.groupOf(key));
-    for (const { group } of this.entries.values()) if (group.key === NO_KEY) limits.update(group);
-  }
-
-  resolveStart({ id }: Task, startedAt?: number): void {
-    const entry = this.entries.get(id);
-    if (entry) this.limits.resolveStart(entry, startedAt);
-  }
-
-  awaitsKey(key: unknown): boolean {
-    return this.limits.groups.get(key)?.first !== undefined;
-  }
-
-  settled(tasks: readonly Task[]): void {
-    for (const { id } of tasks) {
-      const entry = this.entries.get(id);
-      if (entry) this.forget(entry);
-    }
-  }
-
-  skip({ seq }: Task): void {
-    this.resultSlots?.remove(seq);
-  }
-
-  remove(task: Task): boolean {
-    const entry = this.entries.get(task.id);
-    if (!entry?.isWaiting) return false;
-    this.size--;
-    if (this.cost(entry) === 0) this.returned--;
-    this.resultSlots?.remove(task.seq);
-    this.forget(entry);
-    return true;
-  }
-
-  clear(): Task[] {
-    return [...this.entries.values()].map(({ task }) => task).filter((task) => this.remove(task));
-  }
-
-  addReady(entry: QueueEntry): void {
-    // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
-    // round-robin.
-    if (this.rules.fair && !entry.holdsKey) entry.turn = this.turns++;
-    (entry.isReturned ? this.returnedCandidates : this.candidates).push(entry);
-  }
-
-  withdraw(entry: QueueEntry): void {
-    (entry.isReturned ? this.returnedCandidates : this.candidates).removeAt(entry.queueIndex);
-  }
-
-  private next(fresh: number): QueueEntry | undefined {
-    const first = this.candidates.peek();
-    const again = this.returnedCandidates.peek();
-    return !first || this.cost(first) > fresh || (again && byRank(again, first)) ? again : first;
-  }
-
-  /** Returns how many additional slots in the result buffer a task needs. */
-  private cost({ task, isReturned }: QueueEntry): number {
-    return this.resultSlots ? this.resultSlots.cost(task.seq) : Number(!isReturned);
-  }
-
-  private start(entry: QueueEntry): Task {
-    this.size--;
-    // The task takes one slot with it. The others are reserved for the tasks that it overtakes.
-    this.returned += this.cost(entry) - 1;
-    this.resultSlots?.take(entry.task.seq);
-    this.limits.start(entry);
-    return entry.task;
-  }
-
-  private forget(entry: QueueEntry): void {
-    this.limits.resolveStart(entry);
-    this.limits.release(entry);
-    this.entries.delete(entry.task.id);
-  }
-}
-
 /**
  * Keeps each key within its concurrency and its rate. Only the first task of a key is ready, so tasks of one key start
  * in order, and a key with many tasks weighs as much as any other.
  */
-class KeyLimits {
+abstract class KeyLimits {
   /** Number of waiting tasks that the limits would let start now. */
   ready = 0;
   /** Keys whose tasks may not start. After changing this set, call `update` for the affected groups. */
-  readonly backingOff: Set<unknown> = new Set();
+  protected readonly backingOff: Set<unknown> = new Set();
   private throttled = 0;
-  readonly groups: Map<unknown, KeyGroup> = new Map();
+  protected readonly groups: Map<unknown, KeyGroup> = new Map();
   /** The attempts that count against a rate, oldest first: their keys, and their times. */
   private readonly started = new ArrayQueue<KeyGroup>();
   private readonly startedAt = new ArrayQueue<number>();
-  private readonly rules: KeyRules;
-  private readonly readyQueue: ReadyQueue;
+  protected readonly rules: KeyRules;
 
-  constructor(rules: KeyRules, readyQueue: ReadyQueue) {
+  constructor(rules: KeyRules) {
     this.rules = rules;
-    this.readyQueue = readyQueue;
   }
 
   /** When a task that waits for its rate may be able to start; undefined if none waits. */
@@ -227,8 +65,12 @@ class KeyLimits {
     return this.throttled > 0 ? this.nextExpiry() : undefined;
   }
 
+  /** Receives the first task of each key, for as long as the limits let it start. */
+  protected abstract addReady(entry: QueueEntry): void;
+  protected abstract withdraw(entry: QueueEntry): void;
+
   /** Returns the group for a new task. A task without a key has one to itself. */
-  groupOf(key: unknown): KeyGroup {
+  protected groupOf(key: unknown): KeyGroup {
     const known = this.groups.get(key);
     if (known) return known;
     const group = {
@@ -245,7 +87,7 @@ class KeyLimits {
     return group;
   }
 
-  add(entry: QueueEntry): void {
+  protected add(entry: QueueEntry): void {
     const { group } = entry;
     let behind: QueueEntry | undefined = entry;
     entry.isWaiting = true;
@@ -263,7 +105,7 @@ class KeyLimits {
   }
 
   /** Takes a ready task out of its group. It holds its key until `release`. */
-  start(entry: QueueEntry): void {
+  protected acquire(entry: QueueEntry): void {
     const { group } = entry;
     this.leave(entry);
     if (!entry.holdsKey) group.holders++;
@@ -275,7 +117,7 @@ class KeyLimits {
   }
 
   /** Begins the period of a reserved start. Without a time, the task has not started, and the start is given back. */
-  resolveStart(entry: QueueEntry, startedAt?: number): void {
+  protected resolveReservation(entry: QueueEntry, startedAt?: number): void {
     if (!entry.reservesStart) return;
     entry.reservesStart = false;
     if (startedAt === undefined) {
@@ -287,7 +129,7 @@ class KeyLimits {
   }
 
   /** Takes a task out of its group if it waits there, and frees its key. */
-  release(entry: QueueEntry): void {
+  protected release(entry: QueueEntry): void {
     if (entry.isWaiting) this.leave(entry);
     if (entry.holdsKey) entry.group.holders--;
     entry.holdsKey = false;
@@ -295,7 +137,7 @@ class KeyLimits {
   }
 
   /** Forgets the attempts whose period is over. */
-  expire(now: number): void {
+  advance(now: number): void {
     while (this.nextExpiry() <= now) {
       this.startedAt.take();
       const group = this.started.take();
@@ -305,7 +147,7 @@ class KeyLimits {
   }
 
   /** Offers or withdraws the first task of a group, and forgets a key that is not in use. */
-  update(group: KeyGroup): void {
+  protected update(group: KeyGroup): void {
     const { concurrency, rate } = this.rules;
     const waiting = group.first ? 1 + (group.rest?.size ?? 0) : 0;
     const allowed = rate ? rate.limit - group.starts : waiting;
@@ -334,10 +176,151 @@ class KeyLimits {
   }
 
   private setReady(group: KeyGroup, ready: number): void {
-    if (group.ready === 0 && ready > 0) this.readyQueue.addReady(group.first as QueueEntry);
-    else if (group.ready > 0 && ready === 0) this.readyQueue.withdraw(group.first as QueueEntry);
+    if (group.ready === 0 && ready > 0) this.addReady(group.first as QueueEntry);
+    else if (group.ready > 0 && ready === 0) this.withdraw(group.first as QueueEntry);
     this.ready += ready - group.ready;
     group.ready = ready;
+  }
+}
+
+/**
+ * The queue for tasks that have a `key`. Tasks are grouped by key. The first task of a group is ready when the limits
+ * of its key allow it, and ready tasks are taken by priority.
+ */
+export class KeyedQueue extends KeyLimits implements TaskQueue {
+  size = 0;
+  returned = 0;
+  private readonly entries = new Map<number, QueueEntry>();
+  private readonly candidates = entryHeap(byRank);
+  private readonly returnedCandidates = entryHeap(byRank);
+  private readonly resultSlots: ResultSlots | undefined;
+  private turns = 0;
+
+  constructor(rules: KeyRules, ordered: boolean) {
+    super(rules);
+    this.resultSlots = ordered ? new ResultSlots() : undefined;
+  }
+
+  peek(fresh: number): Task | undefined {
+    return this.next(fresh)?.task;
+  }
+
+  push(task: Task): void {
+    const entry: QueueEntry = {
+      task,
+      group: this.groupOf(task.key),
+      isWaiting: true,
+      holdsKey: false,
+      reservesStart: false,
+      isReturned: false,
+      turn: task.id,
+      queueIndex: -1,
+    };
+    this.entries.set(task.id, entry);
+    this.size++;
+    this.add(entry);
+  }
+
+  putBack(tasks: readonly Task[]): void {
+    for (const task of tasks) {
+      const entry = this.entries.get(task.id) as QueueEntry;
+      this.resolveReservation(entry);
+      entry.isReturned = !this.resultSlots;
+      this.size++;
+      this.returned++;
+      this.add(entry);
+    }
+  }
+
+  take(count: number, fresh: number): Task[] {
+    const taken: Task[] = [];
+    let capacity = fresh;
+    while (taken.length < count) {
+      const entry = this.next(capacity);
+      if (!entry || (entry.task.suspect && taken.length > 0)) break;
+      capacity -= this.cost(entry);
+      taken.push(this.start(entry));
+      if (entry.task.suspect) break;
+    }
+    return taken;
+  }
+
+  setBackoff(key: unknown, isBackingOff: boolean): void {
+    if (isBackingOff) this.backingOff.add(key);
+    else this.backingOff.delete(key);
+    if (key !== NO_KEY) return this.update(this.groupOf(key));
+    for (const { group } of this.entries.values()) if (group.key === NO_KEY) this.update(group);
+  }
+
+  resolveStart({ id }: Task, startedAt?: number): void {
+    const entry = this.entries.get(id);
+    if (entry) this.resolveReservation(entry, startedAt);
+  }
+
+  awaitsKey(key: unknown): boolean {
+    return this.groups.get(key)?.first !== undefined;
+  }
+
+  settled(tasks: readonly Task[]): void {
+    for (const { id } of tasks) {
+      const entry = this.entries.get(id);
+      if (entry) this.forget(entry);
+    }
+  }
+
+  skip({ seq }: Task): void {
+    this.resultSlots?.remove(seq);
+  }
+
+  remove(task: Task): boolean {
+    const entry = this.entries.get(task.id);
+    if (!entry?.isWaiting) return false;
+    this.size--;
+    if (this.cost(entry) === 0) this.returned--;
+    this.resultSlots?.remove(task.seq);
+    this.forget(entry);
+    return true;
+  }
+
+  clear(): Task[] {
+    return [...this.entries.values()].map(({ task }) => task).filter((task) => this.remove(task));
+  }
+
+  protected addReady(entry: QueueEntry): void {
+    // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
+    // round-robin.
+    if (this.rules.fair && !entry.holdsKey) entry.turn = this.turns++;
+    (entry.isReturned ? this.returnedCandidates : this.candidates).push(entry);
+  }
+
+  protected withdraw(entry: QueueEntry): void {
+    (entry.isReturned ? this.returnedCandidates : this.candidates).removeAt(entry.queueIndex);
+  }
+
+  private next(fresh: number): QueueEntry | undefined {
+    const first = this.candidates.peek();
+    const again = this.returnedCandidates.peek();
+    return !first || this.cost(first) > fresh || (again && byRank(again, first)) ? again : first;
+  }
+
+  /** Returns how many additional slots in the result buffer a task needs. */
+  private cost({ task, isReturned }: QueueEntry): number {
+    return this.resultSlots ? this.resultSlots.cost(task.seq) : Number(!isReturned);
+  }
+
+  private start(entry: QueueEntry): Task {
+    this.size--;
+    // The task takes one slot with it. The others are reserved for the tasks that it overtakes.
+    this.returned += this.cost(entry) - 1;
+    this.resultSlots?.take(entry.task.seq);
+    this.acquire(entry);
+    return entry.task;
+  }
+
+  private forget(entry: QueueEntry): void {
+    this.resolveReservation(entry);
+    this.release(entry);
+    this.entries.delete(entry.task.id);
   }
 }
 

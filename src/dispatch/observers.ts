@@ -22,10 +22,6 @@ export class ObserverHub {
     return false;
   }
 
-  get failureDeferrer(): Observer | undefined {
-    return this.all.find((each) => each.deferFailure);
-  }
-
   opened(id: StreamId, solver: string | undefined, isCallStream: boolean): void {
     if (solver !== undefined) this.solvers.set(id, solver);
     for (const each of this.all) each.opened?.(id, isCallStream);
