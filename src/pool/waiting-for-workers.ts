@@ -39,7 +39,7 @@ export class WaitingForWorkers {
   private pending: Promise<void> | undefined;
   private readonly timedOut$ = new Subject<Ending>();
   /** Number of pending calls of `recycleWorkers`. */
-  private recyclings = 0;
+  private pendingRecycles = 0;
   private readonly engine: Engine & { readonly shutdown: Shutdown };
 
   constructor(engine: WaitingForWorkers['engine']) {
@@ -60,7 +60,7 @@ export class WaitingForWorkers {
 
   /** Whether a promise is pending, which keeps the process alive. */
   get isPending(): boolean {
-    return this.pending !== undefined || this.recyclings > 0;
+    return this.pending !== undefined || this.pendingRecycles > 0;
   }
 
   ready(): Promise<void> {
@@ -106,13 +106,13 @@ export class WaitingForWorkers {
       ),
       map(() => workers.isAllDown && workers.breaker.lastFailure),
     );
-    this.recyclings++;
+    this.pendingRecycles++;
     try {
       engine.changed();
       const failure = await firstValueFrom(replaced$);
       if (failure) throw noWorkersError(failure.loss);
     } finally {
-      this.recyclings--;
+      this.pendingRecycles--;
       engine.changed();
     }
   }

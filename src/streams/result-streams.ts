@@ -22,12 +22,12 @@ interface SharedEngine extends StreamEngine {
   readonly shutdown: { rejection(): Ending };
 }
 
-const downstreams = /* @__PURE__ */ new WeakMap<SharedEngine, Downstream>();
+const downstreamByEngine = /* @__PURE__ */ new WeakMap<SharedEngine, Downstream>();
 
 /** Returns the stages that follow a pool. They are not a field of it, so a page that only makes calls does without them. */
 export function downstreamOf(engine: SharedEngine): Downstream {
-  const downstream = downstreams.get(engine) ?? createDownstream();
-  downstreams.set(engine, downstream);
+  const downstream = downstreamByEngine.get(engine) ?? createDownstream();
+  downstreamByEngine.set(engine, downstream);
   return downstream;
 }
 
