@@ -7,7 +7,7 @@ import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
-/** Older servers lose tasks: see docs/guides/distributed.md. */
+/** Older servers lose tasks: see docs/compatibility/nats.md. */
 export const MIN_VERSION = '2.10.27';
 
 /** The paths to which `npm run nats:server` downloads the oldest and the newest server. git ignores them. */
