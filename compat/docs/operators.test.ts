@@ -7,7 +7,7 @@ import { type Measure, measureAll, VALUES } from './operators/measure.js';
 import { HOLD_NOTHING, ROWS } from './operators/rows.js';
 import { read, root } from './pages.js';
 
-const PAGE = 'docs/guides/backpressure.md';
+const PAGE = 'docs/compatibility/rxjs.md';
 const PIPES = ROWS.flatMap(({ pipes }) => pipes);
 const ADVICE = ROWS.flatMap(({ instead = [] }) => instead);
 

@@ -36,6 +36,9 @@ import { leaveLoop } from '../scheduler/leaving-loop.js';
  * or before `concatMap` and `mergeMap`, it pauses only for a large backlog, and each pause has a timeout, so that it
  * cannot deadlock. A plain subscriber never pauses it. Completion and errors follow the results that it holds.
  *
+ * Behind `groupBy`, the limit applies to each group. Operators from a second copy of RxJS are not fully supported:
+ * backpressure may not cross them.
+ *
  * @typeParam T - the emitted type.
  * @example
  * {@includeCode ../../docs/assets/snippets/guides/iterate-pipe.ts}

@@ -127,7 +127,7 @@ export const ROWS: readonly Row[] = [
       'windowWhen(() => tick$), mergeAll()',
       'windowToggle(of(0), () => NEVER), mergeAll()',
     ],
-    holds: 'the open groups or windows',
+    holds: 'the open groups or windows, each with its own limit',
   },
   {
     pipes: ['delay(5)', 'delayWhen(slow)', 'observeOn(asyncScheduler)'],
