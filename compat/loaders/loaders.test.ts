@@ -1,4 +1,4 @@
-// The table of docs/guides/typescript.md, with the packed package.
+// The table of docs/compatibility/runtimes.md, with the packed package.
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -88,7 +88,7 @@ it.each(cases)('%s loads every kind of worker file on %s', async (_, runtime, lo
   });
 });
 
-it('docs/guides/typescript.md has the table', () => {
+it('docs/compatibility/runtimes.md has the table', () => {
   const rows = LOADERS.map(({ name, runtimes }) => `| ${name} | ${runtimes.join(', ')} | yes | yes | yes |`);
-  expect(readFileSync(join(ROOT, 'docs/guides/typescript.md'), 'utf8')).toContain(`|---|\n${rows.join('\n')}\n\n`);
+  expect(readFileSync(join(ROOT, 'docs/compatibility/runtimes.md'), 'utf8')).toContain(`|---|\n${rows.join('\n')}\n\n`);
 });
