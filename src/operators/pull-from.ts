@@ -39,9 +39,8 @@ import { PausableObservable } from './pausable-observable.js';
  * **Cancellation** Unsubscribing closes the source: its `return()` or teardown runs once.
  *
  * @typeParam T - the emitted type.
- * @param scheduler - the task source (not an RxJS scheduler): an iterable, an async iterable, a web or Node stream, an
- *   Observable, `fromDemand(…)`, `fromThread(…)`, `fromProcess(…)`, or a function that returns one of these for each
- *   subscription.
+ * @param scheduler - the task source: an iterable, an async iterable, a web or Node stream, an Observable,
+ *   `fromDemand(…)`, `fromThread(…)`, `fromProcess(…)`, or a function that returns one of these for each subscription.
  * @returns a cold Observable. It errors with what the source throws, after the values that came before, and with a
  * `SourceError` if a source that can be read only once is subscribed to again.
  * @throws OptionError: `scheduler` is none of these, or an option is unknown or invalid.
