@@ -1,0 +1,13 @@
+import { availableParallelism, totalmem } from 'node:os';
+import { createPool } from 'rearguard';
+
+const MAIN_MIB = 200;
+const WORKER_MIB = 300;
+
+const limitMib = Math.min(process.constrainedMemory() || Infinity, totalmem()) / 2 ** 20;
+const fitting = Math.floor((limitMib - MAIN_MIB) / WORKER_MIB);
+const size = Math.max(1, Math.min(fitting, availableParallelism()));
+
+const pool = createPool(new URL('./primes.worker.js', import.meta.url), { size });
+console.log(`${await pool.run(100)} primes, pool size ${size}`);
+await pool.close();
