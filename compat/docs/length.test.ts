@@ -1,0 +1,20 @@
+// The documentation has to stay short enough to be read. If a page exceeds a limit, cut it or remove repetition.
+import { expect, test } from 'vitest';
+import { PAGES, read } from './pages.js';
+
+const GUIDES = PAGES.filter((page) => page.startsWith('docs/guides/'));
+
+/** Counts words as `wc -w` does, code included. */
+const wordsIn = (...pages: string[]): number => pages.flatMap((page) => read(page).match(/\S+/g) ?? []).length;
+
+test.each(GUIDES)('%s has at most 1,600 words', (guide) => {
+  expect(wordsIn(guide)).toBeLessThanOrEqual(1_600);
+});
+
+test('the guides have at most 20,000 words in all', () => {
+  expect(wordsIn(...GUIDES)).toBeLessThanOrEqual(20_000);
+});
+
+test('the README and all pages have at most 48,000 words in all', () => {
+  expect(wordsIn('README.md', ...PAGES.filter((page) => page.startsWith('docs/')))).toBeLessThanOrEqual(48_000);
+});
