@@ -31,8 +31,8 @@ it.each(filesIn('docs/assets/snippets', '.out'))('%s is what its example prints'
   await expect(await printedBy(file.replace(/\.out$/, '.ts'))).toMatchFileSnapshot(fileURLToPath(new URL(file, root)));
 });
 
-/** These are stubs for the dependencies of examples. */
-const AROUND = /\/(?:flaky-server|small-site)\.ts$/;
+/** This is a stub for a dependency of an example. */
+const AROUND = /\/flaky-server\.ts$/;
 
 it.each([
   ...filesIn('docs/assets/snippets/guides', '.ts', '.js'),

@@ -1,7 +1,9 @@
+import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
-import { expect, test } from 'vitest';
-import { claim, claims } from '../../examples/crawl/claims.js';
+import { expect, onTestFinished, test } from 'vitest';
 import { runExample, temporaryFolder } from '../../test/support/programs.js';
 
 /** Writes pages into a folder of its own. */
@@ -58,11 +60,47 @@ test('follows a chain of pages in which each is linked only from the previous on
   expect(stdout).toMatch(/^202 pages, 201 links, 0 broken/);
 });
 
-test('initial claims are kept, and a task can repeat its own claim', () => {
-  const table = claims(16);
-  expect(claim(table, 'index.html', -1)).toBe(true);
-  expect(claim(table, 'index.html', 0)).toBe(false);
-  expect(claim(table, 'a.html', 0)).toBe(true);
-  expect(claim(table, 'a.html', 0)).toBe(true);
-  expect(claim(table, 'a.html', 1)).toBe(false);
+test.each([[[]], [['--processes']]])(
+  'visits each page once when all pages link to each other twice %j',
+  async (flags) => {
+    const paths = ['index.html', ...Array.from({ length: 29 }, (_, n) => `${n}.html`)];
+    const folder = site(Object.fromEntries(paths.map((path) => [path, link(...paths, ...paths)])));
+    const { code, stdout } = await runExample('examples/crawl/main.js', ...flags, folder, './index.html');
+    // The report counts the results of tasks, so a second visit would raise both numbers.
+    expect(stdout).toMatch(/^30 pages, 1800 links, 0 broken/);
+    expect(code).toBe(0);
+  },
+);
+
+test('the recipe requests each page once, and repeats only the requests that fail', async () => {
+  const pages: Record<string, string> = {
+    '/': link('/news', '/news', '/old', '/about', '/down', 'https://elsewhere.example/', 'http://'),
+    '/news': link('/', '/about#us', '/gone', 'news'),
+    '/about': link('/', '/news'),
+    '/new': link('/old', '/new'),
+  };
+  const requests: string[] = [];
+  const server = createServer(({ url = '' }, response) => {
+    requests.push(url);
+    if (url === '/old') response.writeHead(301, { location: '/new' }).end();
+    else if (url === '/down') response.writeHead(503).end();
+    else response.writeHead(url in pages ? 200 : 404).end(pages[url]);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+
+  const { code, stdout, stderr } = await runExample('docs/assets/snippets/recipes/crawl.js', origin);
+
+  expect(requests.sort()).toEqual(['/', '/about', '/down', '/down', '/down', '/gone', '/new', '/news', '/old']);
+  const lines = stdout.replaceAll(origin, '').trim().split('\n');
+  expect(lines.sort()).toEqual(['200 /', '200 /about', '200 /new', '200 /news', '301 /old', '404 /gone']);
+  expect(stderr).toMatch(/^\S+\/down: .*status 503\n$/);
+  expect(code).toBe(0);
+});
+
+test('the child tasks of the recipe count every file of a tree once', async () => {
+  const folder = site({ a: '1', 'b/c': '22', 'b/d/e': '4444', 'f/g': '88888888' });
+  const { stdout, stderr } = await runExample('docs/assets/snippets/recipes/folder-size.js', folder);
+  expect({ stdout, stderr }).toEqual({ stdout: '15 bytes\n', stderr: '' });
 });

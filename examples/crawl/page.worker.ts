@@ -2,13 +2,6 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { Parser } from 'htmlparser2';
 import { exposeSolver } from 'rearguard/worker';
-import { type Claims, claim } from './claims.js';
-
-/** The setup data of the workers. */
-export interface Site {
-  readonly root: string;
-  readonly claims: Claims;
-}
 
 /** The links and anchors of a page. */
 export interface Page {
@@ -23,11 +16,12 @@ export interface Page {
   readonly broken: string[];
 }
 
-let site: Site;
+/** The folder of the site. */
+let root: string;
 
-/** Reads a page and enqueues every linked page that no other task has claimed. */
+/** Reads a page, given by its path from the root, and returns its links and anchors. */
 export default exposeSolver(
-  (page: string, context): Page => {
+  (page: string): Page => {
     const found: Page & { outside: number } = { page, anchors: [], links: [], outside: 0, broken: [] };
     const parser = new Parser({
       onopentag(_name, { id, name, href, src }) {
@@ -45,25 +39,24 @@ export default exposeSolver(
       const [path = '', anchor = ''] = href.split('#');
       const file = decodeURIComponent(path.split('?')[0] ?? '');
       const to = file === '' ? page : inFolder(normalize(join(dirname(page), file)));
-      if (to.startsWith('..') || !existsSync(join(site.root, to))) {
+      if (to.startsWith('..') || !existsSync(join(root, to))) {
         found.broken.push(href);
         return;
       }
       found.links.push({ href, to, anchor: decodeURIComponent(anchor) });
-      if (to.endsWith('.html') && claim(site.claims, to, context.taskId)) context.enqueue(to);
     };
-    parser.end(readFileSync(join(site.root, page), 'utf8'));
+    parser.end(readFileSync(join(root, page), 'utf8'));
     return found;
   },
   {
-    setup(given) {
-      site = given as Site;
+    setup(folder: string) {
+      root = folder;
     },
   },
 );
 
 /** Returns the index page if the path is a folder. */
 function inFolder(path: string): string {
-  const file = join(site.root, path);
+  const file = join(root, path);
   return existsSync(file) && statSync(file).isDirectory() ? join(path, 'index.html') : path;
 }
