@@ -1,4 +1,4 @@
-import { createPool, pullFrom, solveWith, type WorkerOf, withPayload } from 'rearguard';
+import { createPool, pullFrom, sharedPool, solveWith, type WorkerOf, withPayload } from 'rearguard';
 import type { Observable } from 'rxjs';
 import type solvers from './image.worker.js';
 import type { Filter } from './image.worker.js';
@@ -11,9 +11,11 @@ export interface Thumbnail {
 const worker: WorkerOf<typeof solvers> = () =>
   new Worker(new URL('./image.worker.ts', import.meta.url), { type: 'module' });
 
-// Each worker holds one full-size photo at a time. In a component, call `pool.terminate()` when it is destroyed.
+// Each worker holds one full-size photo at a time. `sharedPool` keeps the workers across hot reloads.
 // If the filter falls behind, decoding pauses, so raw pixels cannot pile up between the stages.
-const pool = createPool(worker, { size: Math.min(navigator.hardwareConcurrency, 4), queueCapacity: 16 });
+const pool = sharedPool('images', () =>
+  createPool(worker, { size: Math.min(navigator.hardwareConcurrency, 4), queueCapacity: 16 }),
+);
 
 /**
  * Emits a filtered thumbnail for each file. A file that fails goes to `onFailure`, and the others continue.
