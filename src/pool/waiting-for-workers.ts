@@ -1,3 +1,5 @@
+// The promises and the tasks of a pool that wait for a worker to start.
+
 import {
   distinctUntilChanged,
   EMPTY,
