@@ -4,6 +4,6 @@ import { defineConfig } from 'vite';
 export default defineConfig({
   plugins: [react()],
   // Vite does not scan workers for dependencies by default, and reloads the page when it discovers one.
-  optimizeDeps: { entries: ['index.html', '*.worker.ts'] },
+  optimizeDeps: { entries: ['index.html', '**/*.worker.ts'] },
   build: { outDir: '../../build/react', emptyOutDir: true },
 });

@@ -4,7 +4,7 @@ import type { InteropObservable, Observable } from 'rxjs';
 import type { Serializer } from '../protocol/serializer.js';
 
 /**
- * The source of a pool's tasks, unrelated to RxJS schedulers. It is a `TaskSource`, or a function that returns a new
+ * The source of a pool's tasks, not an RxJS scheduler. It is a `TaskSource`, or a function that returns a new
  * one for each run. `from` is the index of the first task to produce, which is 0 unless the run resumes from a
  * `journal`. `signal` is aborted if the run stops before the source has ended; pass it to any I/O that the source
  * awaits. What the source throws once its `signal` is aborted counts as its end, not as a failure.
