@@ -101,8 +101,8 @@ export const NodeBuffer: BufferClass | undefined = globalThis.process?.getBuilti
 const util = globalThis.process?.getBuiltinModule?.('util');
 export const isProxy: ((value: object) => boolean) | undefined = util?.types.isProxy;
 
-/** Whether this is the pointer of a native add-on, which looks like an empty object without a prototype. */
-export const isExternal = (value: object): boolean => util?.types.isExternal(value) ?? false;
+/** Whether this is the pointer of a native add-on, which looks like an empty object. Deno cannot tell. */
+export const isExternal = (value: object): boolean => util?.types.isExternal?.(value) ?? false;
 
 /**
  * True if a long array surely has no properties beside its elements. Only `inspect` tells that without listing them
