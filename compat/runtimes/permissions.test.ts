@@ -29,6 +29,7 @@ afterAll(() => home && uninstallPackage(home));
 describe.each(RUNTIMES.filter(({ name }) => name.startsWith('Node')))('$name', ({ version, command: [node = ''] }) => {
   const major = Number.parseInt(version, 10);
   const permission = major === 20 ? '--experimental-permission' : '--permission';
+  // Processes need `--allow-net` in Node 26.15, but not yet in 26.10.
   const required = [...DOCUMENTED_FLAGS, ...(major >= 25 ? ['--allow-net'] : [])];
 
   function runWith(flags: readonly string[]) {
@@ -40,7 +41,7 @@ describe.each(RUNTIMES.filter(({ name }) => name.startsWith('Node')))('$name', (
     expect(runWith(required)).toMatchObject({ status: 0, stdout: 'denied\n', stderr: '' });
   });
 
-  it.each(required)('cannot run a worker process without %s', (missing) => {
+  it.each(DOCUMENTED_FLAGS)('cannot run a worker process without %s', (missing) => {
     const { status, stderr } = runWith(required.filter((flag) => flag !== missing));
     expect(stderr).toContain('Access to this API has been restricted');
     expect(status).toBe(1);
