@@ -70,6 +70,9 @@ function stable(key: string, value: unknown): unknown {
 /** The pool's warning of a lost worker, with the hint that Node adds to the first warning. */
 const LOSS_WARNING = /^\(node:\d+\) RearguardWarning: a worker was lost.*\n\(Use `node --trace-warnings.*\n/m;
 
+/** A stack has this frame or not, depending on how Node came to run the microtask. */
+const TICK_FRAME = /^ +at process\.processTicksAndRejections .*\n/gm;
+
 /** Runs a client in a new folder. Returns its output, the files that it wrote, and the pool's activity. */
 async function run(
   args: readonly string[],
@@ -89,7 +92,7 @@ async function run(
     output: {
       code,
       stdout: plain(stdout),
-      stderr: plain(stderr.replace(LOSS_WARNING, '')),
+      stderr: plain(stderr.replace(LOSS_WARNING, '').replace(TICK_FRAME, '')),
       files: Object.fromEntries(files),
     },
     hasWarned: LOSS_WARNING.test(stderr),
