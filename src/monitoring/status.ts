@@ -15,35 +15,17 @@ import {
   takeWhile,
 } from 'rxjs';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
-import type { ObserverHub } from '../dispatch/observers.js';
 import { zeroCounters } from '../dispatch/task-stream.js';
 import type { TaskCounters } from '../dispatch/types.js';
 import type { Phase } from '../observer.js';
 import { rxjsClock } from '../platform/clocks.js';
 import type { ResumeCounts } from '../scheduler/types.js';
-import { type ActiveStreams, NOT_RESUMED } from '../streams/active-streams.js';
-import type { SolverNames } from '../streams/solver-names.js';
-import type { Supervisor } from '../workers/supervisor.js';
+import { type EngineWithStreams, NOT_RESUMED } from '../streams/active-streams.js';
 import { LossWarnings } from './loss-warnings.js';
 import { TaskDurations, ThroughputMeter } from './metrics.js';
 import type { PoolStatus, SolverStatus } from './types.js';
 
 const STATUS_INTERVAL_MS = 100;
-
-/** What monitoring reads of the `PoolEngine`. */
-interface Engine {
-  readonly options: { readonly concurrencyPerWorker: number };
-  readonly clock: SchedulerLike;
-  readonly workers: Supervisor;
-  readonly dispatcher: Dispatcher;
-  readonly streams: ActiveStreams;
-  readonly observers: ObserverHub;
-  readonly solvers: SolverNames;
-  readonly shutdown: {
-    readonly phase: Phase;
-    readonly state: { readonly early: unknown; readonly cancellation: unknown };
-  };
-}
 
 /** Measures a pool, and reads its status. */
 export class PoolMonitor {
@@ -54,10 +36,10 @@ export class PoolMonitor {
   );
   private readonly durations = new TaskDurations();
   private readonly throughput: ThroughputMeter;
-  private readonly engine: Engine;
+  private readonly engine: EngineWithStreams;
   private readonly lingering: { readonly count: number } | undefined;
 
-  constructor(engine: Engine, lingering: PoolMonitor['lingering']) {
+  constructor(engine: EngineWithStreams, lingering: PoolMonitor['lingering']) {
     this.engine = engine;
     this.lingering = lingering;
     this.losses = new LossWarnings(engine);
@@ -137,14 +119,14 @@ const zeroCounts = (): Record<keyof TaskCounts, number> => ({
 });
 
 /** Counts the tasks of this run, of earlier runs and in total: those of one solver, or all. */
-function progressOf(engine: Engine, solver?: string): Omit<SolverStatus, 'waitTime' | 'runTime'> {
+function progressOf(engine: EngineWithStreams, solver?: string): Omit<SolverStatus, 'waitTime' | 'runTime'> {
   const counts = { ...countTasks(engine.dispatcher, solver), ...engine.streams.resumed(solver) };
   return { ...counts, total: expectedTotal(engine, counts, solver) };
 }
 
 /** Returns the number of tasks so far plus those still to come, or undefined if the size of an open scheduler is unknown. */
 function expectedTotal(
-  { dispatcher, streams }: Engine,
+  { dispatcher, streams }: EngineWithStreams,
   { pulled, enqueued, skipped }: Pick<PoolStatus, 'pulled' | 'enqueued' | 'skipped'>,
   solver: string | undefined,
 ): number | undefined {
@@ -159,7 +141,7 @@ function expectedTotal(
 }
 
 /** Returns the status of each named solver that has been used. */
-function solverStatuses(engine: Engine, durations: TaskDurations): Pick<PoolStatus, 'solvers'> {
+function solverStatuses(engine: EngineWithStreams, durations: TaskDurations): Pick<PoolStatus, 'solvers'> {
   const { dispatcher, solvers } = engine;
   const entries = [...dispatcher.closedCounters.keys()]
     // A name may have been used before it was known to be wrong.

@@ -20,7 +20,7 @@ import { isWorkerFileNotFound, SpawnError } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
 import type { Outage } from '../workers/circuit-breaker.js';
 import type { Loss } from '../workers/link.js';
-import type { Engine, Shutdown } from './shutdown.js';
+import type { Shutdown, ShutdownEngine } from './shutdown.js';
 
 export const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
   new SpawnError(isWorkerFileNotFound(cause) ? cause.message : `no worker could be started: the last one ${reason}`, {
@@ -42,7 +42,7 @@ export class WaitingForWorkers {
   private readonly timedOut$ = new Subject<Ending>();
   /** Number of pending calls of `recycleWorkers`. */
   private pendingRecycles = 0;
-  private readonly engine: Engine & { readonly shutdown: Shutdown };
+  private readonly engine: ShutdownEngine & { readonly shutdown: Shutdown };
 
   constructor(engine: WaitingForWorkers['engine']) {
     this.engine = engine;

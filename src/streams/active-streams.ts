@@ -3,12 +3,13 @@
 import { SERVER } from '#server';
 import type { ResumeCounts } from '../scheduler/types.js';
 import type { StreamId } from '../task.js';
+import type { Engine } from './engine.js';
 import type { Stream } from './stream.js';
 
 /** The streams of a pool that have not ended. */
 export class ActiveStreams {
   private readonly byId = new Map<StreamId, Stream>();
-  private readonly engine: { changed(): void };
+  private readonly engine: Engine;
   /** Id 0 belongs to the `run()` calls of the default solver. */
   private nextId: StreamId = 1;
   private droppedByEnded = 0;
@@ -16,7 +17,7 @@ export class ActiveStreams {
   private readonly resumedByEnded = new Map<string | undefined, ResumeCounts>();
   private opening = 0;
 
-  constructor(engine: ActiveStreams['engine']) {
+  constructor(engine: Engine) {
     this.engine = engine;
   }
 
@@ -90,6 +91,11 @@ export class ActiveStreams {
         this.resumedByEnded.set(solver, addResumed(this.resumedByEnded.get(solver) ?? NOT_RESUMED, stream));
     this.engine.changed();
   }
+}
+
+/** The engine, for the components that open or list its streams. */
+export interface EngineWithStreams extends Engine {
+  readonly streams: ActiveStreams;
 }
 
 export const NOT_RESUMED: ResumeCounts = { skipped: 0, skippedFailures: 0, replayed: 0, enqueuedEarlier: 0 };

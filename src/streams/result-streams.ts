@@ -7,25 +7,17 @@ import { Outlet } from '../backpressure/outlet.js';
 import { type Ending, PausableObservable, ResultIterator } from '../operators/pausable-observable.js';
 import type { TaskDefaults } from '../options/schema.js';
 import type { Consumer } from '../results/sink.js';
-import type { CheckedWorker } from '../workers/check-worker.js';
-import type { ActiveStreams } from './active-streams.js';
+import type { EngineWithStreams } from './active-streams.js';
 import type { StreamOptions } from './middleware.js';
 import { rejectStream } from './rejected-stream.js';
 import { Stream } from './stream.js';
 import { defineStream, type StreamDefinition } from './stream-definition.js';
-import type { Destination, StreamEngine } from './stream-output.js';
+import type { Destination } from './stream-output.js';
 
-/** The engine of a pool from `createPool`. */
-interface SharedEngine extends StreamEngine {
-  readonly worker: CheckedWorker;
-  readonly streams: ActiveStreams;
-  readonly shutdown: { rejection(): Ending };
-}
-
-const downstreamByEngine = /* @__PURE__ */ new WeakMap<SharedEngine, Downstream>();
+const downstreamByEngine = /* @__PURE__ */ new WeakMap<EngineWithStreams, Downstream>();
 
 /** Returns the stages that follow a pool. They are not a field of it, so a page that only makes calls does without them. */
-export function downstreamOf(engine: SharedEngine): Downstream {
+export function downstreamOf(engine: EngineWithStreams): Downstream {
   const downstream = downstreamByEngine.get(engine) ?? createDownstream();
   downstreamByEngine.set(engine, downstream);
   return downstream;
@@ -33,7 +25,7 @@ export function downstreamOf(engine: SharedEngine): Downstream {
 
 /** Returns the results of `solveWith(pool)`. Each subscription or iteration is one `Stream`. */
 export function streamResults<V>(
-  engine: SharedEngine,
+  engine: EngineWithStreams,
   scheduler: unknown,
   options: StreamOptions,
 ): PausableObservable<V> {
@@ -50,7 +42,11 @@ export function streamResults<V>(
   return results$;
 }
 
-function subscribe(engine: SharedEngine, definition: StreamDefinition, subscriber: Subscriber<unknown>): TeardownLogic {
+function subscribe(
+  engine: EngineWithStreams,
+  definition: StreamDefinition,
+  subscriber: Subscriber<unknown>,
+): TeardownLogic {
   const rejection = engine.shutdown.rejection();
   if (rejection) return rejectStream(definition, rejection.error).subscribe(subscriber);
   const inContext = captureContext();
@@ -68,7 +64,7 @@ function subscribe(engine: SharedEngine, definition: StreamDefinition, subscribe
 }
 
 /** A loop that follows directly reads the result buffer, which outlives the pool, so it may await `close()`. */
-function iterate<V>(engine: SharedEngine, definition: StreamDefinition): AsyncIterableIterator<V> {
+function iterate<V>(engine: EngineWithStreams, definition: StreamDefinition): AsyncIterableIterator<V> {
   return new ResultIterator<V>((consumer, ended) => {
     const rejection = engine.shutdown.rejection();
     if (rejection) return void ended(rejection);

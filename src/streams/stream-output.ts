@@ -1,19 +1,15 @@
 // The output of a stream: the way of its results to the consumer, and the error with which it ends.
 
-import { firstValueFrom, type SchedulerLike } from 'rxjs';
+import { firstValueFrom } from 'rxjs';
 import type { Outlet } from '../backpressure/outlet.js';
-import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { asSourceError } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
-import type { CheckedPoolOptions } from '../options/schema.js';
-import type { TimeSlicer } from '../platform/types.js';
-import type { Members } from '../quorum/quorum.js';
 import { createSink } from '../results/create-sink.js';
 import type { InContext, ResultConsumer, ResultSink, SinkEvents, TicketRelay } from '../results/sink.js';
 import { type LeavingLoop, leavingLoop } from '../scheduler/leaving-loop.js';
 import type { StreamId } from '../task.js';
+import type { Engine } from './engine.js';
 import type { MakeSink, MiddlewareSession } from './middleware.js';
-import type { SolverNames } from './solver-names.js';
 import type { StreamDefinition } from './stream-definition.js';
 import type { StreamPhase } from './stream-phase.js';
 
@@ -124,24 +120,12 @@ export type Destination = ResultConsumer & {
   ended(ending: Ending): void;
 };
 
-/** What a stream uses of the `PoolEngine`. */
-export interface StreamEngine {
-  readonly options: CheckedPoolOptions;
-  readonly clock: SchedulerLike;
-  readonly dispatcher: Dispatcher;
-  readonly streams: { newId(): StreamId; remove(id: StreamId): void };
-  readonly slicer: TimeSlicer | undefined;
-  readonly members: Members;
-  readonly solvers: SolverNames;
-  changed(): void;
-}
-
 /** A stream, as its input and its output see it. */
 export interface StreamContext {
   readonly id: StreamId;
   readonly definition: StreamDefinition;
   readonly destination: Destination;
-  readonly engine: StreamEngine;
+  readonly engine: Engine;
   readonly session: MiddlewareSession | undefined;
   readonly phase$: StreamPhase;
   cancelTasks(reason: unknown): void;

@@ -11,12 +11,13 @@ import type { StreamHandlers } from '../dispatch/types.js';
 import { abortedBy, onAbort } from '../interop.js';
 import type { Ending } from '../operators/pausable-observable.js';
 import type { StreamId } from '../task.js';
+import type { Engine } from './engine.js';
 import { innerStreamError, interruptionWarning } from './interruption.js';
 import type { MiddlewareSession } from './middleware.js';
 import { ReuseWatch } from './reused-task-warning.js';
 import { dispatchConfig, type StreamDefinition, taskCallbacks } from './stream-definition.js';
 import { StreamInput } from './stream-input.js';
-import { type Destination, type StreamContext, type StreamEngine, StreamOutput } from './stream-output.js';
+import { type Destination, type StreamContext, StreamOutput } from './stream-output.js';
 import { StreamPhase } from './stream-phase.js';
 
 /** One run of a stream of tasks: scheduler → `input` → dispatcher → `output` → consumer. */
@@ -24,13 +25,13 @@ export class Stream implements StreamContext {
   readonly id: StreamId;
   readonly definition: StreamDefinition;
   readonly destination: Destination;
-  readonly engine: StreamEngine;
+  readonly engine: Engine;
   readonly session: MiddlewareSession | undefined;
   readonly phase$: StreamPhase = new StreamPhase('opening');
   readonly input: StreamInput;
   readonly output: StreamOutput;
 
-  constructor(definition: StreamDefinition, destination: Destination, engine: StreamEngine) {
+  constructor(definition: StreamDefinition, destination: Destination, engine: Engine) {
     this.id = engine.streams.newId();
     this.definition = definition;
     this.destination = destination;

@@ -1,0 +1,35 @@
+// The inside of a pool, as its components see it.
+
+import type { Observable, SchedulerLike } from 'rxjs';
+import type { Dispatcher } from '../dispatch/dispatcher.js';
+import type { ObserverHub } from '../dispatch/observers.js';
+import type { Phase } from '../observer.js';
+import type { Ending } from '../operators/pausable-observable.js';
+import type { CheckedPoolOptions } from '../options/schema.js';
+import type { TimeSlicer } from '../platform/types.js';
+import type { Members } from '../quorum/quorum.js';
+import type { StreamId } from '../task.js';
+import type { CheckedWorker } from '../workers/check-worker.js';
+import type { Supervisor } from '../workers/supervisor.js';
+import type { SolverNames } from './solver-names.js';
+
+/** What streams, calls and monitoring use of the `PoolEngine`. They cannot import that class, because it imports them. */
+export interface Engine {
+  readonly worker: CheckedWorker;
+  readonly options: CheckedPoolOptions;
+  readonly clock: SchedulerLike;
+  readonly slicer: TimeSlicer | undefined;
+  readonly workers: Supervisor;
+  readonly dispatcher: Dispatcher;
+  readonly streams: { newId(): StreamId; remove(id: StreamId): void };
+  readonly members: Members;
+  readonly shutdown: {
+    readonly phase: Phase;
+    readonly state: { readonly early: unknown; readonly cancellation: unknown };
+    rejection(): Ending;
+  };
+  readonly observers: ObserverHub;
+  readonly solvers: SolverNames;
+  readonly changed$: Observable<void>;
+  changed(): void;
+}
