@@ -15,8 +15,6 @@ import {
   checkCombination,
   createCloneWarning,
   poolRules,
-  rateRule,
-  sizeRule,
   solveRules,
   taskRules,
 } from '../options/schema.js';
@@ -29,8 +27,6 @@ import type {
   WorkerPoolOptions,
 } from '../options/types.js';
 import { type Adapters, type CheckedWorker, checkWorker, unwrapWorker } from '../workers/check-worker.js';
-
-export type { CheckedPoolOptions, CheckedSolveOptions, CheckedTaskOptions } from '../options/schema.js';
 
 const hint = DEVELOPMENT ? optionHint : undefined;
 
@@ -95,16 +91,6 @@ export function checkSolveOptions<T, R>(options?: SolveOptions<T, R>): CheckedSo
 
 /** An option that can change while a pool runs. */
 export type Limit = Pick<CheckedPoolOptions, 'size'> | Pick<CheckedPoolOptions, 'rate'>;
-
-/**
- * Checks a new value for an option of a pool that runs.
- *
- * @throws OptionError: it is invalid
- */
-export function checkLimit(option: 'size' | 'rate', value: unknown): Limit {
-  if (option === 'size') return { size: sizeRule(value, option) };
-  return { rate: rateRule(value, option) };
-}
 
 /**
  * Checks the options of one task.

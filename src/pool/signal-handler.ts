@@ -1,6 +1,6 @@
 // What a signal does to a pool: it drains the pool, and turns the failures that it has caused into cancellations.
 
-import { asyncScheduler, type Observable, type SchedulerLike, type Subscription } from 'rxjs';
+import type { Observable, SchedulerLike, Subscription } from 'rxjs';
 import { PoolClosedError } from '../errors.js';
 import type { Observer } from '../observer.js';
 import type { Signals } from '../platform/types.js';
@@ -46,7 +46,7 @@ export function drainOn(
   pool: Drainable,
   { timeout, signals }: DrainOn,
   source: Signals,
-  clock: SchedulerLike = asyncScheduler,
+  clock: SchedulerLike,
 ): () => void {
   if (source.isInThread) throw new Error(NO_SIGNALS_IN_THREAD);
   let removeListeners: (() => void)[] = [];
