@@ -7,12 +7,12 @@ import { emitAs } from '../backpressure/subscriber-chain.js';
 import { dropHeld, type Held, isHeld } from '../backpressure/tickets.js';
 import type { ConsumerFailure, Supplier, Ticket } from '../backpressure/types.js';
 import { ArrayQueue } from '../collections.js';
-import { isThenable } from '../interop.js';
+import { isObservableLike, isThenable } from '../interop.js';
 import { callable, checkAll, flag, integerAtLeast, optional } from '../options/rules.js';
 import { platformClassOf } from '../protocol/byte-size.js';
 import type { StopRequest } from '../protocol/frames.js';
 import { fromAsyncIterable } from '../scheduler/from-async-iterable.js';
-import { fromObservable, isAnyObservable, toObservable } from '../scheduler/from-observable.js';
+import { fromObservable, toObservable } from '../scheduler/from-observable.js';
 import { EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
 import type { OpenSource, Source, SourceSink, Stage } from '../scheduler/types.js';
 import { PausableEmitter } from './pausable-emitter.js';
@@ -400,7 +400,7 @@ class MapAsyncStage<T, R> implements SourceSink<T | Held>, Stage, Supplier {
 /** If a call has returned an Observable or an async generator, returns how to read it. */
 function streamOf<R>(returned: unknown, error: (error: unknown) => void): OpenSource<R> | undefined {
   if (typeof returned !== 'object' || returned === null) return undefined;
-  if (isAnyObservable(returned))
+  if (isObservableLike(returned))
     return fromObservable(toObservable(returned as Observable<R>).pipe(tap({ error })), undefined, true);
   return platformClassOf(returned) === 'AsyncGenerator' ? fromAsyncIterable(returned as AsyncGenerator<R>) : undefined;
 }

@@ -37,7 +37,7 @@ export function sourceFor<T>(
   if (own && !mustSubscribe) return { ...own, onDropped: onDropped ?? own.onDropped };
   return {
     scheduler,
-    open: sourceOf<T>(scheduler, overflow, options !== undefined).open,
+    open: sourceOf<T>(scheduler, overflow, options !== undefined),
     overflow,
     onDropped,
     count: () => sizeOf(scheduler),

@@ -14,7 +14,7 @@ import type { EarlyEnd, StopRequest } from '../protocol/frames.js';
 import type { MemberState } from '../quorum/quorum.js';
 import { TicketRelay } from '../results/sink.js';
 import { isDropping } from '../scheduler/overflow-buffer.js';
-import { EMPTY_SOURCE, sourceInContext } from '../scheduler/source-lifecycle.js';
+import { BoundSource, EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
 import type { ResumeCounts, Source, SourceSink, Stage, StageIntake } from '../scheduler/types.js';
 import { StateSubject } from '../state-subject.js';
 import { discardWarning, groupError, incompleteError } from './interruption.js';
@@ -65,7 +65,9 @@ export class StreamInput implements Stage, StageIntake, Supplier {
     const { clock } = engine;
     const eventLoop = clock === wallClock ? undefined : eventLoopOf(clock);
     const options = { stage: this, startTimeout, stopTimeout, cloneWarning, serializer, clock, eventLoop };
-    this.source = sourceInContext((session ?? definition).open, destination.inContext)(this.sourceSink(reuse), options);
+    const { open } = session ?? definition;
+    const source = destination.inContext(() => open(this.sourceSink(reuse), options));
+    this.source = new BoundSource(source, destination.inContext);
     if (this.cancellation) this.source.close();
   }
 

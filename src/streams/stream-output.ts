@@ -92,7 +92,7 @@ export class StreamOutput implements SinkEvents {
     this.sink.mute(cancellation ? cancellation.error : reason);
   }
 
-  /** See `SourceOwner.releaseFailed`. */
+  /** See `Stage.releaseFailed`. */
   releaseFailed(error: unknown): boolean {
     if (this.stream.phase$.value === 'ended') return false;
     if (this.left) return this.left.loop?.fail(error) ?? false;

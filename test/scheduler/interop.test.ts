@@ -83,7 +83,7 @@ describe.each(OBSERVABLES)('an Observable %s', (_, make) => {
 
   it('is unsubscribed from when the run ends before it', () => {
     const observable = make([1], 'stays');
-    const run = record(sourceOf(observable as Scheduler<unknown>).open);
+    const run = record(sourceOf(observable as Scheduler<unknown>));
     expect(observable.open).toBe(1);
     run.close();
     expect(observable.open).toBe(0);
@@ -217,7 +217,7 @@ describe('an iterator', () => {
 
   it.each(MADE)('%s needs no return()', async (_, make) => {
     expect(await results(make(steps()))).toEqual([1, 2]);
-    const run = record(sourceOf(make(steps())).open);
+    const run = record(sourceOf(make(steps())));
     run.request(1);
     run.close();
   });
