@@ -1,6 +1,7 @@
 // Checks the options of each public function against the rules in `schema.ts`, and applies their defaults.
 
 import { DEVELOPMENT } from '#development';
+import { defaultSize, workerProtocols } from '#platform';
 import { SERVER } from '#server';
 import { OptionError } from '../errors.js';
 import { bareObject } from '../interop.js';
@@ -40,14 +41,11 @@ export type CheckedWorkerPoolOptions<T, R> = CheckedPoolOptions &
  * Checks the options of a pool before any thread is started.
  *
  * @param options - `undefined` means all defaults
- * @param defaults - `size`: the default number of workers
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
-export function checkCreatePoolOptions(
-  options: CreatePoolOptions | undefined,
-  defaults: { size: number },
-): CheckedPoolOptions {
-  const { timeout, retry, ...checked } = checkAll(options, { ...poolRules(defaults), ...callRules() }, hint);
+export function checkCreatePoolOptions(options: CreatePoolOptions | undefined): CheckedPoolOptions {
+  const rules = { ...poolRules({ size: defaultSize() }), ...callRules() };
+  const { timeout, retry, ...checked } = checkAll(options, rules, hint);
   return { ...checked, taskDefaults: { timeout, retry }, cloneWarning: createCloneWarning() };
 }
 
@@ -55,19 +53,15 @@ export function checkCreatePoolOptions(
  * Checks the options of `workerPool`, including that scheduler and worker are present. The kind of the scheduler is
  * checked later, when its source is made.
  *
- * @param defaults - as in `checkCreatePoolOptions`
- * @param allowedProtocols - as in `checkWorker`
  * @throws OptionError: an option is missing, unknown or invalid; the first one found
  */
 export function checkWorkerPoolOptions<T, R>(
   options: WorkerPoolOptions<T, R>,
-  defaults: { size: number },
-  allowedProtocols: readonly string[],
 ): CheckedWorkerPoolOptions<T, R> & Adapters {
   const rules: Rules<Omit<CheckedWorkerPoolOptions<T, R>, 'cloneWarning'>> = {
     scheduler: schedulerRule<T>(),
-    worker: (value) => checkWorker<T, R>(unwrapWorker(value).target, allowedProtocols),
-    ...poolRules(defaults),
+    worker: (value) => checkWorker<T, R>(unwrapWorker(value).target, workerProtocols),
+    ...poolRules({ size: defaultSize() }),
     ...solveRules<T, R>(),
   };
   const checked = checkCombination(checkAll(options, rules, hint));

@@ -156,7 +156,7 @@ describe('flow control options', () => {
     const poolOptions = { scheduler: [1], worker: new URL('file:///solve.worker.js'), ordered: true, priority };
     const rejections = [
       thrown(() => checkSolveOptions({ ordered: true, priority })),
-      thrown(() => checkWorkerPoolOptions(poolOptions, { size: 1 }, ['file:'])),
+      thrown(() => checkWorkerPoolOptions(poolOptions)),
     ];
     for (const rejection of rejections) {
       expect(rejection).toBeInstanceOf(OptionError);

@@ -13,7 +13,7 @@ import { runs } from '../support/property-runs.js';
 const defaults = { size: 4 };
 const pool = (options: unknown) => checkAll(options, poolRules(defaults), optionHint);
 const solve = (options: unknown) => checkSolveOptions(options as never);
-const checkWorkerPool = (options: unknown) => checkWorkerPoolOptions(options as never, defaults, ['file:', 'data:']);
+const checkWorkerPool = (options: unknown) => checkWorkerPoolOptions(options as never);
 
 function refused(run: () => unknown): OptionError {
   try {
