@@ -41,99 +41,40 @@ interface KeyGroup {
 }
 
 /**
- * Keeps each key within its concurrency and its rate. Only the first task of a key is ready, so tasks of one key start
- * in order, and a key with many tasks weighs as much as any other.
+ * The queue for tasks that have a `key`. It keeps each key within its concurrency and its rate, and ready tasks are
+ * taken by priority.
+ *
+ * Tasks are grouped by key. Only the first task of a group is ready, so tasks of one key start in order, and a key with
+ * many tasks weighs as much as any other.
  */
-abstract class KeyLimits {
+export class KeyedQueue implements TaskQueue {
+  size = 0;
   /** Number of waiting tasks that the limits would let start now. */
   ready = 0;
+  returned = 0;
+  private readonly entries = new Map<number, QueueEntry>();
+  private readonly groups = new Map<unknown, KeyGroup>();
+  /** These two hold the first task of each key, for as long as the limits let it start. */
+  private readonly candidates = entryHeap(byRank);
+  private readonly returnedCandidates = entryHeap(byRank);
+  private turns = 0;
   /** Keys whose tasks may not start. After changing this set, call `update` for the affected groups. */
-  protected readonly backingOff: Set<unknown> = new Set();
+  private readonly backingOff = new Set<unknown>();
   private throttled = 0;
-  protected readonly groups: Map<unknown, KeyGroup> = new Map();
   /** The attempts that count against a rate, oldest first: their keys, and their times. */
   private readonly started = new ArrayQueue<KeyGroup>();
   private readonly startedAt = new ArrayQueue<number>();
-  protected readonly rules: KeyRules;
+  private readonly rules: KeyRules;
+  private readonly resultSlots: ResultSlots | undefined;
 
-  constructor(rules: KeyRules) {
+  constructor(rules: KeyRules, ordered: boolean) {
     this.rules = rules;
+    this.resultSlots = ordered ? new ResultSlots() : undefined;
   }
 
   /** When a task that waits for its rate may be able to start; undefined if none waits. */
   get wakeAt(): number | undefined {
     return this.throttled > 0 ? this.nextExpiry() : undefined;
-  }
-
-  /** Receives the first task of each key, for as long as the limits let it start. */
-  protected abstract addReady(entry: QueueEntry): void;
-  protected abstract withdraw(entry: QueueEntry): void;
-
-  /** Returns the group for a new task. A task without a key has one to itself. */
-  protected groupOf(key: unknown): KeyGroup {
-    const known = this.groups.get(key);
-    if (known) return known;
-    const group = {
-      key,
-      first: undefined,
-      rest: undefined,
-      holders: 0,
-      waitingHolders: 0,
-      starts: 0,
-      ready: 0,
-      isThrottled: false,
-    };
-    if (key !== NO_KEY) this.groups.set(key, group);
-    return group;
-  }
-
-  protected add(entry: QueueEntry): void {
-    const { group } = entry;
-    let behind: QueueEntry | undefined = entry;
-    entry.isWaiting = true;
-    if (entry.holdsKey) group.waitingHolders++;
-    if (!group.first || byArrival(entry, group.first)) {
-      this.setReady(group, 0);
-      behind = group.first;
-      group.first = entry;
-    }
-    if (behind) {
-      group.rest ??= entryHeap(byArrival);
-      group.rest.push(behind);
-    }
-    this.update(group);
-  }
-
-  /** Takes a ready task out of its group. It holds its key until `release`. */
-  protected acquire(entry: QueueEntry): void {
-    const { group } = entry;
-    this.leave(entry);
-    if (!entry.holdsKey) group.holders++;
-    entry.holdsKey = true;
-    entry.isWaiting = false;
-    entry.reservesStart = this.rules.rate !== undefined && group.key !== NO_KEY;
-    if (entry.reservesStart) group.starts++;
-    this.update(group);
-  }
-
-  /** Begins the period of a reserved start. Without a time, the task has not started, and the start is given back. */
-  protected resolveReservation(entry: QueueEntry, startedAt?: number): void {
-    if (!entry.reservesStart) return;
-    entry.reservesStart = false;
-    if (startedAt === undefined) {
-      entry.group.starts--;
-      return this.update(entry.group);
-    }
-    this.started.push(entry.group);
-    this.startedAt.push(startedAt);
-  }
-
-  /** Takes a task out of its group if it waits there, and frees its key. */
-  protected release(entry: QueueEntry): void {
-    if (entry.isWaiting) this.leave(entry);
-    if (entry.holdsKey) entry.group.holders--;
-    entry.holdsKey = false;
-    this.update(entry.group);
   }
 
   /** Forgets the attempts whose period is over. */
@@ -144,61 +85,6 @@ abstract class KeyLimits {
       group.starts--;
       this.update(group);
     }
-  }
-
-  /** Offers or withdraws the first task of a group, and forgets a key that is not in use. */
-  protected update(group: KeyGroup): void {
-    const { concurrency, rate } = this.rules;
-    const waiting = group.first ? 1 + (group.rest?.size ?? 0) : 0;
-    const allowed = rate ? rate.limit - group.starts : waiting;
-    const isBackingOff = this.backingOff.size > 0 && this.backingOff.has(group.key);
-    this.setReady(
-      group,
-      isBackingOff ? 0 : Math.min(waiting, allowed, concurrency - group.holders + group.waitingHolders),
-    );
-    const isThrottled = waiting > 0 && allowed === 0;
-    this.throttled += Number(isThrottled) - Number(group.isThrottled);
-    group.isThrottled = isThrottled;
-    if (waiting + group.holders + group.starts === 0) this.groups.delete(group.key);
-  }
-
-  private nextExpiry(): number {
-    return (this.startedAt.peek() ?? Number.POSITIVE_INFINITY) + (this.rules.rate?.interval ?? 0);
-  }
-
-  private leave(entry: QueueEntry): void {
-    const { group } = entry;
-    if (entry.holdsKey) group.waitingHolders--;
-    if (entry === group.first) {
-      this.setReady(group, 0);
-      group.first = group.rest?.pop();
-    } else group.rest?.removeAt(entry.queueIndex);
-  }
-
-  private setReady(group: KeyGroup, ready: number): void {
-    if (group.ready === 0 && ready > 0) this.addReady(group.first as QueueEntry);
-    else if (group.ready > 0 && ready === 0) this.withdraw(group.first as QueueEntry);
-    this.ready += ready - group.ready;
-    group.ready = ready;
-  }
-}
-
-/**
- * The queue for tasks that have a `key`. Tasks are grouped by key. The first task of a group is ready when the limits
- * of its key allow it, and ready tasks are taken by priority.
- */
-export class KeyedQueue extends KeyLimits implements TaskQueue {
-  size = 0;
-  returned = 0;
-  private readonly entries = new Map<number, QueueEntry>();
-  private readonly candidates = entryHeap(byRank);
-  private readonly returnedCandidates = entryHeap(byRank);
-  private readonly resultSlots: ResultSlots | undefined;
-  private turns = 0;
-
-  constructor(rules: KeyRules, ordered: boolean) {
-    super(rules);
-    this.resultSlots = ordered ? new ResultSlots() : undefined;
   }
 
   peek(fresh: number): Task | undefined {
@@ -286,17 +172,6 @@ export class KeyedQueue extends KeyLimits implements TaskQueue {
     return [...this.entries.values()].map(({ task }) => task).filter((task) => this.remove(task));
   }
 
-  protected addReady(entry: QueueEntry): void {
-    // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
-    // round-robin.
-    if (this.rules.fair && !entry.holdsKey) entry.turn = this.turns++;
-    (entry.isReturned ? this.returnedCandidates : this.candidates).push(entry);
-  }
-
-  protected withdraw(entry: QueueEntry): void {
-    (entry.isReturned ? this.returnedCandidates : this.candidates).removeAt(entry.queueIndex);
-  }
-
   private next(fresh: number): QueueEntry | undefined {
     const first = this.candidates.peek();
     const again = this.returnedCandidates.peek();
@@ -308,19 +183,124 @@ export class KeyedQueue extends KeyLimits implements TaskQueue {
     return this.resultSlots ? this.resultSlots.cost(task.seq) : Number(!isReturned);
   }
 
+  /** Returns the group for a new task. A task without a key has one to itself. */
+  private groupOf(key: unknown): KeyGroup {
+    const known = this.groups.get(key);
+    if (known) return known;
+    const group = {
+      key,
+      first: undefined,
+      rest: undefined,
+      holders: 0,
+      waitingHolders: 0,
+      starts: 0,
+      ready: 0,
+      isThrottled: false,
+    };
+    if (key !== NO_KEY) this.groups.set(key, group);
+    return group;
+  }
+
+  private add(entry: QueueEntry): void {
+    const { group } = entry;
+    let behind: QueueEntry | undefined = entry;
+    entry.isWaiting = true;
+    if (entry.holdsKey) group.waitingHolders++;
+    if (!group.first || byArrival(entry, group.first)) {
+      this.setReady(group, 0);
+      behind = group.first;
+      group.first = entry;
+    }
+    if (behind) {
+      group.rest ??= entryHeap(byArrival);
+      group.rest.push(behind);
+    }
+    this.update(group);
+  }
+
+  /** Takes a ready task out of its group. It holds its key until `forget`. */
   private start(entry: QueueEntry): Task {
+    const { group } = entry;
     this.size--;
     // The task takes one slot with it. The others are reserved for the tasks that it overtakes.
     this.returned += this.cost(entry) - 1;
     this.resultSlots?.take(entry.task.seq);
-    this.acquire(entry);
+    this.leave(entry);
+    if (!entry.holdsKey) group.holders++;
+    entry.holdsKey = true;
+    entry.isWaiting = false;
+    entry.reservesStart = this.rules.rate !== undefined && group.key !== NO_KEY;
+    if (entry.reservesStart) group.starts++;
+    this.update(group);
     return entry.task;
   }
 
+  /** Begins the period of a reserved start. Without a time, the task has not started, and the start is given back. */
+  private resolveReservation(entry: QueueEntry, startedAt?: number): void {
+    if (!entry.reservesStart) return;
+    entry.reservesStart = false;
+    if (startedAt === undefined) {
+      entry.group.starts--;
+      return this.update(entry.group);
+    }
+    this.started.push(entry.group);
+    this.startedAt.push(startedAt);
+  }
+
+  /** Takes a task out of its group if it waits there, and frees its key. */
   private forget(entry: QueueEntry): void {
     this.resolveReservation(entry);
-    this.release(entry);
+    if (entry.isWaiting) this.leave(entry);
+    if (entry.holdsKey) entry.group.holders--;
+    this.update(entry.group);
     this.entries.delete(entry.task.id);
+  }
+
+  /** Offers or withdraws the first task of a group, and forgets a key that is not in use. */
+  private update(group: KeyGroup): void {
+    const { concurrency, rate } = this.rules;
+    const waiting = group.first ? 1 + (group.rest?.size ?? 0) : 0;
+    const allowed = rate ? rate.limit - group.starts : waiting;
+    const isBackingOff = this.backingOff.size > 0 && this.backingOff.has(group.key);
+    this.setReady(
+      group,
+      isBackingOff ? 0 : Math.min(waiting, allowed, concurrency - group.holders + group.waitingHolders),
+    );
+    const isThrottled = waiting > 0 && allowed === 0;
+    this.throttled += Number(isThrottled) - Number(group.isThrottled);
+    group.isThrottled = isThrottled;
+    if (waiting + group.holders + group.starts === 0) this.groups.delete(group.key);
+  }
+
+  private nextExpiry(): number {
+    return (this.startedAt.peek() ?? Number.POSITIVE_INFINITY) + (this.rules.rate?.interval ?? 0);
+  }
+
+  private leave(entry: QueueEntry): void {
+    const { group } = entry;
+    if (entry.holdsKey) group.waitingHolders--;
+    if (entry === group.first) {
+      this.setReady(group, 0);
+      group.first = group.rest?.pop();
+    } else group.rest?.removeAt(entry.queueIndex);
+  }
+
+  private setReady(group: KeyGroup, ready: number): void {
+    if (group.ready === 0 && ready > 0) this.addReady(group.first as QueueEntry);
+    else if (group.ready > 0 && ready === 0) this.withdraw(group.first as QueueEntry);
+    this.ready += ready - group.ready;
+    group.ready = ready;
+  }
+
+  private addReady(entry: QueueEntry): void {
+    // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
+    // round-robin.
+    if (this.rules.fair && !entry.holdsKey) entry.turn = this.turns++;
+    (entry.isReturned ? this.returnedCandidates : this.candidates).push(entry);
+  }
+
+  private withdraw(entry: QueueEntry): void {
+    (entry.isReturned ? this.returnedCandidates : this.candidates).removeAt(entry.queueIndex);
   }
 }
 
