@@ -1,9 +1,9 @@
 // The observers of one pool.
 
-import type { ObservedLoss, Observer, Phase } from '../observer.js';
-import type { StreamId, Task, WorkerId } from '../task.js';
+import type { Observer } from '../observer.js';
+import type { StreamId, Task } from '../task.js';
 
-/** Passes the events of a pool on to its observers. */
+/** Holds the observers of a pool, and the solver names of its open streams for those that are added later. */
 export class ObserverHub {
   all: readonly Observer[] = [];
   private readonly solvers = new Map<StreamId, string>();
@@ -38,21 +38,5 @@ export class ObserverHub {
   closed(stream: StreamId): void {
     this.solvers.delete(stream);
     for (const each of this.all) each.over?.(stream);
-  }
-
-  phase(phase: Phase): void {
-    for (const each of this.all) each.phase?.(phase);
-  }
-
-  workerReady(id: WorkerId): void {
-    for (const each of this.all) each.workerReady?.(id);
-  }
-
-  workerLost(id: WorkerId, loss: ObservedLoss): void {
-    for (const each of this.all) each.workerLost?.(id, loss);
-  }
-
-  workerStopped(id: WorkerId): void {
-    for (const each of this.all) each.workerStopped?.(id);
   }
 }
