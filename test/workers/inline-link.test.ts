@@ -149,23 +149,26 @@ describe('an inline link', () => {
       expect(losses).toMatchObject([{ cause: { message: 'no database' }, atStart: true, forced: false }]);
     });
 
-    test('by termination follows its pending messages, and resolves when it is reported', async () => {
-      const { link, observed } = watch((task: string) => (task === 'a' ? 'A' : gate().promise));
+    test('by termination follows its pending messages, and is reported once', async () => {
+      const { link, observed, over } = watch((task: string) => (task === 'a' ? 'A' : gate().promise));
       await settled();
       link.send(tasks(0, 'a', 'b'));
       await settled();
-      await Promise.all([link.terminate(), link.terminate()]);
+      link.terminate();
+      link.terminate();
+      await over;
       expect(observed).toEqual(['ready', 'outcomes 0', 'exited']);
       expect(link.running()).toEqual([{ tag: tagOf(1), since: expect.any(Number) }]);
-      await link.terminate();
+      link.terminate();
       link.send(tasks(2, 'c'));
+      await settled();
       expect(observed).toHaveLength(3);
     });
 
     test('by termination starts no task, calls no hook, and keeps the list of running tasks', async () => {
       const hold = gate();
       const log: unknown[] = [];
-      const { link, observed } = watch(
+      const { link, observed, over } = watch(
         (task: string) => {
           log.push(task);
           return hold.promise;
@@ -177,7 +180,8 @@ describe('an inline link', () => {
       await settled();
       link.send(broadcast('1'));
       link.send(stop);
-      await link.terminate();
+      link.terminate();
+      await over;
       hold.open();
       await settled();
       expect(log).toEqual(['a']);
@@ -197,7 +201,7 @@ describe('an inline link', () => {
     test('before it has started is reported normally', async () => {
       const log: unknown[] = [];
       const { link, observed } = watch(echo, { hooks: { setup: () => log.push('setup') } });
-      await link.terminate();
+      link.terminate();
       await settled();
       expect([observed, log]).toEqual([['exited'], []]);
     });
@@ -397,7 +401,7 @@ describe('faults of an inline link', () => {
       await stopping.over;
       ended.link.send(tasks(0, 'a'));
       await Promise.resolve();
-      void ended.link.terminate();
+      ended.link.terminate();
       await ended.over;
       expect(stopping.observed).toEqual(['ready', CRASHED]);
       expect(ended.observed).toEqual(['ready', CRASHED]);
@@ -466,7 +470,7 @@ describe('faults of an inline link', () => {
           crashing.link.send(tasks(1, 'b'));
           ended.link.send(tasks(0, 'a'));
         });
-        at(2, () => void ended.link.terminate());
+        at(2, () => ended.link.terminate());
         return { crashing, ended };
       });
       expect(crashing.observed).toEqual(['0 ready', '31 outcomes 0', `31 ${CRASHED}`]);
@@ -526,10 +530,12 @@ describe('lazy loading', () => {
 
     test('starts no task after it was terminated', async () => {
       const setup = vi.fn();
-      const { link, observed } = watch(echo, { links, hooks: { setup } });
+      const { link, observed, over } = watch(echo, { links, hooks: { setup } });
       link.send(tasks(0, 'a'));
       link.keepProcessAlive(false);
-      await Promise.all([link.terminate(), link.terminate()]);
+      link.terminate();
+      link.terminate();
+      await over;
       expect(observed).toEqual(['exited']);
       expect(setup).not.toHaveBeenCalled();
     });
