@@ -43,9 +43,7 @@ export function unwrapTransfer(result: unknown): Wrapped | undefined {
 /**
  * Unwraps what `Piscina.move`, `Tinypool.move` or `Transfer` of threads.js has returned. Undefined for any other value.
  */
-export function unwrapForeignTransfer(
-  value: unknown,
-): { readonly value: unknown; readonly list: TransferList } | undefined {
+export function unwrapForeignTransfer(value: unknown): Wrapped | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   try {
     // This runs for every task. Checking one fixed symbol per expression keeps V8's inline caches effective.
@@ -141,7 +139,7 @@ export function isDetached(buffer: ArrayBuffer): boolean {
 }
 
 /** The marker symbol of threads.js is private, so it is recognized by its description. */
-function unwrapThreadsJs(value: object): ReturnType<typeof unwrapForeignTransfer> {
+function unwrapThreadsJs(value: object): Wrapped | undefined {
   const { send, transferables } = value as { send: unknown; transferables: TransferList };
   const isMarked = Object.getOwnPropertySymbols(value).some(({ description }) => description === 'thread.transferable');
   return isMarked ? { value: send, list: transferables } : undefined;

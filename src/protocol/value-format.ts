@@ -96,8 +96,8 @@ export type NodeBytes = ArrayBufferView & {
   toString(encoding: 'latin1' | 'utf16le', from: number, to: number): string;
 };
 
-// These are undefined in browsers. An import would keep this file out of their bundles.
-export const NodeBuffer: BufferClass | undefined = globalThis.process?.getBuiltinModule?.('buffer').Buffer;
+// These are undefined in browsers, which use only `isProxy`. An import would keep this file out of their bundles.
+export const NodeBuffer: BufferClass = globalThis.process?.getBuiltinModule?.('buffer').Buffer;
 const util = globalThis.process?.getBuiltinModule?.('util');
 export const isProxy: ((value: object) => boolean) | undefined = util?.types.isProxy;
 
@@ -170,7 +170,7 @@ export class ByteWriter {
     this.size(length);
     const at = this.reserve(2 * length);
     const { bytes } = this;
-    if (NodeBuffer && length > SHORT_TEXT) {
+    if (length > SHORT_TEXT) {
       this.buffer ??= NodeBuffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
       // Only ASCII takes one byte for each character.
       if (this.buffer.write(text, at, 2 * length) === length) this.length -= length;
@@ -203,9 +203,9 @@ export class ByteWriter {
     return this.bytes.slice(0, this.length);
   }
 
-  /** Returns the output as a string with one character per byte. Only for short output, and only in Node. */
+  /** Returns the output as a string with one character per byte. Only for short output. */
   protected toText(): string | undefined {
-    if (!NodeBuffer || this.length > MAX_STRING_MESSAGE) return undefined;
+    if (this.length > MAX_STRING_MESSAGE) return undefined;
     this.buffer ??= NodeBuffer.from(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length);
     return this.buffer.toString('latin1', 0, this.length);
   }
