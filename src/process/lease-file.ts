@@ -78,7 +78,7 @@ class FileCopy {
     this.write(0, 4 + bytes.length);
   }
 
-  protected readCell(cell: number): number {
+  load(cell: number): number {
     this.read(this.cells.byteOffset + 4 * cell, 4);
     return this.cells[cell] as number;
   }
@@ -101,9 +101,9 @@ export class WorkerLeaseFile extends FileCopy implements LeaseFile {
     this.fd = fd;
   }
 
-  load(cell: number): number {
+  override load(cell: number): number {
     this.save();
-    return this.readCell(cell);
+    return super.load(cell);
   }
 
   store(cell: number, value: number): void {
@@ -134,10 +134,6 @@ export class PoolLeaseFile extends FileCopy implements SharedMemory {
   open(): number {
     this.fd = openUnnamedFile(new Uint8Array(this.bytes.length));
     return this.fd;
-  }
-
-  load(cell: number): number {
-    return this.readCell(cell);
   }
 
   store(cell: number, value: number): void {
