@@ -3,7 +3,7 @@
 
 import type { SchedulerLike, Subscription } from 'rxjs';
 import type { WorkerId } from '../../task.js';
-import type { LingeringThreads, ThreadEnding } from '../types.js';
+import type { ThreadEnding } from '../types.js';
 import { warnOnce } from './warnings.js';
 
 /** Terminating a thread during a native call can abort the process, so the call gets at least this long to return. */
@@ -32,41 +32,52 @@ export function lingeringThreads(
   { isolation, stopTimeout, size }: PoolOfThreads,
   clock: SchedulerLike,
 ): LingeringThreads | undefined {
-  if (isolation === 'process') return undefined;
-  return new NodeLingeringThreads({ timeout: Math.max(MIN_LINGER_MS, stopTimeout), max: size.max, clock });
+  return isolation === 'process' ? undefined : new LingeringThreads(stopTimeout, size.max, clock);
 }
 
-interface LingeringConfig {
-  /** Milliseconds that a stopped thread may remain in a native call before it is terminated. */
-  readonly timeout: number;
-  /** Number of threads that may linger at the same time. */
-  readonly max: number;
-  readonly clock: SchedulerLike;
-}
-
-/** The lingering threads of one pool. */
-export class NodeLingeringThreads implements LingeringThreads {
+/**
+ * Threads that a pool has abandoned during a native call. They receive no more tasks, and exit when the call returns.
+ */
+export class LingeringThreads {
   private readonly lingering = new Set<WorkerId>();
   private changed: () => void = () => undefined;
-  private canRelease: (worker: WorkerId) => boolean;
-  private readonly config: LingeringConfig;
+  private canRelease: (worker: WorkerId) => boolean = () => this.count < this.max;
+  /** Milliseconds that a stopped thread may remain in a native call before it is terminated. */
+  private readonly timeout: number;
+  /** Number of threads that may linger at the same time. */
+  private readonly max: number;
+  private readonly clock: SchedulerLike;
 
-  constructor(config: LingeringConfig) {
-    this.config = config;
-    this.canRelease = () => this.count < config.max;
+  constructor(stopTimeout: number, max: number, clock: SchedulerLike) {
+    this.timeout = Math.max(MIN_LINGER_MS, stopTimeout);
+    this.max = max;
+    this.clock = clock;
   }
 
+  /** Number of threads that linger now. */
   get count(): number {
     return this.lingering.size;
   }
 
+  /** Whether the thread of this worker lingers. */
   has(worker: WorkerId): boolean {
     return this.lingering.has(worker);
   }
 
-  connect(...[pool, workers, holdsKeys]: Parameters<LingeringThreads['connect']>): void {
+  /**
+   * Connects this to its pool, before any thread ends.
+   *
+   * @param pool - `changed` is called when a thread that was let go has ended.
+   * @param workers - while it is stopping, no worker is replaced, and any number may linger.
+   * @param holdsKeys - whether tasks of a worker keep their keys until it has ended. Such a worker is waited for.
+   */
+  connect(
+    pool: { changed(): void },
+    workers: { readonly isStopping: boolean },
+    holdsKeys: (worker: WorkerId) => boolean,
+  ): void {
     this.changed = () => pool.changed();
-    this.canRelease = (worker) => workers.isStopping || (this.count < this.config.max && !holdsKeys(worker));
+    this.canRelease = (worker) => workers.isStopping || (this.count < this.max && !holdsKeys(worker));
   }
 
   endingOf(worker: WorkerId): ThreadEnding {
@@ -77,7 +88,7 @@ export class NodeLingeringThreads implements LingeringThreads {
         isInNativeCall = true;
       },
       begin: (thread, onReleased) => {
-        const { timeout, clock } = this.config;
+        const { timeout, clock } = this;
         const force = (): void => void thread.terminate();
         if (!isInNativeCall) force();
         if (timers) return;

@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import type { CompileRecord, MakeRecord } from '../../protocol/value-reader.js';
-import { setImmediate, setTimeout } from '../../timers.js';
+import { clearTimeout, outsideZone, setImmediate, setTimeout } from '../../timers.js';
 
 export const MIB: number = 2 ** 20;
 
@@ -30,6 +30,12 @@ export function attempt<V>(action: () => V): V | undefined {
  */
 export const afterMessages: (work: () => void) => void = /* @__PURE__ */ (() =>
   process.versions.deno ? (work) => void setTimeout(work, 0) : (work) => void setImmediate(work))();
+
+/** Runs `work` after `ms`, without keeping the process alive. Returns a function that cancels it. */
+export const background = (work: () => void, ms: number): (() => void) => {
+  const timer = outsideZone(() => setTimeout(work, ms)).unref();
+  return () => clearTimeout(timer);
+};
 
 /**
  * Like `require.resolve` in the module `from`, but written so that no bundler follows it.
