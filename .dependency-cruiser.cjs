@@ -25,7 +25,7 @@ const IMPORTS = {
   protocol:     [],
 };
 
-/** The folders from which add-ons may import code directly. The rest of the core is behind `ADDON_API`. */
+/** The folders from which add-ons may import directly. The rest of the core is behind `ADDON_API`. */
 const OPEN_TO_ADDONS = ['options', 'loader', 'platform', 'protocol'];
 const ADDON_API = '^src/addons/(pool-api|cli-and-testing-api)\\.ts$';
 
@@ -87,7 +87,7 @@ module.exports = {
     forbid(
       'addons-use-their-api',
       { path: pathOf('addons'), pathNot: ADDON_API },
-      code(outside(SHARED, folders('addons', ...OPEN_TO_ADDONS))),
+      outside(SHARED, folders('addons', ...OPEN_TO_ADDONS)),
     ),
     forbid('cli-and-testing-api-is-private', outside(folders('addons/cli', 'addons/testing')), {
       path: '^src/addons/cli-and-testing-api\\.ts$',

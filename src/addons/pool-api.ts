@@ -8,6 +8,9 @@ export { createPool } from '../pool/create-pool.js';
 export type { Pool } from '../pool/pool.js';
 export { namedSolver, spreadArgs, withPayload } from '../pool/worker-adapters.js';
 export { PoolObservable, workerPool } from '../pool/worker-pool.js';
+export type { Percentiles, PoolStatus, SolverStatus } from '../monitoring/types.js';
+export type { MemberState } from '../quorum/quorum.js';
+export type { WorkerStatus } from '../workers/types.js';
 
 // Wrapping a stream (`journal`, `nats`, `cli`). Start with `StreamMiddleware`.
 export type {
@@ -22,10 +25,25 @@ export { plainSource, SOURCE } from '../scheduler/source-definition.js';
 export { StreamInput } from '../streams/stream-input.js';
 export { taskError } from '../dispatch/task-lifecycle.js';
 export { serializerRule } from '../options/rules.js';
+export type { Serializers } from '../threads-js/serializers.js';
 export { MAX_BYTES } from '../dispatch/types.js';
+
+// Feeding a stream with tasks (`journal`, `nats`). Start with `Source`.
+export type {
+  Broker,
+  HandoverWatch,
+  OpenSource,
+  Restored,
+  ResumeCounts,
+  Source,
+  SourceSink,
+  SourceStartOptions,
+  Stage,
+} from '../scheduler/types.js';
 
 // Learning when the consumer has finished with a result (`journal`, `nats`). Start with `Claim`.
 export { Claim, dropHeld, emitHeld, Held, isHeld } from '../backpressure/tickets.js';
+export type { ConsumerFailure, Producer, Ticket } from '../backpressure/types.js';
 
 // Summarizing run times as the status of a pool does (`journal`).
 export { DurationHistogram } from '../monitoring/metrics.js';

@@ -1,6 +1,6 @@
 // Counts what a resumed run takes over from earlier runs, for the status of the pool.
 
-import type { ResumeCounts } from '../../scheduler/types.js';
+import type { ResumeCounts } from '../pool-api.js';
 import type { OutcomeRow } from './database.js';
 
 const DONE = 1;

@@ -8,7 +8,7 @@ import { pack, unpack } from '../../protocol/pack-values.js';
 import { decodeWith, encodeWith, type Serializer } from '../../protocol/serializer.js';
 import { MAX_ARGUMENTS } from '../../protocol/transfer.js';
 import { hasOnlyIndexKeys } from '../../protocol/value-format.js';
-import type { Serializers } from '../../threads-js/serializers.js';
+import type { Serializers } from '../pool-api.js';
 
 /** The key of a wrapper object for a value that JSON cannot represent. */
 const PACKED = '$packed';

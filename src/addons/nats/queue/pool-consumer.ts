@@ -1,7 +1,6 @@
 // What a queue needs to know of a pool to share its tasks fairly with consumers in other processes.
 
-import type { Stage } from '../../../scheduler/types.js';
-import { StreamInput } from '../../pool-api.js';
+import { type Stage, StreamInput } from '../../pool-api.js';
 
 /** The stream of a pool that reads a queue. If another stage reads it, all numbers are zero. */
 export class PoolConsumer {
