@@ -15,7 +15,7 @@ let v8: typeof import('node:v8') | undefined;
 /** Returns `node:v8`. Importing it would slow down every start, and only worker processes and memory limits need it. */
 export const loadV8 = (): typeof import('node:v8') => (v8 ??= process.getBuiltinModule('node:v8'));
 
-/** Returns undefined if `action` throws: a file or a package is missing, or this process may not read it. */
+/** Returns undefined if `action` throws, for example because a file is missing or may not be read. */
 export function attempt<V>(action: () => V): V | undefined {
   try {
     return action();
