@@ -3,15 +3,7 @@
 import { closeSync, writeSync } from 'node:fs';
 import { describeThrown, originalError } from '../../errors.js';
 import type { Phase } from '../../observer.js';
-import {
-  AttemptObserver,
-  observeInto,
-  openOutput,
-  type Reportable,
-  type RunEvents,
-  type TimedAttempt,
-  taskText,
-} from './attempts.js';
+import { observeInto, openOutput, type Reportable, type RunEvents, type TimedAttempt, taskText } from './attempts.js';
 
 /**
  * Writes a timeline of a run in the Trace Event Format: open the file with https://ui.perfetto.dev, or in Chrome with
@@ -32,12 +24,7 @@ import {
  * {@includeCode ../../../docs/assets/snippets/guides/report.ts}
  */
 export function trace(pool: Reportable, file: string | URL): () => void {
-  const observer = new AttemptObserver(() => new TraceWriter(openOutput(file)));
-  const stop = observeInto(file, pool, observer);
-  return () => {
-    stop();
-    observer.end('running');
-  };
+  return observeInto(file, pool, () => new TraceWriter(openOutput(file)));
 }
 
 /** Maximum number of attempts written as individual events. Trace viewers become slow with more. */
@@ -60,7 +47,7 @@ interface Summary {
   count: number;
 }
 
-/** Writes the events of one run into an open file, and closes it. */
+/** Writes the events of one run into an open file, and closes it. A task that never ran is not part of the trace. */
 export class TraceWriter implements RunEvents {
   private readonly file: number;
   private readonly maxIndividualEvents: number;
@@ -75,8 +62,7 @@ export class TraceWriter implements RunEvents {
     this.maxIndividualEvents = maxIndividualEvents;
   }
 
-  readonly attempt = (attempt: TimedAttempt): void => {
-    const { lane, from, to, end, task, failure } = attempt;
+  attempt({ lane, from, to, end, task, failure }: TimedAttempt): void {
     if (this.individualEvents >= this.maxIndividualEvents && end === 'done' && to - from < SUMMARY_MS)
       return this.summarize(lane, from, to);
     this.individualEvents++;
@@ -86,17 +72,13 @@ export class TraceWriter implements RunEvents {
       ...(failure && { error: describeThrown(originalError(failure.error)) }),
     };
     this.event(lane, from, to, args.task.slice(0, 60), args, end);
-  };
+  }
 
   lost(lane: number, _from: number, at: number, reason: string): void {
     // The marker must not occupy its row, because the attempt that crashed is reported after it.
     const tid = this.rows[lane] ? threadIdOf(lane, 0) : this.placeOf(lane, 0, 0).tid;
     const ts = Math.round(at * 1_000);
     this.write({ name: `worker lost: ${reason}`, ph: 'i', s: 't', ts, pid: 1, tid });
-  }
-
-  cancelled(): void {
-    // A task that never ran is not part of the trace.
   }
 
   over(_phase: Phase): void {
