@@ -20,7 +20,14 @@ export type {
   StreamMiddleware,
   StreamOptions,
 } from '../streams/middleware.js';
-export { type ResultConsumer, type ResultSink, type SinkEvents, withNext } from '../results/sink.js';
+export {
+  type ResultConsumer,
+  type ResultSink,
+  type RunTimes,
+  type SinkEvents,
+  timeAt,
+  withNext,
+} from '../results/sink.js';
 export { plainSource, SOURCE } from '../scheduler/source-definition.js';
 export { StreamInput } from '../streams/stream-input.js';
 export { taskError } from '../dispatch/task-lifecycle.js';
