@@ -47,8 +47,10 @@ export default class SummaryReporter extends DefaultReporter {
 
   #printFailure(test) {
     const [error] = test.result().errors;
-    const [firstLine] = String(error?.message).trim().split('\n');
-    this.log(`FAIL  ${test.module.relativeModuleId} > ${test.fullName}\n      ${firstLine}`);
+    const [firstLine, ...rest] = String(error?.message).trim().split('\n');
+    // A run may be stopped before the full report, and a failed property cannot be repeated without its seed.
+    const lines = [firstLine, ...rest.filter((line) => line.startsWith('{ seed:'))];
+    this.log(`FAIL  ${test.module.relativeModuleId} > ${test.fullName}\n      ${lines.join('\n      ')}`);
   }
 
   onTestModuleQueued(file) {
