@@ -26,6 +26,7 @@ import {
 } from '../support/pools.js';
 import { start, temporaryFolder } from '../support/programs.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
+import { inVirtualTime, wait } from '../support/virtual-time.js';
 import { spyOnWarnings } from '../support/warnings.js';
 
 expectNothingLeftBehind();
@@ -315,6 +316,22 @@ describe('recycleWorkers', () => {
     const { ended } = start('node', ['--input-type=module', '-e', program]);
     expect(await ended).toMatchObject({ code: 0, stdout: 'recycled\n' });
   });
+
+  it('waits for a running task, even if the result of another task arrives twice', () =>
+    inVirtualTime(async () => {
+      const started: number[] = [];
+      const solve = (ms: number) => {
+        started.push(ms);
+        return wait(ms);
+      };
+      const worker = inlineWorker(solve, {}, { faults: [{ frame: 2, direction: 'from-worker', do: 'duplicate' }] });
+      const pool = createPool(worker, { size: 1, concurrencyPerWorker: 2 });
+      const [short, long] = [pool.run(1), pool.run(60_000)];
+      await short;
+      await Promise.all([long, pool.recycleWorkers()]);
+      await pool.close();
+      expect(started).toEqual([1, 60_000]);
+    }));
 });
 
 describe('workerIndex', () => {
