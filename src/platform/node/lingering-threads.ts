@@ -94,9 +94,9 @@ export class LingeringThreads {
         if (timers) return;
         const own = clock.schedule(force, timeout);
         timers = own;
-        own.add(
-          clock.schedule(() => warnOnce('REARGUARD_LINGERING', () => lingeringWarning(worker, timeout)), WARN_MS),
-        );
+        const warn = (): void => warnOnce('REARGUARD_LINGERING', () => lingeringWarning(worker, timeout));
+        // Any other thread has been terminated already, and gets the warning `REARGUARD_STUCK` if it still runs.
+        if (isInNativeCall) own.add(clock.schedule(warn, WARN_MS));
         const release = (): void => {
           if (!this.canRelease(worker)) return void own.add(clock.schedule(release, FORCE_MS));
           this.lingering.add(worker);
