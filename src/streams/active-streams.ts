@@ -3,7 +3,7 @@
 import { SERVER } from '#server';
 import type { ResumeCounts } from '../scheduler/types.js';
 import type { StreamId } from '../task.js';
-import type { Engine } from './engine.js';
+import type { Engine } from './engine-interface.js';
 import type { Stream } from './stream.js';
 
 /** The streams of a pool that have not ended. */

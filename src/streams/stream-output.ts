@@ -8,7 +8,7 @@ import { createSink } from '../results/create-sink.js';
 import type { InContext, ResultConsumer, ResultSink, SinkEvents, TicketRelay } from '../results/sink.js';
 import { type LeavingLoop, leavingLoop } from '../scheduler/leaving-loop.js';
 import type { StreamId } from '../task.js';
-import type { Engine } from './engine.js';
+import type { Engine } from './engine-interface.js';
 import type { MakeSink, MiddlewareSession } from './middleware.js';
 import type { StreamDefinition } from './stream-definition.js';
 import type { StreamPhase } from './stream-phase.js';

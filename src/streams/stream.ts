@@ -11,7 +11,7 @@ import type { StreamHandlers } from '../dispatch/types.js';
 import { abortedBy, onAbort } from '../interop.js';
 import type { Ending } from '../operators/pausable-observable.js';
 import type { StreamId } from '../task.js';
-import type { Engine } from './engine.js';
+import type { Engine } from './engine-interface.js';
 import { innerStreamError, interruptionWarning } from './interruption.js';
 import type { MiddlewareSession } from './middleware.js';
 import { ReuseWatch } from './reused-task-warning.js';
