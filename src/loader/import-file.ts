@@ -12,20 +12,10 @@ import { isTypeScript } from './typescript.js';
 /** Loads a worker file with the TypeScript tool of the main thread. Resolves to its module namespace. */
 export async function importFile(url: URL, tool: TypeScriptTool | undefined): Promise<unknown> {
   if (url.protocol !== 'file:' || !isNode()) return import(url.href);
-  if (tool) await registerTool(tool);
+  const hasCompiler = tool && (await registerTool(tool));
   if (tool?.name === 'tsx') return import(url.href);
-  try {
-    return requireWithHook(url) ?? (await import(url.href));
-  } catch (error) {
-    if (codeOf(error) !== 'ERR_UNKNOWN_FILE_EXTENSION' || !isTypeScript(url.pathname)) throw error;
-    // Like `Worker` of threads.js, fall back to ts-node if the project has it.
-    const require = createRequire(url);
-    const tsNode = attempt(() => require.resolve('ts-node/register/transpile-only'));
-    if (tsNode) require(tsNode);
-    const module = requireWithHook(url);
-    if (!module) throw error;
-    return module;
-  }
+  if (!hasCompiler && isTypeScript(url.pathname)) registerInstalledTsNode(url);
+  return requireWithHook(url) ?? import(url.href);
 }
 
 /** Sets what the worker scripts of piscina and tinypool set: `isWorkerThread`, `workerData` and `workerId`. */
@@ -56,18 +46,34 @@ function requireWithHook(url: URL): object | undefined {
   }
 }
 
-async function registerTool(tool: TypeScriptTool): Promise<void> {
+/** Resolves to false if the tool has no compiler that a worker can use. */
+async function registerTool(tool: TypeScriptTool): Promise<boolean> {
+  if (tool.name === 'node') return true;
   const requireTool = createRequire(tool.from);
-  if (tool.name === 'tsx') return registerTsx(requireTool);
+  if (tool.name === 'tsx') return registerTsx(requireTool).then(() => true);
   if (tool.name === 'ts-node') {
     // With `node --require ts-node/register`, the worker has inherited it.
     if (!(Symbol.for('ts-node.register.instance') in process)) requireTool('ts-node').register(tool.options);
-    return;
+    return true;
   }
   const hooks: typeof import('./typescript-hooks.js') = await import(
     new URL('typescript-hooks.js', import.meta.url).href
   );
-  hooks.installHooks(tool);
+  return hooks.installHooks(tool);
+}
+
+/** Like `Worker` of threads.js, uses the project's ts-node, even if Node could strip the types. It needs CommonJS. */
+function registerInstalledTsNode(url: URL): void {
+  const require = createRequire(url);
+  const tsNode = attempt(() => require.resolve('ts-node/register/transpile-only'));
+  if (!tsNode || require.extensions['.ts'] || url.pathname.endsWith('.mts')) return;
+  if (url.pathname.endsWith('.cts') || packageType(dirname(fileURLToPath(url))) !== 'module') require(tsNode);
+}
+
+/** The `type` in the nearest package.json. */
+function packageType(folder: string): unknown {
+  const manifest = attempt(() => createRequire(import.meta.url)(join(folder, 'package.json')));
+  return manifest || dirname(folder) === folder ? manifest?.type : packageType(dirname(folder));
 }
 
 /** A thread inherits `--import tsx`, but on Node 20 tsx registers its hooks only in the main thread. */

@@ -27,9 +27,9 @@ const moduleInternals = Module as unknown as ModuleInternals;
 let compile: Compile | undefined;
 let findAlias: FindAlias | undefined;
 
-/** Lets this thread load TypeScript. Does nothing if the compiler of the test runner cannot be found. */
-export function installHooks(runner: TestRunner): void {
-  if (!findCompiler(runner)) return;
+/** Lets this thread load TypeScript. Returns false if the compiler of the test runner cannot be found. */
+export function installHooks(runner: TestRunner): boolean {
+  if (!findCompiler(runner)) return false;
   if (runner.format === 'commonjs') {
     initialize(runner);
     hookRequire();
@@ -39,6 +39,7 @@ export function installHooks(runner: TestRunner): void {
   } else {
     Module.register(import.meta.url, { data: runner });
   }
+  return true;
 }
 
 /** The hook that `Module.register` calls first, with its `data`. */

@@ -14,7 +14,9 @@ import { isNode } from '../platform/node/runtime.js';
 export function detectTool(file: URL, execArgv: readonly string[] = process.execArgv): TypeScriptTool | undefined {
   if (!isNode() || file.protocol !== 'file:') return undefined;
   if (!isTypeScript(file.pathname)) return detectTsx(file, execArgv);
-  return detectTsx(file, [...execArgv, ...process.execArgv]) ?? detectTsNode(file) ?? detectTestRunner(file);
+  const tool = detectTsx(file, [...execArgv, ...process.execArgv]) ?? detectTsNode(file) ?? detectTestRunner(file);
+  const isMainStripped = Reflect.get(process.features, 'typescript') && isTypeScript(process.argv[1] ?? '');
+  return tool ?? (isMainStripped ? { name: 'node' } : undefined);
 }
 
 export const isTypeScript = (path: string): boolean => /\.([cm]?ts|tsx)$/.test(path);
