@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import process, { getActiveResourcesInfo } from 'node:process';
 import { setTimeout as after } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
+import { createPool } from 'rearguard';
 import { afterEach, describe, expect, it } from 'vitest';
 import { background, clockOrigin, isDevelopment, now } from '#platform';
 import { cpuQuota } from '../../../src/platform/node/main.js';
@@ -15,7 +16,7 @@ import { read } from '../../fixtures/shared-cells.mjs';
 import { gate, sharedCells } from '../../support/gate.js';
 import { openInline } from '../../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
-import { all, closed, echoes, open, runPool, until, workersIn } from '../../support/pools.js';
+import { all, closed, echoes, fixture, open, runPool, until, workersIn } from '../../support/pools.js';
 import { itOnPosix } from '../../support/posix.js';
 import { temporaryFolder } from '../../support/programs.js';
 import { solveOn } from '../../support/solve-on.js';
@@ -183,26 +184,23 @@ describe('a blocked main thread', () => {
 describe('a busy thread pool', () => {
   expectNothingLeftBehind();
 
-  itOnPosix(
-    'startTimeout is extended while the libuv thread pool, which loads the worker files, is saturated',
-    async () => {
-      // Each reader of a named pipe holds a thread until there is a writer.
-      const pipe = join(temporaryFolder(), 'pipe');
-      execFileSync('mkfifo', [pipe]);
-      const readers = Array.from({ length: 32 }, () => openFile(pipe, 'r'));
-      const startTimeout = 1_500;
-      const pool = open({ size: 1, startTimeout });
-      const result = pool.run({ do: 'echo', value: 1 });
-      const early = await Promise.race([result.catch((error: unknown) => error), after(2 * startTimeout, 'waits')]);
-      const writer = openSync(pipe, 'r+');
-      for (const reader of await Promise.all(readers)) await reader.close();
-      closeSync(writer);
+  itOnPosix('startTimeout is extended while a worker file waits for the saturated libuv thread pool', async () => {
+    // Each reader of a named pipe holds a thread until there is a writer.
+    const pipe = join(temporaryFolder(), 'pipe');
+    execFileSync('mkfifo', [pipe]);
+    const readers = Array.from({ length: 32 }, () => openFile(pipe, 'r'));
+    const startTimeout = 1_500;
+    const pool = createPool(fixture('startup/reads-at-start.worker.mjs'), { size: 1, startTimeout });
+    const result = pool.run(1);
+    const early = await Promise.race([result.catch((error: unknown) => error), after(2 * startTimeout, 'waits')]);
+    const writer = openSync(pipe, 'r+');
+    for (const reader of await Promise.all(readers)) await reader.close();
+    closeSync(writer);
 
-      expect(early).toBe('waits');
-      expect(await result).toBe(1);
-      expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
-    },
-  );
+    expect(early).toBe('waits');
+    expect(await result).toBe(1);
+    expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
+  });
 });
 
 describe('diagnostics channels', () => {
