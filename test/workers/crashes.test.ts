@@ -6,6 +6,7 @@ import { gate } from '../support/gate.js';
 import { describeOnThreads, isolation } from '../support/isolation.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, anyWorker, closed, echoes, open, runPool, type TestTask, typedFixture, until } from '../support/pools.js';
+import { start } from '../support/programs.js';
 import { outcomesOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 
@@ -185,6 +186,14 @@ describe('uncaught errors', () => {
   });
 
   describeOnThreads('on threads', () => {
+    it.each(['--node-snapshot', '--no-node-snapshot'])(
+      'calls a listener once for each throw, with %s',
+      async (flag) => {
+        const ending = await start('node', [flag, 'test/fixtures/handles-errors.mjs']).ended;
+        expect(ending).toMatchObject({ code: 0, stdout: '2\n' });
+      },
+    );
+
     it.each(['uncaught', 'unhandled'])('reruns only the task that left an error %s', async (action) => {
       const turns = [
         { do: action, message: 'once' },
