@@ -30,7 +30,8 @@ export default defineConfig({
       compatProject('brokers'),
       compatProject('clients'),
       compatProject('errors'),
-      compatProject('windows'),
+      compatProject('smoke'),
+      compatProject('windows', { include: ['compat/smoke/*.test.ts'], env: { TEST_IN_WINE: '1' } }),
       sourceProject('nats-newest', {
         include: ['test/addons/nats/{chaos,permissions,queue}.e2e.test.ts'],
         env: { NATS_SERVER_BIN: CACHED_NEWEST },
@@ -38,6 +39,8 @@ export default defineConfig({
       sourceProject('chaos', { include: ['test/chaos/*.test.ts'] }),
       fullSize('properties', SHARED_FILES),
       fullSize('isolated', ISOLATED_FILES),
+      // `npm test` uses all cores, so this runs last and alone.
+      compatProject('node-versions', { testTimeout: 1_500_000, sequence: { groupOrder: 1 } }),
     ],
   },
 });

@@ -38,3 +38,12 @@ export function installNode({ name, variable, version, platform, prefix, path })
   const reason = error?.code === 'ENOENT' ? 'micromamba is not on the PATH' : `micromamba failed: ${error ?? stderr}`;
   return `${name} is needed, but ${variable} is not set to its path, and ${reason}.`;
 }
+
+// `node test/support/node-versions.mjs 24` installs that version, and prints its path.
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  const build = LINUX_NODES.find(({ name }) => name === `Node ${process.argv[2]}`);
+  const problem = build ? installNode(build) : `Choose one of ${LINUX_NODES.map(({ name }) => name).join(', ')}.`;
+  if (problem) console.error(problem);
+  else console.log(build.path);
+  process.exitCode = problem ? 1 : 0;
+}

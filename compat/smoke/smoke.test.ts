@@ -1,20 +1,23 @@
-// A smoke test of the packed package in Node for Windows. Wine has no console here, so Ctrl-C is not tested.
+// A smoke test of the packed package, on this system or in Node for Windows under Wine. Ctrl-C is not tested.
 import { cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, posix, win32 } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { ROOT } from '../../test/support/programs.js';
+import { ROOT, start } from '../../test/support/programs.js';
 import { installPackage, uninstallPackage } from '../package/install-package.js';
 import { Wine } from './wine.js';
 
 const SQLITE = '@photostructure/sqlite';
 const { devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 
+const PLATFORM = process.env.TEST_IN_WINE ? 'win32' : process.platform;
+const { sep } = PLATFORM === 'win32' ? win32 : posix;
+
 let home: string;
-let wine: Wine;
+let wine: Wine | undefined;
 beforeAll(async () => {
-  home = await installPackage('windows', `${SQLITE}@${devDependencies[SQLITE]}`);
-  wine = new Wine(join(home, 'wine'));
-  await wine.install();
+  home = await installPackage('smoke', `${SQLITE}@${devDependencies[SQLITE]}`);
+  if (process.env.TEST_IN_WINE) wine = new Wine(join(home, 'wine'));
+  await wine?.install();
 });
 afterAll(async () => {
   await wine?.stop();
@@ -28,7 +31,9 @@ beforeEach(() => {
   cpSync(join(import.meta.dirname, 'app'), folder, { recursive: true });
 });
 
-const node = (...args: string[]) => wine.node(args, folder);
+const nodeWithInput = (args: string[], input: string) =>
+  wine?.node(args, folder, input) ?? start('node', args, folder, {}, { stdin: 'pipe', input }).ended;
+const node = (...args: string[]) => nodeWithInput(args, '');
 const write = (name: string, text: string): void => writeFileSync(join(folder, name), text);
 const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
 const squares = (count: number): number[] => Array.from({ length: count }, (_, n) => n * n);
@@ -36,8 +41,8 @@ const lines = (values: readonly unknown[]): string => values.map((value) => `${J
 /** Standard error may have warnings, for example about a slow start. */
 const printed = (stdout: string) => ({ code: 0, stdout, stderr: expect.any(String) });
 
-it('runs on Windows', async () => {
-  expect(await node('--print', 'process.platform')).toEqual(printed('win32\n'));
+it(`runs on ${PLATFORM}`, async () => {
+  expect(await node('--print', 'process.platform')).toEqual(printed(`${PLATFORM}\n`));
 });
 
 describe.each([
@@ -68,7 +73,9 @@ describe('a scheduler process', () => {
 });
 
 it('a killed job resumes from its journal', async () => {
-  expect(await node('journal.mjs', '25')).toMatchObject({ code: 1, stdout: lines(squares(6)) });
+  // Windows has no signals, and gives a killed process an exit code.
+  const code = PLATFORM === 'win32' ? 1 : null;
+  expect(await node('journal.mjs', '25')).toMatchObject({ code, stdout: lines(squares(6)) });
   write('ran', '');
   // Results whose delivery was not yet recorded are delivered again, but their tasks do not run again.
   const rest = expect.stringContaining(lines(squares(10).slice(6)));
@@ -78,12 +85,12 @@ it('a killed job resumes from its journal', async () => {
 });
 
 describe('the command', () => {
-  const COMMAND = '..\\node_modules\\rearguard\\dist\\node\\cli\\rearguard.js';
-  const RUN = [COMMAND, 'run', '.\\square.worker.mjs', '--size', '1', '--ordered'];
+  const COMMAND = '../node_modules/rearguard/dist/node/cli/rearguard.js'.replaceAll('/', sep);
+  const RUN = [COMMAND, 'run', `.${sep}square.worker.mjs`, '--size', '1', '--ordered'];
   const TASKS = lines([{ n: 0 }, { n: 1 }, { n: 2 }]).replaceAll('\n', '\r\n');
 
   it('reads standard input', async () => {
-    expect(await wine.node(RUN, folder, TASKS)).toEqual(printed(lines(squares(3))));
+    expect(await nodeWithInput(RUN, TASKS)).toEqual(printed(lines(squares(3))));
   });
 
   it('reads a file, with worker threads', async () => {
