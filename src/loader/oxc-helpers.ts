@@ -17,6 +17,7 @@ export function inlineHelpers(code: string, specifiers: readonly string[], rolld
 
 const urls = new Map<string, string>();
 
+/** It is not an embedded source file, because it only calls the project's Rolldown, for which `src` has no types. */
 const BUNDLE_SCRIPT = `
 const [from, ...specifiers] = process.argv.slice(1);
 const { build } = require('node:module').createRequire(from)('rolldown');

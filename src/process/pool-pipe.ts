@@ -12,8 +12,6 @@ import type { DownFrame } from '../protocol/frames.js';
 import type { Envelope, Output, WorkerInit } from '../protocol/handshake.js';
 import { WorkerLeaseFile } from './lease-file.js';
 
-export { endReportsAtLoad } from './preload.js';
-
 /** The maximum size of one read. */
 const READ_BYTES = 262_144;
 
