@@ -5,8 +5,9 @@ import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith
 import { inlineWorker } from 'rearguard/testing';
 import { identity, type OperatorFunction, Subscription } from 'rxjs';
 import { expect, it, vi } from 'vitest';
+import { fakeTimeForEach, settle } from '../../test/support/fake-time.js';
 import { withTable } from '../../test/support/generated-table.js';
-import { counted, fakeTimeForEach, settle } from '../../test/support/pipes.js';
+import { counted } from '../../test/support/pipes.js';
 import { read, root } from './pages.js';
 
 fakeTimeForEach();

@@ -14,9 +14,9 @@ import { inlineWorker } from 'rearguard/testing';
 import * as rx from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { collect, counted, fakeTimeForEach, settle, stuck } from '../support/pipes.js';
+import { fakeTimeForEach, settle, wait } from '../support/fake-time.js';
+import { collect, counted, stuck } from '../support/pipes.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
-import { wait } from '../support/virtual-pool.js';
 
 fakeTimeForEach();
 

@@ -4,7 +4,7 @@ import { createPool, mapAsync, type PoolClosedError, pullFrom, solveWith } from 
 import { inlineWorker } from 'rearguard/testing';
 import * as rx from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { elapse, inFakeTime } from '../support/model/fake-time.js';
+import { inVirtualTime, wait } from '../support/fake-time.js';
 import { runs, runsMs } from '../support/property-runs.js';
 import { spyOnWarnings } from '../support/warnings.js';
 
@@ -31,7 +31,7 @@ const PLAIN: Kit = {
   settings$: new rx.BehaviorSubject(0),
 };
 
-const after = (ms: number) => (row: string) => elapse(ms).then(() => row);
+const after = (ms: number) => (row: string) => wait(ms).then(() => row);
 const partsOf = (row: string) => [0, 1, 2].map((part) => `${row}.${part}`);
 async function* slowly(rows: string[], ms: number) {
   for (const row of rows) yield await after(ms)(row);
@@ -257,15 +257,15 @@ async function runWithPools(given: Scenario, waiting: 'finish' | 'cancel') {
   const totals = await Promise.all(others.map((totalOf) => totalOf()));
   await other.close();
   // An inner `shareReplay(1)` runs to its end, whoever has left.
-  await elapse(100);
+  await wait(100);
   return { ...counts, read, started, cancelled, results, totals };
 }
 
 /** Runs both versions, and checks what holds for every graceful shutdown. */
 async function compare(given: Scenario, waiting: 'finish' | 'cancel') {
-  const run = await inFakeTime(() => runWithPools(given, waiting));
+  const run = await inVirtualTime(() => runWithPools(given, waiting));
   const plain$ = rx.from(run.read).pipe(pipeOf(given, PLAIN, rx.identity, rx.identity), rx.toArray());
-  const expected = await inFakeTime(() => rx.lastValueFrom(plain$));
+  const expected = await inVirtualTime(() => rx.lastValueFrom(plain$));
   for (const each of run.totals) expect(each, 'the values of another consumer').toBe(given.count);
   expect(run.lateReads).toBeLessThanOrEqual(isPulled(given) ? 1 : 0);
   expect(run.sideInputs).toBe(0);

@@ -5,14 +5,14 @@ import { createPool, mapAsync, PoolClosedError, pullFrom, solveWith, workerPool 
 import { inlineWorker } from 'rearguard/testing';
 import * as rx from 'rxjs';
 import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
-import { elapse } from '../support/model/fake-time.js';
-import { collect, counted, fakeTimeForEach, settle } from '../support/pipes.js';
+import { fakeTimeForEach, settle, wait } from '../support/fake-time.js';
+import { collect, counted } from '../support/pipes.js';
 import { spyOnWarnings } from '../support/warnings.js';
 
 type Numbers = rx.Observable<number>;
 type Step = rx.MonoTypeOperatorFunction<number>;
 
-const taking = (ms: number) => (n: number) => elapse(ms).then(() => n);
+const taking = (ms: number) => (n: number) => wait(ms).then(() => n);
 const numbers = (count: number) => [...counted(count)];
 const sorted = (values: readonly unknown[]) => (values as number[]).toSorted((a, b) => a - b);
 const worker = inlineWorker(taking(1));

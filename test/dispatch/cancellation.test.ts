@@ -2,13 +2,13 @@ import { type CreatePoolOptions, createPool, mapAsync, type Pool } from 'reargua
 import { inlineWorker } from 'rearguard/testing';
 import { firstValueFrom, lastValueFrom, noop, switchMap, take, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
+import { inVirtualTime, wait } from '../support/fake-time.js';
 import { gate } from '../support/gate.js';
 import { describeOnThreads } from '../support/isolation.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, expectEnd, latest, open, type TestTask, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
-import { inVirtualTime, wait } from '../support/virtual-time.js';
 
 describe('cancellation', () => {
   expectNothingLeftBehind();
@@ -134,7 +134,7 @@ describe('cancellation', () => {
 });
 
 describeOnThreads('an ignored cancellation', () => {
-  const FOREVER = 1_000_000;
+  const FOREVER = 10_000_000;
   const CANCEL_AT = 100;
 
   /** A task is its duration. The solver ignores its abort signal, and returns when it started. */

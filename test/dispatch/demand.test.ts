@@ -5,12 +5,12 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { OptionError, PoolClosedError } from '../../src/index.js';
 import type { Solve } from '../../src/solver/index.js';
 import { settled } from '../scheduler/settled.js';
+import { inVirtualTime, wait } from '../support/fake-time.js';
 import { inlineSolver } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all } from '../support/pools.js';
 import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 import { useBatchesOf, useByteLimits } from '../support/stream-tuning.js';
-import { inVirtualTime, wait } from '../support/virtual-time.js';
 
 describe('demand in virtual time', () => {
   const pools: Pool<never, unknown>[] = [];

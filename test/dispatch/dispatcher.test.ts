@@ -3,12 +3,12 @@ import { inlineWorker } from 'rearguard/testing';
 import { RetryAfterError } from 'rearguard/worker';
 import { EMPTY, expand, mergeMap, of, range, takeUntil, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
+import { inVirtualTime, wait } from '../support/fake-time.js';
 import { describeOnThreads } from '../support/isolation.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, latest, open, runPool, workerCount } from '../support/pools.js';
 import { outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
-import { inVirtualTime, wait } from '../support/virtual-time.js';
 
 describeOnThreads('the dispatcher', () => {
   /** A task is its duration, and its result is the time at which it ended. */

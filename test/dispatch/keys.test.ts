@@ -2,12 +2,13 @@ import { join } from 'node:path';
 import { type CreatePoolOptions, OptionError, type SolveOptions } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { finish, wait } from '../support/fake-time.js';
 import { folder } from '../support/journaled.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, expectConservation, latest, open, type TestTask } from '../support/pools.js';
 import { scaled } from '../support/property-runs.js';
+import { open as openVirtual } from '../support/scripted-pool.js';
 import { iterateOn, solveAll, solveOn } from '../support/solve-on.js';
-import { after, finish, open as openVirtual } from '../support/virtual-pool.js';
 
 describe('key limits in virtual time', () => {
   beforeEach(() => void vi.useFakeTimers({ now: 0 }));
@@ -50,7 +51,7 @@ describe('key limits in virtual time', () => {
           : all(solveOn(pool, tasks, { key: initial, perKey, retry }));
       const [values] = await finish(
         results,
-        after(10, () => pool.resume()),
+        wait(10).then(() => pool.resume()),
       );
       expect(begun()).toBe(expected);
       expect(values).toHaveLength(tasks.length);

@@ -10,14 +10,13 @@ import {
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { pass, settle, sleep } from '../support/fake-time.js';
+import { inVirtualTime, pass, passUntil, settled, wait } from '../support/fake-time.js';
 import { gate } from '../support/gate.js';
 import { openInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, latest, open, until, workerCount, workersIn } from '../support/pools.js';
 import { solveAll, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
-import { inVirtualTime, wait } from '../support/virtual-time.js';
 
 describe('changing limits', () => {
   const pools: { terminate(): Promise<void> }[] = [];
@@ -27,10 +26,7 @@ describe('changing limits', () => {
   });
   afterEach(async () => {
     try {
-      await settle(
-        'the pools have ended',
-        pools.splice(0).map((pool) => pool.terminate()),
-      );
+      await settled(...pools.splice(0).map((pool) => pool.terminate()));
       await pass(200);
       expect(vi.getTimerCount(), 'timers left').toBe(0);
     } finally {
@@ -51,13 +47,13 @@ describe('changing limits', () => {
     const solve = async (n: number, { workerId }: TaskContext<number>): Promise<number> => {
       log.begun.push({ n, at: Date.now(), workerId });
       log.running++;
-      await sleep(ms);
+      await wait(ms);
       log.running--;
       return n;
     };
     const setup = (): Promise<void> => {
       log.setups.push(Date.now());
-      return sleep(10);
+      return wait(10);
     };
     return { log, worker: inlineWorker(solve, { setup, teardown: () => void log.teardowns++ }) };
   }
@@ -86,8 +82,8 @@ describe('changing limits', () => {
         for (let i = 0; i < 20; i++) seen.push(await pass(17).then(() => log.running));
         expect(Math.max(...seen)).toBe(size);
       }
-      expect(await settle('the stream', [results])).toMatchObject([{ value: numbers(200) }]);
-      await settle('close', [pool.close()]);
+      expect(await passUntil(results)).toEqual(numbers(200));
+      await settled(pool.close());
       expect([log.begun.length, latest(pool.status$).lostWorkers, log.teardowns]).toEqual([200, 0, log.setups.length]);
     });
 
@@ -98,7 +94,7 @@ describe('changing limits', () => {
       expect(workerCount(pool)).toBe(2);
       pool.resize(5);
       const states = pool.waitUntilReady().then(() => latest(pool.status$).workers.map(({ state }) => state));
-      expect(await settle('ready', [states])).toMatchObject([{ value: new Array(5).fill('idle') }]);
+      expect(await passUntil(states)).toEqual(new Array(5).fill('idle'));
     });
 
     it('turns a fixed size into a range, and back', async () => {
@@ -117,10 +113,7 @@ describe('changing limits', () => {
     it('adjusts the limit of maxQueue', async () => {
       const { pool } = open({ size: 1, maxQueue: 0 });
       pool.resize(2);
-      const outcomes = await settle(
-        'the calls',
-        numbers(3).map((n) => pool.run(n)),
-      );
+      const outcomes = await passUntil(Promise.allSettled(numbers(3).map((n) => pool.run(n))));
       expect(outcomes).toMatchObject([{ value: 0 }, { value: 1 }, { reason: expect.any(QueueFullError) }]);
     });
 
@@ -141,9 +134,9 @@ describe('changing limits', () => {
       const run$ = workerPool({ scheduler: numbers(9), worker, size: 1 });
       const first = all(run$);
       run$.resize(3);
-      await settle('the first run', [first]);
+      await settled(first);
       run$.setRate({ limit: 8, interval: 60_000 });
-      await settle('the second run', [all(run$)]);
+      await settled(all(run$));
       expect(log.setups).toHaveLength(6);
       expect(log.begun.at(-1)?.at).toBeGreaterThan(60_000);
     });
@@ -170,7 +163,7 @@ describe('changing limits', () => {
       expect(await begunIn(500, { limit: 2, interval: 1_000 })).toBe(2);
       expect(await begunIn(100, { limit: 6, interval: 1_000 })).toBe(4);
       expect(await begunIn(100, undefined)).toBeGreaterThan(15);
-      expect(await settle('the stream', [results])).toMatchObject([{ value: numbers(200) }]);
+      expect(await passUntil(results)).toEqual(numbers(200));
       expect(log.begun).toHaveLength(200);
     });
 
@@ -190,13 +183,13 @@ describe('changing limits', () => {
       const worker = inlineWorker(
         async () => {
           starts.push(Date.now());
-          await sleep(10_000);
+          await wait(10_000);
         },
         {
           onBroadcast() {
             if (hasBlocked) return undefined;
             hasBlocked = true;
-            return sleep(3_500);
+            return wait(3_500);
           },
         },
       );
@@ -226,14 +219,14 @@ describe('changing limits', () => {
     const worker = inlineWorker((_: number) => void starts.push(Date.now()), {}, { faults });
     const pool = createPool(worker, { size: 1, rate: { limit: 1, interval: 1_000 } });
     pools.push(pool);
-    await settle('the call', [pool.run(0)]);
+    await settled(pool.run(0));
     expect(latest(pool.status$).lostWorkers).toBe(1);
     expect(starts.at(-1)).toBeGreaterThanOrEqual(1_000);
   });
 
   it('with idleTimeout: Infinity, a pool grows and never shrinks', async () => {
     const { pool } = open({ size: { min: 0, max: 3 }, idleTimeout: Number.POSITIVE_INFINITY });
-    await settle('the stream', [solveAll(pool, numbers(3))]);
+    await settled(solveAll(pool, numbers(3)));
     await pass(2 ** 32);
     expect(workerCount(pool)).toBe(3);
   });
@@ -249,7 +242,7 @@ describe('changing limits', () => {
 
     it('by tasks', async () => {
       const { pool, log } = open({ size: 4, recycle: { maxTasks: 50 } });
-      await settle('the stream', [solveAll(pool, numbers(240))]);
+      await settled(solveAll(pool, numbers(240)));
       const counts = [1, 2, 3, 4].map((id) => log.begun.filter(({ workerId }) => workerId === id).length);
       expect(new Set(counts).size).toBe(4);
       expect(Math.max(...counts)).toBeLessThanOrEqual(50);

@@ -1,8 +1,8 @@
 import { mapAsync, pullFrom } from 'rearguard';
 import * as rx from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { collect, fakeTimeForEach, settle, stuck } from '../support/pipes.js';
-import { wait } from '../support/virtual-pool.js';
+import { fakeTimeForEach, settle, wait } from '../support/fake-time.js';
+import { collect, stuck } from '../support/pipes.js';
 
 fakeTimeForEach();
 

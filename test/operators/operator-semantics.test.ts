@@ -4,9 +4,9 @@ import { type AnyAction, applyMiddleware, legacy_createStore } from 'redux';
 import { combineEpics, createEpicMiddleware, type Epic, ofType } from 'redux-observable';
 import * as rx from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { collect, counted, fakeTimeForEach, settle, stuck } from '../support/pipes.js';
+import { fakeTimeForEach, settle, wait } from '../support/fake-time.js';
+import { collect, counted, stuck } from '../support/pipes.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
-import { wait } from '../support/virtual-pool.js';
 import { waitUntil } from '../support/wait-for.js';
 
 fakeTimeForEach();

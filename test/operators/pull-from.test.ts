@@ -3,7 +3,8 @@ import { inlineWorker } from 'rearguard/testing';
 import { exposeScheduler } from 'rearguard/worker';
 import * as rx from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { collect, counted, fakeTimeForEach, settle, stuck } from '../support/pipes.js';
+import { fakeTimeForEach, settle } from '../support/fake-time.js';
+import { collect, counted, stuck } from '../support/pipes.js';
 
 fakeTimeForEach();
 

@@ -14,9 +14,10 @@ import { firstValueFrom, map, of, range, timer } from 'rxjs';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { optionHint } from '../../src/options/hints.js';
 import { checkSolveOptions, checkWorkerPoolOptions } from '../../src/pool/check-options.js';
+import { finish } from '../support/fake-time.js';
 import { all, expectConservation, latest } from '../support/pools.js';
+import { open } from '../support/scripted-pool.js';
 import { solveAll, solveOn } from '../support/solve-on.js';
-import { finish, open } from '../support/virtual-pool.js';
 
 describe('hints', () => {
   const worker = inlineWorker((n: number) => n);

@@ -11,7 +11,7 @@ import {
 } from 'rearguard';
 import { from, NEVER } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { pass } from '../support/fake-time.js';
+import { finish, pass, wait } from '../support/fake-time.js';
 import { gate, sharedCells } from '../support/gate.js';
 import { openInline } from '../support/inline-pool.js';
 import { describeOnThreads } from '../support/isolation.js';
@@ -30,8 +30,8 @@ import {
   until,
   workersIn,
 } from '../support/pools.js';
+import { open as openVirtual } from '../support/scripted-pool.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
-import { after, finish, open as openVirtual } from '../support/virtual-pool.js';
 
 expectNothingLeftBehind();
 
@@ -226,7 +226,7 @@ describeOnThreads('a call that finds a free worker, in virtual time', () => {
     pool.pause();
     await finish(
       pool.run('a'),
-      after(3000, () => pool.resume()),
+      wait(3000).then(() => pool.resume()),
     );
     expect(begun()).toBe('a@4');
     await finish(pool.close());

@@ -11,7 +11,7 @@ import type { Solve } from 'rearguard/worker';
 import { NEVER } from 'rxjs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { settled } from '../scheduler/settled.js';
-import { withFrozenClock } from '../support/frozen-clock.js';
+import { withFrozenClock } from '../support/fake-time.js';
 import { all, expectConservation, latest, until, workerCount } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 

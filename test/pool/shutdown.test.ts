@@ -14,11 +14,12 @@ import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { concat, filter, firstValueFrom, lastValueFrom, NEVER, noop, Observable, of, Subject, toArray } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { collect, FAIL_IF_INTERRUPTED, fakeTimeForEach, settle } from '../support/pipes.js';
+import { fakeTimeForEach, settle } from '../support/fake-time.js';
+import { collect, FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { expectConservation, latest } from '../support/pools.js';
 import { temporaryFolder } from '../support/programs.js';
+import { open } from '../support/scripted-pool.js';
 import { solveOn } from '../support/solve-on.js';
-import { open } from '../support/virtual-pool.js';
 import { waitUntil } from '../support/wait-for.js';
 
 describe('shutdown', () => {

@@ -2,8 +2,8 @@ import { workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { takeUntil, timer } from 'rxjs';
 import { expect, it, vi } from 'vitest';
+import { inVirtualTime, wait } from '../support/fake-time.js';
 import { all } from '../support/pools.js';
-import { inVirtualTime, wait } from '../support/virtual-time.js';
 
 // In browsers, this closes the video frames in a value. In Node it does nothing that a test could observe.
 const discard = vi.hoisted(() => vi.fn());

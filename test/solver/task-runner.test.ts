@@ -8,9 +8,9 @@ import { markAborted, RevocableTasks, runningLeases, tagOf } from '../../src/pro
 import { createSharedBuffer, ThreadMemory } from '../../src/protocol/shared-memory.js';
 import type { TaskContext } from '../../src/protocol/solver-types.js';
 import { MicrotaskGate } from '../../src/solver/thread-env.js';
+import { finish, wait } from '../support/fake-time.js';
 import { solveAll } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
-import { finish, wait } from '../support/virtual-pool.js';
 import { abort, gate, ManualSolverRuntime, settled, stopNow, tasks } from './manual-solver-runtime.js';
 
 describe('the task runner', () => {

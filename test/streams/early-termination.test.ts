@@ -36,11 +36,11 @@ import {
   toArray,
 } from 'rxjs';
 import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
+import { fakeTimeForEach, settle, wait } from '../support/fake-time.js';
 import { folder } from '../support/journaled.js';
-import { collect, counted, FAIL_IF_INTERRUPTED, fakeTimeForEach, settle } from '../support/pipes.js';
+import { collect, counted, FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { latest, workerCount } from '../support/pools.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
-import { wait } from '../support/virtual-pool.js';
 import { waitUntil } from '../support/wait-for.js';
 import { spyOnWarnings } from '../support/warnings.js';
 

@@ -13,7 +13,7 @@ import {
 import { inlineWorker } from 'rearguard/testing';
 import { asyncScheduler, concat, NEVER, type Observable, of, range, Subject } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { withFrozenClock } from '../support/frozen-clock.js';
+import { withFrozenClock } from '../support/fake-time.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { iterateOn, outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 

@@ -1,16 +1,4 @@
 import type { Observable } from 'rxjs';
-import { afterEach, beforeEach, vi } from 'vitest';
-
-export function fakeTimeForEach(): void {
-  beforeEach(() => void vi.useFakeTimers());
-  afterEach(() => void vi.useRealTimers());
-}
-
-/** Advances virtual time by a minute, then waits for `work`. */
-export async function settle(work?: Promise<unknown>): Promise<void> {
-  await vi.advanceTimersByTimeAsync(60_000);
-  await work;
-}
 
 /** A source of integers from 0 that counts its pulls and releases. */
 export const counted = (count: number) => ({

@@ -3,7 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
 import { lastValueFrom, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { pass, settled } from '../support/fake-time.js';
+import { pass, settled, wait } from '../support/fake-time.js';
 import { all, typedFixture } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
@@ -15,7 +15,6 @@ const retry = { count: 2 };
 
 describe('the circuit breaker', () => {
   type Solver = (task: number, context: Pick<TaskContext, 'workerId' | 'recycleWorker'>) => unknown;
-  const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
   const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
   const fail = (error: unknown = new Error('no')): never => {
     throw error;
@@ -33,6 +32,8 @@ describe('the circuit breaker', () => {
   afterEach(async () => {
     try {
       await settled(...pools.map((pool) => pool.terminate()));
+      // A fake timer without a delay is due after 1 ms if another timer has set it.
+      await pass(1);
       expect(vi.getTimerCount()).toBe(0);
     } finally {
       vi.useRealTimers();
@@ -61,7 +62,7 @@ describe('the circuit breaker', () => {
   const firstIsBroken =
     (ms: number): Solver =>
     (task, { workerId }) =>
-      workerId === 1 ? fail() : sleep(ms).then(() => task);
+      workerId === 1 ? fail() : wait(ms).then(() => task);
 
   const SHAPES: [string, PoolOptions, SolveOptions<number, unknown>, batchSize?: number][] = [
     ['batches', {}, {}, 8],
@@ -88,14 +89,14 @@ describe('the circuit breaker', () => {
     });
 
     it('does not fail the first task of an ordered stream while the others wait for it', async () => {
-      const solve: Solver = (_, { workerId }) => (workerId === 1 ? sleep(10).then(fail) : range(20).values());
+      const solve: Solver = (_, { workerId }) => (workerId === 1 ? wait(10).then(fail) : range(20).values());
       const results$ = solveOn(open(solve, { size: 3, queueCapacity: 5 }), range(4), { retry, ordered: true });
       expect(await settled(lastValueFrom(results$.pipe(toArray())))).toEqual([range(4).flatMap(() => range(20))]);
       expect(Date.now()).toBeLessThan(1_000);
     });
 
     it.each([500, 8_000])('fails no task while the others take %d ms to start', async (ms) => {
-      const pool = open(firstIsBroken(10), { size: 2 }, () => started > 1 && sleep(ms));
+      const pool = open(firstIsBroken(10), { size: 2 }, () => started > 1 && wait(ms));
       expect((await solveAll(pool, 5, { retry })).failed).toEqual([]);
     });
 
@@ -107,7 +108,7 @@ describe('the circuit breaker', () => {
       expect(
         (
           await solveAll(
-            open(solve, { size: 2 }, () => sleep(50)),
+            open(solve, { size: 2 }, () => wait(50)),
             10,
             { retry },
           )
@@ -126,7 +127,7 @@ describe('the circuit breaker', () => {
     });
 
     it('delays calls by 10 s in all once three have failed on it, and none after a success', async () => {
-      const pool = open((task) => (task === 0 ? sleep(60_000) : task === 2 || fail(Date.now())), { size: 2 });
+      const pool = open((task) => (task === 0 ? wait(60_000) : task === 2 || fail(Date.now())), { size: 2 });
       const failedAt = () => pool.run(1, { retry: 5 }).catch(({ cause }) => cause);
       const long = pool.run(0);
       expect(await settled(failedAt(), failedAt())).toEqual(new Array(2).fill(expect.closeTo(0, -3)));
@@ -144,7 +145,7 @@ describe('the circuit breaker', () => {
     });
 
     it('fails no task of a stream in an elastic pool of one', async () => {
-      const pool = open(firstIsBroken(0), { size: { min: 1, max: 4 } }, () => sleep(50));
+      const pool = open(firstIsBroken(0), { size: { min: 1, max: 4 } }, () => wait(50));
       expect((await solveAll(pool, 1, { retry })).failed).toEqual([]);
     });
   });
@@ -165,7 +166,7 @@ describe('the circuit breaker', () => {
     });
 
     it('gets every attempt at once while the other is busy with a call', async () => {
-      const pool = open((task) => (task < 0 ? sleep(60_000) : fail(Date.now())), { size: 2 });
+      const pool = open((task) => (task < 0 ? wait(60_000) : fail(Date.now())), { size: 2 });
       const long = pool.run(-1);
       const [error] = await settled(pool.run(0, { retry: 3 }).catch((reason) => reason));
       expect(error).toMatchObject({ attempts: 4, cause: expect.closeTo(0, -3) });
@@ -175,7 +176,7 @@ describe('the circuit breaker', () => {
     });
 
     it('gets all attempts but the last while the other runs a task of the same stream', async () => {
-      const pool = open((task) => (task === 0 ? sleep(200_000) : fail(Date.now())), { size: 2 });
+      const pool = open((task) => (task === 0 ? wait(200_000) : fail(Date.now())), { size: 2 });
       const { letters } = await solveAll(pool, 2, { retry: 3 });
       expect(letters[0]?.history.map(({ workerId, error }) => [workerId, error.cause])).toEqual([
         ...new Array(3).fill([2, expect.closeTo(0, -3)]),
@@ -184,7 +185,7 @@ describe('the circuit breaker', () => {
     });
 
     it('gets every attempt of one call that keeps failing, whether the others are idle or busy', async () => {
-      const pool = open((task) => (task < 0 ? sleep(60_000) : fail(Date.now())), { size: 3 });
+      const pool = open((task) => (task < 0 ? wait(60_000) : fail(Date.now())), { size: 3 });
       const long = pool.run(-1);
       const [error] = await settled(pool.run(0, { retry: 20 }));
       expect(error).toMatchObject({ attempts: 21, cause: expect.closeTo(0, -3) });
@@ -192,7 +193,7 @@ describe('the circuit breaker', () => {
     });
 
     it('gets the last attempt if the other was retired because of a stuck task', async () => {
-      const solve: Solver = (task) => (task < 2 ? sleep(200_000) : fail(Date.now()));
+      const solve: Solver = (task) => (task < 2 ? wait(200_000) : fail(Date.now()));
       const pool = open(solve, { size: 1, concurrencyPerWorker: 2 });
       const timeout = (task: number) => (task === 1 ? 100 : undefined);
       const shouldRetry = (_: unknown, task: number) => task === 2;
@@ -202,8 +203,8 @@ describe('the circuit breaker', () => {
 
     it('is joined by a spare for a last attempt while the others are paused or busy with a call', async () => {
       const solve: Solver = (task, { workerId }) => {
-        if (task < 0) return sleep(400_000);
-        return task === 0 && workerId === 2 ? sleep(100).then(() => fail()) : range(600).values();
+        if (task < 0) return wait(400_000);
+        return task === 0 && workerId === 2 ? wait(100).then(() => fail()) : range(600).values();
       };
       const pool = open(solve, { size: 3, queueCapacity: 7 });
       await settled(pool.waitUntilReady());
@@ -215,7 +216,7 @@ describe('the circuit breaker', () => {
 
     it('gets a retry while the other keeps emitting the results of one task', async () => {
       async function* ticks() {
-        for (const tick of range(60)) yield sleep(1_000).then(() => tick);
+        for (const tick of range(60)) yield wait(1_000).then(() => tick);
       }
       let failures = 1;
       const pool = open((task) => (task === 0 ? ticks() : failures-- > 0 ? fail() : Date.now()), { size: 2 });
@@ -240,7 +241,7 @@ describe('the circuit breaker', () => {
     function corruptedBy(corrupt: (context: Parameters<Solver>[1]) => unknown): Solver {
       const corrupted = new Set<number>();
       return async (task, context) => {
-        await sleep(5);
+        await wait(5);
         if (corrupted.has(context.workerId)) fail();
         if (task !== 10) return task;
         corrupted.add(context.workerId);
@@ -280,7 +281,7 @@ describe('the circuit breaker', () => {
         const pool = open(
           async function* (task, context) {
             try {
-              if (task === 10) await sleep(200);
+              if (task === 10) await wait(200);
               yield task === 10 && when !== 'in a step' ? task : await solve(task, context);
             } finally {
               if (task === 10 && when !== 'in a step') await solve(task, context);
@@ -313,7 +314,7 @@ describe('the circuit breaker', () => {
     });
 
     it('is replaced once its other task has finished', async () => {
-      const pool = open((task) => (task === 0 ? sleep(60_000) : task === 3 ? Date.now() : trap()), {
+      const pool = open((task) => (task === 0 ? wait(60_000) : task === 3 ? Date.now() : trap()), {
         size: 1,
         concurrencyPerWorker: 2,
       });

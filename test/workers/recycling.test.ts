@@ -9,6 +9,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Recycle } from '../../src/options/types.js';
 import { read } from '../fixtures/shared-cells.mjs';
+import { inVirtualTime, wait } from '../support/fake-time.js';
 import { gate, sharedCells } from '../support/gate.js';
 import { openInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
@@ -26,7 +27,6 @@ import {
 } from '../support/pools.js';
 import { start, temporaryFolder } from '../support/programs.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
-import { inVirtualTime, wait } from '../support/virtual-time.js';
 import { spyOnWarnings } from '../support/warnings.js';
 
 expectNothingLeftBehind();

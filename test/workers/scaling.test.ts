@@ -3,12 +3,12 @@ import { inlineWorker } from 'rearguard/testing';
 import { asyncScheduler, interval, map, take } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { CircuitBreaker } from '../../src/workers/circuit-breaker.js';
+import { inVirtualTime, wait } from '../support/fake-time.js';
 import { gate, sharedCells, valuesOf } from '../support/gate.js';
 import { openInline, runInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, latest, open, runPool, until, workersIn } from '../support/pools.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
-import { inVirtualTime, wait } from '../support/virtual-time.js';
 
 describe('autoscaling', () => {
   expectNothingLeftBehind();

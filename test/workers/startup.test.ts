@@ -3,7 +3,7 @@ import { type CreatePoolOptions, createPool, fromThread, PoolClosedError, SpawnE
 import { inlineWorker } from 'rearguard/testing';
 import { Subject } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { pass, settle, sleep } from '../support/fake-time.js';
+import { pass, passUntil, settled, wait } from '../support/fake-time.js';
 import { gate, sharedCells } from '../support/gate.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import {
@@ -213,10 +213,7 @@ describe('when workers fail to start', () => {
   });
   afterEach(async () => {
     try {
-      await settle(
-        'the pools have ended',
-        pools.splice(0).map((pool) => pool.terminate()),
-      );
+      await settled(...pools.splice(0).map((pool) => pool.terminate()));
       await pass(200);
       expect(vi.getTimerCount(), 'timers left').toBe(0);
     } finally {
@@ -254,7 +251,7 @@ describe('when workers fail to start', () => {
       db.isUp = true;
       await pass(5_100);
       expect(workerCount(pool)).toBe(size === 3 ? 3 : 0);
-      expect(await settle('a call', [pool.run(4, { key: 'a' })])).toMatchObject([{ value: 8 }]);
+      expect(await passUntil(pool.run(4, { key: 'a' }))).toEqual(8);
       expect(notified).toEqual([[expect.stringMatching(/short of workers.*no database/), expect.anything()]]);
       expectConservation(latest(pool.status$));
     },
@@ -276,7 +273,7 @@ describe('when workers fail to start', () => {
     setTimeout(() => Object.assign(db, { isUp: true }), 2_000);
     const loop = async (left: number): Promise<number> =>
       pool.run(1).catch((error) => (left > 0 ? loop(left - 1) : Promise.reject(error)));
-    expect(await settle('the loop ends', [loop(100)])).toMatchObject([{ value: 2 }]);
+    expect(await passUntil(loop(100))).toEqual(2);
   });
 
   it('a call in a paused pool keeps waiting', async () => {
@@ -284,17 +281,17 @@ describe('when workers fail to start', () => {
     const [pool, paused] = [open(db), open(db)];
     paused.pause();
     const calls = [paused.run(2), solveAll(paused, [3])];
-    await settle<unknown>('another call', [pool.run(0), paused.waitUntilReady()]);
+    await settled(pool.run(0), paused.waitUntilReady());
     db.isUp = true;
     await pass(10_000);
     paused.resume();
-    expect(await settle<unknown>('the calls', calls)).toMatchObject([{ value: 4 }, { value: [6] }]);
+    expect(await passUntil(Promise.allSettled(calls))).toMatchObject([{ value: 4 }, { value: [6] }]);
   });
 
   it('a partially started pool is ready, warns for each outage, and returns to full size', async () => {
     const db = Object.assign(database(), { room: 1 });
     const pool = open(db);
-    await settle('ready', [pool.waitUntilReady()]);
+    await settled(pool.waitUntilReady());
     expect([workerCount(pool), notified.length]).toEqual([1, 1]);
     db.room = 2;
     await pass(11_000);
@@ -308,7 +305,7 @@ describe('when workers fail to start', () => {
     const db = database(false);
     const pool = open(db, { recycle });
     setTimeout(() => Object.assign(db, { isUp: true }), 500);
-    expect(await settle<unknown>('both', [pool.waitUntilReady(), solveAll(pool, [1, 2])])).toMatchObject([
+    expect(await passUntil(Promise.allSettled([pool.waitUntilReady(), solveAll(pool, [1, 2])]))).toMatchObject([
       { status: 'fulfilled' },
       { value: [2, 4] },
     ]);
@@ -316,25 +313,25 @@ describe('when workers fail to start', () => {
     const quiet = all(solveOn(pool, quiet$));
     db.isUp = false;
     const from = Date.now();
-    expect(await settle('the stream', [solveAll(pool, [1, 2, 3, 4, 5, 6])])).toMatchObject([refused]);
+    expect(await passUntil(Promise.allSettled([solveAll(pool, [1, 2, 3, 4, 5, 6])]))).toMatchObject([refused]);
     expect(Date.now() - from).toBeGreaterThanOrEqual(5_000);
-    expect(await settle('ready', [pool.waitUntilReady()])).toMatchObject([refused]);
+    expect(await passUntil(Promise.allSettled([pool.waitUntilReady()]))).toMatchObject([refused]);
     db.isUp = true;
     await pass(5_000);
     quiet$.next(7);
     quiet$.complete();
-    expect(await settle('the stream without tasks', [quiet])).toMatchObject([{ value: [14] }]);
+    expect(await passUntil(quiet)).toEqual([14]);
   });
 
   it('a stream ends although workers keep starting, if they never begin a task', async () => {
-    const onBroadcast = () => sleep(1_500).then(() => Promise.reject(new Error('no database')));
+    const onBroadcast = () => wait(1_500).then(() => Promise.reject(new Error('no database')));
     const pool = createPool(
       inlineWorker((n: number) => n, { onBroadcast }),
       { size: 1 },
     );
     pools.push(pool);
     pool.broadcast('connect');
-    expect(await settle('the stream', [solveAll(pool, [1])])).toMatchObject([refused]);
+    expect(await passUntil(Promise.allSettled([solveAll(pool, [1])]))).toMatchObject([refused]);
   });
 
   it.each([
@@ -353,14 +350,14 @@ describe('when workers fail to start', () => {
       size: 1,
       recycle,
     });
-    expect(await settle('the run', [all(run$)])).toMatchObject([outcome]);
+    expect(await passUntil(Promise.allSettled([all(run$)]))).toMatchObject([outcome]);
     await pass(ms);
   });
 
   it('a run whose setup has never succeeded fails after three attempts', async () => {
     const db = database(false);
     const run$ = workerPool({ scheduler: [1], worker: inlineWorker((n: number) => n, { setup: db.setup }), size: 1 });
-    expect(await settle('the run', [all(run$)])).toMatchObject([refused]);
+    expect(await passUntil(Promise.allSettled([all(run$)]))).toMatchObject([refused]);
     expect([db.tries.length, notified.length]).toEqual([3, 0]);
   });
 
@@ -383,7 +380,7 @@ describe('when workers fail to start', () => {
   it('close settles the queued calls', async () => {
     const pool = open(database(false));
     const call = pool.run(1).catch((error) => error);
-    expect(await settle('close', [pool.close()])).toMatchObject([{ status: 'fulfilled' }]);
+    expect(await passUntil(Promise.allSettled([pool.close()]))).toMatchObject([{ status: 'fulfilled' }]);
     expect(await call).toBeInstanceOf(SpawnError);
   });
 });

@@ -1,6 +1,6 @@
 import { type Outcome, type Pool, type SolveOptions, TaskError } from 'rearguard';
+import { wait } from '../../support/fake-time.js';
 import { iterateOn, solveOn } from '../../support/solve-on.js';
-import { wait } from '../../support/virtual-time.js';
 import type { Client, Job } from './scenario.js';
 
 /** What a client has seen. */

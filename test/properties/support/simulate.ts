@@ -2,7 +2,7 @@ import { createPool, type Pool, type PoolStatus } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { firstValueFrom } from 'rxjs';
 import { vi } from 'vitest';
-import { inVirtualTime, wait } from '../../support/virtual-time.js';
+import { inVirtualTime, wait } from '../../support/fake-time.js';
 import { type ClientTrace, runClient } from './client.js';
 import type { Action, Job, Scenario } from './scenario.js';
 import { type Execution, recordingSolver } from './solver.js';

@@ -1,5 +1,5 @@
 import { RetryAfterError, type TaskContext } from 'rearguard/worker';
-import { wait } from '../../support/virtual-time.js';
+import { wait } from '../../support/fake-time.js';
 import { type Job, resultsOf } from './scenario.js';
 
 /** One call of the solver. */

@@ -1,10 +1,7 @@
 import { type CreatePoolOptions, createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import type { TaskContext } from 'rearguard/worker';
-import { vi } from 'vitest';
-
-export const wait = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-export const after = <V>(ms: number, work: () => V) => wait(ms).then(work);
+import { pass, wait } from './fake-time.js';
 
 /**
  * Opens a pool in virtual time. A task takes a second, and one more for each `+` in it. It fails once for each `!`, and
@@ -20,13 +17,6 @@ export async function open(options: CreatePoolOptions) {
     return task.toUpperCase();
   };
   const pool = createPool(inlineWorker<string, string>(solve), options);
-  await vi.advanceTimersByTimeAsync(10);
+  await pass(10);
   return { pool, begun: () => begun.join(' ') };
-}
-
-/** Lets time pass until no timer is left, and returns the values or errors. */
-export async function finish(...work: Promise<unknown>[]): Promise<unknown[]> {
-  const ends = Promise.all(work.map((each) => each.catch((error) => error)));
-  await vi.runAllTimersAsync();
-  return ends;
 }
