@@ -163,8 +163,8 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     await page.keyboard.press('p');
     // Pause about halfway, unless the machine is too fast, so that nothing moves during the screenshot.
     await page.waitForFunction(() => {
-      const logged = (id: string): string => document.getElementById(id)?.textContent ?? '';
-      return logged('log').includes('failed after') && /^[4-9]\d %$|complete/.test(logged('progress'));
+      const textOf = (id: string): string => document.getElementById(id)?.textContent ?? '';
+      return textOf('log').includes('failed after') && /^[4-9]\d %$|complete/.test(textOf('progress'));
     });
     await page.keyboard.press('h');
     await expect.poll(() => count('inFlight')).toBe(0);

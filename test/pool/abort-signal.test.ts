@@ -436,14 +436,14 @@ describe('the listeners of a shared signal', () => {
 
   it('a diagnostics channel notifies a listener only while it is subscribed', async () => {
     const phases: unknown[] = [];
-    const observed = (message: unknown): void => void phases.push((message as { phase: string }).phase);
-    subscribe('rearguard:pool:phase', observed);
+    const onPhase = (message: unknown): void => void phases.push((message as { phase: string }).phase);
+    subscribe('rearguard:pool:phase', onPhase);
     const pool = createPool(
       inlineWorker((task: number) => task),
       { size: 1 },
     );
     await pool.close();
-    expect(unsubscribe('rearguard:pool:phase', observed)).toBe(true);
+    expect(unsubscribe('rearguard:pool:phase', onPhase)).toBe(true);
     await createPool(
       inlineWorker((task: number) => task),
       { size: 1 },

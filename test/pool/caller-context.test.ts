@@ -282,9 +282,9 @@ describe('the async context', () => {
 
     it('of createPool, in the factory of each worker or replacement, and on diagnostics channels', async () => {
       const seen = new Set<unknown>();
-      const observed = (): void => void seen.add(`channel ${context.getStore()}`);
+      const onMessage = (): void => void seen.add(`channel ${context.getStore()}`);
       const names = ['rearguard:task:start', 'rearguard:task:end', 'rearguard:worker:lost', 'rearguard:pool:phase'];
-      for (const name of names) subscribe(name, observed);
+      for (const name of names) subscribe(name, onMessage);
       const pool = context.run('creator', () =>
         createPool<TestTask, unknown>(
           () => {
@@ -298,7 +298,7 @@ describe('the async context', () => {
         for (const task of echoes(2)) await pool.run(task);
       });
       await context.run('closer', () => closed(pool));
-      for (const name of names) unsubscribe(name, observed);
+      for (const name of names) unsubscribe(name, onMessage);
       expect([...seen].sort()).toEqual(['channel creator', 'factory creator']);
     });
 

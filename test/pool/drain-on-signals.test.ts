@@ -15,13 +15,13 @@ function scene({ isOn = true, signals = ['SIGTERM', 'SIGINT'] } = {}) {
   const clock = new VirtualTimeScheduler();
   const isActive$ = new BehaviorSubject(isOn);
   const log: string[] = [];
-  const observed: [string, () => void][] = [];
+  const registered: [string, () => void][] = [];
   const process: Signals = {
     number: (signal) => NUMBERS[signal],
     listen(signal, listener) {
       const entry: [string, () => void] = [signal, listener];
-      observed.push(entry);
-      return () => void observed.splice(observed.indexOf(entry), 1);
+      registered.push(entry);
+      return () => void registered.splice(registered.indexOf(entry), 1);
     },
     exitCode: (code) => log.push(`exit code ${code}`),
   };
@@ -40,9 +40,9 @@ function scene({ isOn = true, signals = ['SIGTERM', 'SIGINT'] } = {}) {
     log,
     clock,
     uninstall,
-    listening: () => observed.map(([signal]) => signal),
+    listening: () => registered.map(([signal]) => signal),
     send(signal: string): void {
-      for (const [name, listener] of [...observed]) if (name === signal) listener();
+      for (const [name, listener] of [...registered]) if (name === signal) listener();
     },
     pass(ms: number): void {
       const until = clock.frame + ms;

@@ -212,9 +212,9 @@ describe('pausing', () => {
 
     test('is reported by status$', async () => {
       const { pool } = held();
-      const notified = until(pool.status$, ({ paused }) => paused);
+      const pausedStatus = until(pool.status$, ({ paused }) => paused);
       pool.pause();
-      expect(await notified).toMatchObject({ phase: 'running', paused: true });
+      expect(await pausedStatus).toMatchObject({ phase: 'running', paused: true });
     });
 
     test('pulls until the queue is full, and accepts calls', async () => {

@@ -44,11 +44,11 @@ describe('the quorum', () => {
 
   it.each(ENDS)('never reports allStopped between a worker that %s and its replacement', async (_, options, task) => {
     const pool = open({ size: 1, ...options });
-    const logged = new Set<boolean>();
-    pool.quorum$.subscribe(({ allStopped }) => logged.add(allStopped));
+    const emitted = new Set<boolean>();
+    pool.quorum$.subscribe(({ allStopped }) => emitted.add(allStopped));
     await all(outcomesOn(pool, [task], ONCE));
     await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').includes(2));
-    expect([...logged]).toEqual([false]);
+    expect([...emitted]).toEqual([false]);
     await closed(pool);
   });
 

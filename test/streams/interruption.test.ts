@@ -273,8 +273,8 @@ describe('incomplete streams', () => {
           'SIGUSR2 ended the pool before all tasks of this stream were done: of 3 tasks pulled, 1 done, 0 failed, 2 cancelled',
         cancelledTasks: [2, 3],
       });
-      const notified = (results as Outcome<number, number>[]).map(({ status, task }) => `${status} ${task}`);
-      expect(notified.sort()).toEqual(['cancelled 2', 'cancelled 3', 'done 1']);
+      const statuses = (results as Outcome<number, number>[]).map(({ status, task }) => `${status} ${task}`);
+      expect(statuses.sort()).toEqual(['cancelled 2', 'cancelled 3', 'done 1']);
       expect(await call).toMatchObject({ message: 'SIGUSR2 ended the pool before this task started' });
       await own.close();
       expect(begun).toEqual([1]);

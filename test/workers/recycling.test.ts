@@ -164,16 +164,16 @@ describe('the limits of recycling', () => {
 describe('recycling a worker that holds a lock', () => {
   let folder: string;
   let warnings: string[];
-  const observed = (warning: Error): void =>
+  const onWarning = (warning: Error): void =>
     void (warning.name === 'RearguardWarning' && warnings.push(warning.message));
 
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'lock-'));
     warnings = [];
-    process.on('warning', observed);
+    process.on('warning', onWarning);
   });
   afterEach(() => {
-    process.off('warning', observed);
+    process.off('warning', onWarning);
     rmSync(folder, { recursive: true });
   });
 

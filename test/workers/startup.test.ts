@@ -205,11 +205,11 @@ describe('when workers fail to start', () => {
   const recycle = { maxTasks: 1 };
 
   const pools: { terminate(): Promise<void> }[] = [];
-  let notified: ReturnType<typeof warnings>;
+  let warned: ReturnType<typeof warnings>;
 
   beforeEach(() => {
     vi.useFakeTimers({ now: 0, toFake: ['Date', 'setTimeout', 'setInterval', 'clearInterval'] });
-    notified = warnings();
+    warned = warnings();
   });
   afterEach(async () => {
     try {
@@ -252,7 +252,7 @@ describe('when workers fail to start', () => {
       await pass(5_100);
       expect(workerCount(pool)).toBe(size === 3 ? 3 : 0);
       expect(await passUntil(pool.run(4, { key: 'a' }))).toEqual(8);
-      expect(notified).toEqual([[expect.stringMatching(/short of workers.*no database/), expect.anything()]]);
+      expect(warned).toEqual([[expect.stringMatching(/short of workers.*no database/), expect.anything()]]);
       expectConservation(latest(pool.status$));
     },
   );
@@ -292,13 +292,13 @@ describe('when workers fail to start', () => {
     const db = Object.assign(database(), { room: 1 });
     const pool = open(db);
     await settled(pool.waitUntilReady());
-    expect([workerCount(pool), notified.length]).toEqual([1, 1]);
+    expect([workerCount(pool), warned.length]).toEqual([1, 1]);
     db.room = 2;
     await pass(11_000);
     expect(workerCount(pool)).toBe(3);
     pool.resize(4);
     await pass(7_000);
-    expect([workerCount(pool), notified.length]).toEqual([3, 2]);
+    expect([workerCount(pool), warned.length]).toEqual([3, 2]);
   });
 
   it('streams and waitUntilReady() survive a short outage, and fail after a long one', async () => {
@@ -358,7 +358,7 @@ describe('when workers fail to start', () => {
     const db = database(false);
     const run$ = workerPool({ scheduler: [1], worker: inlineWorker((n: number) => n, { setup: db.setup }), size: 1 });
     expect(await passUntil(Promise.allSettled([all(run$)]))).toMatchObject([refused]);
-    expect([db.tries.length, notified.length]).toEqual([3, 0]);
+    expect([db.tries.length, warned.length]).toEqual([3, 0]);
   });
 
   it.each([false, true])(
@@ -396,10 +396,10 @@ describe('recovery', () => {
   });
 
   it('warns once of a limit below the size of a fresh worker', async () => {
-    const notified = warnings();
+    const warned = warnings();
     const pool = open({ recycle: { maxHeapMb: 0.5 } });
     await pool.waitUntilReady();
-    expect(notified.map(([message]) => message)).toEqual([
+    expect(warned.map(([message]) => message)).toEqual([
       expect.stringMatching(/maxHeapMb is 0.5, but a fresh worker uses \d+ MiB/),
     ]);
     await closed(pool);
@@ -428,9 +428,9 @@ describe('a setup that opens a pool', () => {
   });
 
   it('is reported if it opens a pool of its own file after it has returned', async () => {
-    const notified = warnings();
+    const warned = warnings();
     const pool = createPool(worker, { size: 1, workerData: { worker: 'own', isLate: true } });
-    await waitFor(() => expect(notified.join()).toContain('would recurse forever'));
+    await waitFor(() => expect(warned.join()).toContain('would recurse forever'));
     await pool.terminate().catch(() => undefined);
   });
 

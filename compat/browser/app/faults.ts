@@ -3,7 +3,7 @@ import { firstValueFrom, lastValueFrom, toArray } from 'rxjs';
 import { anyWorker, closesAtStart, echoes, missing, type Task, throwsAtStart } from './workers.js';
 
 /** The serializable details of an error, which the page returns to the test. */
-function notified(error: unknown): {
+function describeError(error: unknown): {
   name: string;
   message: string;
   cause?: unknown;
@@ -11,7 +11,7 @@ function notified(error: unknown): {
   reason?: unknown;
 } {
   const { name, message, cause, code, reason } = error as Error & { code?: unknown; reason?: unknown };
-  return { name, message, code, reason, ...(cause instanceof Error && { cause: notified(cause) }) };
+  return { name, message, code, reason, ...(cause instanceof Error && { cause: describeError(cause) }) };
 }
 
 /** Runs a mix of succeeding and failing tasks. */
@@ -24,7 +24,7 @@ async function mixed(bad: Task[], more: SolveOptions<Task, number> & PoolOptions
     worker,
     size: 2,
     maxCrashes: 1,
-    deadLetters: { next: ({ error }) => failures.push(notified(error)) },
+    deadLetters: { next: ({ error }) => failures.push(describeError(error)) },
     ...more,
   });
   let lostWorkers = 0;
@@ -52,7 +52,7 @@ export const givesFunction = () => mixed([{ do: 'give-function' }]);
 /** Runs a task on a single worker after another task has blocked that worker. */
 async function overdue(task: Task, timeout: number, gracePeriod: number) {
   await using pool = createPool<Task, unknown>(anyWorker, { size: 1, gracePeriod });
-  const error = await pool.run(task, { timeout }).catch(notified);
+  const error = await pool.run(task, { timeout }).catch(describeError);
   const next = await pool.run({ do: 'echo', value: 'next' });
   const { lostWorkers } = await firstValueFrom(pool.status$);
   return { error, next, lostWorkers };
@@ -64,7 +64,7 @@ export const spins = () => overdue({ do: 'spin-until-aborted' }, 100, crossOrigi
 
 async function startOf(worker: () => Worker, startTimeout = 50_000) {
   const pool$ = workerPool<never, number>({ scheduler: [1 as never], worker, size: 1, startTimeout });
-  return pool$.forEach(() => {}).then(() => 'complete', notified);
+  return pool$.forEach(() => {}).then(() => 'complete', describeError);
 }
 
 export const missingFile = () => startOf(missing);
@@ -91,13 +91,13 @@ export async function cancelsCall() {
   const leaving = new AbortController();
   const call = pool.run({ do: 'wait' }, { signal: leaving.signal });
   leaving.abort(new Error('changed my mind'));
-  const error = await call.catch(notified);
+  const error = await call.catch(describeError);
   return { error, next: await pool.run({ do: 'echo', value: 'still here' }) };
 }
 
 export async function terminates() {
   const pool = createPool<Task, unknown>(anyWorker, { size: 2, stopTimeout: 100 });
-  const calls = [pool.run({ do: 'loop' }), pool.run({ do: 'wait' })].map((call) => call.catch(notified));
+  const calls = [pool.run({ do: 'loop' }), pool.run({ do: 'wait' })].map((call) => call.catch(describeError));
   await pool.terminate(new Error('enough'));
   return Promise.all(calls);
 }
@@ -117,7 +117,7 @@ async function reported(tasks: (Task & { do: 'report' })[], options: SolveOption
     worker: anyWorker,
     size: 1,
     maxCrashes: 1,
-    deadLetters: { next: ({ error }) => failures.push(notified(error)) },
+    deadLetters: { next: ({ error }) => failures.push(describeError(error)) },
     ...options,
   });
   const results = await lastValueFrom(pool$.pipe(toArray()));

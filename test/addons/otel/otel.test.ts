@@ -151,7 +151,7 @@ describe('metrics', () => {
     await Promise.all(['make', 'make', 'make'].map((task) => pool.run(task)));
     await expect(pool.run('throw', { retry: 2 })).rejects.toThrow();
     await provider.forceFlush();
-    const notified = Object.fromEntries(
+    const recorded = Object.fromEntries(
       (metricExporter.getMetrics().at(-1)?.scopeMetrics[0]?.metrics ?? []).map(({ descriptor, dataPoints }) => [
         `${descriptor.name} ${descriptor.unit}`,
         dataPoints.map(({ value, attributes }) => {
@@ -163,7 +163,7 @@ describe('metrics', () => {
     );
     await provider.shutdown();
     await pool.close();
-    expect(notified).toEqual({
+    expect(recorded).toEqual({
       'rearguard.task.outcomes {task}': [
         [3, 'done'],
         [1, 'failed', 'TaskError'],

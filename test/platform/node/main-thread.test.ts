@@ -31,16 +31,16 @@ describe('the platform', () => {
       parentPort.postMessage({ now: performance.now(), origin: Number(process.hrtime.bigint()) / 1e6 - performance.now() });`;
       const before = now();
       const [there] = await once(new Worker(tell, { eval: true }), 'message');
-      const notified = there.now + (there.origin - clockOrigin());
-      expect(notified).toBeGreaterThan(before - 1);
-      expect(notified).toBeLessThan(now() + 1);
+      const workerTime = there.now + (there.origin - clockOrigin());
+      expect(workerTime).toBeGreaterThan(before - 1);
+      expect(workerTime).toBeLessThan(now() + 1);
     });
 
     it('can be derived from the worker clock', () => {
       const before = now();
-      const notified = workerClock.now() + (workerClock.clockOrigin() - clockOrigin());
-      expect(notified).toBeGreaterThan(before - 1);
-      expect(notified).toBeLessThan(now() + 1);
+      const workerTime = workerClock.now() + (workerClock.clockOrigin() - clockOrigin());
+      expect(workerTime).toBeGreaterThan(before - 1);
+      expect(workerTime).toBeLessThan(now() + 1);
     });
   });
 
@@ -214,7 +214,7 @@ describe('diagnostics channels', () => {
   });
 
   /** Returns a list that collects the messages of a channel from now on. */
-  function notified(name: string): Message[] {
+  function messagesOn(name: string): Message[] {
     const messages: Message[] = [];
     const listener = (message: unknown): number => messages.push(message as Message);
     subscribe(`rearguard:${name}`, listener);
@@ -223,8 +223,8 @@ describe('diagnostics channels', () => {
   }
 
   it('report the start and the end of every task, with its running time', async () => {
-    const starts = notified('task:start');
-    const ends = notified('task:end');
+    const starts = messagesOn('task:start');
+    const ends = messagesOn('task:end');
     await runPool(echoes(50));
     expect(starts.map(({ index }) => index).sort((a, b) => Number(a) - Number(b))).toEqual([...Array(50).keys()]);
     expect(ends).toHaveLength(50);
@@ -237,7 +237,7 @@ describe('diagnostics channels', () => {
   });
 
   it('report failed attempts and failed tasks', async () => {
-    const [retries, failures, ends] = [notified('task:retry'), notified('task:failed'), notified('task:end')];
+    const [retries, failures, ends] = [messagesOn('task:retry'), messagesOn('task:failed'), messagesOn('task:end')];
     const pool = openInline({ size: 1 });
     await expect(pool.run({ do: 'no such action' }, { retry: 2 })).rejects.toThrow();
     await closed(pool);
@@ -250,7 +250,7 @@ describe('diagnostics channels', () => {
   });
 
   it('report a rerun after a worker crash as a retry', async () => {
-    const retries = notified('task:retry');
+    const retries = messagesOn('task:retry');
     const pool = open({ size: 1 });
     await expect(pool.run({ do: 'exit', code: 3 }, { maxCrashes: 2 })).rejects.toThrow();
     await closed(pool);
@@ -258,7 +258,7 @@ describe('diagnostics channels', () => {
   });
 
   it('report tasks that are cancelled', async () => {
-    const cancelled = notified('task:cancelled');
+    const cancelled = messagesOn('task:cancelled');
     const pool = openInline({ size: 1 });
     pool.pause();
     const controller = new AbortController();
@@ -271,10 +271,10 @@ describe('diagnostics channels', () => {
 
   it('report worker starts, crashes and stops, and the phases of the pool', async () => {
     const [ready, lost, stopped, phases] = [
-      notified('worker:ready'),
-      notified('worker:lost'),
-      notified('worker:stopped'),
-      notified('pool:phase'),
+      messagesOn('worker:ready'),
+      messagesOn('worker:lost'),
+      messagesOn('worker:stopped'),
+      messagesOn('pool:phase'),
     ];
     const pool = open({ size: 1 });
     await expect(all(solveOn(pool, [{ do: 'exit', code: 3 }], { maxCrashes: 1 }))).rejects.toThrow();

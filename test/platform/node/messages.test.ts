@@ -46,13 +46,13 @@ describe('the messages of a worker', () => {
   it.each([0, 1, 2, 3])(
     'reports that another message with native objects is pending, after %i other messages',
     async (count) => {
-      const notified: boolean[] = [];
-      const { exit, remote } = open((_message, hasMore = false) => notified.push(hasMore));
+      const hasMoreFlags: boolean[] = [];
+      const { exit, remote } = open((_message, hasMore = false) => hasMoreFlags.push(hasMore));
       const messages = [...Array(count).fill(0), [], [], [], 0, []];
       for (const message of messages) remote.postMessage(message);
-      while (notified.length < messages.length) await nextTurn();
+      while (hasMoreFlags.length < messages.length) await nextTurn();
       exit();
-      expect(notified).toEqual([...Array(count).fill(false), true, true, false, false, false]);
+      expect(hasMoreFlags).toEqual([...Array(count).fill(false), true, true, false, false, false]);
     },
   );
 

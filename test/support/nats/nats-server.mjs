@@ -21,14 +21,14 @@ const START_MS = 20_000;
 
 /**
  * Looks for a server in this order: `NATS_SERVER_BIN`, `nats-server` on the PATH or in /usr/sbin, the download of `npm run nats:server`.
- * @returns {{ bin: string | undefined, version: string | undefined, deferredRetry: string[] }}
+ * @returns {{ bin: string | undefined, version: string | undefined, rejected: string[] }}
  */
 export function findNatsServer(env = process.env) {
-  const deferredRetry = [];
+  const rejected = [];
   const good = (bin, where) => {
     const version = versionOf(bin);
-    if (version !== undefined && !isOlder(version, MIN_VERSION)) return { bin, version, deferredRetry };
-    deferredRetry.push(`${where}: ${version ?? 'does not start'}`);
+    if (version !== undefined && !isOlder(version, MIN_VERSION)) return { bin, version, rejected };
+    rejected.push(`${where}: ${version ?? 'does not start'}`);
     return undefined;
   };
   const named = env.NATS_SERVER_BIN ? good(env.NATS_SERVER_BIN, `NATS_SERVER_BIN=${env.NATS_SERVER_BIN}`) : undefined;
@@ -39,7 +39,7 @@ export function findNatsServer(env = process.env) {
     if (found) return found;
   }
   const cached = existsSync(CACHED) ? good(CACHED, CACHED) : undefined;
-  return cached ?? { bin: undefined, version: undefined, deferredRetry };
+  return cached ?? { bin: undefined, version: undefined, rejected };
 }
 
 /** @returns {string | undefined} */

@@ -109,8 +109,8 @@ describe('a test subprocess', () => {
 describe('the search for a server', () => {
   it('prefers the configured binary, and skips files that are not servers', () => {
     const { bin } = findNatsServer();
-    expect(findNatsServer({ NATS_SERVER_BIN: bin ?? '' })).toMatchObject({ bin, deferredRetry: [] });
-    expect(findNatsServer({ NATS_SERVER_BIN: '/no/such' }).deferredRetry[0]).toBe(
+    expect(findNatsServer({ NATS_SERVER_BIN: bin ?? '' })).toMatchObject({ bin, rejected: [] });
+    expect(findNatsServer({ NATS_SERVER_BIN: '/no/such' }).rejected[0]).toBe(
       'NATS_SERVER_BIN=/no/such: does not start',
     );
   });
