@@ -1,8 +1,8 @@
 // Ending a thread in the middle of a native call aborts the whole process with some of these add-ons. So each test runs in a process of its own.
-import { execFile } from 'node:child_process';
+
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
+import { runProgram } from '../../test/support/launch.mjs';
 import { temporaryFolder } from '../../test/support/programs.js';
 
 const PROGRAM = fileURLToPath(new URL('./stop-worker.mjs', import.meta.url));
@@ -10,7 +10,7 @@ const PROGRAM = fileURLToPath(new URL('./stop-worker.mjs', import.meta.url));
 async function stopWorker(addon: string, how: 'time-out' | 'close', isolation = 'thread'): Promise<unknown> {
   // The databases leave hundreds of megabytes there.
   const env = { ...process.env, TMPDIR: temporaryFolder() };
-  const { stdout } = await promisify(execFile)(process.execPath, [PROGRAM, addon, how, isolation], { env });
+  const { stdout } = await runProgram(process.execPath, [PROGRAM, addon, how, isolation], { env });
   return JSON.parse(stdout);
 }
 

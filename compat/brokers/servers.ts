@@ -1,10 +1,10 @@
 // Starts Debian's RabbitMQ and PostgreSQL on free ports of the loopback interface, each in a temporary folder.
-import { execFile, type SpawnOptions, spawn } from 'node:child_process';
+
 import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { dieWithParentPrefix, freePorts, killOnExit } from '../../test/support/nats/nats-server.mjs';
+import { type LaunchOptions, launch, runProgram } from '../../test/support/launch.mjs';
+import { freePorts } from '../../test/support/nats/nats-server.mjs';
 import { findPostgreSql, findRabbitMq } from './installed.mjs';
 
 export interface Server {
@@ -13,27 +13,11 @@ export interface Server {
 }
 
 /** Starts a program and waits until it prints `ready`. Returns a function that ends it. */
-async function serve(line: string[], options: SpawnOptions, ready: string, stopSignal: NodeJS.Signals = 'SIGKILL') {
-  const [command, ...args] = [...dieWithParentPrefix(), ...line];
-  const child = spawn(command as string, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
-  killOnExit(child);
+async function serve(line: string[], options: LaunchOptions, ready: RegExp, stopSignal?: NodeJS.Signals) {
+  const { until, kill } = launch(line[0] as string, line.slice(1), { ...options, dieWithParent: true });
+  await Promise.race([until('stdout', ready), until('stderr', ready)]);
   // Its own children hold the pipes, so this waits for them too.
-  const gone = new Promise((resolve) => child.once('close', resolve));
-  let logged = '';
-  await new Promise<void>((resolve, reject) => {
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.setEncoding('utf8').on('data', (text) => {
-        if (!logged.includes(ready)) logged += text;
-        if (logged.includes(ready)) resolve();
-      });
-    }
-    child.once('error', reject);
-    void gone.then(() => reject(new Error(`${line[0]} ended at its start:\n${logged}`)));
-  });
-  return async (): Promise<void> => {
-    child.kill(stopSignal);
-    await gone;
-  };
+  return async (): Promise<void> => void (await kill(stopSignal));
 }
 
 /** Runs `start` with a new folder. What it adds to `stops` is called in reverse order at the end, or if it fails. */
@@ -79,8 +63,8 @@ export const startRabbitMq = (): Promise<Server> =>
       RUNNING_UNDER_SYSTEMD: 'true',
     };
     // Erlang needs this name server. If none runs, it starts one that stays forever.
-    stops.push(await serve(['epmd', '-d', '-d'], { env }, 'entering the main'));
-    stops.push(await serve([findRabbitMq() as string], { env, cwd: folder }, 'completed with'));
+    stops.push(await serve(['epmd', '-d', '-d'], { env }, /entering the main/));
+    stops.push(await serve([findRabbitMq() as string], { env, cwd: folder }, /completed with/));
     return port as number;
   });
 
@@ -93,9 +77,9 @@ export const startPostgreSql = (): Promise<Server> =>
     if (isRoot) chownSync(folder, NOBODY, NOBODY);
     const options = { cwd: folder, env: { PGDATA: folder }, ...(isRoot && { uid: NOBODY, gid: NOBODY }) };
     const bin = findPostgreSql();
-    await promisify(execFile)(`${bin}/initdb`, ['--no-sync', '--auth=trust', '--username=test', '-E', 'UTF8'], options);
+    await runProgram(`${bin}/initdb`, ['--no-sync', '--auth=trust', '--username=test', '-E', 'UTF8'], options);
     const [port] = await freePorts(1);
     const settings = [`--port=${port}`, '--listen_addresses=127.0.0.1', '--unix_socket_directories=', '--fsync=off'];
-    stops.push(await serve([`${bin}/postgres`, ...settings], options, 'ready to accept connections', 'SIGQUIT'));
+    stops.push(await serve([`${bin}/postgres`, ...settings], options, /ready to accept connections/, 'SIGQUIT'));
     return port as number;
   });

@@ -1,8 +1,7 @@
-import { execFile } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { runProgram } from '../../test/support/launch.mjs';
 import { ROOT } from '../../test/support/programs.js';
 import { npmEnvironment, userEnvironment } from '../package/user-environment.js';
 
@@ -15,12 +14,7 @@ const settings = { PATH: [...commands, process.env.PATH].join(delimiter), NO_COL
 
 export async function run(command: string, args: readonly string[], cwd: string): Promise<string> {
   const env = { ...(args[0] === 'install' ? npmEnvironment() : userEnvironment()), ...settings };
-  try {
-    return (await promisify(execFile)(command, args, { cwd, env })).stdout.trim();
-  } catch (error) {
-    const { message, stdout, stderr } = error as Error & { stdout: string; stderr: string };
-    throw new Error(`${message}\n${stdout}\n${stderr}`);
-  }
+  return (await runProgram(command, args, { cwd, env })).stdout.trim();
 }
 
 /** Prepares an example for building in a project where the package is installed. Returns its folder. */

@@ -1,11 +1,11 @@
 // Checks the packed declarations with the oldest and newest compilers, without `skipLibCheck`. The files in test/types
 // mark the uses that must be rejected, so a missing error also fails the compilation.
-import { execFile } from 'node:child_process';
+
 import { cpSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { runProgram } from '../../test/support/launch.mjs';
 import { ROOT } from '../../test/support/programs.js';
 import { installPackage, uninstallPackage } from '../package/install-package.js';
 
@@ -49,7 +49,7 @@ afterAll(() => home && uninstallPackage(home));
 
 describe.each(Object.entries(COMPILERS))('TypeScript %s', (version, tsc) => {
   const node = (...args: string[]): Promise<string> =>
-    promisify(execFile)(process.execPath, args, { cwd: home }).then(
+    runProgram(process.execPath, args, { cwd: home }).then(
       ({ stdout }) => stdout,
       ({ stdout, stderr }: { stdout: string; stderr: string }) => stdout + stderr,
     );

@@ -1,11 +1,8 @@
-import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { withCommand } from '../../test/support/command.js';
-
-const run = promisify(execFile);
+import { runProgram } from '../../test/support/launch.mjs';
 
 /** The root of the repository, as a URL that ends in a slash. */
 export const root: URL = new URL('../../', import.meta.url);
@@ -75,7 +72,11 @@ const env = Object.fromEntries(
 export async function printedBy(file: string): Promise<string> {
   if (file.endsWith('.sh')) return printedByScript(file);
   const built = new URL(`build/${file.replace(/\.ts$/, '.js')}`, root);
-  const { stdout, stderr } = await run(process.execPath, [fileURLToPath(built)], { cwd: root, env, timeout: 60_000 });
+  const { stdout, stderr } = await runProgram(process.execPath, [fileURLToPath(built)], {
+    cwd: root,
+    env,
+    timeout: 60_000,
+  });
   if (stderr !== '') throw new Error(`${file} complains: ${stderr}`);
   return stdout;
 }
@@ -83,5 +84,5 @@ export async function printedBy(file: string): Promise<string> {
 /** Runs a shell script in its folder. Its stderr is not shown, because tasks of examples may fail. */
 async function printedByScript(file: string): Promise<string> {
   const path = fileURLToPath(new URL(file, root));
-  return (await run('sh', [path], { cwd: dirname(path), env: withCommand(env), timeout: 60_000 })).stdout;
+  return (await runProgram('sh', [path], { cwd: dirname(path), env: withCommand(env), timeout: 60_000 })).stdout;
 }

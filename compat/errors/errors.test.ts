@@ -1,8 +1,8 @@
 // The errors of real libraries, as a handler and a logger see them after they have left a worker.
-import { execFile } from 'node:child_process';
+
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
+import { runProgram } from '../../test/support/launch.mjs';
 
 const PROGRAM = fileURLToPath(new URL('./report.mjs', import.meta.url));
 const BODY = { errors: [{ field: 'email', at: { line: [1, { column: 2 }] } }] };
@@ -15,7 +15,7 @@ describe.each(['thread', 'process'])('from a worker %s', (isolation) => {
     ['axios', 2, { 'response.data': BODY, 'response.headers.retry-after': '7', 'config.method': 'post' }],
   ])('an error of %s keeps what its handler needs, and logs no part of the task', async (library, attempts, values) => {
     const args = [PROGRAM, library, isolation, ...Object.keys(values)];
-    const report = JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
+    const report = JSON.parse((await runProgram(process.execPath, args)).stdout);
     expect(report.values).toEqual(values);
     expect(report.attempts).toBe(attempts);
     expect(report.log).toContain('the call failed');

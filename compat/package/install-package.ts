@@ -1,8 +1,7 @@
-import { execFile } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { runProgram } from '../../test/support/launch.mjs';
 import { ROOT } from '../../test/support/programs.js';
 import { npmEnvironment } from './user-environment.js';
 
@@ -10,7 +9,7 @@ import { npmEnvironment } from './user-environment.js';
 export async function installPackage(name: string, ...more: readonly string[]): Promise<string> {
   const home = realpathSync(mkdtempSync(join(tmpdir(), `rearguard-${name}-`)));
   const npm = async (...args: string[]): Promise<string> =>
-    (await promisify(execFile)('npm', args, { cwd: home, env: npmEnvironment() })).stdout;
+    (await runProgram('npm', args, { cwd: home, env: npmEnvironment() })).stdout;
   const tarball = await npm('pack', ROOT, '--ignore-scripts', '--silent');
   writeFileSync(join(home, 'package.json'), '{ "private": true, "type": "module" }');
   const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts', '--no-package-lock'];

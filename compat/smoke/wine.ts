@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Ending } from '../../test/support/launch.mjs';
 import { WINDOWS_NODE } from '../../test/support/node-versions.mjs';
-import type { Ending } from '../../test/support/programs.js';
 
 /** A Windows installation in `folder`. It runs one program at a time. */
 export class Wine {

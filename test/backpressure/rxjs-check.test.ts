@@ -1,11 +1,11 @@
 // `REARGUARD_UNKNOWN_RXJS` depends on how an application was built, so each test bundles one and runs it.
-import { execFile } from 'node:child_process';
+
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { type BuildOptions, build } from 'esbuild';
 import { describe, expect, it } from 'vitest';
 import { folder } from '../support/journaled.js';
+import { runProgram } from '../support/launch.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -19,7 +19,7 @@ async function warningsOf(options: BuildOptions, operators = 'rxjs'): Promise<st
   const outfile = join(folder(), 'application.cjs');
   const stdin = { contents, resolveDir: root };
   await build({ stdin, outfile, bundle: true, platform: 'node', logLevel: 'error', tsconfigRaw: {}, ...options });
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, [outfile], { env: { NO_COLOR: '1' } });
+  const { stdout, stderr } = await runProgram(process.execPath, [outfile], { env: { NO_COLOR: '1' } });
   expect(stdout).toBe('100\n100\n');
   return stderr.split('\n').filter((line) => line.includes('REARGUARD_UNKNOWN_RXJS'));
 }

@@ -1,6 +1,5 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { runProgram } from '../support/launch.mjs';
 import { openNetwork } from './nats/network.mjs';
 
 test('a partitioned machine does not respond, not even to refuse a connection', async () => {
@@ -16,7 +15,7 @@ test('a partitioned machine does not respond, not even to refuse a connection', 
       '-c',
       `: </dev/tcp/${there.address}/1`,
     ];
-    return promisify(execFile)(command, args).catch(({ code }) => (code === 124 ? 'silence' : 'refused'));
+    return runProgram(command, args).catch(({ exitCode }) => (exitCode === 124 ? 'silence' : 'refused'));
   };
 
   expect(await tryToConnect(60)).toBe('refused');

@@ -1,9 +1,7 @@
-import { execFile } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { promisify } from 'node:util';
 import { Worker } from 'node:worker_threads';
 import {
   createPool,
@@ -27,6 +25,7 @@ import { type ForeignModule, foreignSolver } from '../../src/threads-js/foreign-
 import { runCommand } from '../support/command.js';
 import { gate } from '../support/gate.js';
 import { folder } from '../support/journaled.js';
+import { runProgram } from '../support/launch.mjs';
 import { fixture, latest } from '../support/pools.js';
 import { start, temporaryFolder } from '../support/programs.js';
 import { waitFor } from '../support/wait-for.js';
@@ -221,7 +220,7 @@ describe('plain modules', () => {
     ['factory', 'of a factory has called neither exposeSolver nor exposeScheduler'],
   ] as const)('says what a start waits for, before startTimeout: %s', async ([kind, warning], { expect }) => {
     const program = fileURLToPath(fixture('startup/first-warning.mjs'));
-    expect((await promisify(execFile)(process.execPath, [program, kind])).stdout).toContain(warning);
+    expect((await runProgram(process.execPath, [program, kind])).stdout).toContain(warning);
   });
 
   it('explains why the worker of a factory ends in a top-level await', async () => {

@@ -1,10 +1,9 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
 import { type JournalRecord, readJournal } from 'rearguard/journal';
-import { expect, onTestFinished } from 'vitest';
+import { expect } from 'vitest';
 import { folder } from '../../support/journaled.js';
 import { itOnPosix } from '../../support/posix.js';
+import { start } from '../../support/programs.js';
 
 const JOB = join(import.meta.dirname, '../../fixtures/poison-job.mjs');
 
@@ -12,11 +11,10 @@ itOnPosix(
   'process isolation turns a task that kills its process into a stored failure, and the job completes',
   async () => {
     const path = join(folder(), 'job.journal');
-    const run = (isolation: 'thread' | 'process') => {
+    const run = async (isolation: 'thread' | 'process') => {
       const options = { path, count: 20, size: 1, special: { 7: { kills: true } }, isolation };
-      const child = spawn(process.execPath, [JOB, JSON.stringify(options)]);
-      onTestFinished(() => void child.kill('SIGKILL'));
-      return once(child, 'close');
+      const { child, ended } = start('node', [JOB, JSON.stringify(options)]);
+      return [(await ended).code, child.signalCode];
     };
     expect(await run('thread')).toEqual([null, 'SIGKILL']);
     expect(await run('process')).toEqual([0, null]);

@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, createConnection, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
@@ -6,9 +5,10 @@ import { inspect } from 'node:util';
 import { ConnectionError, type NatsQueueOptions, ServerVersionError } from 'rearguard/nats';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { dial } from '../../../src/addons/nats/connect.js';
+import { launch } from '../../support/launch.mjs';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { startLink } from '../../support/nats/link.js';
-import { findNatsServer, freePorts, killOnExit } from '../../support/nats/nats-server.mjs';
+import { findNatsServer, freePorts } from '../../support/nats/nats-server.mjs';
 import { echoThroughQueue } from '../../support/nats/queue-job.js';
 import { natsServer } from '../../support/nats/server.js';
 
@@ -54,9 +54,8 @@ describe('connecting', () => {
     beforeAll(async () => {
       [port] = await freePorts(1);
       const { bin = 'nats-server' } = findNatsServer();
-      const child = spawn(bin, ['--addr', '127.0.0.1', '--port', `${port}`], { stdio: 'ignore' });
-      killOnExit(child);
-      return () => child.kill('SIGKILL') && once(child, 'exit');
+      const server = launch(bin, ['--addr', '127.0.0.1', '--port', `${port}`], { dieWithParent: true });
+      return () => server.kill();
     });
 
     it('is rejected', () => expectBothToFail(`127.0.0.1:${port}`, /has no JetStream: start it with --jetstream$/));

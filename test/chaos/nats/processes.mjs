@@ -2,7 +2,7 @@
 import { fork } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
-import { dieWithParentPrefix, killOnExit } from '../../../test/support/nats/nats-server.mjs';
+import { dieWithParentPrefix, killOnExit } from '../../support/launch.mjs';
 
 /** A program on a machine. Each `start` adds an entry to `processes`. */
 export function restartable(file, machine, getSettings) {

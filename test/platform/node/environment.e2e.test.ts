@@ -1,9 +1,8 @@
-import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
+import { runProgram } from '../../support/launch.mjs';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { fixture } from '../../support/pools.js';
 import { itOnPosix } from '../../support/posix.js';
@@ -102,7 +101,7 @@ describe('the output of a worker', () => {
     'a worker given as a %s prints to the streams of the process, from its start to its end',
     async (kind) => {
       const file = fileURLToPath(new URL('../../fixtures/environment/prints.mjs', import.meta.url));
-      const { stdout, stderr } = await promisify(execFile)('node', [file, kind]);
+      const { stdout, stderr } = await runProgram('node', [file, kind]);
       expect(stdout).toBe('loads\nsets up\nsolves task\ntears down, without a line break');
       expect(stderr).toMatch(/^loads, to stderr\n.*Warning: be careful/);
     },
@@ -112,7 +111,7 @@ describe('the output of a worker', () => {
     'a worker process of a pool in %s prints through a replaced write method',
     async (place) => {
       const file = fileURLToPath(fixture('environment/replaced-write.mjs'));
-      const { stdout, stderr } = await promisify(execFile)('node', [file, place]);
+      const { stdout, stderr } = await runProgram('node', [file, place]);
       expect(stderr).toBe('');
       expect(JSON.parse(stdout)).toEqual({
         stdout: 'loads\nsets up\nsolves task\ntears down, without a line break',
@@ -134,7 +133,7 @@ describe('the output of a worker', () => {
     const file = fileURLToPath(new URL('../../fixtures/environment/output-order.mjs', import.meta.url));
 
     it.each(['result', 'error', 'partial'])('is written before the %s is delivered', async (ending) => {
-      const printed = await promisify(execFile)('node', [file, isolation, ending], { maxBuffer: 2 ** 22 });
+      const printed = await runProgram('node', [file, isolation, ending]);
       for (const text of [printed.stdout, printed.stderr]) expect(text.split('\n').indexOf('delivered')).toBe(3000);
     });
   });

@@ -1,11 +1,12 @@
 // Finds and runs a nats-server for the tests and the chaos run.
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { launch } from '../launch.mjs';
 
 /** Older servers lose tasks: see docs/compatibility/nats.md. */
 export const MIN_VERSION = '2.10.27';
@@ -76,29 +77,6 @@ export async function freePorts(count) {
 }
 
 /**
- * Returns the command prefix that makes a child die with this process, even if no exit handler runs. It is empty if the system has no `setpriv`.
- * @returns {string[]}
- */
-export function dieWithParentPrefix() {
-  const bound = process.platform === 'linux' && existsSync('/usr/bin/setpriv');
-  return bound ? ['/usr/bin/setpriv', '--pdeathsig', 'KILL', '--'] : [];
-}
-
-const children = new Set();
-let listens = false;
-
-/** Kills a child when this process ends. */
-export function killOnExit(child) {
-  children.add(child);
-  child.once('exit', () => children.delete(child));
-  if (listens) return;
-  listens = true;
-  process.once('exit', () => {
-    for (const one of children) one.kill('SIGKILL');
-  });
-}
-
-/**
  * Starts a server on `host` with JetStream in a folder of its own. `config` is added to the configuration of the server, and `prefix` is put before its command.
  * After `kill` or `stop`, `start` uses the same port and folder again. `close` stops the server and removes the folder.
  * @param {{ bin?: string, host?: string, prefix?: string[], port?: number, monitorPort?: number, config?: string, jetstream?: string }} options
@@ -115,6 +93,7 @@ export async function startNatsServer({
   const binary = bin ?? findNatsServer().bin;
   if (binary === undefined) throw new Error(NO_SERVER);
   const folder = mkdtempSync(join(tmpdir(), 'rearguard-nats-'));
+  let running;
   const server = {
     folder,
     port,
@@ -138,14 +117,14 @@ export async function startNatsServer({
         `host: ${host}\nport: ${server.port}\nhttp: "${host}:${server.monitorPort}"\n` +
           `jetstream { store_dir: ${JSON.stringify(join(folder, 'store'))}\n  ${jetstream}\n}\n${config}\n`,
       );
-      const [command, ...args] = [...prefix, ...dieWithParentPrefix(), binary, '--config', file];
-      const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'pipe'] });
-      killOnExit(child);
+      running = launch(binary, ['--config', file], { prefix, dieWithParent: true });
+      const { child } = running;
+      createInterface({ input: child.stderr }).on('line', (line) => server.log.push(line));
       server.child = child;
       child.once('exit', () => {
         if (server.child === child) server.child = undefined;
       });
-      await ready(child, server);
+      Object.assign(server, await ready(running));
     },
     /** Kills the server with SIGKILL: it flushes nothing and does not notify its clients. */
     kill: () => end('SIGKILL'),
@@ -156,13 +135,7 @@ export async function startNatsServer({
       rmSync(folder, { recursive: true, force: true });
     },
   };
-  const end = async (signal) => {
-    const { child } = server;
-    if (!child) return;
-    const gone = new Promise((resolve) => child.once('exit', resolve));
-    child.kill(signal);
-    await gone;
-  };
+  const end = async (signal) => void (await running?.kill(signal));
   try {
     await server.start();
   } catch (error) {
@@ -172,30 +145,12 @@ export async function startNatsServer({
   return server;
 }
 
-/** Resolves when the server is ready for clients, and reads the ports that it has chosen from its log. */
-function ready(child, server) {
-  return new Promise((resolve, reject) => {
-    const logged = [];
-    const fail = (why) => {
-      child.kill('SIGKILL');
-      reject(new Error(`nats-server ${why}:\n${logged.slice(-10).join('\n')}`));
-    };
-    const timer = setTimeout(fail, START_MS, `was not ready within ${START_MS / 1000} s`);
-    child.once('error', (error) => fail(error.message));
-    child.once('close', (code, signal) => {
-      clearTimeout(timer);
-      fail(`ended with ${signal ?? code} at its start`);
-    });
-    createInterface({ input: child.stderr }).on('line', (line) => {
-      logged.push(line);
-      server.log.push(line);
-      const [, client] = /client connections on [\d.]+:(\d+)/.exec(line) ?? [];
-      if (client) server.port = Number(client);
-      const [, monitor] = /http monitor on [\d.]+:(\d+)/.exec(line) ?? [];
-      if (monitor) server.monitorPort = Number(monitor);
-      if (!line.includes('Server is ready')) return;
-      clearTimeout(timer);
-      resolve();
-    });
-  });
+/** Resolves with the ports that the server has chosen, once it is ready for clients. Kills a server that is late. */
+async function ready({ until, signal }) {
+  const timer = setTimeout(signal, START_MS, 'SIGKILL');
+  const { input: log } = await until('stderr', /Server is ready/).finally(() => clearTimeout(timer));
+  return {
+    port: Number(/client connections on [\d.]+:(\d+)/.exec(log)[1]),
+    monitorPort: Number(/http monitor on [\d.]+:(\d+)/.exec(log)[1]),
+  };
 }

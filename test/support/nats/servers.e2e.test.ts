@@ -1,12 +1,8 @@
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { fixture } from '../pools.js';
-import { waitUntil } from '../wait-for.js';
-import { expectNoChildLeft, natsChild } from './child.js';
 import { natsCluster } from './cluster.js';
 import { findNatsServer, isOlder, MIN_VERSION, startNatsServer } from './nats-server.mjs';
 import { natsServer } from './server.js';
@@ -24,10 +20,6 @@ async function info(port: number): Promise<Info> {
   socket.destroy();
   return JSON.parse(`${line}`.replace(/^INFO /, ''));
 }
-
-/** Returns the process state as `ps` reports it: `S` is sleeping, `T` is stopped. */
-const stateOf = (pid: number): string | undefined =>
-  execFileSync('ps', ['-o', 'stat=', '-p', `${pid}`], { encoding: 'utf8' })[0];
 
 describe('the server of a test file', () => {
   const server = natsServer();
@@ -62,7 +54,9 @@ describe('the server of a test file', () => {
   });
 
   it("reports the server's output if it fails to start", async () => {
-    await expect(startNatsServer({ config: 'nonsense: [' })).rejects.toThrow(/ended with 1 at its start:[\s\S]+line 8/);
+    await expect(startNatsServer({ config: 'nonsense: [' })).rejects.toThrow(
+      /ended with 1 before .Server is ready.:[\s\S]+line 8/,
+    );
   });
 });
 
@@ -76,33 +70,6 @@ describe('a cluster', () => {
     await cluster().healthy();
     await first?.start();
     await cluster().healthy();
-  });
-});
-
-describe('a test subprocess', () => {
-  expectNoChildLeft();
-  const file = fixture('nats/child.mjs');
-
-  it('receives arguments and environment variables, and exchanges messages', async () => {
-    const child = natsChild(file, { args: ['a', 'b'], env: { WORD: 'word' } });
-    expect(await child.message(() => true)).toEqual({ args: ['a', 'b'], word: 'word' });
-    child.send({ n: 1 });
-    expect(await child.message((message: { observed?: unknown }) => 'observed' in message)).toEqual({
-      observed: { n: 1 },
-    });
-  });
-
-  it('can be suspended, resumed and killed', async () => {
-    const child = natsChild(file);
-    await child.message(() => true);
-    child.freeze();
-    await waitUntil(() => stateOf(child.pid) === 'T');
-    child.send('late');
-    child.thaw();
-    await child.message((message: { observed?: unknown }) => message.observed === 'late');
-    await child.kill();
-    expect(await child.exited).toEqual({ code: null, signal: 'SIGKILL' });
-    await expect(child.message(() => false)).rejects.toThrow('ended with SIGKILL');
   });
 });
 
