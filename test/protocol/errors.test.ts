@@ -505,7 +505,7 @@ describe('encoding an error', () => {
       AggregateError: () => new AggregateError(['a', new Error('b')], 'm'),
     };
 
-    const recipe = fc.letrec<{ any: Recipe; error: Recipe }>((killOnExit) => ({
+    const recipe = fc.letrec<{ any: Recipe; error: Recipe }>((tie) => ({
       any: fc.oneof(
         { depthSize: 'small', withCrossShrink: true },
         fc.record({
@@ -516,7 +516,7 @@ describe('encoding an error', () => {
           ),
         }),
         fc.record({ make: fc.constant('revoked') }),
-        killOnExit('error'),
+        tie('error'),
       ) as fc.Arbitrary<Recipe>,
       error: fc.record({
         make: fc.constant('error'),
@@ -537,7 +537,7 @@ describe('encoding an error', () => {
               ),
               fc.string(),
             ),
-            value: killOnExit('any'),
+            value: tie('any'),
             enumerable: fc.boolean(),
             throws: fc.boolean(),
           }),
