@@ -63,8 +63,8 @@ export function outsideZone<R>(work: () => R): R {
 /** Whether the caller is inside `fakeAsync`, whose virtual time applies only to the timers of its own zone. */
 export const isInFakeAsync = (): boolean => Boolean(zoneJs()?.current?.get?.('FakeAsyncTestZoneSpec'));
 
-/** Longest time that pulling may block the event loop. */
-const SLICE_MS = 4;
+/** Time after which work yields to the event loop. */
+export const SLICE_MS = 4;
 /** If this much time has passed since the last clock reading, the clock is read after each value again. */
 const SLOW_MS = 0.5;
 /**
@@ -82,7 +82,7 @@ const MAX_VALUES = 4096;
  * every 31st.
  */
 export class TimeSlice {
-  private readonly env: Pick<EventLoop, 'now'>;
+  private readonly env: Omit<EventLoop, 'yieldToLoop'>;
   private startedAt = 0;
   private checked = 0;
   private stride = 1;
@@ -90,7 +90,7 @@ export class TimeSlice {
   private left = MAX_VALUES;
   private leftWhenTimed = MAX_VALUES;
 
-  constructor(env: Pick<EventLoop, 'now'>) {
+  constructor(env: Omit<EventLoop, 'yieldToLoop'>) {
     this.env = env;
   }
 
@@ -122,7 +122,10 @@ export class TimeSlice {
     this.stride = now - this.checked < SLOW_MS ? Math.min(this.stride * 2, MAX_STRIDE) : 1;
     this.untilCheck = this.stride;
     this.checked = now;
-    return now - this.startedAt >= SLICE_MS && this.left <= this.leftWhenTimed;
+    const elapsed = now - this.startedAt;
+    // Even at the end of a shared slice, a fast source fills a batch.
+    if (elapsed < SLOW_MS || this.left > this.leftWhenTimed) return false;
+    return this.env.isSliceOver?.() ?? elapsed >= SLICE_MS;
   }
 }
 
@@ -130,6 +133,8 @@ export class TimeSlice {
 export interface EventLoop {
   /** Milliseconds since any fixed moment. */
   now(): number;
+  /** Present if the work shares the time slice of its thread's pools. Otherwise, it has a slice of its own. */
+  isSliceOver?(): boolean;
   /** Calls `resume` once in a later macrotask. Returns a function that cancels the call. */
   yieldToLoop(resume: () => void): () => void;
 }

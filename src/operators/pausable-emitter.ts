@@ -4,7 +4,7 @@ import type { Observer, Subscription } from 'rxjs';
 import { warn } from '#platform';
 import type { Outlet } from '../backpressure/outlet.js';
 import { dropHeld, emitHeld } from '../backpressure/tickets.js';
-import type { Supplier } from '../backpressure/types.js';
+import type { Producer, Supplier } from '../backpressure/types.js';
 import { ArrayQueue } from '../collections.js';
 import { describeThrown } from '../errors.js';
 import { eventLoop, eventLoopOf, rxjsClock } from '../platform/clocks.js';
@@ -26,6 +26,12 @@ const ONE_AT_A_TIME: StageIntake = { slots: 1, queueCapacity: 0, takesBatches: f
 /** The emitter has time slices of its own, so an iterator need not read the clock for each value. */
 const UNTIMED: EventLoop = { now: () => 0, yieldToLoop: (resume) => eventLoop.yieldToLoop(resume) };
 
+/** Returns the event loop of the next pool downstream. Without a pool, time may be virtual. */
+function eventLoopAfter(producer: Producer | undefined): EventLoop {
+  const inlet = producer?.inlets[0];
+  return inlet ? (inlet.eventLoop ?? eventLoopAfter(inlet.outlet)) : eventLoopOf(rxjsClock);
+}
+
 const whenReleased = (source: Source): Promise<void> | undefined =>
   source.watch
     ? new Promise((resolve) => source.watch?.((state) => (state === 'stopped' || state === 'lost') && resolve()))
@@ -42,8 +48,9 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
   private readonly observer: Observer<T>;
   private readonly inContext: InContext;
   private readonly onDropped: ((value: T) => void) | undefined;
-  private readonly loop = eventLoopOf(rxjsClock);
-  private readonly slice = new TimeSlice(this.loop);
+  /** These two are set by `start`, when the downstream stages are known. */
+  private loop!: EventLoop;
+  private slice!: TimeSlice;
   private readonly values = new ArrayQueue<T>();
   private source: Source | undefined;
   private stopper: AbortController | undefined;
@@ -144,6 +151,8 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
   start(): void {
     if (this.phase === 'waiting') {
       this.phase = 'started';
+      this.loop = eventLoopAfter(this.outlet);
+      this.slice = new TimeSlice(this.loop);
       this.slice.begin();
     }
     this.run();

@@ -13,7 +13,7 @@ import { SERVER } from '#server';
 import { originOf, recordBranch, type StageOrigin, setOrigin } from '../backpressure/subscriber-chain.js';
 import { dropHeld, Held, type HoldingIterator } from '../backpressure/tickets.js';
 import type { ConsumerFailure, Supplier, Ticket } from '../backpressure/types.js';
-import type { TimeSlicer } from '../platform/types.js';
+import type { TimeSlicer } from '../platform/time-slicer.js';
 import type { StopRequest } from '../protocol/frames.js';
 import type { PullingConsumer, ReadableBuffer } from '../results/sink.js';
 import { fromObservable, isPulled } from '../scheduler/from-observable.js';

@@ -1,6 +1,6 @@
 // Assembles the sinks between the dispatcher and the consumer of a stream.
 
-import type { TimeSlicer } from '../platform/types.js';
+import type { TimeSlicer } from '../platform/time-slicer.js';
 import { OrderedSink } from './ordered-sink.js';
 import { type ProcessingOptions, ProcessingSink } from './processing-sink.js';
 import { PullBuffer, PushBuffer } from './result-buffer.js';

@@ -6,7 +6,7 @@ import type { ObserverHub } from '../dispatch/observers.js';
 import type { Phase } from '../observer.js';
 import type { Ending } from '../operators/pausable-observable.js';
 import type { CheckedPoolOptions } from '../options/schema.js';
-import type { TimeSlicer } from '../platform/types.js';
+import type { TimeSlicer } from '../platform/time-slicer.js';
 import type { Members } from '../quorum/quorum.js';
 import type { StreamId } from '../task.js';
 import type { CheckedWorker } from '../workers/check-worker.js';

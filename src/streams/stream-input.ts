@@ -9,7 +9,7 @@ import type { Supplier } from '../backpressure/types.js';
 import type { PoolClosedError, StreamCounts } from '../errors.js';
 import { asSourceError, describeThrown } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
-import { eventLoopOf, wallClock } from '../platform/clocks.js';
+import { eventLoopOf, slicedEventLoop } from '../platform/clocks.js';
 import type { EarlyEnd, StopRequest } from '../protocol/frames.js';
 import type { MemberState } from '../quorum/quorum.js';
 import { TicketRelay } from '../results/sink.js';
@@ -17,6 +17,7 @@ import { isDropping } from '../scheduler/overflow-buffer.js';
 import { BoundSource, EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
 import type { ResumeCounts, Source, SourceSink, Stage, StageIntake } from '../scheduler/types.js';
 import { StateSubject } from '../state-subject.js';
+import type { EventLoop } from '../timers.js';
 import { discardWarning, groupError, incompleteError } from './interruption.js';
 import type { ReuseWatch } from './reused-task-warning.js';
 import type { StreamContext, StreamOutput } from './stream-output.js';
@@ -26,6 +27,7 @@ import type { StreamPhase } from './stream-phase.js';
 export class StreamInput implements Stage, StageIntake, Supplier {
   readonly stream: StreamContext;
   readonly outlet: Outlet | undefined;
+  readonly eventLoop: EventLoop;
   readonly intake: StageIntake = this;
   readonly takesBatches = true;
   /** The state of the scheduler, as a member of the quorum. */
@@ -51,6 +53,8 @@ export class StreamInput implements Stage, StageIntake, Supplier {
   private stopController: AbortController | undefined;
 
   constructor(stream: StreamContext, output: StreamOutput) {
+    const { slicer, clock } = stream.engine;
+    this.eventLoop = slicer ? slicedEventLoop(slicer) : eventLoopOf(clock);
     this.stream = stream;
     this.phase$ = stream.phase$;
     this.output = output;
@@ -63,7 +67,7 @@ export class StreamInput implements Stage, StageIntake, Supplier {
     const { definition, destination, session, engine } = this.stream;
     const { startTimeout, stopTimeout, cloneWarning, serializer } = engine.options;
     const { clock } = engine;
-    const eventLoop = clock === wallClock ? undefined : eventLoopOf(clock);
+    const { eventLoop } = this;
     const options = { stage: this, startTimeout, stopTimeout, cloneWarning, serializer, clock, eventLoop };
     const { open } = session ?? definition;
     const source = destination.inContext(() => open(this.sourceSink(reuse), options));

@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { paceMessages } from '#platform';
+import { groupMessages } from '#platform';
 import { MessageReader, toBytes } from '../../../src/platform/node/framing.js';
 import { runs } from '../../support/property-runs.js';
 
@@ -14,30 +14,18 @@ describe('the messages of a worker', () => {
   function open(receive: (message: number, hasMore?: boolean) => void) {
     const { port1, port2 } = new MessageChannel();
     const ignore = (): void => undefined;
-    const events = paceMessages({ message: receive, unreadable: ignore, error: ignore, exit: () => port1.close() });
+    const events = groupMessages({ message: receive, unreadable: ignore, error: ignore, exit: () => port1.close() });
     port1.on('message', events.message);
     return { exit: () => events.exit(0), remote: port2 };
   }
 
-  it('yields to the event loop during a continuous stream of messages', async () => {
-    const turns: number[] = [];
-    let turn = 0;
-    const { exit, remote } = open(() => {
-      if (turns.push(turn) < 100) remote.postMessage(0);
-    });
-    remote.postMessage(0);
-    for (; turns.length < 100; turn++) await nextTurn();
-    exit();
-    expect(Math.max(...turns.map((each) => turns.filter((other) => other === each).length))).toBeLessThan(6);
-  });
-
   it('keeps the order of messages, and runs the microtasks between them', async () => {
     const seen: number[] = [];
     const { exit, remote } = open((message) => {
-      seen.push(message);
-      queueMicrotask(() => seen.push(message + 1));
+      seen.push(Number(message));
+      queueMicrotask(() => seen.push(Number(message) + 1));
     });
-    for (let message = 0; message < 40; message += 2) remote.postMessage(message);
+    for (let message = 0; message < 40; message += 2) remote.postMessage(message === 6 ? [message] : message);
     while (seen.length < 40) await nextTurn();
     exit();
     expect(seen).toEqual([...Array(40).keys()]);
@@ -61,13 +49,13 @@ describe('the messages of a worker', () => {
     const drained = new Promise<number[]>((resolve) => {
       const { exit, remote } = open((message) => {
         // The fourth message has waited, and two more still do.
-        if (seen.push(message) !== 4) return;
+        if (seen.push(Number(message)) !== 4) return;
         queueMicrotask(() => {
           exit();
           resolve([...seen]);
         });
       });
-      for (let message = 0; message < 6; message++) remote.postMessage(message);
+      for (let message = 0; message < 6; message++) remote.postMessage(message === 3 ? [message] : message);
     });
     expect(await drained).toEqual([0, 1, 2, 3, 4, 5]);
     await nextTurn();
@@ -84,7 +72,7 @@ describe('the messages of a worker', () => {
     let count = 0;
     hook.enable();
     const { exit, remote } = open(() => count++);
-    for (let message = 0; message < 8; message++) remote.postMessage(message);
+    for (let message = 0; message < 8; message++) remote.postMessage([message]);
     while (count < 8) await nextTurn();
     hook.disable();
     const closed = ports.map((port) => once(port, 'close'));

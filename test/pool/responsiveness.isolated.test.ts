@@ -1,0 +1,127 @@
+// biome-ignore-all assist/source/organizeImports: the clock has to be replaced before the library is loaded.
+import { countWork, work } from '../fixtures/work-clock.mjs';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { join } from 'node:path';
+import { createPool, mapAsync, type Pool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
+import { map, tap } from 'rxjs';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { all, typedFixture } from '../support/pools.js';
+import { temporaryFolder } from '../support/programs.js';
+
+type RowPool = Pool<number | number[], number>;
+
+const worker = typedFixture<number | number[], number>('rows.worker.mjs');
+const ROWS = [...Array(1_000).keys()];
+/** Two slices of 4 ms, and the few callbacks that are under way when they end. */
+const LIMIT = 12;
+
+function* slowRows() {
+  for (const row of ROWS) yield work(row);
+}
+
+async function* slowAsyncRows() {
+  yield* slowRows();
+}
+
+function open(): RowPool {
+  const pool = createPool(worker, { size: 1 });
+  onTestFinished(() => pool.terminate());
+  return pool;
+}
+
+async function expectSlices(job: () => Promise<unknown>, total = ROWS.length, limit = LIMIT): Promise<void> {
+  const counted = await countWork(job);
+  expect(counted.total).toBe(total);
+  expect(counted.mostPerTurn).toBeLessThanOrEqual(limit);
+}
+
+const SHAPES = {
+  'a subscriber': (pool) => pullFrom(ROWS).pipe(solveWith(pool)).forEach(work),
+  processResult: (pool) => all(pullFrom(ROWS).pipe(solveWith(pool, { processResult: work }))),
+  onOutcome: (pool) => all(pullFrom(ROWS).pipe(solveWith(pool, { onOutcome: (outcome) => void work(outcome) }))),
+  mapAsync: (pool) =>
+    all(
+      pullFrom(ROWS).pipe(
+        solveWith(pool),
+        mapAsync(async (row) => work(await row)),
+      ),
+    ),
+  'the subscriber of a generator': (pool) => pullFrom([ROWS]).pipe(solveWith(pool)).forEach(work),
+  'concurrent calls': (pool) => Promise.all(ROWS.map(async (row) => work(await pool.run(row)))),
+  'a generator of tasks': (pool) => all(pullFrom(slowRows()).pipe(solveWith(pool))),
+  'an async generator of tasks': (pool) => all(pullFrom(slowAsyncRows()).pipe(solveWith(pool))),
+  'map before the pool': (pool) => all(pullFrom(ROWS).pipe(map(work), solveWith(pool))),
+} satisfies Record<string, (pool: RowPool) => Promise<unknown>>;
+
+describe.each(['thread', 'process'] as const)('with a worker %s, the event loop turns', (isolation) => {
+  let pool: RowPool;
+  beforeAll(() => {
+    pool = createPool(worker, { size: 2, isolation });
+  });
+  afterAll(() => pool.close());
+
+  it.each(Object.entries(SHAPES))('during the work of %s', (_, job) => expectSlices(() => job(pool)));
+
+  it('during the work of for await', () =>
+    expectSlices(async () => {
+      for await (const row of workerPool({ scheduler: ROWS, worker, size: 1, isolation })) work(row);
+    }));
+});
+
+describe('several pools', () => {
+  it.each(['a subscriber', 'a generator of tasks', 'map before the pool'] as const)(
+    'share one slice for %s',
+    async (shape) => {
+      const pools = Array.from({ length: 5 }, open);
+      await Promise.all(pools.map((pool) => pool.run(0)));
+      // A source that is asked for tasks gives at least one.
+      await expectSlices(() => Promise.all(pools.map((pool) => SHAPES[shape](pool))), 5 * ROWS.length, LIMIT + 5);
+    },
+  );
+
+  it('deliver in the async context of their subscribers', async () => {
+    const storage = new AsyncLocalStorage<string>();
+    const stores$ = () =>
+      pullFrom(ROWS).pipe(
+        solveWith(open()),
+        map(() => work(storage.getStore())),
+      );
+    const seen = await Promise.all(['a', 'b'].map((name) => storage.run(name, () => all(stores$()))));
+    expect(seen.map((names) => [...new Set(names)])).toEqual([['a'], ['b']]);
+  });
+});
+
+describe('a journal', () => {
+  const job = (path: string, ordered: boolean) =>
+    workerPool({
+      scheduler: ROWS,
+      worker,
+      size: 1,
+      ordered,
+      journal: fileJournal(path, { id: String, replay: 'results' }),
+    });
+
+  it.each([false, true])('stores and replays in slices (ordered: %s)', async (ordered) => {
+    const path = join(temporaryFolder(), 'journal');
+    await expectSlices(() => job(path, ordered).forEach(work));
+    await expectSlices(() => job(path, ordered).forEach(work));
+  });
+
+  it('delivers the results that wait for a slice before an error', async () => {
+    const seen: number[] = [];
+    const scheduler = [...ROWS, -1];
+    const journal = fileJournal(join(temporaryFolder(), 'journal'), { id: String });
+    const pool$ = workerPool({ scheduler, worker, size: 1, ordered: true, journal });
+    await expect(pool$.forEach((row) => void seen.push(work(row)))).rejects.toThrow('negative');
+    expect(seen).toEqual(ROWS);
+  });
+});
+
+it('fake timers hold no result back', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const pool = open();
+  expect(await all(pullFrom(slowRows()).pipe(solveWith(pool, { ordered: true }), tap(work)))).toEqual(ROWS);
+  expect(await SHAPES['concurrent calls'](pool)).toEqual(ROWS);
+});
