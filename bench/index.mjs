@@ -5,9 +5,11 @@ const BENCHES = {
   distributed: async () => (await import('./distributed/index.mjs')).distributed,
   faults: async () => (await import('./faults/index.mjs')).faults,
   functions: async () => (await import('./calls/functions.mjs')).functions,
+  http: async () => (await import('./http/index.mjs')).http,
   jobs: async () => (await import('./jobs/index.mjs')).jobs,
   journal: async () => (await import('./journal/index.mjs')).journal,
   pipeline: async () => (await import('./pipeline/index.mjs')).pipeline,
+  processes: async () => (await import('./processes/index.mjs')).processes,
   tables: async () => (await import('./tables.mjs')).tables,
   update: async () => (await import('./update.mjs')).update,
 };

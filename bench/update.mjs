@@ -1,17 +1,36 @@
-// Measures the calls and jobs that the documentation shows, saves the measurements and renders the tables.
+// Measures the benchmarks that the documentation shows, saves the measurements and renders the tables.
 import { fileURLToPath } from 'node:url';
 import { calls } from './calls/index.mjs';
+import { http } from './http/index.mjs';
 import { jobs } from './jobs/index.mjs';
+import { processes } from './processes/index.mjs';
+import { nameFilter, parse } from './support/options.mjs';
 import { tables } from './tables.mjs';
 
 const CALLS = 'start,serial,sparse,server,busy,transfer,observable,mapAsync';
 const POOLS = 'rearguard,piscina,tinypool';
+const OPTIONS = {
+  tables: { type: 'string' },
+  before: { type: 'string' },
+  rounds: { type: 'string' },
+  scale: { type: 'string' },
+};
 
 const saved = (name) => fileURLToPath(new URL(`../docs/assets/charts/${name}.json`, import.meta.url));
 
+const toArgs = (options) =>
+  Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]));
+
 export async function update(args) {
-  await calls([...args, '--loads', CALLS, '--only', POOLS, '--save', saved('calls')]);
-  await jobs([...args, '--only', `${POOLS},rearguard-msgpackr`, '--save', saved('jobs')]);
+  const { tables: selection, before, ...common } = parse(args, OPTIONS);
+  const benchmarks = [
+    { name: 'http', measure: http, options: { before } },
+    { name: 'processes', measure: processes },
+    { name: 'calls', measure: calls, options: { loads: CALLS, only: POOLS } },
+    { name: 'jobs', measure: jobs, options: { only: `${POOLS},rearguard-msgpackr` } },
+  ];
+  for (const { name, measure, options } of benchmarks.filter(nameFilter('tables', selection, benchmarks)))
+    await measure(toArgs({ ...common, ...options, save: saved(name) }));
   if (process.exitCode) console.error('A measurement failed, so the tables were left unchanged.');
   else tables();
 }

@@ -3,11 +3,11 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Folders of installed packages, from the root of the repository. The lock files pin what is in them. */
-const RXJS = 'node_modules/rxjs';
+export const RXJS = 'node_modules/rxjs';
 const ACORN = 'bench/node_modules/acorn';
 const DATA = 'bench/node_modules/vega-datasets/data';
 
-const filesOf = (folders, pattern = /./) =>
+export const filesOf = (folders, pattern = /./) =>
   folders.flatMap((folder) =>
     readdirSync(folder, { recursive: true })
       .map((name) => join(folder, name))
@@ -15,7 +15,7 @@ const filesOf = (folders, pattern = /./) =>
       .sort(),
   );
 
-const repeated = (times, list) => ({ count: times * list.length, taskAt: (at) => list[at % list.length] });
+export const repeated = (times, list) => ({ count: times * list.length, taskAt: (at) => list[at % list.length] });
 
 const PEERS = ['piscina', 'tinypool'].map((name) => ({ name, label: name, pool: name }));
 const REARGUARD = { name: 'rearguard', label: 'rearguard', pool: 'rearguard' };

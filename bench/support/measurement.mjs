@@ -25,5 +25,5 @@ export function startClocks() {
 /** Sends the measurements and the peak memory to the parent process, and exits. */
 export function report(measured) {
   const peakMb = process.resourceUsage().maxRSS / 1024;
-  process.stdout.write(JSON.stringify({ ...measured, peakMb }), () => process.exit());
+  process.stdout.write(JSON.stringify({ peakMb, ...measured }), () => process.exit());
 }

@@ -12,7 +12,7 @@ const OPTIONS = {
   save: { type: 'string' },
 };
 
-/** Parses the command line of `jobs`, `calls` and `browser`, and selects the loads and contestants. Exits on invalid input. */
+/** Parses the command line of a comparison, and selects the loads and contestants. Exits on invalid input. */
 export function parseOptions(args, allLoads) {
   const values = parse(args, OPTIONS);
   const rounds = Number(values.rounds);
@@ -47,7 +47,7 @@ export function parse(args, options) {
   }
 }
 
-function nameFilter(option, list, candidates) {
+export function nameFilter(option, list, candidates) {
   const known = [...new Set(candidates.map(({ name }) => name))];
   const wanted = list?.split(',') ?? known;
   const unknown = wanted.find((name) => !known.includes(name));

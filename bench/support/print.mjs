@@ -3,6 +3,8 @@ import { has, relativeScore, summary, versusBestPeer } from './statistics.mjs';
 
 const COLUMNS = {
   ms: 'time, ms',
+  p50Ms: 'p50, ms',
+  p99Ms: 'p99, ms',
   afterImportMs: 'after import, ms',
   mainMs: 'main thread CPU, ms',
   cpuMs: 'total CPU, ms',

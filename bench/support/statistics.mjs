@@ -4,6 +4,10 @@ export function median(numbers) {
   return sorted.length % 2 === 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
 }
 
+/** The nearest-rank percentile, for a `percent` above 0 and up to 100. */
+export const percentile = (numbers, percent) =>
+  [...numbers].sort((one, other) => one - other)[Math.ceil((numbers.length * percent) / 100) - 1];
+
 /** Summarizes one metric of a row. */
 export function summary(row, metric) {
   const numbers = row.results.map((result) => result[metric]);
@@ -26,12 +30,13 @@ export function relativeScore(row, other, metric, isHigherBetter) {
   );
 }
 
-const PEERS = ['piscina', 'tinypool'];
+/** The configurations of a peer have a suffix, as in `tinypool-json`. */
+const isPeer = (name) => /^(piscina|tinypool|jest-worker)(-|$)/.test(name);
 
 export const has = (row, metric) => row?.results[0]?.[metric] !== undefined;
 
 /** Finds the peer with the lowest `metric`, and divides `row` by it. Returns undefined if either was not measured. */
-export function versusBestPeer(rows, row, metric, peers = PEERS) {
+export function versusBestPeer(rows, row, metric, peers = rows.map(({ name }) => name).filter(isPeer)) {
   const [best] = rows
     .filter((other) => peers.includes(other.name) && has(other, metric))
     .sort((one, other) => summary(one, metric).median - summary(other, metric).median);

@@ -4,15 +4,17 @@ import { runConcurrently } from './run-concurrently.mjs';
 const TASKS_PER_WORKER = 8;
 
 /** Opens Piscina or its fork Tinypool, which have the same API. */
-export const piscinaLike = (Pool) => (size) => {
+export const piscinaLike = (Pool) => (size, options) => {
   const pool = new Pool({
     filename: new URL('../workers/function.mjs', import.meta.url).href,
     minThreads: size,
     maxThreads: size,
     concurrentTasksPerWorker: TASKS_PER_WORKER,
+    ...options,
   });
+  const width = size * pool.options.concurrentTasksPerWorker;
   return {
-    run: (tasks, take) => runConcurrently((task) => pool.run(task), size * TASKS_PER_WORKER, tasks, take),
+    run: (tasks, take) => runConcurrently((task) => pool.run(task), width, tasks, take),
     close: () => pool.destroy(),
   };
 };

@@ -2,9 +2,9 @@ import { options } from '../serializer.mjs';
 
 // `BENCH_BUILD` is the URL of the checkout that `--before` names.
 const { createPool, pullFrom, solveWith } = await import(`${process.env.BENCH_BUILD ?? '../../..'}/dist/node/index.js`);
-const worker = new URL('../workers/rearguard.mjs', import.meta.url);
+const WORKER = new URL('../workers/rearguard.mjs', import.meta.url);
 
-export async function open(size) {
+export async function open(size, worker = WORKER) {
   const pool = createPool(worker, { size, ...options });
   await pool.waitUntilReady();
   return { run: (tasks, take) => pullFrom(tasks).pipe(solveWith(pool)).forEach(take), close: () => pool.close() };
