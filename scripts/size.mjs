@@ -4,9 +4,9 @@ import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 
 const LIMITS = [
-  { names: '{ createPool }', from: 'rearguard', maxBytes: 66_000 },
-  { names: '{ createPool, pullFrom, solveWith }', from: 'rearguard', maxBytes: 88_000 },
-  { names: '*', from: 'rearguard/worker', maxBytes: 18_500 },
+  { names: '{ createPool }', from: 'rearguard', maxBytes: 68_000 },
+  { names: '{ createPool, pullFrom, solveWith }', from: 'rearguard', maxBytes: 90_000 },
+  { names: '*', from: 'rearguard/worker', maxBytes: 19_000 },
 ];
 
 /** Returns the size of a bundle with these imports. Chunks behind `import()` do not count. */

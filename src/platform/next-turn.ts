@@ -1,8 +1,5 @@
 // A turn of the event loop without the delay of a timer, in Node and in browsers.
 
-import { SERVER } from '#server';
-import { clearImmediate, setImmediate } from '../timers.js';
-
 interface Port {
   onmessage: (() => void) | null;
   postMessage(data: unknown): void;
@@ -18,13 +15,6 @@ interface Port {
  * pages.
  */
 export function nextTurn(work: () => void): () => void {
-  // Bun handles a series of such messages before it gets to its timers.
-  if (SERVER && process.versions.bun) {
-    const immediate = setImmediate(work);
-    return () => clearImmediate(immediate);
-  }
-  // Jest's jsdom environment hides the global.
-  const { MessageChannel } = SERVER ? process.getBuiltinModule('worker_threads') : globalThis;
   const { port1, port2 } = new MessageChannel() as unknown as { port1: Port; port2: Port };
   const close = (): void => {
     port1.onmessage = null;

@@ -3,13 +3,14 @@
 
 import { ArrayQueue } from '../collections.js';
 import { outsideZone } from '../timers.js';
-import { nextTurn } from './next-turn.js';
 
 /**
  * The time for which the pools of a thread may work before its event loop has to turn. Pools that wait for it take one
  * step each in rotation. A slice can outlast a turn, so up to two of them run back to back.
  */
 export class SharedSlice {
+  /** Runs `work` once the event loop has turned. */
+  readonly nextTurn: (work: () => void) => void;
   /** In the order of their next steps. */
   private readonly waiting = new ArrayQueue<TimeSlicer>();
   private readonly now: () => number;
@@ -19,7 +20,8 @@ export class SharedSlice {
   private hasTurned = true;
   private isStepScheduled = false;
 
-  constructor(now: () => number, sliceMs: number) {
+  constructor(now: () => number, sliceMs: number, nextTurn: SharedSlice['nextTurn']) {
+    this.nextTurn = (work) => outsideZone(() => nextTurn(work));
     this.now = now;
     this.sliceMs = sliceMs;
   }
@@ -31,12 +33,10 @@ export class SharedSlice {
     if (!this.hasTurned) return false;
     this.deadline = now + this.sliceMs;
     this.hasTurned = false;
-    outsideZone(() =>
-      nextTurn(() => {
-        this.hasTurned = true;
-        this.scheduleStep();
-      }),
-    );
+    this.nextTurn(() => {
+      this.hasTurned = true;
+      this.scheduleStep();
+    });
     return true;
   }
 

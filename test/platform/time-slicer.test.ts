@@ -1,9 +1,9 @@
 import fc from 'fast-check';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { SharedSlice, TimeSlicer } from '../../src/platform/time-slicer.js';
 
-const turns = vi.hoisted((): (() => void)[] => []);
-vi.mock('../../src/platform/next-turn.js', () => ({ nextTurn: (work: () => void) => turns.push(work) }));
+const turns: (() => void)[] = [];
+const nextTurn = (work: () => void) => turns.push(work);
 
 /** Each message holds results, and each result takes its subscriber this many milliseconds. */
 const messages = fc.array(fc.array(fc.nat(20)));
@@ -12,7 +12,7 @@ it('delivers every result in order, and starts none after two slices without a t
   fc.assert(
     fc.asyncProperty(messages, async (sent) => {
       let [now, turnedAt, latestStart] = [0, 0, 0];
-      const slicer = new TimeSlicer(new SharedSlice(() => now, 8));
+      const slicer = new TimeSlicer(new SharedSlice(() => now, 8, nextTurn));
       const delivered: number[] = [];
       const deliver = (ms: number): void => {
         latestStart = Math.max(latestStart, now - turnedAt);
@@ -40,7 +40,7 @@ it('delivers every result in order, and starts none after two slices without a t
 
 it('does not keep the message of one pool waiting for all the results of another', async () => {
   let now = 0;
-  const slice = new SharedSlice(() => now, 4);
+  const slice = new SharedSlice(() => now, 4, nextTurn);
   const [job, requests] = [new TimeSlicer(slice), new TimeSlicer(slice)];
   for (let row = 0; row < 100; row++) job.schedule(() => now++);
   await new Promise(setImmediate);
