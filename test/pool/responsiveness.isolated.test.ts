@@ -4,7 +4,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { join } from 'node:path';
 import { createPool, mapAsync, type Pool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { map, tap } from 'rxjs';
+import { map, Subject, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { all, typedFixture } from '../support/pools.js';
 import { temporaryFolder } from '../support/programs.js';
@@ -106,6 +106,19 @@ describe('a journal', () => {
     const path = join(temporaryFolder(), 'journal');
     await expectSlices(() => job(path, ordered).forEach(work));
     await expectSlices(() => job(path, ordered).forEach(work));
+  });
+
+  /** Looking up a task takes time, so tasks wait between their source and the pool. */
+  const slowJournal = () => fileJournal(join(temporaryFolder(), 'journal'), { id: (row) => String(work(row)) });
+
+  it.each([false, true])('finishes the pushed tasks when its pool closes (complete: %s)', async (isComplete) => {
+    const [pool, rows$, onInterrupted] = [open(), new Subject<number>(), vi.fn()];
+    const results = all(rows$.pipe(solveWith(pool, { journal: slowJournal(), onInterrupted })));
+    for (const row of ROWS) rows$.next(row);
+    if (isComplete) rows$.complete();
+    await pool.close();
+    expect(await results).toEqual(ROWS);
+    expect(onInterrupted).toHaveBeenCalledTimes(isComplete ? 0 : 1);
   });
 
   it('delivers the results that wait for a slice before an error', async () => {
