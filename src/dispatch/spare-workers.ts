@@ -115,7 +115,7 @@ export class SpareWorkers {
       return next && isHead(stream, next);
     });
     if (headless) return this.overrunBuffer(credit, headless);
-    if (DEVELOPMENT && this.deadlock !== 'reported') warn(describeDeadlock(state));
+    if (DEVELOPMENT && this.deadlock !== 'reported') warn('REARGUARD_DEADLOCK', describeDeadlock(state));
     this.deadlock = 'reported';
   }
 

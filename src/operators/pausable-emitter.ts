@@ -133,11 +133,14 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
 
   drop(values: readonly unknown[]): void {
     if (this.stopping && !this.onDropped && values.length > 0)
-      warn(`a shutdown has discarded ${values.length} values of pullFrom. To receive them, set its onDropped option.`);
+      warn(
+        'REARGUARD_DROPPED',
+        `a shutdown has discarded ${values.length} values of pullFrom. To receive them, set its onDropped option.`,
+      );
     try {
       for (const value of values.map(dropHeld)) this.onDropped?.(value as T);
     } catch (error) {
-      warn(`onDropped threw ${describeThrown(error)}`);
+      warn('REARGUARD_CALLBACK_THREW', `onDropped threw ${describeThrown(error)}`);
     }
   }
 

@@ -87,7 +87,7 @@ export class StreamInput implements Stage, StageIntake, Supplier {
     timer(timeout, clock)
       .pipe(takeUntil(this.phase$.left('reading')))
       .subscribe(() => {
-        warn(discardWarning(timeout));
+        warn('REARGUARD_UPSTREAM_DISCARDED', discardWarning(timeout));
         this.drainSource();
       });
   }
@@ -148,12 +148,13 @@ export class StreamInput implements Stage, StageIntake, Supplier {
       if (onDropped) for (const value of values) this.stream.destination.inContext(() => onDropped(value));
     } catch (error) {
       if (this.output.isActive) this.output.end(error, 'earlier results');
-      else warn(`onDropped threw ${describeThrown(error)}`);
+      else warn('REARGUARD_CALLBACK_THREW', `onDropped threw ${describeThrown(error)}`);
     }
     if (onDropped || onOutcome || cause || !interruption) return;
     // In all other cases, the error of the interruption lists these tasks.
     if (interruption.request.isWanted || this.phase$.value === 'ended')
       warn(
+        'REARGUARD_DROPPED',
         `a drain has left ${values.length} tasks of the scheduler unsolved. To get them, use pullFrom(scheduler, { onDropped })`,
       );
   }

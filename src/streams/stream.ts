@@ -202,7 +202,7 @@ export class Stream implements StreamContext {
     // An Observable completes, so that downstream operators flush. A loop at the end of the pipeline throws afterwards.
     const loops = loopsDownstreamOf(outlet);
     for (const loop of loops) loop.interrupted?.(error);
-    if (loops.length === 0) warn(interruptionWarning(error));
+    if (loops.length === 0) warn('REARGUARD_INTERRUPTED', interruptionWarning(error));
     return undefined;
   }
 }

@@ -28,13 +28,12 @@ export function postMessage(port: TransferPort, frame: unknown, transfer?: Trans
 
 /** Writes a warning to the console. */
 // biome-ignore lint/suspicious/noConsole: pages have no other place for warnings.
-export const warn = (message: string): void => console.warn(`rearguard: ${message}`);
+export const warn = (code: string, message: string): void => console.warn(`${code}: ${message}`);
 
 const warned = new Set<string>();
 
 /** Warns in the console about something that is allowed but rarely intended, once for each code. */
 export function warnOnce(code: string, message: () => string): void {
-  // biome-ignore lint/suspicious/noConsole: pages have no other place for warnings.
-  if (!warned.has(code)) console.warn(`${code}: ${message()}`);
+  if (!warned.has(code)) warn(code, message());
   warned.add(code);
 }

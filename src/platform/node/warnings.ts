@@ -2,17 +2,15 @@
 
 import { escapeControls } from '../../errors.js';
 
-/** Emits a process warning. */
-export const warn = (message: string): void => process.emitWarning(escapeControls(message), 'RearguardWarning');
+/** Emits a process warning, which `--disable-warning=CODE` hides. Each code has an entry in docs/errors.md. */
+export const warn = (code: string, message: string): void =>
+  process.emitWarning(escapeControls(message), { type: 'RearguardWarning', code });
 
 const warned = new Set<string>();
 
-/**
- * Emits a process warning about something that is allowed but rarely intended, once for each code and subject.
- * `--disable-warning=CODE` hides it.
- */
+/** Warns about something that is allowed but rarely intended, once for each code and subject. */
 export function warnOnce(code: string, message: () => string, subject = ''): void {
   if (warned.has(code + subject)) return;
   warned.add(code + subject);
-  process.emitWarning(escapeControls(message()), { type: 'RearguardWarning', code });
+  warn(code, message());
 }
