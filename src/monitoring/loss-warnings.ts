@@ -77,17 +77,13 @@ export class LossWarnings {
     if (isTermination) {
       if (++this.terminations !== MANY_TERMINATIONS) return;
       const advice = DEVELOPMENT ? TERMINATION_ADVICE : '';
-      return warn(
-        'REARGUARD_ABORT_IGNORED',
-        `${MANY_TERMINATIONS} workers were replaced because they did not stop an aborted task${advice}`,
-      );
+      const text = `${MANY_TERMINATIONS} workers were replaced because they did not stop an aborted task${advice}`;
+      return warn('REARGUARD_ABORT_IGNORED', text);
     }
     if (this.reported.has(cause)) return;
     this.reported.add(cause);
-    warn(
-      'REARGUARD_UNREPORTED_CRASH',
-      `a worker was lost, and no task failed with the cause: worker ${id} ${describeLoss(loss)}`,
-    );
+    const text = `a worker was lost, and no task failed with the cause: worker ${id} ${describeLoss(loss)}`;
+    warn('REARGUARD_UNREPORTED_CRASH', text);
   }
 }
 

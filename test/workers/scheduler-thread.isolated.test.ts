@@ -74,7 +74,7 @@ vi.mock('#platform', async () => ({
   ...(await import('../../src/platform/node/main.js')),
   ...(await import('../../src/platform/node/main.js')),
   debugging: undefined,
-  warn: (message: string) => fake.warnings.push(message),
+  warn: (_code: string, message: string) => fake.warnings.push(message),
   warnOfLowerLimit: () => undefined,
 }));
 
