@@ -19,7 +19,7 @@ type Binary = Record<'byteLength' | 'size' | Dimension, number> & { readonly dat
  * pixel or an audio sample counts as four bytes.
  */
 export function binaryBytes(value: object): number | undefined {
-  // Views of one buffer usually follow each other, so each counts with its part. Shared memory has no size.
+  // Views of one buffer usually follow each other, so each counts with its part. For shared memory, see below.
   if (ArrayBuffer.isView(value)) return binaryBytes(value.buffer) ? value.byteLength : 0;
   const binary = value as Binary;
   switch (platformClassOf(value)) {
@@ -46,4 +46,14 @@ export function binaryBytes(value: object): number | undefined {
     default:
       return undefined;
   }
+}
+
+const knownBuffers = /* @__PURE__ */ new WeakSet<object>();
+
+/** Returns the size of shared memory the first time that this thread sends or receives it, and otherwise 0. */
+export function countSharedOnce(value: unknown): number {
+  const buffer = (ArrayBuffer.isView(value) ? value.buffer : value) as SharedArrayBuffer;
+  if (platformClassOf(buffer) !== 'SharedArrayBuffer' || knownBuffers.has(buffer)) return 0;
+  knownBuffers.add(buffer);
+  return buffer.byteLength;
 }

@@ -73,16 +73,16 @@ export const forwardedWarning = (post: (frame: CloneLossFrame) => void): CloneWa
  * make cloning throw are reported as well.
  *
  * @param transferred - objects that are transferred instead of cloned.
- * @param limit - how many values to check
+ * @param options - how many values to check, and whether an instance with fields may lose its getters and iterator
  */
 export function findCloneLoss(
   value: unknown,
   transferred?: TransferList,
-  limit: number = MAX_VALUES,
+  { limit = MAX_VALUES, ignoresClasses = false }: { limit?: number; ignoresClasses?: boolean } = {},
 ): CloneFault | undefined {
   if (!DEVELOPMENT || !isObject(value)) return undefined;
   try {
-    return new CloneLossSearch(transferred, limit).inspect(value, 0);
+    return new CloneLossSearch(transferred, limit, ignoresClasses).inspect(value, 0);
   } catch {
     // This is a proxy or an object that imitates a known type. Cloning it will report the error.
     return undefined;
@@ -91,7 +91,7 @@ export function findCloneLoss(
 
 /** Whether cloning would change one of these objects itself, whatever its members are. */
 export const changesAny = (objects: readonly object[], transferred?: TransferList): boolean =>
-  objects.slice(0, MAX_VALUES).some((object) => findCloneLoss(object, transferred, 1));
+  objects.slice(0, MAX_VALUES).some((object) => findCloneLoss(object, transferred, { limit: 1 }));
 
 export const describeLoss = (root: string, { steps, what }: CloneFault): string => `${root}${steps.join('')} ${what}`;
 
@@ -113,8 +113,10 @@ class CloneLossSearch {
   private remaining: number;
   private visited: Set<object> | undefined;
   private readonly transferred: TransferList | undefined;
+  private readonly ignoresClasses: boolean;
 
-  constructor(transferred: TransferList | undefined, limit: number) {
+  constructor(transferred: TransferList | undefined, limit: number, ignoresClasses: boolean) {
+    this.ignoresClasses = ignoresClasses;
     this.transferred = transferred;
     this.remaining = limit;
   }
@@ -161,32 +163,24 @@ class CloneLossSearch {
     if (tag === 'String') return undefined;
     if (tag === 'Error') return this.error(value as Error, depth);
     const keys = Object.keys(value);
-    if (!CLONEABLE.includes(tag)) return keys.length > 0 ? this.fields(value, keys, depth) : checkOpaque(value, tag);
+    if (!CLONEABLE.includes(tag)) {
+      if (keys.length === 0) return checkOpaque(value, tag);
+      return (!this.ignoresClasses && checkClass(value, tag)) || this.fields(value, keys, depth);
+    }
     if (keys.length > 0)
       return faultOf(`is ${describeClass(value)} that arrives without its property ${quoteNames(keys)}`);
-    if (tag === 'Map') return this.map(value as Map<unknown, unknown>, depth);
-    return tag === 'Set' ? this.set(value as Set<unknown>, depth) : undefined;
+    if (tag === 'Map') return this.entries(Map.prototype.entries.call(value), depth, keyStep);
+    return tag === 'Set' ? this.entries(Set.prototype.entries.call(value), depth, entryStep) : undefined;
   }
 
-  private map(map: Map<unknown, unknown>, depth: number): CloneFault | undefined {
+  private entries(entries: Iterable<unknown[]>, depth: number, step: typeof keyStep): CloneFault | undefined {
     let at = 0;
-    for (const [key, member] of Map.prototype.entries.call(map)) {
+    for (const [key, member] of entries) {
       if (this.remaining-- <= 0) return undefined;
       const inKey = isObject(key) && this.inspect(key, depth + 1);
-      if (inKey) return prependStep(keyStep(at), inKey);
-      const fault = isObject(member) && this.inspect(member, depth + 1);
+      if (inKey) return prependStep(step(at), inKey);
+      const fault = member !== key && isObject(member) && this.inspect(member, depth + 1);
       if (fault) return prependStep(valueStep(key), fault);
-      at++;
-    }
-    return undefined;
-  }
-
-  private set(set: Set<unknown>, depth: number): CloneFault | undefined {
-    let at = 0;
-    for (const member of Set.prototype.values.call(set)) {
-      if (this.remaining-- <= 0) return undefined;
-      const fault = isObject(member) && this.inspect(member, depth + 1);
-      if (fault) return prependStep(entryStep(at), fault);
       at++;
     }
     return undefined;
@@ -211,6 +205,27 @@ const isColumn = (list: readonly unknown[]): boolean =>
   !isObject(list[0]) &&
   !isObject(list[list.length >> 1]) &&
   !isObject(list[list.length - 1]);
+
+const lostByPrototype = /* @__PURE__ */ new WeakMap<object, PropertyKey[] | undefined>();
+
+/** Returns the keys of the getters and the iterator that an object has from its classes, if there are any. */
+export function lostMembers(value: object): PropertyKey[] | undefined {
+  if (isPlain(value)) return undefined;
+  const proto: object = Object.getPrototypeOf(value);
+  if (!lostByPrototype.has(proto)) {
+    const getters = Object.getOwnPropertyNames(proto).filter((key) => Object.getOwnPropertyDescriptor(proto, key)?.get);
+    const keys = [...getters, ...(lostMembers(proto) ?? []), ...(Symbol.iterator in proto ? [Symbol.iterator] : [])];
+    lostByPrototype.set(proto, keys.length > 0 ? [...new Set(keys)] : undefined);
+  }
+  return lostByPrototype.get(proto);
+}
+
+function checkClass(value: object, tag: string): CloneFault | undefined {
+  // Platform objects keep their class, and so do Node's histograms, which have `constructor` as a field.
+  if ((tag !== 'Object' && tag in globalThis) || Object.hasOwn(value, 'constructor')) return undefined;
+  const lost = lostMembers(value)?.filter((key) => !Object.hasOwn(value, key));
+  return lost?.length ? faultOf(`is ${describeClass(value)} that arrives without its ${quoteNames(lost)}`) : undefined;
+}
 
 function checkSymbolKeys(value: object): CloneFault | undefined {
   const isKept = (key: symbol): boolean => !Object.prototype.propertyIsEnumerable.call(value, key);

@@ -5,7 +5,7 @@ import type { CloneWarning } from './clone-checks.js';
 /**
  * Serialized values. The array form also holds _natives_: parts that are left to the platform's structured clone,
  * because only it supports them (shared memory) or because it is faster (large buffers). In that form, short byte
- * sequences are sent as a string.
+ * sequences are sent as a string, and a number at the end is the size of the shared memory that is new.
  */
 export type Packed = Uint8Array | [bytes: Uint8Array | string, ...natives: unknown[]];
 

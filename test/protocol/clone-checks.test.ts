@@ -1,3 +1,4 @@
+import { createHistogram } from 'node:perf_hooks';
 import vm from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -76,9 +77,28 @@ describe('what a clone loses', () => {
     });
   });
 
+  describe('an instance with a public field', () => {
+    class Measure extends Hidden {
+      type = 4;
+    }
+    class Flags {
+      type = 4;
+      *[Symbol.iterator]() {}
+    }
+
+    it.each([
+      ['Measure that arrives without its "value"', new Measure()],
+      ['Flags that arrives without its "Symbol(Symbol.iterator)"', new Flags()],
+    ])('is reported as a %s', (text, value) => {
+      expect(failing([{ type: 4 }, value])?.message).toBe(`task[1] is a ${text}`);
+    });
+  });
+
   describe('accepted values', () => {
     it.each<[string, unknown]>([
       ['an instance with public fields', new Point()],
+      ['a field in place of a getter', Object.defineProperty(new Hidden(), 'value', { value: 1, enumerable: true })],
+      ['a histogram', createHistogram()],
       ['an empty object', {}],
       ['an empty object without a prototype', Object.create(null)],
       ['an empty object of another realm', vm.runInNewContext('({ a: {} })')],
