@@ -7,9 +7,8 @@ import { emitAs } from '../backpressure/subscriber-chain.js';
 import { dropHeld, type Held, isHeld } from '../backpressure/tickets.js';
 import type { ConsumerFailure, Supplier, Ticket } from '../backpressure/types.js';
 import { ArrayQueue } from '../collections.js';
-import { isObservableLike, isThenable } from '../interop.js';
+import { isAsyncIterable, isObservableLike, isThenable } from '../interop.js';
 import { callable, checkAll, flag, integerAtLeast, optional } from '../options/rules.js';
-import { platformClassOf } from '../protocol/byte-size.js';
 import type { StopRequest } from '../protocol/frames.js';
 import { fromAsyncIterable } from '../scheduler/from-async-iterable.js';
 import { fromObservable, toObservable } from '../scheduler/from-observable.js';
@@ -402,5 +401,7 @@ function streamOf<R>(returned: unknown, error: (error: unknown) => void): OpenSo
   if (typeof returned !== 'object' || returned === null) return undefined;
   if (isObservableLike(returned))
     return fromObservable(toObservable(returned as Observable<R>).pipe(tap({ error })), undefined, true);
-  return platformClassOf(returned) === 'AsyncGenerator' ? fromAsyncIterable(returned as AsyncGenerator<R>) : undefined;
+  // A generator that was compiled for ES2017 has no tag. A stream or a cursor, which is one result, has no `throw`.
+  const isGenerator = isAsyncIterable(returned) && 'next' in returned && 'throw' in returned;
+  return isGenerator ? fromAsyncIterable(returned as AsyncGenerator<R>) : undefined;
 }

@@ -1,5 +1,8 @@
+import { Readable } from 'node:stream';
+import { transformSync } from 'esbuild';
 import { mapAsync, pullFrom } from 'rearguard';
 import * as rx from 'rxjs';
+import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
 import { fakeTimeForEach, settle, wait } from '../support/fake-time.js';
 import { collect, stuck } from '../support/pipes.js';
@@ -26,6 +29,24 @@ describe('mapAsync', () => {
     const run = collect(rx.from(DELAYS).pipe(mapAsync(call, options)));
     await settle();
     expect([run.values, run.ending, running.most]).toEqual([expected, 'complete', most]);
+  });
+
+  it.each<[string, (code: string) => string]>([
+    ['esbuild', (code) => transformSync(code, { target: 'es2017' }).code],
+    ['TypeScript', (code) => ts.transpile(code, { target: ts.ScriptTarget.ES2017 })],
+  ])('flattens an async generator that %s has compiled for ES2017', async (_, compile) => {
+    const code = compile('async function* rowsOf(page) { yield page + 1; yield page + 2; }');
+    const run = collect(pullFrom([10, 20]).pipe(mapAsync(new Function(`${code}; return rowsOf;`)())));
+    await settle();
+    expect(run).toEqual({ values: [11, 12, 21, 22], ending: 'complete' });
+  });
+
+  it.each<[string, () => object]>([
+    ['a Node stream', () => Readable.from([1])],
+    ['a database cursor', () => ({ next: async () => null, async *[Symbol.asyncIterator]() {} })],
+  ])('treats %s as one result', async (_, open) => {
+    const result = open();
+    expect(await rx.firstValueFrom(rx.of(1).pipe(mapAsync(() => result)))).toBe(result);
   });
 
   it('accepts a plain value, treats an array as one result, and flattens an Observable', async () => {
