@@ -36,8 +36,8 @@ export class StreamInput implements Stage, StageIntake, Supplier {
   resumed: ResumeCounts | undefined = undefined;
   /** The graceful shutdown that has reached the stream, and the tasks that it has left unsolved. */
   interruption: { request: EarlyEnd; readonly unsolved: unknown[] } | undefined;
-  /** Whether its own pool is closing, as opposed to one downstream. */
-  isPoolClosing = false;
+  /** Whether its own pool is closing, and is one from `createPool`. To drain a `workerPool` is to ask for its end. */
+  isSharedPoolClosing = false;
   finalCounts: StreamCounts | undefined;
   /** Number of values that did not become tasks because an option threw. */
   unqueued = 0;
@@ -80,7 +80,7 @@ export class StreamInput implements Stage, StageIntake, Supplier {
     if (this.phase$.value === 'opening') return this.phase$.whenOpen(() => this.drain(early));
     const { options, clock } = this.stream.engine;
     const timeout = options.stopTimeout;
-    this.isPoolClosing = true;
+    this.isSharedPoolClosing = !this.stream.destination.onInputEnd;
     this.stop({ early, timeout, onGroup: () => this.cancel(groupError(early)) });
     if (!early.cancelsWaiting || !this.isAwaited) return;
     // Slow work upstream must not use up the time in which the finished results have to be saved.

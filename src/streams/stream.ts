@@ -195,7 +195,7 @@ export class Stream implements StreamContext {
     }
     if (onInterrupted) return undefined;
     // The operator around an inner stream would take a part for the whole.
-    if (input.isPoolClosing && outlet?.connections.some(isInInnerStream))
+    if (input.isSharedPoolClosing && outlet?.connections.some(isInInnerStream))
       return { error: innerStreamError(error), isGraceful: true };
     if (early.isWanted && error.cancelled === 0) return undefined;
     if (!outlet) return { error, isGraceful: true };

@@ -351,6 +351,16 @@ describe("the pool's own streams are stopped wherever they are", () => {
     ['startWith', (inner$) => inner$.pipe(rx.startWith(0), rx.skip(1))],
   ])('a stream that is cut short inside %s', (_, around) => {
     describe.each(['finish', 'cancel'] as const)('with waiting: %s', (waiting) => {
+      it('completes if it is a drained workerPool, so that the last batch is flushed', async () => {
+        const finished = vi.fn((n: number) => n);
+        const pool$ = workerPool({ scheduler: endless(), worker, ...SMALL, processResult: finished });
+        const run = collect(around(pool$).pipe(rx.bufferCount(500)));
+        await vi.advanceTimersByTimeAsync(100);
+        pool$.drain({ waiting });
+        await settle();
+        expect(run).toEqual({ values: [numbers(finished.mock.calls.length)], ending: 'complete' });
+      });
+
       it.each<[string, Step]>([
         ['count', rx.count()],
         ['a count after a stage', rx.pipe(mapAsync(taking(1)), rx.count())],
