@@ -12,6 +12,7 @@ import { callable, checkAll, flag, integerAtLeast, optional } from '../options/r
 import type { StopRequest } from '../protocol/frames.js';
 import { fromAsyncIterable } from '../scheduler/from-async-iterable.js';
 import { fromObservable, toObservable } from '../scheduler/from-observable.js';
+import { OverflowBuffer } from '../scheduler/overflow-buffer.js';
 import { EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
 import type { OpenSource, Source, SourceSink, Stage } from '../scheduler/types.js';
 import { PausableEmitter } from './pausable-emitter.js';
@@ -41,8 +42,9 @@ import { PausableObservable } from './pausable-observable.js';
  * **Errors** Unlike `mergeMap`, it finishes the values that it has accepted before it forwards an upstream error. If a
  * call fails, the other calls are aborted, and the error follows the results that were ready to be emitted.
  *
- * **Graceful shutdown** When a downstream pool closes, the calls finish. If it cancels its waiting tasks, a call that
- * returns an Observable or a generator is ended, and no further call starts after that. A promise is still awaited.
+ * **Graceful shutdown** When a downstream pool closes, the calls finish. If it cancels its waiting tasks, values that
+ * are buffered here are dropped, and a call that returns an Observable or a generator is ended. No further call starts
+ * after either. A promise is still awaited.
  *
  * **Cancellation** Unsubscribing drops the waiting values and aborts the signals of the running calls. So does
  * `terminate()` or the `signal` of an upstream pool.
@@ -150,7 +152,7 @@ class MapAsyncStage<T, R> implements SourceSink<T | Held>, Stage, Supplier {
   private isAdvanceDue = false;
   /** Set when a downstream pool cancels its waiting tasks. */
   private isCancelling = false;
-  /** Whether that has ended a call early. */
+  /** Whether that has ended a call early, or dropped a value. */
   private isCut = false;
 
   constructor(
@@ -225,13 +227,15 @@ class MapAsyncStage<T, R> implements SourceSink<T | Held>, Stage, Supplier {
   }
 
   stopHead(request: StopRequest): void {
+    // Only the backlog at the first request counts: what a paused stage has finished arrives later, and gets its call.
+    const hasBacklog = !this.isCancelling && this.source instanceof OverflowBuffer && this.source.missing < 0;
+    if (hasBacklog && request.early.cancelsWaiting) this.isCut = true;
     this.isCancelling ||= request.early.cancelsWaiting === true;
     this.source.upstream?.stopHead(request);
     if (this.isCancelling) this.cutStreams();
   }
 
   private receive(given: T | Held): void {
-    // Even if waiting tasks are cancelled, each value is passed on so that the pool can report it.
     if (this.subscriber.closed || this.isCut) {
       dropHeld(given);
       return this.source.request(1);

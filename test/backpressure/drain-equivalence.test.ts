@@ -297,7 +297,9 @@ describe('a pipeline that is closed at any moment', { timeout: runsMs(120_000) }
         expect(unknownOrRepeated).toEqual([]);
         if (isOrdered(given)) expect(results).toEqual(expected.slice(0, results.length));
         if (!names.includes('the same pool')) expect(results).toHaveLength(started.length);
-        if (isPulled(given) && names.every((name) => name in LOSSLESS)) expect([...missing]).toEqual([]);
+        // The values of a flattened batch wait in the buffer of a later `mapAsync`, which drops them.
+        const mayDrop = /(buffer|window).*mapAsync/.test(names.join());
+        if (isPulled(given) && !mayDrop && names.every((name) => name in LOSSLESS)) expect([...missing]).toEqual([]);
         // Only the promises of `mapAsync` are awaited, and each takes 10 ms at most.
         const stages = names.filter((name) => name.endsWith('mapAsync')).length;
         expect(closeMs).toBeLessThanOrEqual(500 + 10 * expected.length * stages);

@@ -511,6 +511,23 @@ describe("with waiting: 'cancel', only running work is awaited", () => {
     });
   });
 
+  it.each<[string, () => Numbers]>([
+    ['an array', () => rx.from(numbers(5000))],
+    ['a source that stays open', () => open(5000)],
+    ['a flattened page', () => pullFrom([numbers(5000)]).pipe(rx.concatAll())],
+  ])('mapAsync drops what it has buffered of %s', async (_, source) => {
+    const download = vi.fn(taking(1000));
+    const run = await closing((solve) => source().pipe(mapAsync(download, { concurrency: 4 }), solve), 'cancel');
+    expect(run).toMatchObject({ ending: 'complete', cancelled: numbers(4), isReported: true });
+    expect([download.mock.calls.length, warned()]).toEqual([4, []]);
+  });
+
+  it('mapAsync between two pools is called for every finished result of the first', async () => {
+    const [first, save] = [vi.fn(taking(1)), vi.fn(taking(40))];
+    await closing((solve) => endless().pipe(solveWith(inlineWorker(first), SMALL), mapAsync(save), solve), 'cancel');
+    expect(save.mock.calls.map(([n]) => n)).toEqual(numbers(first.mock.calls.length));
+  });
+
   it('a stage that the pool has paused passes on what it holds', async () => {
     const source = counted(Infinity);
     const stage = mapAsync((n: number) => n, { concurrency: 8 });
