@@ -38,7 +38,7 @@ export function incompleteError(
 }
 
 export const interruptionWarning = ({ message }: PoolClosedError): string =>
-  `${message}. To handle this, set the onInterrupted option.`;
+  `${message}. A total computed from this stream is partial. To prevent that, throw from the onInterrupted option.`;
 
 /** Returns the error of an inner stream that was cut short, with its remedy. */
 export const innerStreamError = (error: PoolClosedError): PoolClosedError =>

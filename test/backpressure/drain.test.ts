@@ -152,6 +152,7 @@ describe('closing acts like takeUntil at the start of the pipe', () => {
     ['share', rx.share()],
     ['connect', rx.connect(rx.identity)],
     ['endWith', rx.endWith(-1)],
+    ['onErrorResumeNextWith', rx.onErrorResumeNextWith(rx.of(-1))],
     ['onErrorResumeNextWith', rx.onErrorResumeNextWith()],
     ['defer', (source$) => rx.defer(() => source$)],
     ['an operator written with new Observable', (source$) => new rx.Observable((out) => source$.subscribe(out))],
@@ -390,11 +391,12 @@ describe("the pool's own streams are stopped wherever they are", () => {
   it.each<[string, (stream$: Numbers) => Numbers]>([
     ['at the top level', rx.identity],
     ['inside switchMap', (stream$) => rx.of(1).pipe(rx.switchMap(() => stream$))],
+    ['inside exhaustMap', (stream$) => rx.of(1).pipe(rx.exhaustMap(() => stream$))],
   ])('a stream %s completes, and reports the interruption', async (_, around) => {
     const source = counted(300);
     const run = await closing((_, solve) => around(pullFrom(source).pipe(solve, rx.count())));
     expect(run).toMatchObject({ values: [source.pulled], ending: 'complete' });
-    expect(warned()).toEqual([expect.stringContaining('onInterrupted')]);
+    expect(warned()).toEqual([expect.stringMatching(/total .* is partial.* throw from the onInterrupted/)]);
   });
 
   it('two streams of the pool in one pipe finish what the first has read', async () => {
