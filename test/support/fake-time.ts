@@ -43,7 +43,8 @@ export async function passUntil<V>(work: Promise<V>, limitMs = HANGS_AFTER_MS): 
   await pass(0);
   for (let idleTurns = 0; !isSettled; ) {
     idleTurns = vi.getTimerCount() > 0 ? 0 : idleTurns + 1;
-    await vi.advanceTimersToNextTimerAsync();
+    // A pending promise may be about to set a timer, which must be counted before it fires.
+    await (idleTurns > 0 ? pass(0) : vi.advanceTimersToNextTimerAsync());
     const elapsed = Date.now() - startedAt;
     if (idleTurns > IDLE_TURNS || elapsed > limitMs) throw new Error(`still unsettled after ${elapsed} ms`);
   }
