@@ -134,7 +134,7 @@ describeOnThreads('a delay that the solver requests', () => {
     const solve: Solve<string, string> = (task, { attempt }) => {
       begun.push(`${task}@${Math.floor(Date.now() / 1_000)}`);
       if (task.includes('!') && Date.now() < 1_000) throw new RetryAfterError(1_000);
-      return attempt === 1 ? task : `attempt ${attempt}`;
+      return attempt === (task.includes('!') ? 2 : 1) ? task : `attempt ${attempt}`;
     };
     return { begun, solve };
   }
@@ -165,7 +165,7 @@ describeOnThreads('a delay that the solver requests', () => {
       ['under a rate limit', { rate: { limit: 100, interval: 10 } }, {}],
       ['of an elastic pool', { size: { min: 0, max: 1 }, idleTimeout: 10 }, {}],
     ])(
-      'does not count as an attempt, and suspends the tasks of its stream %s, but no other stream',
+      'does not count as a retry, and suspends the tasks of its stream %s, but no other stream',
       async (_which, ofPool, options, batchSize) => {
         if (batchSize) useBatchesOf(batchSize);
         const { begun, solve } = service();
@@ -248,8 +248,21 @@ describeOnThreads('a delay that the solver requests', () => {
       subscribe('rearguard:task:retry', reported);
       onTestFinished(() => void unsubscribe('rearguard:task:retry', reported));
       const [error] = await settled(open(() => Promise.reject(errors.shift())).run('a'));
-      expect(error).toMatchObject({ name: 'TaskError', attempts: 1, cause: { name: 'RetryAfterError' } });
+      expect(error).toMatchObject({ name: 'TaskError', attempts: 2, cause: { name: 'RetryAfterError' } });
       expect(reported.mock.calls).toMatchObject([[{ delay: 5, attempt: 1 }, 'rearguard:task:retry']]);
+    });
+
+    it.each([false, true])('numbers its attempts, and uses up no retry (resetOnSuccess: %s)', async (resetOnSuccess) => {
+      let calls = 0;
+      const pool = open(function* (_, { attempt }) {
+        if (++calls < 4) throw new RetryAfterError(10);
+        yield `attempt ${attempt}`;
+        throw new Error('refused');
+      });
+      const [seen, delay] = [vi.fn(), vi.fn((_error: unknown, _count: number) => 0)];
+      const [error] = await settled(solveOn(pool, ['a'], { retry: { count: 2, delay, resetOnSuccess } }).forEach(seen));
+      expect(error).toMatchObject({ name: 'TaskError', attempts: 6 });
+      expect([seen.mock.calls, delay.mock.calls.map(([, count]) => count)]).toEqual([[['attempt 4']], [1, 2]]);
     });
 
     it('does not repeat the results that a generator has yielded', async () => {

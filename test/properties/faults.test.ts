@@ -97,7 +97,7 @@ test('a retry waits for its delay, and attempts are numbered from 1', () =>
     }
   }));
 
-test('a RetryAfterError does not count as an attempt, and suspends its key or else its stream', () =>
+test('a RetryAfterError does not count as a retry, and suspends its key or else its stream', () =>
   forAll(
     scenarios({
       job: { retryAfter: mostly(undefined, oneOf(5, 60)) },
@@ -105,9 +105,9 @@ test('a RetryAfterError does not count as an attempt, and suspends its key or el
     }),
     200,
     (trace) => {
-      expect(trace.executions.every(({ attempt }) => attempt === 1)).toBe(true);
       for (const { jobs, perKey } of trace.scenario.clients) {
         for (const job of jobs) {
+          expect(executionsOf(trace, [job]).map(({ attempt }) => attempt)).toEqual(job.retryAfter ? [1, 2] : [1]);
           const from = Number(executionsOf(trace, [job])[0]?.endedAt);
           const until = from + (job.retryAfter ?? 0);
           const suspended = jobs.filter(({ key }) => !perKey || key === job.key);

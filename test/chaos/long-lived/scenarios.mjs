@@ -39,7 +39,7 @@ const SCENARIOS = {
     check(result.workers.size <= SIZE, `${bad.length} bad tasks cost ${result.workers.size - SIZE} workers`);
   },
 
-  /** A requested delay does not use up an attempt, so these tasks need no `retry`. */
+  /** A requested delay does not use up a retry, so these tasks need no `retry`. */
   async 'retry after'(harness, job, random) {
     const waits = new Map(spread(random, job.count, 8).map((n) => [n, random.between(0, 40)]));
     expectFailures(await runTasks(harness, { ...job, taskAt: (n) => ({ waitMs: waits.get(n) }) }));
