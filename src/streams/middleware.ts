@@ -18,6 +18,8 @@ export interface StreamMiddleware {
    * @throws OptionError: the middleware does not support the stream.
    */
   wrapStream(stream: StreamInfo): CreateSession;
+  /** Whether a task fails if it streams its results. */
+  readonly takesOneResult?: boolean;
 }
 
 /** Called for each subscription to the stream. */

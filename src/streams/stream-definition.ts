@@ -56,9 +56,9 @@ export function dispatchConfig(
   { upstream }: Source,
 ): StreamConfig {
   const { ordered, priority, timeout, processResult, onOutcome } = options;
-  const isFromBroker = (onOutcome ?? options.payload) !== undefined;
+  const journal = options.journal as StreamMiddleware | undefined;
   // An outcome holds only one value, and so does a journal's record of a broker's message.
-  const takesOneResult = (onOutcome && !processResult) || (options.journal && isFromBroker);
+  const takesOneResult = (onOutcome && !processResult) || journal?.takesOneResult;
   return {
     id,
     kind: 'stream',
@@ -67,7 +67,7 @@ export function dispatchConfig(
     queueCapacity: upstream?.queueLimit || undefined,
     isLossy: upstream?.isLossy && !priority,
     retainsTasks: ordered || (processResult ?? onOutcome) !== undefined,
-    ackConcurrency: isFromBroker ? options.processConcurrency : undefined,
+    ackConcurrency: options.payload && options.processConcurrency,
     maxWaitingResults,
     maxResultBytes: MAX_BYTES.results,
     maxCrashes: options.maxCrashes,

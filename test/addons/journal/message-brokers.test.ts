@@ -50,7 +50,7 @@ function consumer(
   const acknowledge = (outcome: Outcome<Message, string>) =>
     outcome.task.answer(outcome.status === 'done' ? outcome.value : outcome.status);
   const options = (journal?: FileJournalOptions): Options => ({
-    journal: fileJournal(path, { ...journal, id }),
+    journal: fileJournal(path, { ...journal, id, duplicateIds: 'redelivered' }),
     async processResult(result, { n }) {
       saved.push(await turn(n));
       return `saved ${result}`;
