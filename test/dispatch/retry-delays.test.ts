@@ -252,18 +252,23 @@ describeOnThreads('a delay that the solver requests', () => {
       expect(reported.mock.calls).toMatchObject([[{ delay: 5, attempt: 1 }, 'rearguard:task:retry']]);
     });
 
-    it.each([false, true])('numbers its attempts, and uses up no retry (resetOnSuccess: %s)', async (resetOnSuccess) => {
-      let calls = 0;
-      const pool = open(function* (_, { attempt }) {
-        if (++calls < 4) throw new RetryAfterError(10);
-        yield `attempt ${attempt}`;
-        throw new Error('refused');
-      });
-      const [seen, delay] = [vi.fn(), vi.fn((_error: unknown, _count: number) => 0)];
-      const [error] = await settled(solveOn(pool, ['a'], { retry: { count: 2, delay, resetOnSuccess } }).forEach(seen));
-      expect(error).toMatchObject({ name: 'TaskError', attempts: 6 });
-      expect([seen.mock.calls, delay.mock.calls.map(([, count]) => count)]).toEqual([[['attempt 4']], [1, 2]]);
-    });
+    it.each([false, true])(
+      'numbers its attempts, and uses up no retry (resetOnSuccess: %s)',
+      async (resetOnSuccess) => {
+        let calls = 0;
+        const pool = open(function* (_, { attempt }) {
+          if (++calls < 4) throw new RetryAfterError(10);
+          yield `attempt ${attempt}`;
+          throw new Error('refused');
+        });
+        const [seen, delay] = [vi.fn(), vi.fn((_error: unknown, _count: number) => 0)];
+        const [error] = await settled(
+          solveOn(pool, ['a'], { retry: { count: 2, delay, resetOnSuccess } }).forEach(seen),
+        );
+        expect(error).toMatchObject({ name: 'TaskError', attempts: 6 });
+        expect([seen.mock.calls, delay.mock.calls.map(([, count]) => count)]).toEqual([[['attempt 4']], [1, 2]]);
+      },
+    );
 
     it('does not repeat the results that a generator has yielded', async () => {
       const pool = open(function* () {

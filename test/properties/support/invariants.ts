@@ -106,7 +106,8 @@ function expectAttempts(trace: Trace, { client, failed }: ClientTrace): void {
       expect(error.attempts, `attempts of ${id}`).toBeGreaterThanOrEqual(maxCrashes);
     } else if (error) {
       expect(failures, `${id}: ${error.message}`).toBeGreaterThan(retries);
-      if (!hasCrashes(trace)) expect(error.attempts, `attempts of ${id}`).toBe(retries + 1);
+      const delays = executionsOf(trace, [job]).filter(({ isDelayed }) => isDelayed).length;
+      if (!hasCrashes(trace)) expect(error.attempts, `attempts of ${id}`).toBe(retries + 1 + delays);
     }
     const needed = 1 + Math.min(failures, retries) + (retryAfter ? 1 : 0) + trace.status.lostWorkers;
     expect(executionsOf(trace, [job]).length, `executions of ${id}`).toBeLessThanOrEqual(needed);

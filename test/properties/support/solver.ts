@@ -12,6 +12,8 @@ export interface Execution {
   readonly alongside: readonly Execution[];
   readonly yieldedAt: number[];
   abortedAt?: number;
+  /** It has thrown a `RetryAfterError` while the pool was still waiting for it. */
+  isDelayed?: boolean;
   /** When the solver finished, or its worker was gone. */
   endedAt?: number;
 }
@@ -23,12 +25,15 @@ export function recordingSolver(executions: Execution[]) {
     const isFirst = !executions.some((other) => other.job.id === job.id);
     const alongside = executions.filter(({ endedAt }) => endedAt === undefined);
     const execution: Execution = { job, worker, attempt, startedAt: Date.now(), alongside, yieldedAt: [] };
-    const fails = attempt <= (job.failures ?? 0);
+    // The attempt that asks for a delay is not one of the failures.
+    const delays = executions.filter((other) => other.job.id === job.id && other.isDelayed).length;
+    const fails = attempt - delays <= (job.failures ?? 0);
     const aborted = new Promise((resolve) => signal.addEventListener('abort', resolve)).then(() => {
       execution.abortedAt = Date.now();
     });
 
     function finish(): string {
+      execution.isDelayed = isFirst && !!job.retryAfter && !signal.aborted && execution.endedAt === undefined;
       execution.endedAt ??= Date.now();
       // The children of an attempt that fails must be discarded.
       for (const child of job.children ?? []) context.enqueue(child);
