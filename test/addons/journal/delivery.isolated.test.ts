@@ -306,3 +306,21 @@ it('delivers a dead letter again if its handler has failed', async () => {
   await run(deadLetters);
   expect(deadLetters).toHaveBeenCalledOnce();
 });
+
+it('reports the pushed tasks that wait behind a replay when its pool closes', async () => {
+  const pool = createPool(inlineWorker(Number), { size: 1, queueCapacity: 8 });
+  const journal = fileJournal(join(folder(), 'job.journal'), { id: String, replay: 'results' });
+  await end(solveOn(pool, TASKS, { journal }));
+  const [gate, seen, pushed] = [stuck<number>(), [] as number[], [...TASKS.slice(0, 11), 100]];
+  const ended = pullFrom(from(pushed), { onDropped: (task) => void seen.push(task) })
+    .pipe(
+      solveWith(pool, { journal, ordered: true, onInterrupted() {} }),
+      mapAsync((result) => gate.pass(seen.push(result))),
+    )
+    .forEach(() => undefined);
+  await waitUntil(() => seen.length > 0);
+  const closed = pool.close();
+  gate.open();
+  await Promise.all([ended, closed]);
+  expect(seen).toEqual(expect.arrayContaining(pushed));
+});
