@@ -50,6 +50,8 @@ export type {
 
 // Learning when the consumer has finished with a result (`journal`, `nats`). Start with `Claim`.
 export { Claim, dropHeld, emitHeld, Held, isHeld } from '../backpressure/tickets.js';
+export { withBranches } from '../backpressure/downstream.js';
+export { hasUntrackedOperators } from '../backpressure/subscriber-chain.js';
 export type { ConsumerFailure, Producer, Ticket } from '../backpressure/types.js';
 
 // Summarizing run times as the status of a pool does (`journal`).

@@ -317,10 +317,10 @@ it('reports the pushed tasks that wait behind a replay when its pool closes', as
       solveWith(pool, { journal, ordered: true, onInterrupted() {} }),
       mapAsync((result) => gate.pass(seen.push(result))),
     )
-    .forEach(() => undefined);
+    .forEach(String);
   await waitUntil(() => seen.length > 0);
   const closed = pool.close();
-  gate.open();
+  gate.release();
   await Promise.all([ended, closed]);
   expect(seen).toEqual(expect.arrayContaining(pushed));
 });

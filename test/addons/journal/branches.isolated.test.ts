@@ -1,0 +1,53 @@
+import { join } from 'node:path';
+import { createPool, mapAsync, solveWith, workerPool } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
+import { inlineWorker } from 'rearguard/testing';
+import { bufferCount, bufferTime, groupBy, mergeMap, type OperatorFunction, pipe, share } from 'rxjs';
+import { afterAll, expect, it, vi } from 'vitest';
+import { folder } from '../../support/journaled.js';
+
+// A process shows each warning only once.
+const warnOnce = vi.hoisted(() => vi.fn());
+vi.mock('../../../src/platform/node/warnings.js', async (original) => ({ ...(await original()), warnOnce }));
+
+type Consumer = OperatorFunction<number, unknown>;
+const worker = inlineWorker((n: number) => n);
+const second = createPool(worker, { size: 1 });
+afterAll(() => second.close());
+
+const save = mapAsync(async (_: unknown) => 0);
+const inBatches: Consumer = pipe(bufferCount(5), save);
+const inGroups = (each: Consumer): Consumer =>
+  pipe(
+    groupBy((n) => n % 2),
+    mergeMap(each),
+  );
+
+async function codesOf(consumer: Consumer, replay?: 'results'): Promise<unknown[]> {
+  warnOnce.mockClear();
+  const journal = fileJournal(join(folder(), 'job.journal'), { id: String, replay });
+  await workerPool({ scheduler: [...Array(40).keys()], worker, size: 1, journal })
+    .pipe(consumer)
+    .forEach(String);
+  return warnOnce.mock.calls.map(([code]) => code);
+}
+
+it.each<[string, Consumer]>([
+  ['after share', pipe(share(), inBatches)],
+  ['by time after share', pipe(share(), bufferTime(1_000), save)],
+  ['after a later share', pipe(save, share(), inBatches)],
+  ['inside groups', inGroups(inBatches)],
+  ['after groups', pipe(inGroups(bufferCount(5)), save)],
+  ['inside groups after a second pool', pipe(solveWith(second), inGroups(inBatches))],
+])('warns of batches that are saved %s, unless all results are replayed', async (_, consumer) => {
+  expect(await codesOf(consumer)).toContain('REARGUARD_UNTRACKED_BRANCH');
+  expect(await codesOf(consumer, 'results')).toEqual([]);
+});
+
+it.each<[string, Consumer]>([
+  ['before share', pipe(inBatches, share(), bufferCount(2))],
+  ['directly after share', pipe(share(), save)],
+  ['directly in groups', inGroups(save)],
+])('does not warn of results that are saved %s', async (_, consumer) => {
+  expect(await codesOf(consumer)).toEqual([]);
+});
