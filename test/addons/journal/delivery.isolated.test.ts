@@ -311,16 +311,18 @@ it('reports the pushed tasks that wait behind a replay when its pool closes', as
   const pool = createPool(inlineWorker(Number), { size: 1, queueCapacity: 8 });
   const journal = fileJournal(join(folder(), 'job.journal'), { id: String, replay: 'results' });
   await end(solveOn(pool, TASKS, { journal }));
-  const [gate, seen, pushed] = [stuck<number>(), [] as number[], [...TASKS.slice(0, 11), 100]];
-  const ended = pullFrom(from(pushed), { onDropped: (task) => void seen.push(task) })
-    .pipe(
-      solveWith(pool, { journal, ordered: true, onInterrupted() {} }),
-      mapAsync((result) => gate.pass(seen.push(result))),
-    )
-    .forEach(String);
-  await waitUntil(() => seen.length > 0);
-  const closed = pool.close();
-  gate.release();
-  await Promise.all([ended, closed]);
+  // Tasks that wait for the end of a time slice are finished instead.
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  onTestFinished(() => clock.mockRestore());
+  const [seen, pushed] = [[] as unknown[], [...TASKS.slice(0, 13), 100]];
+  await end(
+    from(pushed).pipe(
+      solveWith(pool, { journal, ordered: true, onInterrupted: ({ cancelledTasks }) => seen.push(...cancelledTasks) }),
+      mapAsync(async (result) => {
+        if (seen.push(await turn(result)) === 2) void pool.close();
+      }),
+    ),
+  );
+  await pool.close();
   expect(seen).toEqual(expect.arrayContaining(pushed));
 });
