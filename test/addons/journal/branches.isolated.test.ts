@@ -2,7 +2,19 @@ import { join } from 'node:path';
 import { createPool, mapAsync, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
-import { bufferCount, bufferTime, groupBy, mergeMap, type OperatorFunction, pipe, share } from 'rxjs';
+import {
+  bufferCount,
+  bufferTime,
+  groupBy,
+  mergeMap,
+  type OperatorFunction,
+  pipe,
+  Subject,
+  share,
+  takeUntil,
+  timer,
+  toArray,
+} from 'rxjs';
 import { afterAll, expect, it, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
 
@@ -17,11 +29,12 @@ afterAll(() => second.close());
 
 const save = mapAsync(async (_: unknown) => 0);
 const inBatches: Consumer = pipe(bufferCount(5), save);
-const inGroups = (each: Consumer): Consumer =>
+const inGroups = (each: Consumer, flatten = mergeMap(each)): Consumer =>
   pipe(
     groupBy((n) => n % 2),
-    mergeMap(each),
+    flatten,
   );
+const inCalls = (each: Consumer): Consumer => inGroups(each, mapAsync(each, { concurrency: 2 }));
 
 async function codesOf(consumer: Consumer, replay?: 'results'): Promise<unknown[]> {
   warnOnce.mockClear();
@@ -38,6 +51,9 @@ it.each<[string, Consumer]>([
   ['after a later share', pipe(save, share(), inBatches)],
   ['inside groups', inGroups(inBatches)],
   ['after groups', pipe(inGroups(bufferCount(5)), save)],
+  ['after whole groups', pipe(inGroups(toArray()), save)],
+  ['inside groups that mapAsync reads', inCalls(inBatches)],
+  ['after groups that mapAsync reads', pipe(inCalls(bufferCount(5)), save)],
   ['inside groups after a second pool', pipe(solveWith(second), inGroups(inBatches))],
 ])('warns of batches that are saved %s, unless all results are replayed', async (_, consumer) => {
   expect(await codesOf(consumer)).toContain('REARGUARD_UNTRACKED_BRANCH');
@@ -48,6 +64,8 @@ it.each<[string, Consumer]>([
   ['before share', pipe(inBatches, share(), bufferCount(2))],
   ['directly after share', pipe(share(), save)],
   ['directly in groups', inGroups(save)],
+  ['directly in groups that mapAsync reads', inCalls(save)],
+  ['by calls that a Subject can stop', mapAsync(() => timer(0).pipe(takeUntil(new Subject())))],
 ])('does not warn of results that are saved %s', async (_, consumer) => {
   expect(await codesOf(consumer)).toEqual([]);
 });
