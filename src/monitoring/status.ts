@@ -49,6 +49,7 @@ export class PoolMonitor {
   status(): PoolStatus {
     const { workers, dispatcher, streams, shutdown, clock } = this.engine;
     const { early, cancellation } = shutdown.state;
+    const isRemote = this.engine.worker.kind === 'external';
     const status = {
       phase: shutdown.phase,
       paused: dispatcher.isPaused,
@@ -58,7 +59,9 @@ export class PoolMonitor {
       dropped: streams.dropped,
       lostWorkers: workers.lostWorkers,
       lingering: this.lingering?.count ?? 0,
-      workers: workers.status(),
+      workers: workers
+        .status()
+        .map((each) => ({ ...each, running: isRemote ? undefined : dispatcher.runningOn(each.id) })),
       ...this.durations.read(),
       ...solverStatuses(this.engine, this.durations),
     };

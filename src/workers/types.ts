@@ -17,4 +17,23 @@ export interface WorkerStatus {
    * longer if few tasks finish.
    */
   readonly utilization: number;
+  /**
+   * The tasks that the worker is executing, even if its thread is blocked. One that has timed out or was cancelled is
+   * listed until it stops. `undefined` if the pool cannot know: without shared memory, and with `remote`.
+   */
+  readonly running: readonly RunningTask[] | undefined;
+}
+
+/** A task that a worker is executing. */
+export interface RunningTask {
+  /** The task itself. It is not enumerable, so loggers and `JSON.stringify` leave it out. */
+  readonly task: unknown;
+  /** Zero-based position in its scheduler, as in `Outcome`. The calls of each solver are numbered separately. */
+  readonly index: number;
+  /** The name of its solver, if that has one. */
+  readonly solver: string | undefined;
+  /** The number of this attempt, from 1. */
+  readonly attempt: number;
+  /** Milliseconds since the attempt started, without the time in which its streamed results waited for the consumer. */
+  readonly runTime: number;
 }
