@@ -1,4 +1,4 @@
-// The measured parts of a pool's status: durations, rate and utilization.
+// The measured parts of a pool's status: durations, throughput and utilization.
 
 import type { Observer } from '../observer.js';
 import type { StreamId, Task } from '../task.js';
@@ -97,15 +97,15 @@ interface ThroughputSample {
   readonly settled: number;
   readonly busyTime: ReadonlyMap<number, number>;
 }
-/** The rate is measured over at least this time, and over at least `MIN_SETTLED` settled tasks. */
+/** The throughput is measured over at least this time, and over at least `MIN_SETTLED` settled tasks. */
 const MIN_WINDOW_MS = 3000;
 const MIN_SETTLED = 20;
-/** If too few tasks were settled, the rate is measured over a longer time, up to about this. */
+/** If too few tasks were settled, the throughput is measured over a longer time, up to about this. */
 const MAX_WINDOW_MS = 30000;
 const SAMPLE_INTERVAL_MS = 250;
 
 /** A status without the values that are computed from earlier ones. */
-export type PlainStatus = Omit<PoolStatus, 'rate' | 'remainingTime' | 'workers' | 'utilization' | 'toString'> & {
+export type PlainStatus = Omit<PoolStatus, 'throughput' | 'remainingTime' | 'workers' | 'utilization' | 'toString'> & {
   readonly workers: readonly Omit<WorkerStatus, 'utilization'>[];
 };
 
@@ -125,11 +125,11 @@ export class ThroughputMeter {
     const settled = Math.max(done + failed + cancelled - replayed, 0);
     const base = this.base(settled, now);
     const elapsedMs = now - base.at;
-    const rate = elapsedMs > 0 ? ((settled - base.settled) * 1000) / elapsedMs : 0;
+    const throughput = elapsedMs > 0 ? ((settled - base.settled) * 1000) / elapsedMs : 0;
     this.record(settled, now, status.workers);
     const workers = status.workers.map((worker) => ({ ...worker, utilization: this.share(worker, base, elapsedMs) }));
-    const remainingTime = remainingTimeOf(status.total, done + failed + cancelled + skipped, rate);
-    return { ...status, rate, remainingTime, workers, utilization: utilizationOf(workers) };
+    const remainingTime = remainingTimeOf(status.total, done + failed + cancelled + skipped, throughput);
+    return { ...status, throughput, remainingTime, workers, utilization: utilizationOf(workers) };
   }
 
   private share(
@@ -158,10 +158,10 @@ export class ThroughputMeter {
     if (oldest > 0) this.samples.splice(0, oldest);
   }
 }
-function remainingTimeOf(total: number | undefined, settled: number, rate: number): number | undefined {
+function remainingTimeOf(total: number | undefined, settled: number, throughput: number): number | undefined {
   if (total === undefined) return undefined;
   if (total <= settled) return 0;
-  return rate > 0 ? ((total - settled) * 1000) / rate : undefined;
+  return throughput > 0 ? ((total - settled) * 1000) / throughput : undefined;
 }
 /** Mean share of time that the workers which have not stopped were busy. */
 function utilizationOf(workers: PoolStatus['workers']): number {

@@ -173,7 +173,7 @@ export const INITIAL_STATUS: PoolStatus = /* @__PURE__ */ withText({
   lingering: 0,
   concurrency: 0,
   total: undefined,
-  rate: 0,
+  throughput: 0,
   remainingTime: undefined,
   waitTime: undefined,
   runTime: undefined,
@@ -184,7 +184,7 @@ export const INITIAL_STATUS: PoolStatus = /* @__PURE__ */ withText({
 /** `running, 1204 of 5000 tasks (24 %), 3 failed, 64 queued, 4 in flight, 310/s, 12s left, 4 workers 93 % busy` */
 export function statusText(status: PoolStatus): string {
   const { phase, closing, paused, done, failed, cancelled, queued, waitingRetry, inFlight } = status;
-  const { total, rate, remainingTime, lostWorkers, workers, utilization, skipped } = status;
+  const { total, throughput, remainingTime, lostWorkers, workers, utilization, skipped } = status;
   const settled = done + failed + cancelled + skipped;
   const present = workers.filter(({ state }) => state !== 'stopped' && state !== 'lost').length;
   const state = phase === 'running' && closing ? 'draining' : phase;
@@ -198,7 +198,7 @@ export function statusText(status: PoolStatus): string {
     queued > 0 && `${queued} queued`,
     waitingRetry > 0 && `${waitingRetry} waiting for a retry`,
     inFlight > 0 && `${inFlight} in flight`,
-    rate > 0 && phase === 'running' && `${Number(rate.toPrecision(3))}/s`,
+    throughput > 0 && phase === 'running' && `${Number(throughput.toPrecision(3))}/s`,
     !isComplete && remainingTime !== undefined && `${timeLeft(remainingTime)} left`,
     lostWorkers > 0 && `${lostWorkers} ${lostWorkers === 1 ? 'worker' : 'workers'} lost`,
     present > 0 && `${present} worker${present === 1 ? '' : 's'} ${percentage(utilization, 1)} busy`,

@@ -63,8 +63,8 @@ export interface PoolStatus {
    * Number of tasks settled per second, without skipped and replayed ones. Measured over about three seconds, or longer
    * if few tasks finish. The first status that is read covers the time since the start.
    */
-  readonly rate: number;
-  /** Estimated milliseconds that the remaining tasks of `total` take at the current `rate`; `undefined` if unknown. */
+  readonly throughput: number;
+  /** Estimated milliseconds that the remaining tasks of `total` take at the current `throughput`; `undefined` if unknown. */
   readonly remainingTime: number | undefined;
   /**
    * How long tasks waited until they were sent to a worker. Measured while `status$` has subscribers, and `undefined`

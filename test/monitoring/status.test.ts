@@ -163,13 +163,14 @@ describe('the status as text', () => {
     state,
     tasks: 1,
     busyTime: 1,
+    running: [],
     utilization,
   });
   const text = (status: Partial<PoolStatus>): string => statusText({ ...INITIAL_STATUS, phase: 'running', ...status });
 
   it.each<[string, Partial<PoolStatus>]>([
     ['new, 0 tasks', { phase: 'new' }],
-    ['running, 7 tasks, 2 in flight, 3.33/s', { done: 7, inFlight: 2, rate: 3.3333 }],
+    ['running, 7 tasks, 2 in flight, 3.33/s', { done: 7, inFlight: 2, throughput: 3.3333 }],
     [
       'running, 1204 of 5000 tasks (24 %), 4 failed, 64 queued, 310/s, 3m 5s left, 2 workers 75 % busy',
       {
@@ -177,7 +178,7 @@ describe('the status as text', () => {
         failed: 4,
         total: 5_000,
         queued: 64,
-        rate: 310,
+        throughput: 310,
         remainingTime: 185_000,
         utilization: 0.75,
         workers: [worker('busy', 1), worker('idle', 0.5)],
@@ -186,7 +187,7 @@ describe('the status as text', () => {
     ['running, paused, 3 of 4 tasks (75 %), 1 queued', { paused: true, done: 3, total: 4, queued: 1 }],
     ['draining, 3 tasks, 1 waiting for a retry', { closing: true, done: 3, waitingRetry: 1 }],
     ['draining, 1 tasks, 1 worker lost', { phase: 'draining', done: 1, lostWorkers: 1, workers: [worker('lost', 0)] }],
-    ['stopped, 9 tasks, 9 cancelled', { phase: 'stopped', cancelled: 9, total: 9, rate: 12 }],
+    ['stopped, 9 tasks, 9 cancelled', { phase: 'stopped', cancelled: 9, total: 9, throughput: 12 }],
   ])('%s', (line, status) => {
     expect(text(status)).toBe(line);
   });
@@ -243,15 +244,21 @@ describe('the event at the end of a stream', () => {
 
 describe('throughput', () => {
   const status = (done: number, rest: Partial<PlainStatus> = {}): PlainStatus => ({ ...INITIAL_STATUS, done, ...rest });
-  const worker = (busyTime: number, state: 'busy' | 'idle' = 'idle') => ({ id: 1, state, tasks: 1, busyTime });
+  const worker = (busyTime: number, state: 'busy' | 'idle' = 'idle') => ({
+    id: 1,
+    state,
+    tasks: 1,
+    busyTime,
+    running: [],
+  });
 
   it('reports the mean since the start on the first sample', () => {
-    expect(new ThroughputMeter(1_000, 1).read(status(50), 6_000).rate).toBe(10);
+    expect(new ThroughputMeter(1_000, 1).read(status(50), 6_000).throughput).toBe(10);
   });
 
   it('has no throughput at the start', () => {
     expect(new ThroughputMeter(0, 1).read(status(0, { total: 5 }), 0)).toMatchObject({
-      rate: 0,
+      throughput: 0,
       remainingTime: undefined,
     });
   });
@@ -260,13 +267,13 @@ describe('throughput', () => {
     const gauge = new ThroughputMeter(0, 1);
     for (let s = 1; s <= 10; s++) gauge.read(status(1_000 * s), 1_000 * s);
     for (let s = 11; s <= 20; s++) gauge.read(status(10_000 + 100 * (s - 10)), 1_000 * s);
-    expect(gauge.read(status(11_100), 21_000).rate).toBe(100);
+    expect(gauge.read(status(11_100), 21_000).throughput).toBe(100);
   });
 
   it('uses a longer window at low throughput', () => {
     const gauge = new ThroughputMeter(0, 1);
     for (let s = 1; s <= 25; s++) gauge.read(status(Math.floor(s / 5)), 1_000 * s);
-    expect(gauge.read(status(5), 25_100).rate).toBeCloseTo(0.2, 2);
+    expect(gauge.read(status(5), 25_100).throughput).toBeCloseTo(0.2, 2);
   });
 
   it('keeps no samples beyond the longest window', () => {

@@ -66,11 +66,11 @@ describe('the status of a resumed job', () => {
     expect(first).toMatchObject({ skipped: 98, skippedFailures: 0, total: 100 });
   });
 
-  it.each([false, true])('counts replayed outcomes once, and not in the rate (ordered: %s)', async (ordered) => {
+  it.each([false, true])('counts replayed outcomes once, and not in the throughput (ordered: %s)', async (ordered) => {
     const run = resumable();
     await run({ scheduler: upTo(90) });
     const { first, last } = await run({ scheduler: upTo(100), ordered }, { id: String, replay: 'results' });
-    expect(first).toMatchObject({ rate: 0, remainingTime: undefined, total: 100 });
+    expect(first).toMatchObject({ throughput: 0, remainingTime: undefined, total: 100 });
     expect(last).toMatchObject({ skipped: 0, skippedFailures: 0, replayed: 90, done: 98, failed: 2, total: 100 });
   });
 

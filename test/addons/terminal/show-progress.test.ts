@@ -16,12 +16,12 @@ const RUNNING: PoolStatus = {
   done: 1_230,
   failed: 4,
   total: 3_000,
-  rate: 617,
+  throughput: 617,
   remainingTime: 2_862,
   runTime: { p50: 0.31, p90: 1.2, p99: 4.2, max: 17 },
   workers: [
-    { id: 1, state: 'busy', tasks: 615, busyTime: 900, utilization: 0.95 },
-    { id: 2, state: 'idle', tasks: 619, busyTime: 800, utilization: 0 },
+    { id: 1, state: 'busy', tasks: 615, busyTime: 900, utilization: 0.95, running: [] },
+    { id: 2, state: 'idle', tasks: 619, busyTime: 800, utilization: 0, running: [] },
   ],
 };
 const STOPPED: PoolStatus = { ...RUNNING, phase: 'stopped', done: 2_996, total: 3_000, queued: 0, inFlight: 0 };
@@ -234,7 +234,14 @@ describe('the display', () => {
 });
 
 describe('a resumed job', () => {
-  const RESUMED: PoolStatus = { ...INITIAL_STATUS, phase: 'running', pulled: 30, done: 20, skipped: 870, rate: 10 };
+  const RESUMED: PoolStatus = {
+    ...INITIAL_STATUS,
+    phase: 'running',
+    pulled: 30,
+    done: 20,
+    skipped: 870,
+    throughput: 10,
+  };
 
   it.each([
     ['its skipped tasks', {}, '890 of 1,000 tasks (89 %), 10/s, 11s left'],
@@ -295,7 +302,7 @@ describe('the view of a named solver', () => {
     count: (words: string[]) => (words.length > 0 ? words.length : new Promise<number>(() => {})),
   });
 
-  it('counts only that solver, against the given total and at its own rate', async () => {
+  it('counts only that solver, against the given total and at its own throughput', async () => {
     const to = screen();
     const pool = createPool(worker, { size: 2 });
     using _ = showProgress(pool.solver('count'), { screen: to, total: 40 });
