@@ -57,9 +57,9 @@ export type { ConsumerFailure, Producer, Ticket } from '../backpressure/types.js
 // Summarizing run times as the status of a pool does (`journal`).
 export { DurationHistogram } from '../monitoring/metrics.js';
 
-// Deriving the status of one solver from that of its pool (`terminal`).
+// Describing a status, and deriving that of one solver (`terminal`).
 export { ThroughputMeter } from '../monitoring/metrics.js';
-export { INITIAL_STATUS } from '../monitoring/status.js';
+export { describeLongest, INITIAL_STATUS } from '../monitoring/status.js';
 
 // Providing workers (`nats`). Start with `Link`.
 export type { ExternalWorker, Link, LinkEvents } from '../workers/link.js';

@@ -12,20 +12,24 @@ import {
   type SchedulerLike,
   share,
   switchMap,
+  takeUntil,
   takeWhile,
+  timer,
 } from 'rxjs';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { zeroCounters } from '../dispatch/task-stream.js';
 import type { TaskCounters } from '../dispatch/types.js';
 import type { Phase } from '../observer.js';
-import { rxjsClock } from '../platform/clocks.js';
+import { rxjsClock, rxjsTimer, timerScheduler } from '../platform/clocks.js';
 import type { ResumeCounts } from '../scheduler/types.js';
 import { type EngineWithStreams, NOT_RESUMED } from '../streams/active-streams.js';
+import type { RunningTask } from '../workers/types.js';
 import { LossWarnings } from './loss-warnings.js';
 import { TaskDurations, ThroughputMeter } from './metrics.js';
 import type { PoolStatus, SolverStatus } from './types.js';
 
 const STATUS_INTERVAL_MS = 100;
+const HEARTBEAT_MS = 1000;
 
 /** Measures a pool, and reads its status. */
 export class PoolMonitor {
@@ -71,12 +75,15 @@ export class PoolMonitor {
 
 /** Emits the status on subscription and when the phase changes, and samples other changes. Completes after the final one. */
 export function statusStream(
-  { changed$, monitor, shutdown }: StatusSource,
+  { changed$, dispatcher, monitor, shutdown }: StatusSource,
   clock: SchedulerLike = rxjsClock,
 ): Observable<PoolStatus> {
   const samples$ = changed$.pipe(auditTime(STATUS_INTERVAL_MS, clock));
+  // Running times grow while nothing else changes. Watching them must not keep the process alive.
+  const background = timerScheduler(rxjsClock.now, (work, ms) => rxjsTimer(work, ms, false));
+  const heartbeat$ = timer(HEARTBEAT_MS, HEARTBEAT_MS, background).pipe(takeUntil(changed$));
   // Unlike `startWith`, this subscribes before it emits, so a change that the subscriber causes is not missed.
-  const withInitialTick = mergeWith<void, [undefined]>(of(undefined));
+  const withInitialTick = mergeWith<unknown, [undefined]>(of(undefined));
   return merge(monitor.measuring$, changed$).pipe(
     withInitialTick,
     map(() => (shutdown.state.step === 'stopped' ? 'stopped' : shutdown.phase)),
@@ -84,12 +91,16 @@ export function statusStream(
     takeWhile((phase) => phase !== 'stopped', true),
     // A failed pool still has workers to stop, but a stopped one must leave no timer behind.
     switchMap((phase) => (phase === 'stopped' ? EMPTY : samples$).pipe(withInitialTick)),
+    switchMap(() =>
+      (dispatcher.hasLeases && shutdown.state.step !== 'stopped' ? heartbeat$ : EMPTY).pipe(withInitialTick),
+    ),
     map(() => monitor.status()),
   );
 }
 
 interface StatusSource {
   readonly changed$: Observable<void>;
+  readonly dispatcher: Pick<Dispatcher, 'hasLeases'>;
   readonly monitor: Pick<PoolMonitor, 'measuring$' | 'status'>;
   /** A failed pool keeps its phase when it stops. */
   readonly shutdown: { readonly phase: Phase; readonly state: { readonly step: string } };
@@ -199,17 +210,25 @@ export function statusText(status: PoolStatus): string {
     waitingRetry > 0 && `${waitingRetry} waiting for a retry`,
     inFlight > 0 && `${inFlight} in flight`,
     throughput > 0 && phase === 'running' && `${Number(throughput.toPrecision(3))}/s`,
-    !isComplete && remainingTime !== undefined && `${timeLeft(remainingTime)} left`,
+    !isComplete && remainingTime !== undefined && `${roughTime(remainingTime)} left`,
     lostWorkers > 0 && `${lostWorkers} ${lostWorkers === 1 ? 'worker' : 'workers'} lost`,
     present > 0 && `${present} worker${present === 1 ? '' : 's'} ${percentage(utilization, 1)} busy`,
   ];
   return pieces.filter(Boolean).join(', ');
 }
 
+/** Names the longest-running task if it has run for `minMs`: `task 7 (resize, attempt 2) running for 12s`. */
+export function describeLongest(tasks: readonly RunningTask[], minMs = 0): string | undefined {
+  const [longest] = tasks.filter(({ runTime }) => runTime >= minMs).sort((a, b) => b.runTime - a.runTime);
+  if (!longest) return undefined;
+  const details = [longest.solver, longest.attempt > 1 && `attempt ${longest.attempt}`].filter(Boolean).join(', ');
+  return `task ${longest.index}${details && ` (${details})`} running for ${roughTime(longest.runTime)}`;
+}
+
 const percentage = (part: number, whole: number): string => `${Math.floor((part / whole) * 100)} %`;
 
 /** `1h 2m`, `3m 20s`, `12s` */
-function timeLeft(ms: number): string {
+function roughTime(ms: number): string {
   const seconds = Math.max(1, Math.round(ms / 1000));
   if (seconds < 60) return `${seconds}s`;
   const minutes = Math.floor(seconds / 60);

@@ -20,7 +20,12 @@ describe('status$', () => {
       },
       state: { step: 'open' },
     };
-    const engine = { shutdown, changed$, monitor: { measuring$: NEVER, status: () => status } };
+    const engine = {
+      shutdown,
+      changed$,
+      dispatcher: { hasLeases: false },
+      monitor: { measuring$: NEVER, status: () => status },
+    };
     const notified: [number, Phase, number][] = [];
     const subscription = statusStream(engine, clock).subscribe(({ phase, cancelled }) =>
       notified.push([clock.frame, phase, cancelled]),
