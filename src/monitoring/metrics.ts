@@ -132,14 +132,10 @@ export class ThroughputMeter {
     return { ...status, throughput, remainingTime, workers, utilization: utilizationOf(workers) };
   }
 
-  private share(
-    { id, state, busyTime }: Omit<WorkerStatus, 'utilization'>,
-    base: ThroughputSample,
-    elapsedMs: number,
-  ): number {
-    const runTime = busyTime - (base.busyTime.get(id) ?? 0);
+  private share(worker: Omit<WorkerStatus, 'utilization'>, base: ThroughputSample, elapsedMs: number): number {
+    const runTime = Math.max(timeWorked(worker) - (base.busyTime.get(worker.id) ?? 0), 0);
     // The worker runs a task that takes longer than the measured time.
-    if (runTime === 0 && state === 'busy') return 1;
+    if (runTime === 0 && worker.state === 'busy') return 1;
     return elapsedMs > 0 ? Math.min(runTime / (elapsedMs * this.concurrency), 1) : 0;
   }
 
@@ -153,11 +149,16 @@ export class ThroughputMeter {
   private record(settled: number, now: number, workers: PlainStatus['workers']): void {
     const last = this.samples.at(-1) as ThroughputSample;
     if (now - last.at < SAMPLE_INTERVAL_MS) return;
-    this.samples.push({ at: now, settled, busyTime: new Map(workers.map(({ id, busyTime }) => [id, busyTime])) });
+    this.samples.push({ at: now, settled, busyTime: new Map(workers.map((each) => [each.id, timeWorked(each)])) });
     const oldest = this.samples.findLastIndex(({ at }) => now - at >= MAX_WINDOW_MS);
     if (oldest > 0) this.samples.splice(0, oldest);
   }
 }
+
+/** `busyTime` counts a task only once it has ended. */
+const timeWorked = ({ busyTime, running = [] }: Omit<WorkerStatus, 'utilization'>): number =>
+  running.reduce((sum, { runTime }) => sum + runTime, busyTime);
+
 function remainingTimeOf(total: number | undefined, settled: number, throughput: number): number | undefined {
   if (total === undefined) return undefined;
   if (total <= settled) return 0;

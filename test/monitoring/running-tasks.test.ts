@@ -67,6 +67,14 @@ describe('in virtual time', () => {
     expect(pool$.status).toMatchObject({ phase: 'stopped', done: 4, workers: [{ running: [] }] });
   });
 
+  it('counts a running task towards the utilization of its worker', async () => {
+    const pool = createPool(worker, { size: 1 });
+    const calls = [pool.run(10), pool.run(20_000)];
+    await pass(10_000);
+    expect(pool.status.utilization).toBeCloseTo(1);
+    await settled(...calls, pool.close());
+  });
+
   it('emits every second while a task runs, and has no timer without a task or a subscriber', async () => {
     const pool = createPool(worker, { size: 1 });
     void pool.run(10_000);
