@@ -1,8 +1,11 @@
 import { context, propagation, SpanStatusCode, trace } from '@opentelemetry/api';
 import {
   AggregationTemporality,
+  type DataPoint,
+  type Histogram,
   InMemoryMetricExporter,
   MeterProvider,
+  MetricReader,
   PeriodicExportingMetricReader,
 } from '@opentelemetry/sdk-metrics';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
@@ -11,6 +14,7 @@ import { type InstrumentOptions, instrument, traced } from 'rearguard/otel';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, take, toArray } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { fakeTimeForEach, pass, wait } from '../../support/fake-time.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, latest, open } from '../../support/pools.js';
 import { solveOn } from '../../support/solve-on.js';
@@ -108,8 +112,8 @@ describe('spans', () => {
         attributes['rearguard.task.attempt'],
       ]),
     ).toEqual([
-      [SpanStatusCode.ERROR, 'TaskError', 1],
-      [SpanStatusCode.ERROR, 'TaskError', 2],
+      [SpanStatusCode.ERROR, 'TypeError', 1],
+      [SpanStatusCode.ERROR, 'TypeError', 2],
     ]);
     expect(spans()[1]?.events[0]?.attributes).toMatchObject({
       'exception.type': 'TypeError',
@@ -166,14 +170,147 @@ describe('metrics', () => {
     expect(recorded).toEqual({
       'rearguard.task.outcomes {task}': [
         [3, 'done'],
-        [1, 'failed', 'TaskError'],
+        [1, 'failed', 'TypeError'],
       ],
-      'rearguard.task.retries {attempt}': [[2, 'TaskError']],
-      'rearguard.task.duration s': [[3], [3, 'TaskError']],
+      'rearguard.task.retries {attempt}': [[2, 'TypeError']],
+      'rearguard.task.duration s': [[3], [3, 'TypeError']],
       'rearguard.task.queue.duration s': [[6]],
       'rearguard.task.queued {task}': [[0]],
       'rearguard.task.active {task}': [[0]],
-      'rearguard.worker.count {worker}': [[1, 'idle']],
+      'rearguard.worker.count {worker}': [
+        [0, 'starting'],
+        [1, 'idle'],
+        [0, 'busy'],
+        [0, 'stopping'],
+        [0, 'stopped'],
+        [0, 'lost'],
+      ],
+      'rearguard.pool.oldest_task.age s': [[0]],
+    });
+  });
+});
+
+class Scraper extends MetricReader {
+  readonly meter = new MeterProvider({ readers: [this] }).getMeter('test');
+  protected async onForceFlush() {}
+  protected async onShutdown() {}
+
+  /** Returns the values of a metric, keyed by one attribute. */
+  async read<V = number>(name: string, by = 'rearguard.pool.name'): Promise<Record<string, V>> {
+    const { resourceMetrics, errors } = await this.collect();
+    expect(errors).toEqual([]);
+    const metric = resourceMetrics.scopeMetrics[0]?.metrics.find(
+      ({ descriptor }) => descriptor.name === `rearguard.${name}`,
+    );
+    const points = (metric?.dataPoints ?? []) as DataPoint<V>[];
+    return Object.fromEntries(points.map(({ attributes, value }) => [attributes[by], value]));
+  }
+}
+
+it('a pool is named after its worker file by default', async () => {
+  const scraper = new Scraper();
+  const pool = createPool(new URL('../../fixtures/dispatch/rate-limited.worker.mjs', import.meta.url), { size: 1 });
+  for (const each of [
+    pool,
+    workerPool({ scheduler: [], worker }),
+    workerPool({ scheduler: [], worker: untracedWorker }),
+  ])
+    instrument(each, { meter: scraper.meter });
+  await pool.close();
+  expect(await scraper.read('task.queued')).toEqual({
+    'rate-limited.worker.mjs': 0,
+    'traced.worker.mjs': 0,
+    rearguard: 0,
+  });
+});
+
+it('the backlog of a default solver is reported alongside those of named ones', async () => {
+  const scraper = new Scraper();
+  const source = new URL('data:text/javascript,export default (n) => n; export const named = (n) => n;');
+  const pool = createPool(source, { size: 1 });
+  instrument(pool, { meter: scraper.meter });
+  pool.pause();
+  const calls = Promise.allSettled([pool.run(1), pool.run(2), pool.solver('named').run(3)]);
+  const queued = await scraper.read('task.queued', 'rearguard.solver.name');
+  await Promise.all([pool.terminate(), calls]);
+  expect(queued).toEqual({ undefined: 2, named: 1 });
+});
+
+describe('scraped metrics', () => {
+  fakeTimeForEach();
+
+  function startPool({ meter }: Scraper, name: string, durations: number[]) {
+    const pool = createPool(
+      inlineWorker((ms: number) => wait(ms)),
+      { size: 1 },
+    );
+    const stop = instrument(pool, { meter, name });
+    for (const ms of durations) void pool.run(ms);
+    void pool.close();
+    return { pool, stop };
+  }
+
+  it('add up pools with one name, and leave out those that are no longer instrumented', async () => {
+    const scraper = new Scraper();
+    const first = startPool(scraper, 'a', Array(20).fill(100));
+    const second = startPool(scraper, 'a', Array(10).fill(100));
+    await pass(50);
+    expect(await scraper.read('task.queued')).toEqual({ a: first.pool.status.queued + second.pool.status.queued });
+    expect(await scraper.read('worker.count', 'rearguard.worker.state')).toMatchObject({ busy: 2 });
+    first.stop();
+    expect(await scraper.read('task.queued')).toEqual({ a: second.pool.status.queued });
+    second.stop();
+    expect(await scraper.read('task.queued')).toEqual({ a: 0 });
+    await pass(3_000);
+  });
+
+  it('count no live workers after the pool has closed', async () => {
+    const scraper = new Scraper();
+    const states = () => scraper.read('worker.count', 'rearguard.worker.state');
+    startPool(scraper, 'a', [100]);
+    await pass(50);
+    expect(await states()).toMatchObject({ busy: 1 });
+    await pass(100);
+    expect(await states()).toMatchObject({ starting: 0, idle: 0, busy: 0, stopping: 0 });
+  });
+
+  it('give the age of the oldest running task under each name', async () => {
+    const scraper = new Scraper();
+    const ages = () => scraper.read('pool.oldest_task.age');
+    startPool(scraper, 'a', [10_000]);
+    await pass(3_000);
+    startPool(scraper, 'a', [10_000]);
+    startPool(scraper, 'b', [10_000]);
+    await pass(2_000);
+    expect(await ages()).toEqual({ a: expect.closeTo(5, 1), b: expect.closeTo(2, 1) });
+    await pass(10_000);
+    expect(await ages()).toEqual({ a: 0, b: 0 });
+  });
+
+  it.each(['task.duration', 'task.queue.duration'])(
+    'have buckets from below a millisecond to minutes in %s',
+    async (name) => {
+      const scraper = new Scraper();
+      startPool(scraper, 'a', [21]);
+      await pass(100);
+      const { a } = await scraper.read<Histogram>(name);
+      expect(a?.buckets.boundaries).toEqual(expect.arrayContaining([0.0001, 0.025, 600]));
+    },
+  );
+
+  it('name the class of a thrown error, and never use other thrown values', async () => {
+    class QuotaError extends Error {}
+    const thrown = [new QuotaError(), null, { name: 'Ada' }];
+    const scraper = new Scraper();
+    const failing = inlineWorker((at: number) => (at in thrown ? Promise.reject(thrown[at]) : wait(200)));
+    const pool$ = workerPool({ scheduler: [0, 1, 2, 3], worker: failing, timeout: 100, deadLetters: () => {} });
+    instrument(pool$, { meter: scraper.meter });
+    pool$.subscribe();
+    await pass(1_000);
+    expect(await scraper.read('task.outcomes', 'error.type')).toEqual({
+      QuotaError: 1,
+      TaskError: 2,
+      TaskTimeoutError: 1,
     });
   });
 });
