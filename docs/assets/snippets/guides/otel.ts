@@ -1,15 +1,15 @@
 import { trace } from '@opentelemetry/api';
-import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 import { createPool, type WorkerOf } from 'rearguard';
 import { instrument } from 'rearguard/otel';
+import { exporter } from './span-exporter.js';
 import type solver from './traced.worker.js';
 
-new NodeTracerProvider().register();
+const provider = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(exporter)] });
+provider.register();
 
 const worker: WorkerOf<typeof solver> = new URL('./traced.worker.js', import.meta.url);
-const pool = createPool(worker, {
-  size: 1,
-});
+const pool = createPool(worker, { size: 1 });
 instrument(pool, { name: 'words' });
 
 await trace.getTracer('app').startActiveSpan('request', async (request) => {
@@ -20,3 +20,4 @@ await trace.getTracer('app').startActiveSpan('request', async (request) => {
 });
 
 await pool.close();
+await provider.shutdown();

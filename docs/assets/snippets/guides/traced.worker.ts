@@ -1,10 +1,12 @@
 import { trace } from '@opentelemetry/api';
-import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 import { traced } from 'rearguard/otel';
 import { exposeSolver } from 'rearguard/worker';
+import { exporter } from './span-exporter.js';
 
 // Each thread needs its own SDK. Give it the same exporter as on the main thread.
-new NodeTracerProvider().register();
+const provider = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(exporter)] });
+provider.register();
 const tracer = trace.getTracer('words');
 
 export default exposeSolver(
@@ -15,4 +17,6 @@ export default exposeSolver(
       return { words, traceId: span.spanContext().traceId };
     }),
   ),
+  // This flushes the last batch of spans, which would be lost with the thread.
+  { teardown: () => provider.shutdown() },
 );
