@@ -3,7 +3,7 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { describeValue, workerFileNotFound } from '../errors.js';
+import { describeThrown, describeValue, workerFileNotFound } from '../errors.js';
 import { canImportPackages } from '../platform/node/environment.js';
 import type { LoadRequest } from '../platform/node/marks.js';
 import { attempt, resolveInstalled } from '../platform/node/runtime.js';
@@ -104,8 +104,12 @@ export const loadHints: LoadHints | undefined = {
         ': if the file was written for Comlink, workerpool or messages of its own, ' +
         'export its functions instead, or pass them to exposeSolver of rearguard/worker'
       );
-    return '';
+    return this.forAddOn(error);
   },
+  forAddOn: (error) =>
+    /did not self-register/.test(describeThrown(error))
+      ? ": a native add-on can be loaded only once in a process, so set isolation: 'process'"
+      : '',
   forExitCode: (code) =>
     code === UNSETTLED_AWAIT_CODE
       ? ': Node ends a thread whose top-level await leaves the event loop empty. If that await can settle, ' +

@@ -4,8 +4,6 @@ import {
   distinctUntilChanged,
   EMPTY,
   filter,
-  first,
-  firstValueFrom,
   interval,
   map,
   merge,
@@ -14,10 +12,11 @@ import {
   startWith,
   switchMap,
   take,
-  tap,
 } from 'rxjs';
+import { SERVER } from '#server';
 import { isWorkerFileNotFound, SpawnError } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
+import type { ProcessOrigin } from '../platform/types.js';
 import type { Outage } from '../workers/circuit-breaker.js';
 import type { Loss } from '../workers/link.js';
 import type { Shutdown, ShutdownEngine } from './shutdown.js';
@@ -40,11 +39,13 @@ const OUTAGE_MS = 5_000;
 export class WaitingForWorkers {
   private pending: Promise<void> | undefined;
   private readonly timedOut$ = new Subject<Ending>();
-  /** Number of pending calls of `recycleWorkers`. */
-  private pendingRecycles = 0;
+  /** Shared by the pending calls of `recycleWorkers`. */
+  private roll: Promise<void> | undefined;
+  private readonly origin: ProcessOrigin | undefined;
   private readonly engine: ShutdownEngine & { readonly shutdown: Shutdown };
 
-  constructor(engine: WaitingForWorkers['engine']) {
+  constructor(engine: WaitingForWorkers['engine'], origin: ProcessOrigin | undefined) {
+    this.origin = origin;
     this.engine = engine;
     const { outage$ } = engine.workers.breaker;
     const isWaiting$ = engine.changed$.pipe(
@@ -62,7 +63,7 @@ export class WaitingForWorkers {
 
   /** Whether a promise is pending, which keeps the process alive. */
   get isPending(): boolean {
-    return this.pending !== undefined || this.pendingRecycles > 0;
+    return this.pending !== undefined || this.roll !== undefined;
   }
 
   ready(): Promise<void> {
@@ -89,34 +90,33 @@ export class WaitingForWorkers {
     return promise;
   }
 
-  /** Resolves once the workers that are outdated now have been replaced. See `Pool.recycleWorkers`. */
-  async replaced(): Promise<void> {
-    const { engine } = this;
-    const { workers, shutdown, changed$ } = engine;
-    const until = (isDone: () => boolean) =>
-      changed$.pipe(
-        startWith(undefined),
-        tap(() => shutdown.throwIfClosing()),
-        first(isDone),
-      );
-    const outdated = workers.all.filter((worker) => worker.isOutdated);
-    const replaced$ = until(() => !workers.all.some((worker) => outdated.includes(worker))).pipe(
-      // Workers that start later are not waited for: with `recycle.maxTasks`, there may always be one.
-      map(() => workers.all.map(({ slot }) => slot)),
-      switchMap((slots) =>
-        until(() => !workers.active.some(({ isStarting, slot }) => isStarting && slots.includes(slot))),
-      ),
-      map(() => workers.isAllDown && workers.breaker.lastFailure),
-    );
-    this.pendingRecycles++;
-    try {
-      engine.changed();
-      const failure = await firstValueFrom(replaced$);
-      if (failure) throw noWorkersError(failure.loss);
-    } finally {
-      this.pendingRecycles--;
-      engine.changed();
+  /** See `Pool.recycleWorkers`. */
+  recycle(): Promise<void> {
+    const { engine, origin } = this;
+    const { workers, shutdown, solvers } = engine;
+    const before = origin?.first;
+    this.roll ??= new Promise((resolve, reject) => {
+      merge(workers.rolled$, engine.changed$.pipe(filter(() => !!shutdown.rejection())))
+        .pipe(take(1))
+        .subscribe((loss) => {
+          this.roll = undefined;
+          for (const worker of workers.all) worker.isOutdated = false;
+          if (SERVER && origin && loss) origin.first = before;
+          // No worker has told the names of the new solvers.
+          if (!workers.all.some((worker) => worker.isRunning)) solvers.known = undefined;
+          const failure = loss ? { error: noWorkersError(loss) } : shutdown.state.failure;
+          if (failure && shutdown.isOpen) reject(failure.error);
+          else resolve();
+          engine.changed();
+        });
+    });
+    const { roll } = this;
+    if (!shutdown.rejection()) {
+      if (SERVER && origin) origin.first = origin.snapshot();
+      engine.dispatcher.transaction(() => workers.recycleAll());
     }
+    engine.changed();
+    return roll;
   }
 
   private failWaiting({ loss, since }: Outage): void {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { createPool, type Pool, type PoolOptions, type Quorum, spreadArgs, type WorkerSource } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Recycle } from '../../src/options/types.js';
 import { read } from '../fixtures/shared-cells.mjs';
 import { inVirtualTime, wait } from '../support/fake-time.js';
@@ -223,8 +223,9 @@ describe('recycleWorkers', () => {
     await pool.waitUntilReady();
     deploy('export const old = () => 2; export const added = () => 3;');
     const recycled = pool.solver('old').recycleWorkers();
-    const results = Promise.all([pool.solver('old').run(0), pool.solver('added').run(0)]);
+    await expect(pool.solver('added').run(0)).rejects.toMatchObject({ name: 'OptionError' });
     await recycled;
+    const results = Promise.all([pool.solver('old').run(0), pool.solver('added').run(0)]);
     expect(workersIn(latest(pool.quorum$), 'idle', 'busy')).toEqual([3, 4]);
     expect(await results).toEqual([2, 3]);
   });
@@ -300,11 +301,120 @@ describe('recycleWorkers', () => {
     expect(await pool.run(0)).toBe(2);
   });
 
-  it('rejects once the pool is closing', async () => {
-    const pool = open({ size: 1 });
-    const pending = expect(pool.recycleWorkers()).rejects.toMatchObject({ name: 'PoolClosedError' });
-    await Promise.all([pool.close(), pending]);
-    await expect(pool.recycleWorkers()).rejects.toMatchObject({ name: 'PoolClosedError' });
+  it.each(['close', 'terminate'] as const)('resolves during and after %s()', async (end) => {
+    const pool = open({ size: 2 });
+    await pool.waitUntilReady();
+    const pending = pool.recycleWorkers();
+    await Promise.all([pool[end](), expect(pending).resolves.toBeUndefined()]);
+    await expect(pool.recycleWorkers()).resolves.toBeUndefined();
+  });
+
+  /** An inline pool with three workers, whose `setup` takes 10 ms, and fails while the code is broken. */
+  async function rolling(options: PoolOptions = {}) {
+    spyOnWarnings();
+    const code = { isBroken: false };
+    const log: (number | 'stop')[] = [];
+    const worker = inlineWorker((ms: number) => wait(ms), {
+      async setup(_, { workerIndex }) {
+        const { isBroken } = code;
+        await wait(10);
+        if (isBroken) throw new Error('broken');
+        log.push(workerIndex);
+      },
+      teardown: () => log.push('stop'),
+    });
+    const pool = createPool(worker, { ...options, size: 3 });
+    await pool.waitUntilReady();
+    pool.resize(options.size ?? 3);
+    log.length = 0;
+    return { pool, code, log, serving: () => workersIn(latest(pool.quorum$), 'idle', 'busy') };
+  }
+
+  it('replaces one worker at a time, and all of them again after an overlapping call', () =>
+    inVirtualTime(async () => {
+      const { pool, log } = await rolling();
+      const first = pool.recycleWorkers();
+      await wait(5);
+      await Promise.race([first, pool.recycleWorkers()]);
+      expect(log).toEqual(['stop', 0, 'stop', 1, 'stop', 2, 'stop', 0]);
+      await pool.close();
+    }));
+
+  it.each([3, { min: 0, max: 3 }])('loses one worker of %j to any number of broken deployments', (size) =>
+    inVirtualTime(async () => {
+      const { pool, code, log, serving } = await rolling({ size, idleTimeout: 1_000 });
+      code.isBroken = true;
+      for (const pause of [0, 100, 60_000, 0]) {
+        const calls = await Promise.allSettled([pool.recycleWorkers(), pool.recycleWorkers()]);
+        expect(calls).toMatchObject(Array(2).fill({ reason: { name: 'SpawnError' } }));
+        await wait(pause);
+        expect(serving()).toEqual([2, 3]);
+      }
+      code.isBroken = false;
+      log.length = 0;
+      await pool.recycleWorkers();
+      expect(log[0]).toBe(0);
+      expect(Math.min(...serving())).toBeGreaterThan(3);
+      await pool.close();
+    }),
+  );
+
+  it.each([1, 5])('follows a resize to %i', (size) =>
+    inVirtualTime(async () => {
+      const { pool, serving } = await rolling();
+      const recycled = pool.recycleWorkers();
+      pool.resize(size);
+      await recycled;
+      expect(serving().map((id) => id > 3)).toEqual(Array(size).fill(true));
+      await pool.close();
+    }),
+  );
+
+  it('starts no successor while its predecessor runs a long task', () =>
+    inVirtualTime(async () => {
+      const { pool, log } = await rolling({ concurrencyPerWorker: 2 });
+      await Promise.all([pool.run(200_000), pool.recycleWorkers()]);
+      expect(log).toEqual(['stop', 1, 'stop', 2, 'stop', 0]);
+      await pool.close();
+    }));
+
+  it.each(['thread', 'process'] as const)(
+    'renews the environment of a %s, unless the call fails',
+    async (isolation) => {
+      spyOnWarnings();
+      onTestFinished(() => void vi.unstubAllEnvs());
+      const { url } = deployed(`if (process.env.BUCKET === 'bad') throw new Error('no such bucket');
+      export default () => process.env.BUCKET;`);
+      const pool = poolOf(url, { size: 1, isolation });
+      await pool.waitUntilReady();
+      vi.stubEnv('BUCKET', 'new');
+      await pool.recycleWorkers();
+      vi.stubEnv('BUCKET', 'bad');
+      await expect(Promise.all([pool.recycleWorkers(), pool.recycleWorkers()])).rejects.toThrow('no such bucket');
+      await pool.waitUntilReady();
+      expect(await pool.run(0)).toBe('new');
+    },
+  );
+
+  const ADD_ON = 'throw new Error("Module did not self-register");';
+  it.each([
+    [
+      'another serializer',
+      'export const serializer = { encode: JSON.stringify, decode: JSON.parse };',
+      'serializer is missing',
+    ],
+    ['an add-on that loads only once', ADD_ON, "isolation: 'process'"],
+    ['such an add-on in setup', `export function setup() { ${ADD_ON} }`, "isolation: 'process'"],
+  ])('keeps the old code and its solver names if the new code has %s', async (_, source, message) => {
+    spyOnWarnings();
+    const { url, deploy } = deployed('export const old = () => 1;');
+    const pool = poolOf(url, { size: 2 });
+    await pool.waitUntilReady();
+    deploy(`${source} export const added = () => 2;`);
+    await expect(pool.recycleWorkers()).rejects.toThrow(message);
+    expect(await pool.solver('old').run(0)).toBe(1);
+    await expect(pool.solver('added').run(0)).rejects.toMatchObject({ name: 'OptionError' });
+    await pool.close();
   });
 
   it('keeps the process alive until it resolves, and no longer', async () => {
@@ -391,7 +501,10 @@ describe('workerIndex', () => {
     expect(index).toBe(1);
     await until(pool.status$, ({ lingering }) => lingering === 0);
     await pool.recycleWorkers();
-    expect(await pool.run('')).toBe(0);
+    expect(await pool.run('')).toBe(1);
+    pool.resize(2);
+    await pool.waitUntilReady();
+    expect((await Promise.all([pool.run(''), pool.run('')])).sort()).toEqual([0, 1]);
   });
 
   it('is not added to spread arguments', async () => {
