@@ -1,7 +1,8 @@
 // A harness is a running pool of four threads or processes, together with the controls that inject its faults.
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { firstValueFrom } from 'rxjs';
 import { createPool } from '../../../dist/node/index.js';
 
@@ -9,6 +10,7 @@ export const KINDS = ['threads', 'processes'];
 export const SIZE = 4;
 
 const WORKER = new URL('./faulty.worker.mjs', import.meta.url);
+const DEPLOYED = 'deployed.worker.mjs';
 
 /**
  * @param {'threads' | 'processes'} kind
@@ -22,6 +24,12 @@ export async function createHarness(kind, random) {
     recycle: { onErrors: ['ERR_CORRUPT'] },
     execArgv: [],
   };
+  const deploy = (code = '') => {
+    // A worker that is starting must not read half a file.
+    writeFileSync(join(folder, 'next'), `export { default } from '${WORKER}'; ${code}`);
+    renameSync(join(folder, 'next'), join(folder, DEPLOYED));
+  };
+  deploy();
   const started = await startPool({ kind, folder, options });
   const harness = {
     ...started,
@@ -31,11 +39,11 @@ export async function createHarness(kind, random) {
     status: undefined,
     /** What the callers have seen. */
     tally: { calls: 0, done: 0, failed: 0 },
+    /** Writes the worker file, with additional code. */
+    deploy,
     beginOutage: () => writeFileSync(join(folder, 'outage'), ''),
     /** Ends the outage. Broken workers stay broken. */
-    repair() {
-      for (const name of readdirSync(folder)) if (!name.startsWith('due-')) rmSync(join(folder, name));
-    },
+    repair: () => rmSync(join(folder, 'outage'), { force: true }),
     /** @param {'close' | 'terminate'} how */
     async end(how) {
       try {
@@ -52,7 +60,12 @@ export async function createHarness(kind, random) {
 
 async function startPool({ kind, folder, options }) {
   const isolation = kind === 'threads' ? 'thread' : 'process';
-  const pool = createPool(WORKER, { ...options, size: SIZE, isolation, workerData: { folder } });
+  const pool = createPool(pathToFileURL(join(folder, DEPLOYED)), {
+    ...options,
+    size: SIZE,
+    isolation,
+    workerData: { folder },
+  });
   await pool.waitUntilReady();
   return { pool, resize: (size) => pool.resize(size), lostWorkers: async () => (await now(pool)).lostWorkers };
 }

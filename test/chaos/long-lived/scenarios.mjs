@@ -6,6 +6,9 @@ import { check, eventually, expectFailures, MODES, RETRY, runTasks, textOf, wait
 /** Defects that the worker itself recognises, so that it starts no further task. */
 const KNOWN = ['trap', 'wrappedTrap', 'listed', 'asking'];
 
+/** Enough to reach every worker. */
+const SLOW_CALLS = { count: 20, taskAt: () => ({ ms: 10 }) };
+
 /** Draws the numbers of some tasks, one from each of `parts` equal parts. */
 const spread = (random, count, parts) =>
   Array.from({ length: parts }, (_, part) => Math.floor((part * count) / parts) + random.between(0, count / parts - 2));
@@ -85,6 +88,36 @@ const SCENARIOS = {
     check(ms >= 3 * rate.interval - 3, `${4 * rate.limit} tasks took only ${ms} ms at ${JSON.stringify(rate)}`);
     harness.pool.setRate(undefined);
     await harness.resize(SIZE);
+  },
+
+  /** Overlapping deployments replace every worker under load, while one crashes and the size changes. */
+  async deployment(harness, job, random) {
+    const old = await runTasks(harness, SLOW_CALLS);
+    const [exitAt, resizeAt, ...deployAt] = random.shuffled(spread(random, job.count, 5));
+    const size = random.pick(2, 5);
+    const rolls = [];
+    const onSettled = (settled) => {
+      if (settled - 1 === resizeAt) harness.resize(size);
+      if (deployAt.includes(settled - 1)) rolls.push(harness.pool.recycleWorkers().catch(textOf));
+    };
+    expectFailures(await runTasks(harness, { ...job, onSettled, taskAt: (n) => ({ exits: n === exitAt }) }));
+    for (const error of await Promise.all(rolls)) check(!error, `a good deployment failed: ${error}`);
+    const { workers } = await runTasks(harness, SLOW_CALLS);
+    check(![...workers].some((name) => old.workers.has(name)), 'an old worker still answers');
+    harness.resize(SIZE);
+  },
+
+  /** Code that cannot start costs one worker and no task, however often it is deployed. */
+  async 'bad deployment'(harness, job, random) {
+    for (let left = random.between(2, 3); left > 0; left--) {
+      harness.deploy(random.pick('import "./missing.mjs";', 'a typing error', 'process.exit(5);'));
+      const [result, error] = await Promise.all([runTasks(harness, job), harness.pool.recycleWorkers().catch(textOf)]);
+      expectFailures(result);
+      check(/^SpawnError/.test(error), `a bad deployment ended with ${error}`);
+    }
+    await waitUntilHealthy(harness, SIZE - 1);
+    harness.deploy();
+    await harness.pool.recycleWorkers();
   },
 
   /** Combines the faults, in a stream and in calls. Tasks may fail, but only because of an injected fault. */
