@@ -61,7 +61,7 @@ export interface PoolStatus {
   readonly total: number | undefined;
   /**
    * Number of tasks settled per second, without skipped and replayed ones. Measured over about three seconds, or longer
-   * if few tasks finish. The first status that is read covers the time since the start.
+   * if few tasks finish. A status that is read less often covers at least the time since the last read, or the start.
    */
   readonly throughput: number;
   /** Estimated milliseconds that the remaining tasks of `total` take at the current `throughput`; `undefined` if unknown. */
