@@ -1,6 +1,6 @@
 // A turn of the event loop without the delay of a timer, in Node and in browsers.
 
-interface Port {
+export interface Port {
   onmessage: (() => void) | null;
   postMessage(data: unknown): void;
   start(): void;

@@ -2,6 +2,7 @@
 
 import { code as guard } from '#embedded/guard';
 import { code as preload } from '#embedded/preload';
+import type { ProcessMark } from '../platform/node/marks.js';
 import { isNode } from '../platform/node/runtime.js';
 
 /** Whether a worker process leads a process group, which contains its subprocesses. Windows has none. */
@@ -15,11 +16,7 @@ export const DEFAULT_STACK_FLAG = '--stack-size=4096';
  */
 const RUN_IN_DENO = ['run', '--allow-all', '--unstable-bare-node-builtins', '--unstable-detect-cjs'];
 
-export interface PreloadOptions {
-  /** Whether the worker file is also the entry point of the parent process. */
-  readonly isProgram: boolean;
-  /** See `startupChain`. */
-  readonly ancestors: readonly string[];
+export interface PreloadOptions extends Pick<ProcessMark, 'isProgram' | 'ancestors'> {
   readonly waitsForDebugger: boolean;
   readonly hasWorkerData: boolean;
 }

@@ -7,7 +7,8 @@
 import type { CheckedSolveOptions } from '../options/schema.js';
 import type { Serializer } from '../protocol/serializer.js';
 import type { ResultConsumer, ResultSink, SinkEvents } from '../results/sink.js';
-import type { OpenSource, Overflow } from '../scheduler/types.js';
+import type { SourceDefinition } from '../scheduler/source-definition.js';
+import type { OpenSource } from '../scheduler/types.js';
 import type { Adapters, CheckedWorker } from '../workers/check-worker.js';
 
 /** Wraps both ends of a stream. It is the `journal` option or, without one, the `SOURCE` of the scheduler. */
@@ -39,11 +40,7 @@ export type MakeSink = (target: ResultConsumer, options: StreamOptions, events: 
 export type StreamOptions = CheckedSolveOptions<unknown, unknown> & Pick<Adapters, 'solver' | 'payload'>;
 
 /** A scheduler with its validated options. */
-export interface StreamInfo {
-  /** The scheduler as it was given. */
-  readonly scheduler: unknown;
-  readonly open: OpenSource<unknown>;
-  readonly overflow: Overflow | undefined;
+export interface StreamInfo extends Pick<SourceDefinition<unknown>, 'scheduler' | 'open' | 'overflow'> {
   readonly options: StreamOptions;
   readonly poolOptions: {
     readonly worker: CheckedWorker;

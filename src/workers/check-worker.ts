@@ -7,15 +7,14 @@ import { OptionError } from '../errors.js';
 import { isThenable, safeOptions } from '../interop.js';
 import { callable, guardReads, invalidOption, nested, optional, type Rule, serializerRule } from '../options/rules.js';
 import type { LinkFault } from '../options/types.js';
+import type { ThreadSpec } from '../platform/types.js';
 import type { Solve, SolverHooks, SolverNames } from '../protocol/solver-types.js';
 import type { InlineLinks } from './inline-link.js';
 import type { ExternalWorker } from './link.js';
 
 /** The checked `worker` option. */
 export type CheckedWorker<T = unknown, R = unknown> =
-  | { readonly kind: 'url'; readonly url: URL }
-  /** `create` creates one worker. Its return value is not checked here. */
-  | { readonly kind: 'factory'; readonly create: () => unknown }
+  | ThreadSpec
   | ExternalWorker
   /** Runs on this thread. */
   | {

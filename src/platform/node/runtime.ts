@@ -67,16 +67,10 @@ export const compileRecord: CompileRecord = (keys) => {
   }
 };
 
-/** The properties that single-executable packagers set on `process`. */
-interface PackagedProcess {
-  /** Set by `@yao-pkg/pkg`. */
-  readonly pkg?: unknown;
-  getBuiltinModule?(id: string): { isSea?(): boolean } | undefined;
-}
-
 /** Whether `process.execPath` is this program, and not a runtime that can run another file. */
 export function isSingleExecutable(): boolean {
-  const { pkg, getBuiltinModule } = process as PackagedProcess;
+  // `@yao-pkg/pkg` sets `process.pkg`.
+  const { pkg, getBuiltinModule } = process as NodeJS.Process & { pkg?: unknown };
   const { Bun, Deno } = globalThis as { Bun?: { main: string }; Deno?: { build: { standalone?: boolean } } };
   return Boolean(
     pkg || getBuiltinModule?.('node:sea')?.isSea?.() || Bun?.main.includes('$bunfs') || Deno?.build.standalone,
