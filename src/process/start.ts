@@ -238,11 +238,8 @@ function pipeOutput(output: Readable, target: Writable): void {
 
 /** Kills the subprocesses of a worker. Call it no later than the worker's exit, because the group id may be reused. */
 function killGroup({ pid }: ChildProcess): void {
-  try {
-    if (HAS_GROUP && pid) process.kill(-pid, 'SIGKILL');
-  } catch {
-    // The process group is already empty.
-  }
+  // The process group may be empty already.
+  if (HAS_GROUP && pid) attempt(() => process.kill(-pid, 'SIGKILL'));
 }
 
 /** Likely causes of these signals, for error messages. */

@@ -59,12 +59,8 @@ export const compileRecord: CompileRecord = (keys) => {
   // Only string literals get into the code. In a literal, `__proto__` would set the prototype.
   if (keys.some((key) => typeof key !== 'string' || key === '__proto__')) return undefined;
   const fields = keys.map((key, at) => `${JSON.stringify(key)}: stack[from + ${at}]`);
-  try {
-    return new Function('stack', 'from', `return { ${fields} };`) as MakeRecord;
-  } catch {
-    // Code generation is disallowed in this process.
-    return undefined;
-  }
+  // Code generation may be disallowed in this process.
+  return attempt(() => new Function('stack', 'from', `return { ${fields} };`) as MakeRecord);
 };
 
 /** Whether `process.execPath` is this program, and not a runtime that can run another file. */
