@@ -1,6 +1,6 @@
 // The events of a pool, for tracing, metrics and progress displays.
 
-import type { FailedAttempt, StreamId, Task, WorkerId } from './task.js';
+import type { FailedAttempt, StreamId, Task, TraceHeaders, WorkerId } from './task.js';
 
 /**
  * Watches a pool. Task events are reported once per batch, just before the pool acts on them. Methods must not throw.
@@ -17,7 +17,7 @@ export interface Observer {
   /** `run()` was called; its task gets number `index` in the stream. Called in the async context of the caller. */
   called?(stream: StreamId, index: number): void;
   /** Returns one value per task to send along with it. Solvers find the value in their context. */
-  carried?(tasks: readonly Task[]): readonly unknown[] | undefined;
+  carried?(tasks: readonly Task[]): readonly (TraceHeaders | undefined)[] | undefined;
   /** The tasks are sent to a worker. `at` is the time on the pool's clock in ms, here and below. */
   started?(worker: WorkerId, tasks: readonly Task[], at: number): void;
   /** The tasks are done. `times` is the running time of each task in ms, or one number if only the mean is known. */

@@ -1,7 +1,8 @@
 // The observers of one pool.
 
+import { SERVER } from '#server';
 import type { Observer } from '../observer.js';
-import type { StreamId, Task } from '../task.js';
+import type { StreamId, Task, TraceHeaders } from '../task.js';
 
 /** Holds the observers of a pool, and the solver names of its open streams for those that are added later. */
 export class ObserverHub {
@@ -27,12 +28,13 @@ export class ObserverHub {
     for (const each of this.all) each.opened?.(id, isCallStream);
   }
 
-  carried(tasks: readonly Task[]): readonly unknown[] | undefined {
+  carried(tasks: readonly Task[]): readonly (TraceHeaders | undefined)[] | undefined {
     for (const each of this.all) {
       const carried = each.carried?.(tasks);
       if (carried) return carried;
     }
-    return undefined;
+    // A pool that creates no spans still passes a trace on to its solvers.
+    return SERVER && tasks.some((task) => task.traceHeaders) ? tasks.map((task) => task.traceHeaders) : undefined;
   }
 
   closed(stream: StreamId): void {

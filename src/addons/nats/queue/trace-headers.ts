@@ -1,0 +1,21 @@
+// Carries an OpenTelemetry context in the headers of a task.
+
+import type { MsgHdrs } from '@nats-io/transport-node';
+import type { ContextManager, TextMapPropagator } from '@opentelemetry/api';
+import { headers } from '#nats-client';
+import type { TraceHeaders } from '../../../task.js';
+
+/** Finds the SDK where all copies of `@opentelemetry/api` 1.x share it, so the package is optional even in a bundle. */
+export function activeTraceHeaders(): MsgHdrs {
+  const { context, propagation }: { context?: ContextManager; propagation?: TextMapPropagator<MsgHdrs> } =
+    Reflect.get(globalThis, Symbol.for('opentelemetry.js.api.1')) ?? {};
+  const carrier = headers();
+  if (context) propagation?.inject(context.active(), carrier, { set: (to, name, value) => to.set(name, value) });
+  return carrier;
+}
+
+/** Only the propagator knows which headers it needs. It expects lower case, as in HTTP. */
+export function readTraceHeaders(from: MsgHdrs | undefined): TraceHeaders | undefined {
+  const own = [...(from ?? [])].filter(([name]) => !/^nats-/i.test(name));
+  return own.length > 0 ? Object.fromEntries(own.map(([name, all]) => [name.toLowerCase(), all.join()])) : undefined;
+}
