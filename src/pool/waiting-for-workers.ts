@@ -21,10 +21,8 @@ import type { Outage } from '../workers/circuit-breaker.js';
 import type { Loss } from '../workers/link.js';
 import type { Shutdown, ShutdownEngine } from './shutdown.js';
 
-export const noWorkersError = ({ reason, cause }: Loss): SpawnError =>
-  new SpawnError(isWorkerFileNotFound(cause) ? cause.message : `no worker could be started: the last one ${reason}`, {
-    cause,
-  });
+export const noWorkersError = ({ reason, cause }: Loss, what = 'no worker could be started'): SpawnError =>
+  new SpawnError(isWorkerFileNotFound(cause) ? cause.message : `${what}: the last one ${reason}`, { cause });
 
 /**
  * How long calls wait during an outage, in which no worker can be started. If they were rejected immediately, a retry
@@ -104,7 +102,7 @@ export class WaitingForWorkers {
           if (SERVER && origin && loss) origin.first = before;
           // No worker has told the names of the new solvers.
           if (!workers.all.some((worker) => worker.isRunning)) solvers.known = undefined;
-          const failure = loss ? { error: noWorkersError(loss) } : shutdown.state.failure;
+          const failure = loss ? { error: noWorkersError(loss, 'no successor could start') } : shutdown.state.failure;
           if (failure && shutdown.isOpen) reject(failure.error);
           else resolve();
           engine.changed();
