@@ -58,7 +58,8 @@ describe('connecting', () => {
       return () => server.kill();
     });
 
-    it('is rejected', () => expectBothToFail(`127.0.0.1:${port}`, /has no JetStream: start it with --jetstream$/));
+    it('is rejected', () =>
+      expectBothToFail(`127.0.0.1:${port}`, /has no JetStream: start it with --jetstream, or set default_js_domain/));
   });
 
   describe('a user with restricted permissions', () => {
