@@ -33,7 +33,7 @@ export default defineConfig({
       compatProject('smoke'),
       compatProject('windows', { include: ['compat/smoke/*.test.ts'], env: { TEST_IN_WINE: '1' } }),
       sourceProject('nats-newest', {
-        include: ['test/addons/nats/{chaos,permissions,queue}.e2e.test.ts'],
+        include: ['test/addons/nats/{chaos,operations,permissions,queue}.e2e.test.ts'],
         env: { NATS_SERVER_BIN: CACHED_NEWEST },
       }),
       sourceProject('chaos', { include: ['test/chaos/*.test.ts'] }),

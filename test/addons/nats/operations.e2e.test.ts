@@ -1,0 +1,195 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
+import { createPool, workerPool } from 'rearguard';
+import { createNatsQueue, type NatsQueueOptions, remote, serve } from 'rearguard/nats';
+import { inlineWorker } from 'rearguard/testing';
+import { lastValueFrom } from 'rxjs';
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { launch } from '../../support/launch.mjs';
+import { startHealthyCluster } from '../../support/nats/cluster.js';
+import { GUIDE_FILES, type GuideServers, startAsInGuide } from '../../support/nats/guide-servers.js';
+import { findNatsServer, freePorts, isOlder, startNatsServer } from '../../support/nats/nats-server.mjs';
+import { echoThroughQueue } from '../../support/nats/queue-job.js';
+import { ROOT, start, temporaryFolder } from '../../support/programs.js';
+import { waitFor } from '../../support/wait-for.js';
+
+const echo = inlineWorker((n: number) => n);
+
+function collectWarnings(): string[] {
+  const warnings: string[] = [];
+  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((text) => void warnings.push(String(text)));
+  onTestFinished(() => spy.mockRestore());
+  return warnings;
+}
+
+describe('on the three servers of the guide', () => {
+  let site: GuideServers;
+  let jsm: JetStreamManager;
+  beforeAll(async () => {
+    site = await startHealthyCluster(() => startAsInGuide('nats-1.conf', 3));
+    const nc = await connect(site.as('admin'));
+    jsm = await jetstreamManager(nc, { timeout: 30_000 });
+    return () => nc.close().then(site.close);
+  });
+
+  type More = Partial<NatsQueueOptions<number>>;
+  const optionsOf = (name: string, more?: More) => ({ connection: site.as('admin'), name, ...more });
+  function open(name: string, more?: More) {
+    const queue = createNatsQueue<number>(optionsOf(name, more));
+    onTestFinished(() => queue.close());
+    return queue;
+  }
+  const solve = (name: string, more?: More) => echoThroughQueue(optionsOf(name, more), []);
+  const node = (...args: string[]) =>
+    start('node', args, ROOT, { NATS_URL: site.servers.join(), NATS_PASSWORD: site.as('admin').pass }).ended;
+  const command = (...args: string[]) =>
+    node('dist/node/cli/rearguard.js', 'queue', ...args, '--nats', site.servers.join(), '--user', 'admin');
+  const consumerOf = (name: string) => jsm.consumers.info(`RG_${name}_TASKS`, 'workers');
+  const replicasOf = async (name: string) => [
+    (await jsm.streams.info(`RG_${name}_TASKS`)).config.num_replicas,
+    (await jsm.streams.info(`RG_${name}_DEAD`)).config.num_replicas,
+    1 + ((await consumerOf(name)).cluster?.replicas?.length ?? 0),
+  ];
+
+  it.for(['add', 'counts', 'deadLetters', 'create'] as const)('%s creates a whole queue', async (name) => {
+    const queue = open(name, { replicas: 3 });
+    await {
+      add: () => queue.add(1),
+      counts: () => queue.counts(),
+      deadLetters: () => queue.deadLetters()[Symbol.asyncIterator]().next(),
+      create: () => command('create', name, '--replicas', '3'),
+    }[name]();
+    expect(await replicasOf(name)).toEqual([3, 3, 3]);
+  });
+
+  it.for(['TASKS', 'DEAD'])('a queue with only its %s stream is completed with the same replicas', async (part) => {
+    await jsm.streams.add({
+      name: `RG_${part}_${part}`,
+      subjects: [`rg.${part}.${part.toLowerCase()}`],
+      num_replicas: 3,
+    });
+    await open(part).add(1);
+    expect(await replicasOf(part)).toEqual([3, 3, 3]);
+  });
+
+  it.for(['status', 'dead', 'retry', 'discard'])('%s fails for a mistyped name, and creates nothing', async (verb) => {
+    const stderr = expect.stringMatching(/typo does not exist.*queue create/);
+    expect(await command(verb, 'typo')).toEqual({ code: 1, stdout: '', stderr });
+    expect((await jsm.streams.names().next()).join()).not.toContain('typo');
+  });
+
+  it('only the first worker changes the ackWait of the producer', async () => {
+    const warnings = collectWarnings();
+    await open('wait', { ackWait: 5_000 }).add(1);
+    expect((await consumerOf('wait')).config.ack_wait).toBe(5e9);
+    for (const ackWait of [7_000, 9_000]) await solve('wait', { ackWait });
+    expect((await consumerOf('wait')).config.ack_wait).toBe(7e9);
+    expect(warnings).toContainEqual(expect.stringContaining('ackWait 9000 has no effect'));
+  });
+
+  it('a custom consumer is named at creation, and other producers need not know it', async () => {
+    await open('custom', { consumer: 'mine' }).counts();
+    await open('custom').add(1);
+    await expect(solve('custom', { consumer: 'late' })).rejects.toThrow('the consumer option when you create');
+    expect(await solve('custom', { consumer: 'mine' })).toEqual([1]);
+  });
+
+  it('only the leader prints the backlog, before any worker has run', async () => {
+    await open('backlog', { replicas: 3 }).addAll([1, 2, 3]);
+    const ask = async ({ monitor }: { monitor: string }) =>
+      (await start('sh', ['backlog.sh', 'backlog'], GUIDE_FILES, { NATS_MONITOR: monitor }).ended).stdout;
+    await waitFor(async () => expect((await Promise.all(site.nodes.map(ask))).sort()).toEqual(['', '', '3\n']));
+  });
+
+  it('the backlog of a remote pool is queued in its caller', async () => {
+    await using caller = createPool(remote(optionsOf('words')));
+    const results = Promise.all(Array.from({ length: 200 }, (_, n) => caller.run(n)));
+    await waitFor(() => expect(caller.status.inFlight).toBeGreaterThan(0));
+    expect(caller.status.queued).toBeGreaterThan(100);
+    await using machine = createPool(echo, { size: 1 });
+    const server = serve(machine, optionsOf('words'));
+    await results.finally(() => server.close());
+  });
+
+  it('a queue is paused and resumed, or the script says that the server is too old', async () => {
+    const pause = (minutes: string) => node(join(GUIDE_FILES, 'pause.mjs'), 'paused', minutes);
+    await command('create', 'paused', '--replicas', '3');
+    const { stdout, stderr } = await pause('30');
+    if (isOlder(findNatsServer().version, '2.11.0')) return expect(stderr).toContain('needs nats-server 2.11');
+    expect(stdout).toBe('paused\n');
+    await open('paused').add(1);
+    const results = solve('paused', { ackWait: 7_000 });
+    await waitFor(async () => expect(await consumerOf('paused')).toMatchObject({ num_waiting: 1, num_pending: 1 }));
+    expect((await pause('0')).stdout).toBe('running\n');
+    expect(await results).toEqual([1]);
+  });
+
+  it('a deployment creates the queue again and replaces a worker without losing a task', async () => {
+    const queue = open('deployed', { replicas: 3 });
+    const seen = new Set<number>();
+    const startWorker = () => {
+      const pool$ = workerPool({ ...open('deployed').consume(echo), size: 1 });
+      pool$.subscribe((n) => seen.add(n));
+      return pool$;
+    };
+    await queue.add(1);
+    const old$ = startWorker();
+    expect(await command('create', 'deployed', '--replicas', '3')).toMatchObject({ code: 0, stdout: 'ready\n' });
+    const new$ = startWorker();
+    await Promise.all([queue.add(2), old$.drain()]);
+    await queue.add(3);
+    await waitFor(() => expect(seen).toEqual(new Set([1, 2, 3])));
+    await new$.drain();
+    expect(await command('dead', 'deployed')).toMatchObject({ code: 0, stdout: '' });
+  });
+});
+
+it('a changed password fails workers, producers, machines and callers with that reason', async () => {
+  const server = await startNatsServer({ config: 'authorization { users: [{ user: app, password: before }] }' });
+  onTestFinished(server.close);
+  const options = { connection: { servers: server.url, user: 'app', pass: 'before' }, name: 'jobs' };
+  await using queue = createNatsQueue<number>(options);
+  await using machine = createPool(echo, { size: 1 });
+  const caller = createPool(remote(options));
+  onTestFinished(() => caller.terminate().catch(() => undefined));
+  const ends = [lastValueFrom(workerPool({ ...queue.consume(echo), size: 1 })), serve(machine, options).closed];
+  await Promise.all([queue.add(1), caller.run(1)]);
+  const file = join(server.folder, 'server.conf');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('password: before', 'password: after'));
+  server.child?.kill('SIGHUP');
+  await Promise.all(ends.map((end) => expect(end).rejects.toThrow('authorization failed')));
+  await expect(queue.add(2)).rejects.toThrow('authorization failed');
+  await expect(caller.run(2)).rejects.toThrow(/authorization/i);
+});
+
+it('a queue names its domain when it is created, and a leaf node reaches it with default_js_domain', async () => {
+  const warnings = collectWarnings();
+  const [port] = await freePorts(1);
+  const hub = await startNatsServer({ jetstream: 'domain: hub', config: `leafnodes { listen: "127.0.0.1:${port}" }` });
+  onTestFinished(hub.close);
+  async function startLeaf(config: string): Promise<string> {
+    const file = join(temporaryFolder(), 'leaf.conf');
+    writeFileSync(
+      file,
+      `listen: "127.0.0.1:-1"\nleafnodes { remotes: [{ url: "nats://127.0.0.1:${port}" }] }\n${config}`,
+    );
+    const leaf = launch(`${findNatsServer().bin}`, ['--config', file], { dieWithParent: true });
+    onTestFinished(async () => void (await leaf.kill()));
+    return `${(await leaf.until('stderr', /client connections on (\S+)\n/))[1]}`;
+  }
+  const leaf = await startLeaf('default_js_domain: { "$G": hub }');
+  await using nc = await connect({ servers: leaf });
+  await waitFor(() => jetstreamManager(nc));
+  for (const connection of [hub.url, hub.url, leaf])
+    expect(await echoThroughQueue({ connection, name: 'jobs' }, [1])).toEqual([1]);
+  expect(warnings.splice(0).filter((text) => text.includes('in the JetStream domain hub'))).toHaveLength(1);
+
+  await expect(echoThroughQueue({ connection: await startLeaf(''), name: 'jobs' })).rejects.toThrow(
+    'default_js_domain',
+  );
+  await using astray = createNatsQueue({ connection: await startLeaf('server_name: leaf'), name: 'jobs' });
+  astray.counts().catch(() => undefined);
+  await waitFor(() => expect(warnings.join()).toMatch(/not responding.*default_js_domain/));
+});
