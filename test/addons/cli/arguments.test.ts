@@ -72,7 +72,7 @@ describe('the arguments of rearguard run', () => {
     ['w tasks --nats a --serve s', '--serve takes no FILE: its tasks come from remote() callers'],
     [
       'w --nats a --serve s --retry 2',
-      '--retry cannot be used with --serve, which accepts --size, --concurrency-per-worker, --isolation, --recycle, --spread, --timeout, --rate, --progress, --worker-data',
+      '--retry cannot be used with --serve, which accepts --size, --concurrency-per-worker, --isolation, --recycle, --spread, --timeout, --rate, --progress, --worker-data, --status-port, --status-host',
     ],
     ['w --queue q', '--queue needs --nats URL'],
     ['w --until-empty', '--until-empty needs --queue NAME'],
@@ -82,6 +82,8 @@ describe('the arguments of rearguard run', () => {
       '--dead cannot be used with --queue, which stores its own tasks and dead letters',
     ],
     ['w --retry-delay 1s', '--retry-delay needs --retry N'],
+    ['w --status-host ::', '--status-host needs --status-port PORT'],
+    ['w --status-port 65536', '--status-port must be from 0 to 65535: got "65536"'],
     ['w --resume', '--resume needs --journal FILE'],
   ])('are rejected: %s', (line, message) => {
     expect(() => read(line)).toThrow(new UsageError(message));

@@ -37,6 +37,10 @@ export class PoolConsumer {
     return this.stream?.definition.options.signal?.aborted === true;
   }
 
+  get isTerminated(): boolean {
+    return this.stream?.engine.shutdown.state.cancellation !== undefined;
+  }
+
   /** Returns the tasks that wait for a worker to the source's `broker`, if it has one. */
   returnQueued(): void {
     this.stream?.engine.dispatcher.returnQueued(this.stream.id);
