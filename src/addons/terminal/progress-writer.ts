@@ -57,6 +57,8 @@ const RESTORE_CURSOR = '\u001b8';
 const NEXT_ROW = '\u001b[E';
 const WRAP_OFF = '\u001b[?7l';
 const WRAP_ON = '\u001b[?7h';
+/** Erases the last column, where a terminal that does not wrap puts the last character of a long line. */
+const END_ROW = '\u001b[999C\u001b[K\n';
 const cursorUp = (rows: number): string => `\u001b[${rows}A`;
 
 /**
@@ -78,7 +80,7 @@ class TerminalSurface implements Surface {
     this.hasColors = screen.hasColors?.() ?? false;
   }
 
-  /** A line that fills the last column wraps. */
+  /** The last column stays empty. */
   columns(): number {
     return Math.max((this.screen.columns ?? 80) - 1, 1);
   }
@@ -102,7 +104,7 @@ class TerminalSurface implements Surface {
     const rows = lines.flatMap((line) => line.split('\n')).slice(0, height);
     // Scrolling comes first, because a saved position does not move with the text.
     const scroll = INDEX.repeat(rows.length + 1) + cursorUp(rows.length + 1);
-    const text = `${SAVE_CURSOR}${NEXT_ROW}${WRAP_OFF}${rows.join('\n')}\n${RESTORE_CURSOR}${WRAP_ON}`;
+    const text = `${SAVE_CURSOR}${NEXT_ROW}${WRAP_OFF}${rows.join(END_ROW)}${END_ROW}${RESTORE_CURSOR}${WRAP_ON}`;
     this.write(ERASE_BELOW + scroll + text);
     this.lines = lines;
     this.isVisible = true;

@@ -94,16 +94,28 @@ describe('the display', () => {
       ],
     ],
     [30, ['━━━──────  41 %  3s left', '█▁  2 workers: 1 busy, 1 idle', '✖ 4 failed']],
-    [12, ['━━────  41 %', '█▁  2 worke…', '✖ 4 failed']],
-    [6, ['41 %', '█▁  2…', '✖ 4 f…']],
-  ])('omits the least important fields on %d columns, and never wraps', (columns, lines) => {
+    [12, ['━━────  41 %', '█▁  2 workers: 1 busy, 1 idle', '✖ 4 failed']],
+    [6, ['41 %', '█▁  2 workers: 1 busy, 1 idle', '✖ 4 failed']],
+  ])('omits the least important fields on %d columns', (columns, lines) => {
     const to = terminal(columns + 1);
     const { progress } = shown(to);
     vi.advanceTimersByTime(80);
     const drawn = to.text().trimEnd().split('\n');
     expect(drawn.map((line) => line.trim())).toEqual(lines);
-    for (const line of drawn) expect(line.length).toBeLessThanOrEqual(columns);
     progress.end();
+  });
+
+  it('lets the terminal cut long lines, and erases what they leave in the last column', () => {
+    const to = terminal(12);
+    shown(to, { details: () => '日本語のファイル名 📦 1234' });
+    vi.advanceTimersByTime(80);
+    const [, unwrapped = ''] = to.written.join('').split('\u001b[?7l');
+    expect(unwrapped.split('\u001b[999C\u001b[K\n').slice(1)).toEqual([
+      '█▁  2 workers: 1 busy, 1 idle',
+      '✖ 4 failed',
+      '日本語のファイル名 📦 1234',
+      '\u001b8\u001b[?7h',
+    ]);
   });
 
   it("uses the configured total while the pool's total is unknown", () => {
