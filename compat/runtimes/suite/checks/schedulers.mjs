@@ -161,7 +161,7 @@ export const checks = {
         demand$.pipe(
           concatMap((count) => {
             asked += count;
-            mostAhead = Math.max(mostAhead, asked - settled);
+            mostAhead = Math.max(mostAhead, asked - pool.status.done);
             return Array(count).fill(echo(1));
           }),
           take(20),

@@ -1,16 +1,15 @@
 import { type WorkerOf, workerPool } from 'rearguard';
-import { lastValueFrom, tap, toArray } from 'rxjs';
+import { lastValueFrom, toArray } from 'rxjs';
 import type solver from './words.worker.js';
 
 let pulled = 0;
-let settled = 0;
 let mostAhead = 0;
 
-function* texts() {
+function* texts(): Generator<string> {
   try {
     while (pulled < 1_000) {
       pulled++;
-      mostAhead = Math.max(mostAhead, pulled - settled);
+      mostAhead = Math.max(mostAhead, pulled - counts$.status.done);
       yield `text number ${pulled}`;
     }
   } finally {
@@ -26,10 +25,5 @@ const counts$ = workerPool({
   queueCapacity: 10,
 });
 
-const counts = await lastValueFrom(
-  counts$.pipe(
-    tap(() => settled++),
-    toArray(),
-  ),
-);
+const counts = await lastValueFrom(counts$.pipe(toArray()));
 console.log(`${counts.length} results, never more than ${mostAhead} tasks ahead of them`);
