@@ -415,7 +415,7 @@ describe('the options of one task', () => {
     [{ timeout: 0 }, 'timeout', `timeout ${TIMEOUT} 0`],
     [{ timeout: AbortSignal.timeout }, 'timeout', `timeout ${TIMEOUT} a function`],
     [{ retry: { count: -1 } }, 'retry.count', 'retry.count must be a non-negative integer or Infinity: got -1'],
-    [{ retries: 2 }, 'retries', 'unknown option "retries": use retry, { count, delay, shouldRetry }'],
+    [{ maxRetries: 2 }, 'maxRetries', 'unknown option "maxRetries": use retry, { count, delay, shouldRetry }'],
     [
       { colour: 2 },
       'colour',
