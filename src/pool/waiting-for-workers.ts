@@ -93,8 +93,10 @@ export class WaitingForWorkers {
     const { engine, origin } = this;
     const { workers, shutdown, solvers } = engine;
     const before = origin?.first;
+    // A run that has read all of its input may still have most of its work ahead.
+    const isEnding = (): boolean => (shutdown.state.step === 'finishing' ? !workers.isOpen : !!shutdown.rejection());
     this.roll ??= new Promise((resolve, reject) => {
-      merge(workers.rolled$, engine.changed$.pipe(filter(() => !!shutdown.rejection())))
+      merge(workers.rolled$, engine.changed$.pipe(filter(isEnding)))
         .pipe(take(1))
         .subscribe((loss) => {
           this.roll = undefined;
@@ -103,13 +105,13 @@ export class WaitingForWorkers {
           // No worker has told the names of the new solvers.
           if (!workers.all.some((worker) => worker.isRunning)) solvers.known = undefined;
           const failure = loss ? { error: noWorkersError(loss, 'no successor could start') } : shutdown.state.failure;
-          if (failure && shutdown.isOpen) reject(failure.error);
+          if (failure && (shutdown.isOpen || !isEnding())) reject(failure.error);
           else resolve();
           engine.changed();
         });
     });
     const { roll } = this;
-    if (!shutdown.rejection()) {
+    if (!isEnding()) {
       if (SERVER && origin) origin.first = origin.snapshot();
       engine.dispatcher.transaction(() => workers.recycleAll());
     }

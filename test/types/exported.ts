@@ -7,10 +7,13 @@ import {
   solveWith,
   spreadArgs,
   type WorkerOf,
+  type WorkerSource,
+  withPayload,
   workerPool,
 } from 'rearguard';
+import { remote } from 'rearguard/nats';
 import { inlineWorker } from 'rearguard/testing';
-import { exposeSolvers } from 'rearguard/worker';
+import { exposeSolver, exposeSolvers } from 'rearguard/worker';
 import { map, type Observable } from 'rxjs';
 
 const url = new URL('./worker.js', import.meta.url);
@@ -35,3 +38,11 @@ export const members$ = quorum$.pipe(map(({ members }) => members));
 export const workers$ = status$.pipe(map(({ phase, workers }) => ({ phase, workers })));
 export const twice = namedPool.solver('twice');
 export const adapted = spreadArgs(plain);
+export const solver = exposeSolver((n: number) => n, { setup: (data: string[]) => data });
+export const solvers = exposeSolvers({ twice: (n: number) => 2 * n });
+export const payload = withPayload(twice, (text: string) => text.length);
+export const machines = remote<typeof solver>({ connection: 'localhost', name: 'sums' });
+export const spread = <T, R, S>(source: WorkerSource<T, R, S>) => spreadArgs(source);
+export const open = <T, R, S>(source: WorkerSource<T, R, S>) => createPool(source, { size: 1 });
+export const functions = { createPool, solveWith, spreadArgs, workerPool };
+export const wrapped = (...args: Parameters<typeof solveWith>) => solveWith(...args);
