@@ -53,6 +53,10 @@ describe.each([
     expect(await node('pool.mjs', isolation)).toEqual(printed(lines([squares(200)])));
   });
 
+  it('and its scheduler may be given as absolute paths', async () => {
+    expect(await node('paths.cjs', isolation)).toEqual(printed(lines([squares(200)])));
+  });
+
   it.each(faults)('is replaced after a crash (%s), and its task runs again', async (fault) => {
     expect(await node('pool.mjs', isolation, fault)).toEqual(printed(lines([squares(200)])));
   });

@@ -2,6 +2,7 @@
 // is told when either fails.
 
 import { existsSync, statSync } from 'node:fs';
+import { isAbsolute } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { describeThrown, describeValue, workerFileNotFound } from '../errors.js';
 import { canImportPackages } from '../platform/node/environment.js';
@@ -57,13 +58,14 @@ export function loadRequest(file: URL, { worker, execArgv }: Pick<ThreadOptions,
 export const WORKER_EXAMPLE = "new URL('./solve.worker.js', import.meta.url)";
 
 /** What the `worker` option accepts, for error messages. */
-export const WORKER_FORMS: string = `a URL such as ${WORKER_EXAMPLE}, a function that creates a worker, or an inlineWorker`;
+export const WORKER_FORMS: string = `a URL such as ${WORKER_EXAMPLE}, an absolute path, a function that creates a worker, or an inlineWorker`;
 
-/** The correct form to suggest if a string was given. */
-export function suggestForString(value: string): string {
-  if (/^[a-z]:[\\/]/i.test(value)) return `a URL, not a path: pathToFileURL(${describeValue(value)}) of node:url`;
-  const isAbsolute = /^[a-z][a-z\d+.-]+:/i.test(value);
-  return `a URL, not a string: new URL(${describeValue(value)}${isAbsolute ? '' : ', import.meta.url'})`;
+/** Returns the URL of an absolute path. For any other string, returns the correct form to suggest. */
+export function urlOrAdvice(path: string): URL | string {
+  if (isAbsolute(path)) return pathToFileURL(path);
+  const text = describeValue(path);
+  if (/^[a-z][a-z\d+.-]+:/i.test(path)) return `a URL, not a string: new URL(${text})`;
+  return `a URL or an absolute path: new URL(${text}, import.meta.url), or require.resolve(${text}) in CommonJS`;
 }
 
 const NOT_MAIN_HINT = ' The file is imported, so the call must not depend on require.main or import.meta.main.';

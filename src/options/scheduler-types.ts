@@ -69,10 +69,10 @@ export interface ProcessScheduler<T> {
 declare const scheduled: unique symbol;
 
 /**
- * The script of a scheduler thread: the URL of a file that calls `exposeScheduler`, or a function without parameters
- * that creates the worker. `WorkerOf` gives it the types of its tasks and of its data.
+ * The script of a scheduler thread: the URL or absolute path of a file that calls `exposeScheduler`, or a function
+ * without parameters that creates the worker. `WorkerOf` gives it the types of its tasks and of its data.
  */
-export type SchedulerSource<T = unknown, D = never> = (URL | WorkerFactory) & {
+export type SchedulerSource<T = unknown, D = never> = (URL | string | WorkerFactory) & {
   /**
    * Exists only as a type.
    *

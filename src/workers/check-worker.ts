@@ -1,7 +1,7 @@
 // Checks the `worker` argument, which may be a URL, a factory or an inline solver, and separates it from its adapters.
 
 import { DEVELOPMENT } from '#development';
-import { suggestForString, WORKER_EXAMPLE, WORKER_FORMS } from '#platform';
+import { urlOrAdvice, WORKER_EXAMPLE, WORKER_FORMS } from '#platform';
 import { SERVER } from '#server';
 import { OptionError } from '../errors.js';
 import { isThenable, safeOptions } from '../interop.js';
@@ -39,8 +39,8 @@ const FUNCTION_WITH_PARAMETERS =
  * Determines the kind of a worker. A function is a factory of workers, and must have no required parameters.
  *
  * @param allowedProtocols - URL protocols from which this platform can start a worker, such as `['file:', 'data:']`
- * @throws OptionError: missing, a string, a function with parameters, a running worker, a URL with another protocol, or
- *   something else
+ * @throws OptionError: missing, a relative path, a function with parameters, a running worker, a URL with another
+ *   protocol, or something else
  */
 export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly string[]): CheckedWorker<T, R> {
   return guardReads('worker', worker, () => {
@@ -51,7 +51,6 @@ export function checkWorker<T, R>(worker: unknown, allowedProtocols: readonly st
       if (worker.length > 0) throw new OptionError('worker', worker, FUNCTION_WITH_PARAMETERS);
       return { kind: 'factory', create: worker as () => unknown };
     }
-    if (typeof worker === 'string') throw invalidOption('worker', worker, suggestForString(worker));
     if (DEVELOPMENT && isThenable(worker))
       throw invalidOption('worker', worker, `${WORKER_FORMS}, not a promise of it`);
     const url = checkWorkerUrl('worker', worker, allowedProtocols);
@@ -120,9 +119,14 @@ export const suggestFactory = ({ name }: { readonly name: string }): string =>
 /** With these environments, Vitest rewrites `new URL(…, import.meta.url)` to the address of a development server. */
 const VITEST_HINT = ', so in Vitest with jsdom or happy-dom, start the test file with // @vitest-environment node';
 
-/** Returns the given URL, or `undefined` if it is not a URL. Throws if no worker can be started from it. */
+/** Returns the URL for a URL or a path, and otherwise `undefined`. Throws if no worker can be started from it. */
 export function checkWorkerUrl(option: string, given: unknown, allowedProtocols: readonly string[]): URL | undefined {
-  const { href, protocol } = given as Record<string, unknown>;
+  if (typeof given === 'string') {
+    const url = urlOrAdvice(given);
+    if (SERVER && typeof url !== 'string') return url;
+    throw invalidOption(option, given, url as string);
+  }
+  const { href, protocol } = Object(given);
   // Not `instanceof URL`, because jsdom and other realms have their own URL class.
   if (typeof href !== 'string' || typeof protocol !== 'string') return undefined;
   // A URL in a build of webpack may have the property `type`: see `UrlOfBundle`.

@@ -38,7 +38,6 @@ workerPool({ scheduler: of(1), worker: made });
 workerPool({ scheduler: [{ a: 1 }], worker });
 // @ts-expect-error: another solver than that of the file
 const _other: WorkerOf<Sum> = inlineWorker((n: number) => `${n}`);
-// @ts-expect-error: a path is not a URL
 const _path: WorkerOf<Sum> = './worker.js';
 // A test double can replace the file.
 const double: WorkerOf<Sum> = inlineWorker(({ a, b }: Terms) => `${a + b}`);

@@ -9,7 +9,7 @@ import { inlineLinks } from '../../src/workers/inline-link.js';
 const node = ['file:', 'data:'];
 const browser = ['http:', 'https:', 'blob:', 'data:'];
 const WANTED =
-  "a URL such as new URL('./solve.worker.js', import.meta.url), a function that creates a worker, or an inlineWorker";
+  "a URL such as new URL('./solve.worker.js', import.meta.url), an absolute path, a function that creates a worker, or an inlineWorker";
 
 const messageOf = (worker: unknown, protocols = node): string => {
   try {
@@ -102,17 +102,12 @@ describe('rejected as a worker, with advice:', () => {
     [
       'a path',
       './solve.worker.js',
-      'worker must be a URL, not a string: new URL("./solve.worker.js", import.meta.url): got "./solve.worker.js"',
+      'worker must be a URL or an absolute path: new URL("./solve.worker.js", import.meta.url), or require.resolve("./solve.worker.js") in CommonJS: got "./solve.worker.js"',
     ],
     [
       'a URL string',
       'file:///solve.worker.js',
       'worker must be a URL, not a string: new URL("file:///solve.worker.js"): got "file:///solve.worker.js"',
-    ],
-    [
-      'a Windows path',
-      'C:\\solve.worker.js',
-      'worker must be a URL, not a path: pathToFileURL("C:\\\\solve.worker.js") of node:url: got "C:\\\\solve.worker.js"',
     ],
     [
       'a Worker class',
