@@ -14,6 +14,7 @@ fakeTimeForEach();
 
 const PAGE = 'docs/guides/graceful-shutdown.md';
 const STOP_MS = 5000;
+const DEFAULT_GRACE_MS = 250;
 const ENDINGS = ['`close()`', '`drain()`', '`terminate()`', 'abort', 'unsubscribe'] as const;
 type Ending = (typeof ENDINGS)[number];
 
@@ -126,7 +127,8 @@ async function cell(placeOf: (hang: Hang) => Place, ending: Ending, isInside: bo
     return '**hangs**, warns';
   }
   expect(ms).toBeLessThanOrEqual(STOP_MS + 500);
-  return `${ms < 1000 ? 'immediate' : '`stopTimeout`'}${warned ? ', warns' : ''}`;
+  const shortWait = ms < DEFAULT_GRACE_MS ? 'immediate' : '`gracePeriod`';
+  return `${ms < 1000 ? shortWait : '`stopTimeout`'}${warned ? ', warns' : ''}`;
 }
 
 it('every wait for user code either ends or warns, as the guide says', async () => {

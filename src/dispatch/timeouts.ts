@@ -1,7 +1,7 @@
 // Enforces the `timeout` of tasks, and the time that a worker has to stop an aborted one.
 
 import { debugging } from '#platform';
-import { DEFAULT_GRACE_MS } from '../options/rules.js';
+import { CANCEL_GRACE_MS, DEFAULT_GRACE_MS } from '../options/rules.js';
 import { lagCompensatedClock, wallClock } from '../platform/clocks.js';
 import { elapsedMs, type RunningLease, tagOf } from '../protocol/leases.js';
 import type { LeaseId, Task } from '../task.js';
@@ -13,8 +13,6 @@ import { TimerQueue } from './timers.js';
 import { revoke } from './work-stealing.js';
 import { type AbandonedLease, awaitsCredit, type WorkerLeases } from './worker-leases.js';
 
-/** The default `gracePeriod` for a cancelled task that delays other work. */
-const CANCEL_GRACE_MS = 250;
 /** A function that cannot see an abort gets this long, because a short task ends sooner than a new worker starts. */
 const UNABORTABLE_GRACE_MS = 20;
 /** How often to check whether an aborted task has begun to delay other work, or to block its worker. */

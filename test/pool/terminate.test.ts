@@ -1,0 +1,41 @@
+import { createPool, type PoolOptions, workerPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { noop } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
+import { fakeTimeForEach } from '../support/fake-time.js';
+import { fixture } from '../support/programs.js';
+
+describe('solvers that ignore their signal', () => {
+  fakeTimeForEach();
+
+  const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
+
+  it.each<[string, PoolOptions, number]>([
+    ['terminate', {}, 1],
+    ['terminate', { gracePeriod: 0 }, 0],
+    ['terminate', { gracePeriod: 1_000 }, 2],
+    ['abort', {}, 2],
+    ['unsubscribe', {}, 2],
+  ])('for 200 and 300 ms after %s with %o: %i workers finish a slow teardown', async (ending, options, expected) => {
+    const tornDown = vi.fn();
+    const worker = inlineWorker(sleep, { teardown: () => sleep(4_000).then(tornDown) });
+    const aborter = new AbortController();
+    const pool$ = workerPool({ ...options, scheduler: [1_200, 1_300], worker, size: 2, signal: aborter.signal });
+    const subscription = pool$.subscribe({ error: noop });
+    await vi.advanceTimersByTimeAsync(1_000);
+    if (ending === 'terminate') void pool$.terminate();
+    else if (ending === 'abort') aborter.abort();
+    else subscription.unsubscribe();
+    await vi.advanceTimersByTimeAsync(10_000);
+    expect(tornDown).toHaveBeenCalledTimes(expected);
+  });
+});
+
+describe.each(['thread', 'process'] as const)('terminate() of a %s', (isolation) => {
+  it.each(['waits', 'blocks'])('does not wait for stopTimeout if the solver %s', async (manner) => {
+    const pool = createPool(fixture('pool/endless.worker.mjs'), { size: 1, isolation, stopTimeout: 3_600_000 });
+    const call = pool.run(manner, { onProgress: () => void pool.terminate('enough') });
+    await expect(call).rejects.toBe('enough');
+    await pool.terminate();
+  });
+});
