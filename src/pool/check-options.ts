@@ -45,8 +45,8 @@ export type CheckedWorkerPoolOptions<T, R> = CheckedPoolOptions &
  */
 export function checkCreatePoolOptions(options: CreatePoolOptions | undefined): CheckedPoolOptions {
   const rules = { ...poolRules({ size: defaultSize() }), ...callRules() };
-  const { timeout, retry, ...checked } = checkAll(options, rules, hint);
-  return { ...checked, taskDefaults: { timeout, retry }, cloneWarning: createCloneWarning() };
+  const { timeout, retry, maxCrashes, ...checked } = checkAll(options, rules, hint);
+  return { ...checked, taskDefaults: { timeout, retry, maxCrashes }, cloneWarning: createCloneWarning() };
 }
 
 /**

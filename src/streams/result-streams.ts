@@ -92,10 +92,11 @@ class PausableSubscriber implements Consumer<unknown> {
 }
 
 function withDefaults(options: StreamOptions, defaults: TaskDefaults | undefined): StreamOptions {
-  const { timeout = defaults?.timeout, retry = defaults?.retry } = options;
+  const { timeout = defaults?.timeout, retry = defaults?.retry, maxCrashes = defaults?.maxCrashes } = options;
   return {
     ...options,
     retry,
+    maxCrashes,
     timeout: typeof timeout === 'function' ? (task) => timeout(task) ?? defaults?.timeout : timeout,
   };
 }

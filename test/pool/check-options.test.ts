@@ -68,7 +68,7 @@ const SOLVE_DEFAULTS = {
   processResult: undefined,
   transferList: undefined,
   signal: undefined,
-  maxCrashes: 3,
+  maxCrashes: undefined,
   timeout: undefined,
   retry: undefined,
   ordered: false,
