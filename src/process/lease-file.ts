@@ -172,7 +172,7 @@ const IN_MEMORY = '/dev/shm';
 export function openUnnamedFile(content: Uint8Array): number {
   let lastError: unknown;
   for (const folder of [IN_MEMORY, tmpdir()]) {
-    const path = join(folder, `rearguard-${crypto.randomUUID()}`);
+    const path = join(folder, `rearguard-${process.getBuiltinModule('node:crypto').randomUUID()}`);
     try {
       const fd = openSync(path, 'wx+', 0o600);
       rmSync(path, { force: true });
