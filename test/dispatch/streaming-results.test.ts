@@ -115,7 +115,7 @@ describe('streaming results', () => {
     });
 
     it.each(['signal', 'terminate', 'timeout'])('is closed by %s', async (by) => {
-      pool = open();
+      pool = open(by === 'terminate' ? { gracePeriod: 5_000 } : {});
       const log = newLog();
       const controller = new AbortController();
       const options: SolveOptions<Way, unknown> = by === 'timeout' ? { timeout: 100 } : { signal: controller.signal };

@@ -171,7 +171,7 @@ describeContract((createHarness) => {
     const harness = createHarness();
     const scheduler = endlessJobs({ gate: 1 });
     const [abort, reason, errors] = [new AbortController(), new Error('enough'), [] as unknown[]];
-    const pool$ = harness.poolOf(scheduler, { signal: abort.signal });
+    const pool$ = harness.poolOf(scheduler, { signal: abort.signal, gracePeriod: 5_000 });
     const subscription = pool$.subscribe({ error: (error) => errors.push(error) });
     await harness.seen('start');
     if (how === 'unsubscribe') subscription.unsubscribe();

@@ -3,7 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { noop } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { fakeTimeForEach } from '../support/fake-time.js';
-import { fixture } from '../support/programs.js';
+import { fixture } from '../support/pools.js';
 
 describe('solvers that ignore their signal', () => {
   fakeTimeForEach();

@@ -38,7 +38,9 @@ workerPool({ scheduler: of(1), worker: made });
 workerPool({ scheduler: [{ a: 1 }], worker });
 // @ts-expect-error: another solver than that of the file
 const _other: WorkerOf<Sum> = inlineWorker((n: number) => `${n}`);
-const _path: WorkerOf<Sum> = './worker.js';
+const path: WorkerOf<Sum> = '/app/worker.js';
+expectTypeOf(createPool(path)).toEqualTypeOf<Pool<Terms, string>>();
+expectTypeOf(createPool('/app/worker.js')).toEqualTypeOf<Pool<unknown, unknown>>();
 // A test double can replace the file.
 const double: WorkerOf<Sum> = inlineWorker(({ a, b }: Terms) => `${a + b}`);
 expectTypeOf(createPool(double)).toEqualTypeOf<Pool<Terms, string>>();

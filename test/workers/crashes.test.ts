@@ -269,7 +269,7 @@ it.each([
   [undefined, 1],
   [3, 3],
 ])('a call or stream with maxCrashes: %s, in a pool with 1, has %i attempts', async (maxCrashes, attempts) => {
-  const pool = createPool(anyWorker, { size: 1, isolation, maxCrashes: 1 });
+  const pool = createPool(anyWorker, { size: 1, isolation: isolation(), maxCrashes: 1 });
   const task = { do: 'exit', code: 3 };
   const error = { name: 'WorkerLostError', attempts };
   await expect(pool.run(task, { maxCrashes })).rejects.toMatchObject(error);

@@ -139,7 +139,7 @@ describe('an exit on request', () => {
     await expectEnd(pool);
   });
 
-  it('asks a worker to exit if it ignores a cancellation for stopTimeout', async () => {
+  it('asks a worker to exit if it ignores a cancellation by terminate()', async () => {
     const onExit = gate();
     const held = gate();
     const pool = open({ size: 1, stopTimeout: 30, workerData: { onExit: onExit.cells } });
