@@ -39,7 +39,7 @@ it.each([
   ...filesIn('docs/assets/snippets/recipes', '.ts', '.js', '.sh', '.ndjson', '.yaml').filter(
     (file) => !AROUND.test(file),
   ),
-  ...filesIn('docs/assets/snippets/migration', '.js', '.sh'),
+  ...filesIn('docs/assets/snippets/migration', '.js', '.cjs', '.sh'),
   ...filesIn('docs/assets/snippets/readme', '.ts', '.js'),
 ])('%s is shown somewhere', (file) => {
   expect(shown).toContain(file);

@@ -1,0 +1,4 @@
+import workerpool from 'workerpool';
+import { echo, hold } from './calls.worker.mjs';
+
+workerpool.worker({ echo, hold });
