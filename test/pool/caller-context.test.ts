@@ -201,7 +201,7 @@ describe('the async context', () => {
                 seen.push(context.getStore());
               }
             })(),
-            { ...FAIL_IF_INTERRUPTED, deadLetters: { next: () => context.exit(() => void pool.close()) } },
+            { ...FAIL_IF_INTERRUPTED, deadLetters: { next: () => context.run('other', () => void pool.close()) } },
           ),
         ),
       );

@@ -216,7 +216,7 @@ describe('a corrupt worker', () => {
     const tasks = Array.from({ length: 100 }, (_, at) => (at === 20 ? 'bad' : at));
     const outcomes = await all(outcomesOn(pool, tasks));
     await pool.close();
-    expect(outcomes).toMatchObject(
+    expect(outcomes.sort((a, b) => a.index - b.index)).toMatchObject(
       tasks.map((task, at) => ({
         task,
         status: at === 20 ? 'failed' : 'done',
