@@ -1,3 +1,4 @@
+import { Worker } from 'node:worker_threads';
 import { createPool, type PoolOptions, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { noop } from 'rxjs';
@@ -38,4 +39,18 @@ describe.each(['thread', 'process'] as const)('terminate() of a %s', (isolation)
     await expect(call).rejects.toBe('enough');
     await pool.terminate();
   });
+});
+
+it('stops a batch of solvers that check context.aborted, even if messages are slow', async () => {
+  const worker = () => {
+    const thread = new Worker(fixture('pool/until-aborted.worker.mjs'));
+    const post = thread.postMessage.bind(thread);
+    thread.postMessage = (...args) => void setTimeout(() => post(...args), 20);
+    return thread;
+  };
+  // The short tasks make the batches grow.
+  const scheduler = Array.from({ length: 1_000 }, (_, index) => index >= 500);
+  const onProgress = (): void => void pool$.terminate('enough');
+  const pool$ = workerPool({ scheduler, worker, size: 1, gracePeriod: 3_600_000, stopTimeout: 3_600_000, onProgress });
+  await expect(pool$.forEach(noop)).rejects.toBe('enough');
 });
