@@ -188,6 +188,8 @@ describe('the async context', () => {
     });
 
     it('in a scheduler cleanup that another caller triggers', async () => {
+      // In Node 20, `run` inside a callback of the stream would change the stream's own context until it returns.
+      const asOther = context.run('other', () => AsyncLocalStorage.snapshot());
       const seen: unknown[] = [];
       const pool = await used();
       const ended = context.run('mine', () =>
@@ -201,7 +203,7 @@ describe('the async context', () => {
                 seen.push(context.getStore());
               }
             })(),
-            { ...FAIL_IF_INTERRUPTED, deadLetters: { next: () => context.run('other', () => void pool.close()) } },
+            { ...FAIL_IF_INTERRUPTED, deadLetters: { next: () => asOther(() => void pool.close()) } },
           ),
         ),
       );
