@@ -70,13 +70,15 @@ test('input is read as capacity becomes available', async () => {
   function* list() {
     while (read < 1_000) yield { do: 'thread', n: read++ };
   }
-  let atFirst: number | undefined;
+  let received = 0;
+  let mostAhead = 0;
   await pullFrom(list())
     .pipe(solveWith(rearguard({ queueCapacity: 4 })))
     .forEach(() => {
-      atFirst ??= read;
+      mostAhead = Math.max(mostAhead, read - received++);
     });
-  expect(atFirst).toBeLessThanOrEqual(5);
+  // The limit of `queueCapacity + slots` applies to unsettled tasks, and again to results that wait for a time slice.
+  expect(mostAhead).toBeLessThanOrEqual(2 * (4 + 1));
 });
 
 test('after its timeout, a solver stops', async () => {
