@@ -1,8 +1,8 @@
 import { Worker } from 'node:worker_threads';
-import { createPool, type PoolOptions, workerPool } from 'rearguard';
+import { createPool, type PoolOptions, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { noop } from 'rxjs';
-import { describe, expect, it, vi } from 'vitest';
+import { noop, Subject, takeUntil } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fakeTimeForEach } from '../support/fake-time.js';
 import { fixture } from '../support/pools.js';
 
@@ -41,7 +41,7 @@ describe.each(['thread', 'process'] as const)('terminate() of a %s', (isolation)
   });
 });
 
-it('stops a batch of solvers that check context.aborted, even if messages are slow', async () => {
+describe('a batch of solvers that check context.aborted, if messages are slow,', () => {
   const worker = () => {
     const thread = new Worker(fixture('pool/until-aborted.worker.mjs'));
     const post = thread.postMessage.bind(thread);
@@ -50,7 +50,21 @@ it('stops a batch of solvers that check context.aborted, even if messages are sl
   };
   // The short tasks make the batches grow.
   const scheduler = Array.from({ length: 1_000 }, (_, index) => index >= 500);
-  const onProgress = (): void => void pool$.terminate('enough');
-  const pool$ = workerPool({ scheduler, worker, size: 1, gracePeriod: 3_600_000, stopTimeout: 3_600_000, onProgress });
-  await expect(pool$.forEach(noop)).rejects.toBe('enough');
+  const options = { size: 1, gracePeriod: 3_600_000, stopTimeout: 3_600_000 };
+
+  it('stops when the pool is terminated', async () => {
+    const onProgress = (): void => void pool$.terminate('enough');
+    const pool$ = workerPool({ ...options, scheduler, worker, onProgress });
+    await expect(pool$.forEach(noop)).rejects.toBe('enough');
+  });
+
+  it('stops when its stream is cancelled, so that the worker can go on', async () => {
+    const pool = createPool(worker, options);
+    onTestFinished(() => pool.close());
+    const started$ = new Subject<void>();
+    await pullFrom(scheduler)
+      .pipe(solveWith(pool, { onProgress: () => started$.next() }), takeUntil(started$))
+      .forEach(noop);
+    await expect(pool.run(false)).resolves.toBeUndefined();
+  });
 });
