@@ -128,8 +128,8 @@ class CloneLossSearch {
       if (this.visited.has(value)) return undefined;
       this.visited.add(value);
     }
-    if (Array.isArray(value)) return this.list(value, depth);
-    if (ArrayBuffer.isView(value)) return undefined;
+    if (Array.isArray(value)) return this.checkClass(value) ?? this.list(value, depth);
+    if (ArrayBuffer.isView(value)) return this.checkClass(value);
     if (!isPlain(value)) return this.special(value, kindOf(value), depth);
     const keys = Object.keys(value);
     return keys.length > 0 ? this.fields(value, keys, depth) : checkSymbolKeys(value);
@@ -161,16 +161,26 @@ class CloneLossSearch {
 
   private special(value: object, tag: string, depth: number): CloneFault | undefined {
     if (tag === 'String') return undefined;
-    if (tag === 'Error') return this.error(value as Error, depth);
+    if (tag === 'Error') return this.error(value as Error, depth) ?? this.checkClass(value);
     const keys = Object.keys(value);
     if (!CLONEABLE.includes(tag)) {
       if (keys.length === 0) return checkOpaque(value, tag);
-      return (!this.ignoresClasses && checkClass(value, tag)) || this.fields(value, keys, depth);
+      // Platform objects keep their class, and so do Node's histograms, which have `constructor` as a field.
+      const keepsClass = (tag !== 'Object' && tag in globalThis) || Object.hasOwn(value, 'constructor');
+      return (!keepsClass && this.checkClass(value)) || this.fields(value, keys, depth);
     }
     if (keys.length > 0)
       return faultOf(`is ${describeClass(value)} that arrives without its property ${quoteNames(keys)}`);
+    const fault = this.checkClass(value);
+    if (fault) return fault;
     if (tag === 'Map') return this.entries(Map.prototype.entries.call(value), depth, keyStep);
     return tag === 'Set' ? this.entries(Set.prototype.entries.call(value), depth, entryStep) : undefined;
+  }
+
+  private checkClass(value: object): CloneFault | undefined {
+    const lost = this.ignoresClasses ? undefined : lostMembers(value)?.filter((key) => !Object.hasOwn(value, key));
+    if (!lost?.length) return undefined;
+    return faultOf(`is ${describeClass(value)} that arrives without its ${quoteNames(lost)}`);
   }
 
   private entries(entries: Iterable<unknown[]>, depth: number, step: typeof keyStep): CloneFault | undefined {
@@ -208,23 +218,24 @@ const isColumn = (list: readonly unknown[]): boolean =>
 
 const lostByPrototype = /* @__PURE__ */ new WeakMap<object, PropertyKey[] | undefined>();
 
-/** Returns the keys of the getters and the iterator that an object has from its classes, if there are any. */
+/** Returns the keys of the getters and the iterator that an object has from classes that are not built in, if any. */
 export function lostMembers(value: object): PropertyKey[] | undefined {
-  if (isPlain(value)) return undefined;
   const proto: object = Object.getPrototypeOf(value);
+  if (proto === Array.prototype || isPlain(value)) return undefined;
   if (!lostByPrototype.has(proto)) {
-    const getters = Object.getOwnPropertyNames(proto).filter((key) => Object.getOwnPropertyDescriptor(proto, key)?.get);
-    const keys = [...getters, ...(lostMembers(proto) ?? []), ...(Symbol.iterator in proto ? [Symbol.iterator] : [])];
+    const isLost = (key: PropertyKey): unknown =>
+      typeof key === 'string' ? Object.getOwnPropertyDescriptor(proto, key)?.get : key === Symbol.iterator;
+    const keys = isBuiltIn(proto) ? [] : [...Reflect.ownKeys(proto).filter(isLost), ...(lostMembers(proto) ?? [])];
     lostByPrototype.set(proto, keys.length > 0 ? [...new Set(keys)] : undefined);
   }
   return lostByPrototype.get(proto);
 }
 
-function checkClass(value: object, tag: string): CloneFault | undefined {
-  // Platform objects keep their class, and so do Node's histograms, which have `constructor` as a field.
-  if ((tag !== 'Object' && tag in globalThis) || Object.hasOwn(value, 'constructor')) return undefined;
-  const lost = lostMembers(value)?.filter((key) => !Object.hasOwn(value, key));
-  return lost?.length ? faultOf(`is ${describeClass(value)} that arrives without its ${quoteNames(lost)}`) : undefined;
+/** Whether this is the prototype of `Buffer` or of a global native class, in any realm. */
+function isBuiltIn(proto: object): boolean {
+  const Class = ownValue(proto, 'constructor');
+  if (typeof Class !== 'function') return false;
+  return Object.hasOwn(Class, 'isBuffer') || (Class.name in globalThis && String(Class).includes('[native code]'));
 }
 
 function checkSymbolKeys(value: object): CloneFault | undefined {

@@ -20,8 +20,8 @@ export function plainBytes(value: unknown, limit: number = MAX_PLAIN_BYTES): num
   if (typeof value !== 'object' || value === null) return bytes;
   if (isProxy?.(value)) return undefined;
   const isArray = Array.isArray(value);
-  if (isArray ? value.length * WORD > limit : Object.getPrototypeOf(value) !== Object.prototype || !isUntagged(value))
-    return undefined;
+  if (Object.getPrototypeOf(value) !== (isArray ? Array : Object).prototype) return undefined;
+  if (isArray ? value.length * WORD > limit : !isUntagged(value)) return undefined;
   const keys = Object.keys(value);
   // An object without keys may have symbols instead, which is worth a warning.
   if (keys.length === 0 && !isArray) return undefined;

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { CloneWarning, findCloneLoss } from '../../src/protocol/clone-checks.js';
 import { estimateBytes } from '../../src/protocol/estimate-bytes.js';
 import { snapshot } from '../../src/protocol/pack-values.js';
+import { plainBytes } from '../../src/protocol/plain-values.js';
 
 describe('what a clone loses', () => {
   class Hidden {
@@ -91,6 +92,32 @@ describe('what a clone loses', () => {
       ['Flags that arrives without its "Symbol(Symbol.iterator)"', new Flags()],
     ])('is reported as a %s', (text, value) => {
       expect(failing([{ type: 4 }, value])?.message).toBe(`task[1] is a ${text}`);
+    });
+  });
+
+  describe.each<[string, new () => object]>([
+    ['Array', Array],
+    ['Array of another realm', vm.runInNewContext('Array')],
+    ['Float32Array', Float32Array],
+    ['Map', Map],
+    ['Set', Set],
+    ['Date', Date],
+    ['Error', Error],
+  ])('a subclass of %s', (_, Base) => {
+    class WithMethod extends Base {
+      scale(): void {}
+    }
+    class Vector extends WithMethod {
+      get x(): number {
+        return 1;
+      }
+    }
+
+    it('is reported only if it adds a getter', () => {
+      expect(failing({ at: new Vector() })?.message).toBe('task.at is a Vector that arrives without its "x"');
+      expect(findCloneLoss([new Base(), new WithMethod(), Buffer.of(1)])).toBeUndefined();
+      // A plain value is posted without a check.
+      expect(plainBytes({ at: new Vector() })).toBeUndefined();
     });
   });
 
