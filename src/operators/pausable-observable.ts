@@ -10,7 +10,13 @@ import {
   type TeardownLogic,
 } from 'rxjs';
 import { SERVER } from '#server';
-import { originOf, recordBranch, type StageOrigin, setOrigin } from '../backpressure/subscriber-chain.js';
+import {
+  originOf,
+  recordBranch,
+  recordDetached,
+  type StageOrigin,
+  setOrigin,
+} from '../backpressure/subscriber-chain.js';
 import { dropHeld, Held, type HoldingIterator } from '../backpressure/tickets.js';
 import type { ConsumerFailure, Supplier, Ticket } from '../backpressure/types.js';
 import type { TimeSlicer } from '../platform/time-slicer.js';
@@ -95,6 +101,7 @@ export class PausableObservable<T> extends Observable<T> implements AsyncIterabl
       call(subscriber, source$) {
         const teardown = operator.call(subscriber, source$);
         recordBranch(origin, subscriber);
+        recordDetached(origin, subscriber);
         return teardown;
       },
     };
