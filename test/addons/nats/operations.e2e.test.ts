@@ -47,10 +47,17 @@ describe('on the three servers of the guide', () => {
   const command = (...args: string[]) =>
     node('dist/node/cli/rearguard.js', 'queue', ...args, '--nats', site.servers.join(), '--user', 'admin');
   const consumerOf = (name: string) => jsm.consumers.info(`RG_${name}_TASKS`, 'workers');
+  /** A server that does not know the leader of a new consumer yet lists all members as followers. */
+  const followersOf = (name: string) =>
+    waitFor(async () => {
+      const { cluster } = await consumerOf(name);
+      expect(cluster?.leader).toBeTruthy();
+      return cluster?.replicas ?? [];
+    });
   const replicasOf = async (name: string) => [
     (await jsm.streams.info(`RG_${name}_TASKS`)).config.num_replicas,
     (await jsm.streams.info(`RG_${name}_DEAD`)).config.num_replicas,
-    1 + ((await consumerOf(name)).cluster?.replicas?.length ?? 0),
+    1 + (await followersOf(name)).length,
   ];
 
   it.for(['add', 'counts', 'deadLetters', 'create'] as const)('%s creates a whole queue', async (name) => {
