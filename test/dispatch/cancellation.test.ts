@@ -9,6 +9,7 @@ import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, expectEnd, latest, open, type TestTask, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
+import { waitUntil } from '../support/wait-for.js';
 
 describe('cancellation', () => {
   expectNothingLeftBehind();
@@ -66,7 +67,7 @@ describe('cancellation', () => {
           error: resolve,
         });
       });
-      await until(pool.status$, ({ done }) => done === 3);
+      await waitUntil(() => states.length === 3);
       await held.arrived(1);
       controller.abort('enough');
       expect(await ended).toBe('enough');

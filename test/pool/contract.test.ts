@@ -43,7 +43,7 @@ describeContract((createHarness) => {
 
   it('aborts the solver of a cancelled call, and never starts one that waited', async () => {
     const harness = createHarness();
-    const pool = harness.open();
+    const pool = harness.open({ gracePeriod: 5_000 });
     const abort = new AbortController();
     const calls = jobs(2, { gate: 1 }).map((job) => pool.run(job, { signal: abort.signal }).catch((reason) => reason));
     await harness.seen('start');

@@ -46,18 +46,17 @@ describe('on the three servers of the guide', () => {
     start('node', args, ROOT, { NATS_URL: site.servers.join(), NATS_PASSWORD: site.as('admin').pass }).ended;
   const command = (...args: string[]) =>
     node('dist/node/cli/rearguard.js', 'queue', ...args, '--nats', site.servers.join(), '--user', 'admin');
-  const consumerOf = (name: string) => jsm.consumers.info(`RG_${name}_TASKS`, 'workers');
-  /** A server that does not know the leader of a new consumer yet lists all members as followers. */
-  const followersOf = (name: string) =>
+  /** Servers that do not know a new consumer or its leader yet answer too: with an error, or with one replica more. */
+  const consumerOf = (name: string) =>
     waitFor(async () => {
-      const { cluster } = await consumerOf(name);
-      expect(cluster?.leader).toBeTruthy();
-      return cluster?.replicas ?? [];
+      const info = await jsm.consumers.info(`RG_${name}_TASKS`, 'workers');
+      expect(info.cluster?.leader).toBeTruthy();
+      return info;
     });
   const replicasOf = async (name: string) => [
+    1 + ((await consumerOf(name)).cluster?.replicas?.length ?? 0),
     (await jsm.streams.info(`RG_${name}_TASKS`)).config.num_replicas,
     (await jsm.streams.info(`RG_${name}_DEAD`)).config.num_replicas,
-    1 + (await followersOf(name)).length,
   ];
 
   it.for(['add', 'counts', 'deadLetters', 'create'] as const)('%s creates a whole queue', async (name) => {
