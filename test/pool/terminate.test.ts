@@ -1,9 +1,10 @@
 import { Worker } from 'node:worker_threads';
-import { createPool, type PoolOptions, pullFrom, solveWith, workerPool } from 'rearguard';
+import { createPool, type Pool, type PoolOptions, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { noop, Subject, takeUntil } from 'rxjs';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { firstValueFrom, noop, Subject, takeUntil } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
 import { fakeTimeForEach } from '../support/fake-time.js';
+import { gate, valuesOf } from '../support/gate.js';
 import { fixture } from '../support/pools.js';
 
 describe('solvers that ignore their signal', () => {
@@ -41,16 +42,26 @@ describe.each(['thread', 'process'] as const)('terminate() of a %s', (isolation)
   });
 });
 
-describe('a batch of solvers that check context.aborted, if messages are slow,', () => {
+describe('a worker with slow messages, whose solver checks context.aborted,', () => {
+  const sent$ = new Subject<void>();
   const worker = () => {
     const thread = new Worker(fixture('pool/until-aborted.worker.mjs'));
     const post = thread.postMessage.bind(thread);
-    thread.postMessage = (...args) => void setTimeout(() => post(...args), 20);
+    thread.postMessage = (...args) => {
+      setTimeout(() => post(...args), 20);
+      sent$.next();
+    };
     return thread;
   };
   // The short tasks make the batches grow.
   const scheduler = Array.from({ length: 1_000 }, (_, index) => index >= 500);
   const options = { size: 1, gracePeriod: 3_600_000, stopTimeout: 3_600_000 };
+
+  const cancelOnceSent = (pool: Pool<unknown, unknown>, task: unknown, transferList?: ArrayBuffer[]) =>
+    pool
+      .run$(task, { transferList })
+      .pipe(takeUntil(firstValueFrom(sent$)))
+      .forEach(noop);
 
   it('stops when the pool is terminated', async () => {
     const onProgress = (): void => void pool$.terminate('enough');
@@ -58,13 +69,30 @@ describe('a batch of solvers that check context.aborted, if messages are slow,',
     await expect(pool$.forEach(noop)).rejects.toBe('enough');
   });
 
-  it('stops when its stream is cancelled, so that the worker can go on', async () => {
-    const pool = createPool(worker, options);
-    onTestFinished(() => pool.close());
-    const started$ = new Subject<void>();
+  it('starts no other task when its stream is cancelled', async () => {
+    const started = gate();
+    await using pool = createPool(worker, { ...options, workerData: started.cells });
     await pullFrom(scheduler)
-      .pipe(solveWith(pool, { onProgress: () => started$.next() }), takeUntil(started$))
+      .pipe(solveWith(pool), takeUntil(started.arrived(1)))
       .forEach(noop);
+    await pool.run(false);
+    expect(valuesOf(started.cells, 2)).toEqual([0, 1]);
+  });
+
+  it('does not start a call that is cancelled on its way to the worker', async () => {
+    const started = gate();
+    await using pool = createPool(worker, { ...options, workerData: started.cells });
+    await pool.run(false);
+    await cancelOnceSent(pool, true);
+    await pool.run(false);
+    expect(valuesOf(started.cells, 2)).toEqual([0, 0]);
+  });
+
+  it('stops such a call if it cannot be taken back, because it was transferred', async () => {
+    await using pool = createPool(worker, options);
+    await pool.run(false);
+    const buffer = new ArrayBuffer(8);
+    await cancelOnceSent(pool, buffer, [buffer]);
     await expect(pool.run(false)).resolves.toBeUndefined();
   });
 });
