@@ -6,15 +6,19 @@ import {
   bufferCount,
   bufferTime,
   connect,
+  defer,
   groupBy,
   map,
   merge,
   mergeMap,
+  mergeWith,
   type OperatorFunction,
   pipe,
   Subject,
   share,
+  take,
   takeUntil,
+  tap,
   timer,
   toArray,
 } from 'rxjs';
@@ -39,6 +43,9 @@ const inGroups = (each: Consumer, flatten = mergeMap(each)): Consumer =>
   );
 const inCalls = (each: Consumer): Consumer => inGroups(each, mapAsync(each, { concurrency: 2 }));
 
+/** Returns a plain Observable, as `merge` does too. */
+const deferred: OperatorFunction<number, number> = (source$) => defer(() => source$);
+
 async function codesOf(consumer: Consumer, replay?: 'results'): Promise<unknown[]> {
   warnOnce.mockClear();
   const journal = fileJournal(join(folder(), 'job.journal'), { id: String, replay });
@@ -57,6 +64,8 @@ it.each<[string, Consumer]>([
   ['after connect', pipe(connect(bufferCount(5)), save)],
   ['by time after connect', pipe(connect(map(String)), bufferTime(1_000), save)],
   ['inside connect after share', pipe(share(), connect(inBatches))],
+  ['by time after defer and share', pipe(deferred, share(), bufferTime(1_000), save)],
+  ['inside connect after defer', pipe(deferred, connect(inBatches))],
   ['inside groups', inGroups(inBatches)],
   ['after groups', pipe(inGroups(bufferCount(5)), save)],
   ['after whole groups', pipe(inGroups(toArray()), save)],
@@ -72,6 +81,7 @@ it.each<[string, Consumer]>([
   ['before share', pipe(inBatches, share(), bufferCount(2))],
   ['directly after share', pipe(share(), save)],
   ['directly in connect', connect((shared$) => merge(shared$.pipe(map(String)), save(shared$)))],
+  ['directly after defer and share', pipe(deferred, share(), save)],
   ['before connect', pipe(inBatches, connect(bufferCount(2)))],
   ['until a Subject emits', pipe(takeUntil(new Subject()), inBatches)],
   ['directly in groups', inGroups(save)],
@@ -79,4 +89,15 @@ it.each<[string, Consumer]>([
   ['by calls that a Subject can stop', mapAsync(() => timer(0).pipe(takeUntil(new Subject())))],
 ])('does not warn of results that are saved %s', async (_, consumer) => {
   expect(await codesOf(consumer)).toEqual([]);
+});
+
+it('gives a feedback loop only its own warning', async () => {
+  const again$ = new Subject<number>();
+  const loop: Consumer = pipe(
+    mergeWith(again$),
+    mapAsync(async (n) => n),
+    tap((n) => n < 40 && again$.next(n + 40)),
+    take(80),
+  );
+  expect(new Set(await codesOf(loop))).toEqual(new Set(['REARGUARD_UNTRACKED_FEEDBACK']));
 });
