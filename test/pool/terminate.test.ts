@@ -91,7 +91,8 @@ describe('a worker with slow messages, whose solver checks context.aborted,', ()
   it('stops such a call if it cannot be taken back, because it was transferred', async () => {
     await using pool = createPool(worker, options);
     await pool.run(false);
-    const buffer = new ArrayBuffer(8);
+    // A small buffer would be copied.
+    const buffer = new ArrayBuffer(2 ** 20);
     await cancelOnceSent(pool, buffer, [buffer]);
     await expect(pool.run(false)).resolves.toBeUndefined();
   });
