@@ -134,7 +134,7 @@ export class Watchdog {
     // Without shared memory, it has started at the latest when the task before it ended.
     const startedAt =
       !running && state.concurrency === 1 ? worker.activeAt : state.now - this.runTime(leasedAt, started);
-    // A transferred task cannot be revoked. If it has started since, it may block before it reads the first abort.
+    // Only running tasks are marked in shared memory, and one that started later may block before the frame arrives.
     if (started && startedAt > at) worker.port.send({ type: 'abort', leases: [lease], reason: abandoned.reason });
     const since = Math.max(at, mayBeRunning ? startedAt : worker.lastFrameAt);
 

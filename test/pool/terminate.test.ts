@@ -1,11 +1,12 @@
 import { Worker } from 'node:worker_threads';
-import { createPool, type Pool, type PoolOptions, pullFrom, solveWith, workerPool } from 'rearguard';
+import { createPool, type PoolOptions, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { firstValueFrom, noop, Subject, takeUntil } from 'rxjs';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fakeTimeForEach } from '../support/fake-time.js';
 import { gate, valuesOf } from '../support/gate.js';
 import { fixture } from '../support/pools.js';
+import { waitUntil } from '../support/wait-for.js';
 
 describe('solvers that ignore their signal', () => {
   fakeTimeForEach();
@@ -57,12 +58,6 @@ describe('a worker with slow messages, whose solver checks context.aborted,', ()
   const scheduler = Array.from({ length: 1_000 }, (_, index) => index >= 500);
   const options = { size: 1, gracePeriod: 3_600_000, stopTimeout: 3_600_000 };
 
-  const cancelOnceSent = (pool: Pool<unknown, unknown>, task: unknown, transferList?: ArrayBuffer[]) =>
-    pool
-      .run$(task, { transferList })
-      .pipe(takeUntil(firstValueFrom(sent$)))
-      .forEach(noop);
-
   it('stops when the pool is terminated', async () => {
     const onProgress = (): void => void pool$.terminate('enough');
     const pool$ = workerPool({ ...options, scheduler, worker, onProgress });
@@ -79,21 +74,27 @@ describe('a worker with slow messages, whose solver checks context.aborted,', ()
     expect(valuesOf(started.cells, 2)).toEqual([0, 1]);
   });
 
-  it('does not start a call that is cancelled on its way to the worker', async () => {
-    const started = gate();
-    await using pool = createPool(worker, { ...options, workerData: started.cells });
-    await pool.run(false);
-    await cancelOnceSent(pool, true);
-    await pool.run(false);
-    expect(valuesOf(started.cells, 2)).toEqual([0, 0]);
-  });
-
-  it('stops such a call if it cannot be taken back, because it was transferred', async () => {
+  it('stops a call that was cancelled on its way to the worker', async () => {
     await using pool = createPool(worker, options);
     await pool.run(false);
-    // A small buffer would be copied.
-    const buffer = new ArrayBuffer(2 ** 20);
-    await cancelOnceSent(pool, buffer, [buffer]);
+    await pool
+      .run$(true)
+      .pipe(takeUntil(firstValueFrom(sent$)))
+      .forEach(noop);
     await expect(pool.run(false)).resolves.toBeUndefined();
   });
+});
+
+it('replaces a worker that froze between tasks, once a call to it is cancelled', async () => {
+  const frozen = gate();
+  const pool = createPool(fixture('pool/freezes-later.worker.mjs'), { size: 1, stopTimeout: 1_000 });
+  onTestFinished(() => pool.terminate());
+  await pool.run(frozen.cells);
+  await frozen.arrived(1);
+  await pool
+    .run$(null)
+    .pipe(takeUntil(waitUntil(() => pool.status.inFlight === 1)))
+    .forEach(noop);
+  await pool.run(null);
+  expect(pool.status.lostWorkers).toBe(1);
 });
