@@ -22,11 +22,12 @@ export interface Execution {
 export function recordingSolver(executions: Execution[]) {
   return (job: Job, context: TaskContext<Job>): string | Promise<string> | AsyncGenerator<string> => {
     const { workerId: worker, attempt, signal } = context;
-    const isFirst = !executions.some((other) => other.job.id === job.id);
+    const [first, second] = executions.filter((other) => other.job.id === job.id);
+    const isFirst = !first;
     const alongside = executions.filter(({ endedAt }) => endedAt === undefined);
     const execution: Execution = { job, worker, attempt, startedAt: Date.now(), alongside, yieldedAt: [] };
-    // The attempt that asks for a delay is not one of the failures.
-    const delays = executions.filter((other) => other.job.id === job.id && other.isDelayed).length;
+    // The attempt that asks for a delay is not one of the failures. If a crash loses its answer, its number is reused.
+    const delays = first?.isDelayed && (second ?? execution).attempt > first.attempt ? 1 : 0;
     const fails = attempt - delays <= (job.failures ?? 0);
     const aborted = new Promise((resolve) => signal.addEventListener('abort', resolve)).then(() => {
       execution.abortedAt = Date.now();
