@@ -6,19 +6,21 @@ import { outsideZone } from '../timers.js';
 
 /**
  * The time for which the pools of a thread may work before its event loop has to turn. Pools that wait for it take one
- * step each in rotation. A slice can outlast a turn, so up to two of them run back to back.
+ * slice each in rotation. A slice can outlast a turn, so up to two of them run back to back.
  */
 export class SharedSlice {
   /** Runs `work` once the event loop has turned. */
   readonly nextTurn: (work: () => void) => void;
-  /** In the order of their next steps. */
-  private readonly waiting = new ArrayQueue<TimeSlicer>();
+  /** The first of these pools takes all steps until it is idle or the slice ends. */
+  private readonly waiting = new Set<TimeSlicer>();
+  private lastServed: TimeSlicer | undefined;
   private readonly now: () => number;
   private readonly sliceMs: number;
   private deadline = -Infinity;
   /** Whether the event loop has turned since the slice began. */
   private hasTurned = true;
   private isStepScheduled = false;
+  private isTurnReserved = false;
 
   constructor(now: () => number, sliceMs: number, nextTurn: SharedSlice['nextTurn']) {
     this.nextTurn = (work) => outsideZone(() => nextTurn(work));
@@ -33,6 +35,7 @@ export class SharedSlice {
     if (!this.hasTurned) return false;
     this.deadline = now + this.sliceMs;
     this.hasTurned = false;
+    if (this.lastServed && this.waiting.delete(this.lastServed)) this.waiting.add(this.lastServed);
     this.nextTurn(() => {
       this.hasTurned = true;
       this.scheduleStep();
@@ -40,16 +43,40 @@ export class SharedSlice {
     return true;
   }
 
+  /**
+   * Returns a function with which one loop wraps its continuation whenever it yields. A loop that yields again in the
+   * slice in which it resumed has more to do than it could, so it gets its next turn to itself.
+   */
+  trackLoop(): (resume: () => void) => () => void {
+    let resumedIn: number | undefined;
+    return (resume) => {
+      const needsTurn = resumedIn === this.deadline;
+      return () => {
+        resumedIn = this.deadline;
+        if (needsTurn) this.reserveTurn();
+        resume();
+      };
+    };
+  }
+
   requestStep(slicer: TimeSlicer): void {
-    this.waiting.push(slicer);
+    this.waiting.add(slicer);
     this.scheduleStep();
   }
 
   /** Handles the waiting messages of all pools. */
   flushMessages(): void {
-    const slicers = this.waiting.takeUpTo(Infinity);
-    for (const slicer of slicers) this.waiting.push(slicer);
-    for (const slicer of slicers) slicer.flushMessages();
+    for (const slicer of [...this.waiting]) slicer.flushMessages();
+  }
+
+  /** Takes no step until the event loop has turned. A step would overtake the work that continues in microtasks. */
+  private reserveTurn(): void {
+    if (this.isTurnReserved) return;
+    this.isTurnReserved = true;
+    this.nextTurn(() => {
+      this.isTurnReserved = false;
+      this.scheduleStep();
+    });
   }
 
   /** Each step is a microtask, so the handlers of the promises that it settles count against the slice. */
@@ -61,10 +88,15 @@ export class SharedSlice {
 
   private readonly step = (): void => {
     this.isStepScheduled = false;
-    if (this.waiting.size === 0 || !this.enter()) return;
+    if (this.waiting.size === 0 || this.isTurnReserved || !this.enter()) return;
     // The next step then runs before the microtasks of this one, so Angular detects changes only once per slice.
     this.scheduleStep();
-    this.waiting.take().step();
+    const slicer = this.waiting.values().next().value as TimeSlicer;
+    this.lastServed = slicer;
+    slicer.step();
+    if (!slicer.isIdle) return;
+    this.waiting.delete(slicer);
+    if (this.waiting.size > 0) this.reserveTurn();
   };
 }
 
@@ -76,7 +108,6 @@ export class TimeSlicer {
   private readonly deliveries = new ArrayQueue<() => void>();
   private readonly messages = new ArrayQueue<() => void>();
   private readonly slice: SharedSlice;
-  private awaitsStep = false;
 
   constructor(slice: SharedSlice) {
     this.slice = slice;
@@ -90,7 +121,7 @@ export class TimeSlicer {
   /** Runs `work` asynchronously, as soon as a slice has time for it. Calls keep their order. */
   schedule(work: () => void): void {
     this.deliveries.push(work);
-    this.requestStep();
+    this.slice.requestStep(this);
   }
 
   /** Resolves after the work that is scheduled now. Undefined if there is none. */
@@ -103,6 +134,7 @@ export class TimeSlicer {
    * is called in a later slice.
    */
   yieldPoint(resume: () => void): () => boolean {
+    const continuation = this.slice.trackLoop();
     let isScheduled = false;
     const resumeOnce = (): void => {
       isScheduled = false;
@@ -110,7 +142,7 @@ export class TimeSlicer {
     };
     return () => {
       if (this.slice.enter()) return false;
-      if (!isScheduled) this.schedule(resumeOnce);
+      if (!isScheduled) this.schedule(continuation(resumeOnce));
       isScheduled = true;
       return true;
     };
@@ -120,7 +152,7 @@ export class TimeSlicer {
   receive(handle: () => void, inContext: (work: () => void) => void): void {
     if (this.isIdle && this.slice.enter()) return handle();
     this.messages.push(() => inContext(handle));
-    this.requestStep();
+    this.slice.requestStep(this);
   }
 
   /** Handles the messages that wait. Their results are still delivered in slices. */
@@ -130,19 +162,8 @@ export class TimeSlicer {
 
   step(): void {
     const { deliveries, messages } = this;
-    try {
-      if (deliveries.size === 0 && messages.size > 0) messages.take()();
-      // A message may have settled a call, which is delivered in the same step for the sake of Angular.
-      if (deliveries.size > 0) deliveries.take()();
-    } finally {
-      this.awaitsStep = false;
-      if (!this.isIdle) this.requestStep();
-    }
-  }
-
-  private requestStep(): void {
-    if (this.awaitsStep) return;
-    this.awaitsStep = true;
-    this.slice.requestStep(this);
+    if (deliveries.size === 0 && messages.size > 0) messages.take()();
+    // A message may have settled a call, which is delivered in the same step for the sake of Angular.
+    if (deliveries.size > 0) deliveries.take()();
   }
 }

@@ -53,5 +53,5 @@ it('does not keep the message of one pool waiting for all the results of another
     turns.shift()?.();
     await new Promise(setImmediate);
   }
-  expect(handledAt).toEqual([5]);
+  expect(handledAt).toEqual([4]);
 });

@@ -2,6 +2,7 @@
 import { countWork, work } from '../fixtures/work-clock.mjs';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { createPool, mapAsync, type Pool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { map, Subject, tap } from 'rxjs';
@@ -89,6 +90,77 @@ describe('several pools', () => {
       );
     const seen = await Promise.all(['a', 'b'].map((name) => storage.run(name, () => all(stores$()))));
     expect(seen.map((names) => [...new Set(names)])).toEqual([['a'], ['b']]);
+  });
+});
+
+describe('beside a busy job, another job gets whole slices', () => {
+  type Job = (pool: RowPool, rows: number[], each: (row: number) => number) => Promise<unknown>;
+  async function* read(rows: number[], each: (row: number) => number) {
+    for (const row of rows) yield each(row);
+  }
+  const JOBS = Object.entries<Job>({
+    'a subscriber': (pool, rows, each) => pullFrom(rows).pipe(solveWith(pool)).forEach(each),
+    calls: (pool, rows, each) => Promise.all(rows.map((row) => pool.run(row).then(each))),
+    'for await': async (pool, rows, each) => {
+      for await (const row of pullFrom(pullFrom(rows).pipe(solveWith(pool)))) each(row);
+    },
+    mapAsync: (pool, rows, each) =>
+      all(
+        pullFrom(rows).pipe(
+          solveWith(pool),
+          mapAsync(async (row) => each(await row)),
+        ),
+      ),
+    processResult: (pool, rows, each) =>
+      all(pullFrom(rows).pipe(solveWith(pool, { processResult: async (row) => each(await row) }))),
+    'a Node stream': (pool, rows, each) => all(pullFrom(Readable.from(read(rows, each))).pipe(solveWith(pool))),
+  });
+  const PAIRS = JOBS.flatMap(([busyName, busy]) => JOBS.map(([name, light]) => ({ busyName, busy, name, light })));
+
+  describe.each(['another pool', 'the same pool'])('on %s', (where) => {
+    let pools: [RowPool, RowPool];
+    beforeAll(() => {
+      const pool = createPool(worker, { size: 1 });
+      pools = [pool, where === 'the same pool' ? pool : createPool(worker, { size: 1 })];
+    });
+    afterAll(() => Promise.all(pools.map((pool) => pool.close())));
+
+    it.each(PAIRS)('$name beside $busyName', async ({ busy, light }) => {
+      // Only the busy job advances the clock, so each distinct time is one turn of the light job.
+      const turns = new Set<number>();
+      let lightJob: Promise<unknown> | undefined;
+      let isDone = false;
+      const note = (row: number): number => turns.add(performance.now()) && row;
+      while (!isDone) {
+        await busy(pools[0], ROWS, (row) => {
+          if (row === 100) lightJob ??= light(pools[1], ROWS, note).finally(() => (isDone = true));
+          return isDone ? row : work(row);
+        });
+      }
+      await lightJob;
+      expect(turns.size).toBeLessThan(ROWS.length / 5);
+    });
+  });
+});
+
+describe('results that wait for a slice are saved before the error of', () => {
+  const broken = new Error('broken');
+  const fail = (): never => {
+    throw broken;
+  };
+  it.each(
+    Object.entries({
+      onOutcome: { onOutcome: ({ status }: { status: string }) => status === 'failed' && fail() },
+      'an async onOutcome': { onOutcome: async ({ status }: { status: string }) => status === 'failed' && fail() },
+      deadLetters: { deadLetters: fail },
+      retry: { retry: { count: 1, delay: fail } },
+    }),
+  )('%s', async (_, options) => {
+    const saved: number[] = [];
+    const processResult = (row: number) => saved.push(work(row));
+    const pool$ = workerPool({ scheduler: [...ROWS, -1], worker, size: 1, processResult, ...options });
+    await expect(all(pool$)).rejects.toThrow('broken');
+    expect(saved).toEqual(ROWS);
   });
 });
 
