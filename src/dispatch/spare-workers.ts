@@ -79,7 +79,7 @@ export class SpareWorkers {
     for (const task of paused.sort((a, b) => turnOf(a) - turnOf(b))) {
       const stream = state.touch(state.streamOf(task));
       // While the consumer has half a buffer to read, a turn would be spent on only a few results.
-      const canWait = 2 * (stream.unconsumed - (stream.order?.blocked ?? 0)) > resultCapacity(state, stream);
+      const canWait = 2 * (stream.buffered - (stream.order?.blocked ?? 0)) > resultCapacity(state, stream);
       if (position === 'before queue' && (canWait || turnOf(task) > this.queueTurn)) continue;
       const count = credit.creditDue(stream, task);
       if (this.mayCompute(state.worker(task.worker) as WorkerLeases)) credit.sendCredit(task, count);
@@ -128,8 +128,8 @@ export class SpareWorkers {
 
   /** Frees a worker for the head of an ordered stream by letting the earliest running task overfill the buffer. */
   private overrunBuffer(credit: Credit, stream: TaskStream): void {
-    if (stream.unconsumed * (stream.resultBytes + BUFFER_ENTRY_BYTES) > MAX_OVERRUN_BYTES) {
-      const message = `${stream.unconsumed} ordered results wait for an earlier task that has no worker, and no spare worker can be started: split the tasks into smaller ones, or remove ordered`;
+    if (stream.buffered * (stream.resultBytes + BUFFER_ENTRY_BYTES) > MAX_OVERRUN_BYTES) {
+      const message = `${stream.buffered} ordered results wait for an earlier task that has no worker, and no spare worker can be started: split the tasks into smaller ones, or remove ordered`;
       return stream.handlers.fatal(new OptionError('ordered', true, message));
     }
     const earliest = [...(stream.streaming as Streaming).tasks].reduce((a, b) => (a.seq < b.seq ? a : b));

@@ -30,6 +30,17 @@ export interface PoolStatus {
   readonly done: number;
   readonly failed: number;
   readonly cancelled: number;
+  /**
+   * Number of results in the result buffers: finished, but not yet taken by a subscriber or a loop. It includes those
+   * that wait for their turn with `ordered`, or for `processResult` or `onOutcome` to return. Results that are emitted
+   * synchronously in a row leave the count together. The results of `run()` calls are not buffered.
+   */
+  readonly buffered: number;
+  /**
+   * Whether a consumer holds up its stream: the results that it could take fill more than half of the result buffer,
+   * or are all that keeps the stream from completing.
+   */
+  readonly waitingForConsumer: boolean;
   /** Number of attempts that failed or lost their worker, and that were or will be followed by another attempt. */
   readonly retried: number;
   /**

@@ -28,6 +28,8 @@ export class OrderedSink implements ResultSink {
   private readonly skipped = new RangeSet();
   private nextSeq = 0;
   private isMuted = false;
+  /** Number of results that `mute` has discarded. Freeing their capacity at once would start more tasks. */
+  private discarded = 0;
 
   /** @param ordersFailures - whether tasks that end without a result also wait for their turn */
   constructor(inner: ResultSink, events: SinkEvents, ordersFailures: boolean) {
@@ -78,14 +80,17 @@ export class OrderedSink implements ResultSink {
   }
 
   finish(done: () => void): void {
+    if (this.discarded > 0) this.events.consumed(this.discarded);
     this.inner.finish(done);
   }
 
   mute(reason: unknown, keepsEarlier?: boolean): void {
     this.isMuted = true;
     const settled = [...this.earlyResults.values(), ...this.earlyEnds.values()].map(({ task }) => task);
+    const parts = [...this.earlyParts.values()].flatMap(({ values }) => values);
     for (const { value } of this.earlyResults.values()) discard(value);
-    for (const { values } of this.earlyParts.values()) discard(values);
+    discard(parts);
+    this.discarded += this.earlyResults.size + parts.length;
     for (const early of [this.earlyResults, this.earlyParts, this.earlyEnds]) early.clear();
     this.inner.mute(reason, keepsEarlier);
     if (this.ordersFailures) this.inner.cancel(settled, reason);

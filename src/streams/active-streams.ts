@@ -9,6 +9,8 @@ import type { Stream } from './stream.js';
 /** The streams of a pool that have not ended. */
 export class ActiveStreams {
   private readonly byId = new Map<StreamId, Stream>();
+  /** Ended streams whose loops have results left. A loop may be dropped without notice, so they are held weakly. */
+  private readonly unread = new Map<StreamId, WeakRef<Stream>>();
   private readonly engine: Engine;
   /** Id 0 belongs to the `run()` calls of the default solver. */
   private nextId: StreamId = 1;
@@ -48,9 +50,10 @@ export class ActiveStreams {
       .reduce(addResumed, this.resumedByEnded.get(solver) ?? NOT_RESUMED);
   }
 
-  /** Number of results that wait because their Observable is paused. */
-  get unconsumed(): number {
-    return this.all.reduce((sum, { output }) => sum + (output.outlet?.waiting?.size ?? 0), 0);
+  /** Number of results that their consumers have not taken. */
+  get buffered(): number {
+    const streams = [...this.all, ...[...this.unread.values()].map((stream) => stream.deref())];
+    return streams.reduce((sum, stream) => sum + (stream?.output.buffered ?? 0), 0);
   }
 
   /** Returns the number of tasks that a stream will still pull after the first `pulled`, if it is known. */
@@ -82,9 +85,14 @@ export class ActiveStreams {
     return stream;
   }
 
+  onEmptied(id: StreamId): void {
+    this.unread.delete(id);
+  }
+
   remove(id: StreamId): void {
     const stream = this.byId.get(id) as Stream;
     this.byId.delete(id);
+    if (stream.output.buffered > 0) this.unread.set(id, new WeakRef(stream));
     this.droppedByEnded += stream.input.dropped;
     if (SERVER && stream.input.resumed)
       for (const solver of new Set([undefined, stream.definition.options.solver]))

@@ -21,7 +21,7 @@ export interface Engine {
   readonly slicer: TimeSlicer | undefined;
   readonly workers: Supervisor;
   readonly dispatcher: Dispatcher;
-  readonly streams: { newId(): StreamId; remove(id: StreamId): void };
+  readonly streams: { newId(): StreamId; remove(id: StreamId): void; onEmptied(id: StreamId): void };
   readonly members: Members;
   readonly shutdown: {
     readonly phase: Phase;

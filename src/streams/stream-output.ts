@@ -2,9 +2,11 @@
 
 import { firstValueFrom } from 'rxjs';
 import type { Outlet } from '../backpressure/outlet.js';
+import type { TaskStream } from '../dispatch/task-stream.js';
 import { asSourceError } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
-import { createSink } from '../results/create-sink.js';
+import { createBuffer, createSink } from '../results/create-sink.js';
+import type { ResultBuffer } from '../results/result-buffer.js';
 import type { InContext, ResultConsumer, ResultSink, SinkEvents, TicketRelay } from '../results/sink.js';
 import { type LeavingLoop, leavingLoop } from '../scheduler/leaving-loop.js';
 import type { StreamId } from '../task.js';
@@ -21,26 +23,28 @@ export class StreamOutput implements SinkEvents {
   error: StreamError | undefined;
   /** Set once the consumer has left. Only a loop still takes an error of the scheduler's cleanup. */
   private left: { readonly loop: LeavingLoop | undefined } | undefined;
+  private buffer!: ResultBuffer;
   private readonly stream: StreamContext;
 
   constructor(stream: StreamContext) {
     const { definition, destination, session, engine } = stream;
     this.stream = stream;
     this.outlet = destination.expects === 'pulled values' ? undefined : destination.consumer.outlet;
-    const make: MakeSink = (target, options, events) =>
-      createSink(
-        target,
-        { ...options, maxWaitingResults: definition.maxWaitingResults },
-        destination.inContext,
-        events,
-        engine.slicer,
-      );
+    const make: MakeSink = (target, options, events) => {
+      this.buffer = createBuffer(target, definition.maxWaitingResults, destination.inContext, events, engine.slicer);
+      return createSink(this.buffer, options, events, engine.slicer);
+    };
     this.sink = session?.sink(make, destination, this) ?? make(destination, definition.options, this);
   }
 
   get isDelivered(): boolean {
     const phase = this.stream.phase$.value;
     return phase === 'releasing' || phase === 'ended';
+  }
+
+  /** Number of results that the consumer has not taken. Once the stream is delivered, only a loop can have any left. */
+  get buffered(): number {
+    return this.isDelivered ? this.buffer.size : (this.stream.tasks?.buffered ?? 0) - this.buffer.unreported;
   }
 
   /** The error, if it has cancelled the tasks. */
@@ -102,11 +106,13 @@ export class StreamOutput implements SinkEvents {
   }
 
   consumed(count: number): void {
-    this.stream.engine.dispatcher.consumed(this.stream.id, count);
+    const { engine, id, tasks } = this.stream;
+    if (this.isDelivered && this.buffered === 0) engine.streams.onEmptied(id);
+    engine.dispatcher.consumed(tasks as TaskStream, count);
   }
 
   waiting(count: number): void {
-    this.stream.engine.dispatcher.outcomesPending(this.stream.id, count);
+    this.stream.engine.dispatcher.outcomesPending(this.stream.tasks as TaskStream, count);
   }
 }
 
@@ -128,6 +134,8 @@ export interface StreamContext {
   readonly engine: Engine;
   readonly session: MiddlewareSession | undefined;
   readonly phase$: StreamPhase;
+  /** The dispatcher's accounts, from the opening on. They go on counting results after the last task has settled. */
+  readonly tasks: TaskStream | undefined;
   cancelTasks(reason: unknown): void;
 }
 

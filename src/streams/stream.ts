@@ -7,6 +7,7 @@ import { loopsDownstreamOf } from '../backpressure/outlet.js';
 import { isInInnerStream } from '../backpressure/subscriber-chain.js';
 import type { Supplier } from '../backpressure/types.js';
 import { FlowControl } from '../dispatch/streaming-results.js';
+import type { TaskStream } from '../dispatch/task-stream.js';
 import type { StreamHandlers } from '../dispatch/types.js';
 import { abortedBy, onAbort } from '../interop.js';
 import type { Ending } from '../operators/pausable-observable.js';
@@ -30,6 +31,7 @@ export class Stream implements StreamContext {
   readonly phase$: StreamPhase = new StreamPhase('opening');
   readonly input: StreamInput;
   readonly output: StreamOutput;
+  tasks: TaskStream | undefined;
 
   constructor(definition: StreamDefinition, destination: Destination, engine: Engine) {
     this.id = engine.streams.newId();
@@ -61,7 +63,8 @@ export class Stream implements StreamContext {
     engine.members.add('scheduler', id, input.state$);
     // What happened during the opening takes effect before the first task is requested.
     engine.dispatcher.transaction(() => {
-      engine.dispatcher.open(dispatchConfig(id, definition, input.source), this.handlers(reuse), FlowControl);
+      const config = dispatchConfig(id, definition, input.source);
+      this.tasks = engine.dispatcher.open(config, this.handlers(reuse), FlowControl);
       phase$.next('reading');
     });
   }
@@ -100,7 +103,7 @@ export class Stream implements StreamContext {
   get awaited(): string | undefined {
     const tasks = this.engine.dispatcher.streams.get(this.id);
     if (this.phase$.value === 'draining' || this.output.isDelivered) return `the scheduler of stream ${this.id}`;
-    if (tasks?.unconsumed !== 0 || tasks.pendingOutcomes !== 0)
+    if (tasks?.buffered !== 0 || tasks.pendingOutcomes !== 0)
       return `the consumer, deadLetters, onOutcome or processResult of stream ${this.id} to take its results`;
     return this.input.isAwaited ? `the steps before stream ${this.id} to finish their values` : undefined;
   }

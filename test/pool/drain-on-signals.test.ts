@@ -1,12 +1,14 @@
 import { inlineWorker } from 'rearguard/testing';
-import { BehaviorSubject, NEVER, take, VirtualTimeScheduler } from 'rxjs';
+import { asyncScheduler, BehaviorSubject, NEVER, type Observable, take, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { OptionError } from '../../src/errors.js';
+import { mapAsync } from '../../src/index.js';
 import type { Signals } from '../../src/platform/types.js';
 import { createPool } from '../../src/pool/create-pool.js';
-import { drainOnSignals } from '../../src/pool/drain-on-signals.js';
+import { drainableOf, drainOnSignals } from '../../src/pool/drain-on-signals.js';
 import { drainOn } from '../../src/pool/signal-handler.js';
 import { workerPool } from '../../src/pool/worker-pool.js';
+import { inVirtualTime, wait } from '../support/fake-time.js';
 
 const NUMBERS: Record<string, number> = { SIGINT: 2, SIGTERM: 15, SIGHUP: 1 };
 
@@ -211,4 +213,40 @@ it('rejects anything but a single pool, and suggests one call per pool', () => {
     expect(() => drainOnSignals(wrong as never)).toThrow(OptionError);
     expect(() => drainOnSignals(wrong as never)).toThrow('call this once for each pool');
   }
+});
+
+describe.each(['mapAsync', 'processResult', 'onOutcome', 'deadLetters'])('the default timeout, with %s', (consumer) => {
+  /** Sends a signal while 100 outcomes wait for the consumer. */
+  const drain = (saveMs: number) =>
+    inVirtualTime(async () => {
+      let saved = 0;
+      const save = () => wait(saveMs).then(() => saved++);
+      const pool$ = workerPool({
+        scheduler: Array(100).fill(0),
+        worker: inlineWorker(async () => consumer === 'deadLetters' && Promise.reject(new Error('no'))),
+        ...(consumer !== 'mapAsync' && { [consumer]: save }),
+      });
+      const signals: Signals = {
+        number: () => 15,
+        listen(_, listener) {
+          void wait(500).then(listener);
+          return () => {};
+        },
+        exitCode() {},
+      };
+      // Deferring a failure takes real time.
+      const { observe: _, ...drainable } = drainableOf(pool$, 'cancel');
+      drainOn(drainable, { timeout: 10_000, signals: ['SIGTERM'] }, signals, asyncScheduler);
+      const results$: Observable<unknown> = consumer === 'mapAsync' ? pool$.pipe(mapAsync(save)) : pool$;
+      const end = await results$.forEach(() => {}).catch(String);
+      return { saved, end };
+    });
+
+  it('restarts until all outcomes are saved', async () => {
+    expect(await drain(1_000)).toEqual({ saved: 100, end: undefined });
+  });
+
+  it('expires if the consumer stalls', async () => {
+    expect((await drain(30_000)).end).toContain('not drained within 10000 ms');
+  });
 });

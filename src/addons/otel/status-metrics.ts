@@ -31,6 +31,10 @@ function observePools(meter: Meter): Set<NamedPool> {
     queued: counter('rearguard.task.queued', '{task}', 'Tasks waiting for a worker.'),
     active: counter('rearguard.task.active', '{task}', 'Tasks dispatched to workers.'),
     workers: counter('rearguard.worker.count', '{worker}', 'Workers, by rearguard.worker.state.'),
+    buffered: meter.createObservableGauge('rearguard.result.buffered', {
+      unit: '{result}',
+      description: 'Results waiting for their consumer.',
+    }),
     age: meter.createObservableGauge('rearguard.pool.oldest_task.age', {
       unit: 's',
       description: 'How long the oldest running task has been running.',
@@ -58,6 +62,7 @@ function observePools(meter: Meter): Set<NamedPool> {
       const workers = status.workers.filter((worker) => worker.state === state);
       include('workers', { ...attributesFor(name), 'rearguard.worker.state': state }, workers.length);
     }
+    include('buffered', attributesFor(name), status.buffered);
     const tasks = status.workers.flatMap(({ running }) => running ?? []);
     include('age', attributesFor(name), tasks.reduce((max, { runTime }) => Math.max(max, runTime), 0) / SECOND_MS);
   }

@@ -186,6 +186,7 @@ describe('metrics', () => {
         [0, 'lost'],
       ],
       'rearguard.pool.oldest_task.age s': [[0]],
+      'rearguard.result.buffered {result}': [[0]],
     });
   });
 });

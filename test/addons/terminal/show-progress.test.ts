@@ -134,6 +134,10 @@ describe('the display', () => {
     status$.next({ ...RUNNING, paused: true });
     vi.advanceTimersByTime(80);
     expect(to.text()).toContain('  paused  ');
+    expect(to.text()).not.toContain('consumer');
+    status$.next({ ...RUNNING, buffered: 1_026, waitingForConsumer: true });
+    vi.advanceTimersByTime(80);
+    expect(to.text()).toContain('waiting for the consumer: 1,026 buffered');
     status$.next({ ...RUNNING, phase: 'failed' });
     vi.advanceTimersByTime(80);
     expect(to.text()).toContain('  stopping  ');
