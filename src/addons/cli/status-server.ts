@@ -3,20 +3,22 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { PoolStatus } from '../pool-api.js';
-import type { Watchable } from '../terminal/show-progress.js';
+import type { Pool } from '../pool-api.js';
 import { UsageError } from './flags.js';
 import type { RunArguments } from './run-arguments.js';
 
+type WatchedPool = Pick<Pool<unknown, unknown>, 'status' | 'status$' | 'quorum$'>;
+
 /** Listens until the pool has stopped. @throws UsageError: the address cannot be used. */
-export async function serveStatus(pool: Watchable & { status: PoolStatus }, args: RunArguments): Promise<void> {
+export async function serveStatus(pool: WatchedPool, args: RunArguments): Promise<void> {
   const { statusPort: port, statusHost: host } = args;
   const nats = (args.queue ?? args.serve) && (await import('../nats/fetch-loop.js'));
+  const hasWorker = watchWorkers(pool);
   const answer = (path: string | undefined): [code: number, body: object] => {
     if (path === '/livez') return [200, { live: true }];
     if (path === '/status') return [200, pool.status];
     if (path !== '/readyz') return [404, { error: 'the path must be /livez, /readyz or /status' }];
-    const ready = isWorking(pool.status) && (!nats || nats.canFetch());
+    const ready = !pool.status.closing && hasWorker() && (!nats || nats.canFetch());
     return [ready ? 200 : 503, { ready }];
   };
   const server = createServer(({ method, url }, response) => {
@@ -32,6 +34,19 @@ export async function serveStatus(pool: Watchable & { status: PoolStatus }, args
   pool.status$.subscribe().add(() => server.close().closeAllConnections());
 }
 
-/** A replacement for a worker counts while it starts, or `--recycle` would make the probe flap. */
-const isWorking = ({ closing, workers, done }: PoolStatus): boolean =>
-  !closing && workers.some(({ state }) => state === 'idle' || state === 'busy' || (state === 'starting' && done > 0));
+/**
+ * Returns a function that tells whether the pool has a worker. A replacement counts while it starts, or `--recycle`
+ * would make the probe flap. After a failed start, none counts until one has loaded.
+ */
+function watchWorkers({ quorum$ }: WatchedPool): () => boolean {
+  let states: string[] = [];
+  let canStart = false;
+  const isServing = (): boolean => states.includes('idle') || states.includes('busy');
+  quorum$.subscribe(({ members }) => {
+    const wasServing = isServing();
+    states = members.filter(({ kind }) => kind === 'worker').map(({ state }) => state);
+    if (isServing()) canStart = true;
+    else if (!wasServing && states.includes('lost')) canStart = false;
+  });
+  return () => isServing() || (canStart && states.includes('starting'));
+}

@@ -11,8 +11,8 @@ import { waitFor } from '../../support/wait-for.js';
 const RUN = ['run', 'test/fixtures/nats/file-gate.worker.mjs', '--size', '1', '--status-port'];
 const server = natsServer();
 
-async function startReady(mode: string, name: string) {
-  const run = startCommand([...RUN, '0', ...(mode === 'stdin' ? [] : ['--nats', server().url, mode, name])]);
+async function startReady(mode: string, name: string, command = RUN) {
+  const run = startCommand([...command, '0', ...(mode === 'stdin' ? [] : ['--nats', server().url, mode, name])]);
   let log = '';
   run.child.stderr.on('data', (text) => (log += text));
   await run.until('stderr', /\/status\n/);
@@ -56,6 +56,35 @@ test('only reads, rejects a port that is in use, and ends with the run', async (
   });
   run.child.stdin.end();
   expect((await run.ended).code).toBe(0);
+});
+
+test.each([
+  ['is ready while a recycled worker is replaced', '0', 0, 200],
+  ['is ready during one restart after a crash', 'process.exit(1)', 0, 200],
+  ['is not ready from a failed start until a worker has loaded', '0', 1, 503],
+])('%s', async (_, solve, failures, code) => {
+  const folder = temporaryFolder();
+  const [file, gate] = [join(folder, 'a.worker.mjs'), join(folder, 'gate')];
+  writeFileSync(file, `export default (isLast) => isLast && ${solve};`);
+  const command = ['run', file, '--size', '1', '--recycle', '2', '--status-port'];
+  const { run, url, codeOf, untilProbe } = await startReady('stdin', '', command);
+  writeFileSync(
+    file,
+    `import { appendFileSync, existsSync, statSync } from 'node:fs';
+    import { setTimeout } from 'node:timers/promises';
+    const starts = new URL('starts', import.meta.url);
+    appendFileSync(starts, '.');
+    if (statSync(starts).size <= ${failures}) throw new Error('no database');
+    while (!existsSync(new URL('gate', import.meta.url))) await setTimeout(10);
+    export default () => 0;`,
+  );
+  run.child.stdin.write('false\ntrue\n');
+  await waitFor(async () => expect(await (await fetch(url)).json()).toMatchObject({ workers: [{ id: 2 + failures }] }));
+  expect(await codeOf('/readyz')).toBe(code);
+  writeFileSync(gate, '');
+  await untilProbe(200);
+  run.child.stdin.end();
+  await run.ended;
 });
 
 test('is not ready while NATS is down', async () => {
