@@ -95,10 +95,11 @@ export interface SetupContext {
   /**
    * The number of this worker, for choosing a GPU, a port or a file: the lowest integer, from 0, that no living worker
    * of the pool had when this one started. Unlike `TaskContext.workerId`, it is used again once its worker has exited.
-   * With `Pool.recycleWorkers`, a successor keeps the index of its predecessor.
+   * With `Pool.recycleWorkers`, a successor keeps the index of its predecessor, if that is below the maximum `size`.
    *
    * It can be `size` or more while workers overlap: if the old one is stuck in a task or a native call, if the pool has
-   * started spare workers, or after `resize` has shrunk the pool. Each pool counts for itself, also on remote machines.
+   * started spare workers, or after `resize` has shrunk the pool. Such an index lasts until the next `recycleWorkers`
+   * after the overlap. Each pool counts for itself, also on remote machines.
    */
   readonly workerIndex: number;
 }

@@ -4,7 +4,15 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { createPool, type Pool, type PoolOptions, type Quorum, spreadArgs, type WorkerSource } from 'rearguard';
+import {
+  createPool,
+  mapAsync,
+  type Pool,
+  type PoolOptions,
+  type Quorum,
+  spreadArgs,
+  type WorkerSource,
+} from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Recycle } from '../../src/options/types.js';
@@ -359,6 +367,77 @@ describe('recycleWorkers', () => {
     }),
   );
 
+  it.each([0, 1])('tries the new code in an extra worker if the pool has shrunk to %i', (min) =>
+    inVirtualTime(async () => {
+      const { pool, code, log, serving } = await rolling({ size: { min, max: 2 }, idleTimeout: 1_000 });
+      await wait(2_000);
+      const old = serving();
+      code.isBroken = true;
+      for (const pause of [0, 60_000]) {
+        await expect(pool.recycleWorkers()).rejects.toMatchObject({ name: 'SpawnError' });
+        await wait(pause);
+        expect(serving()).toEqual(old);
+      }
+      code.isBroken = false;
+      log.length = 0;
+      await pool.recycleWorkers();
+      expect(log.map((entry) => entry === 'stop')).toEqual(min ? [false, true, false] : [false]);
+      await wait(2_000);
+      expect(serving()).toHaveLength(min);
+      await pool.close();
+    }),
+  );
+
+  it('keeps its last worker if the others are leaving when broken code is deployed', () =>
+    inVirtualTime(async () => {
+      const { pool, code, serving } = await rolling({ size: 1 });
+      pool.resize({ min: 1, max: 3 });
+      code.isBroken = true;
+      await expect(pool.recycleWorkers()).rejects.toMatchObject({ name: 'SpawnError' });
+      expect(serving()).toEqual([1]);
+      await pool.close();
+    }));
+
+  it.each(['thread', 'process'] as const)('survives a broken deployment before its first %s', async (isolation) => {
+    spyOnWarnings();
+    const { url, deploy } = deployed('export default (;');
+    const pool = poolOf(url, { size: { min: 0, max: 1 }, isolation });
+    await expect(pool.recycleWorkers()).rejects.toMatchObject({ name: 'SpawnError' });
+    deploy(version(2));
+    await pool.recycleWorkers();
+    expect(await pool.run(0)).toBe(2);
+  });
+
+  it.each([
+    ['gives index 0 back in the next roll', false],
+    ['rejects if that cannot start', true],
+  ])('lets a spare worker succeed a waiting generator, and %s', (_, isBroken) =>
+    inVirtualTime(async () => {
+      spyOnWarnings();
+      const indexes: number[] = [];
+      function* rows(count: number) {
+        for (let row = 0; row < count; row++) yield row;
+      }
+      const worker = inlineWorker(rows, {
+        async setup(_, { workerIndex }) {
+          indexes.push(workerIndex);
+          await wait(1_000);
+          if (isBroken && indexes.length > 1) throw new Error('broken');
+        },
+      });
+      const pool = createPool(worker, { size: 1 });
+      const save = async (row: number) => (row === 0 ? wait(500) : row);
+      await pool.waitUntilReady();
+      const slow = all(solveOn(pool, [5_000]).pipe(mapAsync(save)));
+      await wait(100);
+      const [roll] = await Promise.allSettled([pool.recycleWorkers(), all(solveOn(pool, [1])), slow]);
+      expect(roll.status).toBe(isBroken ? 'rejected' : 'fulfilled');
+      await pool.recycleWorkers().catch(() => undefined);
+      expect(indexes.slice(0, 3)).toEqual([0, 1, 0]);
+      await pool.close();
+    }),
+  );
+
   it.each([1, 5])('follows a resize to %i', (size) =>
     inVirtualTime(async () => {
       const { pool, serving } = await rolling();
@@ -501,7 +580,7 @@ describe('workerIndex', () => {
     expect(index).toBe(1);
     await until(pool.status$, ({ lingering }) => lingering === 0);
     await pool.recycleWorkers();
-    expect(await pool.run('')).toBe(1);
+    expect(await pool.run('')).toBe(0);
     pool.resize(2);
     await pool.waitUntilReady();
     expect((await Promise.all([pool.run(''), pool.run('')])).sort()).toEqual([0, 1]);
