@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import http from 'node:http';
 import http2 from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable, type Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { workerPool } from 'rearguard';
+import { createPool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { lastValueFrom } from 'rxjs';
+import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 async function failOn(scheduler: Readable): Promise<void> {
@@ -87,5 +87,44 @@ describe('a run that fails before the end of its stream', () => {
     const ended = once(peer.resume(), 'close').catch((error) => error);
     await failOn(own);
     expect(await ended).toMatchObject({ code: 'ERR_HTTP2_STREAM_ERROR' });
+  });
+});
+
+/** Like the requests that frameworks inject in tests. */
+const testRequest = () => Object.assign(new PassThrough(), { httpVersion: '1.1', method: 'POST' });
+
+async function beginUpload(kind: string): Promise<{ upload: Writable; request: Readable }> {
+  if (kind === 'injected') {
+    const request = testRequest();
+    request.write('part');
+    return { upload: request, request };
+  }
+  const server = kind === 'HTTP/2' ? http2.createServer() : http.createServer();
+  const upload: Writable =
+    kind === 'HTTP/2' ? await postOverHttp2(server) : http.request(await listen(server), { method: 'POST' });
+  upload.on('error', () => {}).write('part');
+  const [request] = await once(server, 'request');
+  return { upload, request };
+}
+
+describe("a server's request", () => {
+  it.each(['HTTP/1', 'HTTP/2', 'injected'])('is discarded to its end after a run has failed: %s', async (kind) => {
+    const { upload, request } = await beginUpload(kind);
+    await failOn(request);
+    expect(request.destroyed).toBe(false);
+    upload.end(Buffer.alloc(2 ** 22));
+    await once(request, 'end');
+  });
+
+  it('delivers its buffered chunks in a drain, and is then discarded', async () => {
+    const request = testRequest();
+    for (const chunk of 'abcde') request.write(chunk);
+    const worker = inlineWorker((chunk: Uint8Array) => Buffer.from(chunk).toString());
+    const pool = createPool(worker, { size: 1, queueCapacity: 1 });
+    const results = lastValueFrom(pullFrom(request).pipe(solveWith(pool), toArray()));
+    await pool.close();
+    expect(await results).toEqual([...'abcde']);
+    expect(request.destroyed).toBe(false);
+    await once(request.end('rest'), 'end');
   });
 });
