@@ -1,24 +1,22 @@
 // The development warning for a task that is modified while it is queued.
 
 import { warnOnce } from '#platform';
+import { isObject } from '../protocol/byte-size.js';
+import { unwrapForeignTransfer } from '../protocol/transfer.js';
 import type { HandoverWatch } from '../scheduler/types.js';
 import type { Task } from '../task.js';
 
 /** Every object is tracked until this many have been seen. */
 const ALWAYS_TRACKED = 128;
-/**
- * After that, one object in this many is tracked for the next `ROTATION` tasks. Looking up every task would cost 30 ns
- * each.
- */
+/** After that, one object in this many is tracked, and checked 1, 2, 4, 8… tasks later. */
 const TRACK_ONE_IN = 1024;
-const ROTATION = 32;
 /** The approximate maximum number of values in a fingerprint. */
 const MAX_VALUES = 256;
 /** A long list is sampled with this many leading elements, plus as many evenly spaced ones. */
 const SPREAD = 32;
 
 const REUSED =
-  'The same object was modified and submitted again while it was still queued as a task. A task is copied only when it is sent, so the earlier task has changed as well. Submit a copy each time: structuredClone(task), or Buffer.from(bytes).';
+  'A task was modified while it was still queued. Tasks are copied only when they are sent, so the worker receives the modified one. Views of one buffer and shallow copies share their contents. Submit a deep copy each time: structuredClone(task), or Buffer.from(bytes).';
 
 /** The most recent submission of an object as a task. */
 interface Handover {
@@ -28,45 +26,67 @@ interface Handover {
   task: Task | undefined;
 }
 
-/** Warns if an object is mutated and submitted again while it is still queued. Only a sample of tasks is checked. */
+/** Warns if a queued task has changed by the time a later one is submitted. Only a sample of tasks is checked. */
 export class ReuseWatch implements HandoverWatch {
   private watched: WeakMap<object, Handover> | undefined;
+  /** The keys of `watched`, oldest first. */
+  private order: WeakRef<object>[] = [];
   private count = 0;
   private hasWarned = false;
+  /** With `withPayload`, the rest of a task is free to change, so only a resubmitted object is checked. */
+  private readonly hasPayload: boolean;
 
-  handed(value: unknown): void {
-    if (typeof value !== 'object' || value === null || this.hasWarned) return;
-    const isFirst = ++this.count <= ALWAYS_TRACKED;
-    const sinceSample = this.count % TRACK_ONE_IN;
-    if (!isFirst && sinceSample > ROTATION) return this.forget();
-    const before = this.watched?.get(value);
-    if (isFirst || sinceSample === 0 || before) this.compare(value, before);
+  constructor(hasPayload = false) {
+    this.hasPayload = hasPayload;
+  }
+
+  handed(given: unknown): void {
+    if (!isObject(given) || this.hasWarned) return;
+    const sinceSample = ++this.count <= ALWAYS_TRACKED ? 0 : this.count % TRACK_ONE_IN;
+    if (!isZeroOrPowerOfTwo(sinceSample)) return;
+    const value = unwrapForeignTransfer(given)?.value ?? given;
+    while (this.order[0] && !this.waiting(this.order[0].deref())) this.order.shift();
+    const others = this.hasPayload ? [] : [this.order[0]?.deref(), this.order.at(-1)?.deref()];
+    if ([...new Set([value, ...others])].some((each) => this.hasChanged(each))) {
+      this.hasWarned = true;
+      this.forget();
+      warnOnce('REARGUARD_REUSED_TASK', () => REUSED);
+    } else if (sinceSample === 0 && isObject(value)) this.track(value);
+    else if (this.order.length === 0) this.forget();
   }
 
   /** The value has become a task in the queue. */
   queued(task: Task): void {
     const handover = this.watched?.get(task.value as object);
-    if (!handover) return;
-    if (handover.pending > 0) handover.pending--;
+    if (!handover?.pending) return;
+    handover.pending--;
     handover.task = task;
   }
 
   forget(): void {
     this.watched = undefined;
+    this.order = [];
   }
 
-  private compare(value: object, before: Handover | undefined): void {
-    const fingerprint = fingerprintOf(value);
+  private track(value: object): void {
     this.watched ??= new WeakMap();
-    if (before && waits(before) && differ(before.fingerprint, fingerprint)) {
-      this.hasWarned = true;
-      this.forget();
-      warnOnce('REARGUARD_REUSED_TASK', () => REUSED);
-    } else if (before && this.count > ALWAYS_TRACKED) this.watched.delete(value);
-    else this.watched.set(value, { fingerprint, pending: (before?.pending ?? 0) + 1, task: undefined });
+    const pending = (this.watched.get(value)?.pending ?? 0) + 1;
+    this.watched.set(value, { fingerprint: fingerprintOf(value), pending, task: undefined });
+    this.order.push(new WeakRef(value));
+  }
+
+  private waiting(value: unknown): Handover | undefined {
+    const handover = this.watched?.get(value as object);
+    return handover && waits(handover) ? handover : undefined;
+  }
+
+  private hasChanged(value: unknown): boolean {
+    const before = this.waiting(value);
+    return !!before && differ(before.fingerprint, fingerprintOf(value as object));
   }
 }
 
+const isZeroOrPowerOfTwo = (count: number): boolean => (count & (count - 1)) === 0;
 const waits = ({ pending, task }: Handover): boolean => pending > 0 || (!!task && task.leasedAt < task.queuedAt);
 
 const differ = (a: readonly unknown[], b: readonly unknown[]): boolean =>
@@ -78,7 +98,7 @@ function fingerprintOf(value: object): unknown[] {
   try {
     for (let at = 0; at < values.length; at++) {
       const each = values[at];
-      if (typeof each !== 'object' || each === null) continue;
+      if (!isObject(each)) continue;
       values[at] = values.length < MAX_VALUES && addMembers(each, values);
     }
   } catch {

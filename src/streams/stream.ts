@@ -46,8 +46,8 @@ export class Stream implements StreamContext {
   /** Starts the scheduler and the dispatch. The stream may have ended by the time this returns. */
   open(): void {
     const { id, definition, engine, input, phase$ } = this;
-    const { signal, solver } = definition.options;
-    const reuse = DEVELOPMENT && engine.options.cloneWarning ? new ReuseWatch() : undefined;
+    const { signal, solver, payload } = definition.options;
+    const reuse = DEVELOPMENT && engine.options.cloneWarning ? new ReuseWatch(!!payload) : undefined;
     const rejection = abortedBy(signal) ?? engine.solvers.check(solver);
     if (rejection) this.output.end(rejection.error);
     else {

@@ -1,7 +1,8 @@
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { createPool, fromDemand, type Pool, type PoolOptions, type Scheduler } from 'rearguard';
+import { createPool, fromDemand, type Pool, type PoolOptions, type Scheduler, solveWith, withPayload } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { from, Subject, switchMap, take } from 'rxjs';
@@ -37,6 +38,17 @@ function* reused<T>(objects: T[], change: (object: T, n: number) => unknown, cou
 }
 const number = (row: { id: number }, id: number): number => (row.id = id);
 const rows = (count?: number) => reused([{ id: 0 }], number, count);
+function* views(buffers = 1, count = 40): Generator<Uint8Array> {
+  const ring = Array.from({ length: buffers }, () => new Uint8Array(64));
+  for (const bytes of reused(ring, (each, n) => each.fill(n), count)) yield bytes.subarray(0, 32);
+}
+function* shallowCopies(): Generator<{ row: object }> {
+  for (const row of rows()) yield { row };
+}
+function* afterHeader<T>(tasks: Iterable<T>): Generator<unknown> {
+  yield { columns: ['id'] };
+  yield* tasks;
+}
 async function* later<T>(tasks: Iterable<T>): AsyncGenerator<T> {
   yield* tasks;
 }
@@ -56,16 +68,21 @@ it.each<[string, () => Scheduler<unknown>]>([
   ['an ArrayBuffer', () => reused([new ArrayBuffer(999)], (buffer, n) => new Uint8Array(buffer).fill(n, 500))],
   ['a map', () => reused([new Map()], (map, n) => map.set('id', n))],
   ['a change deep inside', () => reused([{ rows: [{ id: 0 }] }], ({ rows }, id) => rows.fill({ id }))],
+  ['views of one buffer', () => views()],
+  ['views of buffers in rotation', () => views(3)],
+  ['views that begin late', () => afterMany(views(1, 3000))],
+  ['shallow copies', shallowCopies],
   ['a rotation that begins late', () => afterMany(reused([{ id: 0 }, { id: 0 }, { id: 0 }], number, 1000))],
-])('warns once if a queued task is mutated and resubmitted: %s', async (_, make) => {
+])('warns once if a queued task is mutated: %s', async (_, make) => {
   await all(solveOn(open(), make()));
   expect(codes()).toEqual(WARNED);
-  expect(warnOnce.mock.calls[0]?.[1]()).toContain('Submit a copy');
+  expect(warnOnce.mock.calls[0]?.[1]()).toContain('Submit a deep copy');
 });
 
 // On a busy machine, each of so few tasks may be sent before the next is pulled. A pause makes them wait.
 it.each([
   ['two tasks', () => rows(2)],
+  ['two views behind an unchanged task', () => afterHeader(views(1, 2))],
   ['objects in rotation', () => reused([{ id: 0 }, { id: 0 }, { id: 0 }], number, 4)],
 ])('warns on the first resubmission: %s', async (_, make) => {
   const pool = open({ queueCapacity: 4 });
@@ -80,9 +97,9 @@ it('warns in a stream with a journal', async () => {
   expect(codes()).toEqual(WARNED);
 });
 
-it('warns for a task that is passed to run()', async () => {
+it.each([rows, views, shallowCopies])('warns for a task that is passed to run(): %o', async (make) => {
   const pool = open();
-  await Promise.all(Array.from(rows(), (row) => pool.run(row)));
+  await Promise.all(Array.from<unknown, unknown>(make(), (row) => pool.run(row)));
   expect(codes()).toEqual(WARNED);
 });
 
@@ -121,5 +138,24 @@ it('there is no warning if the earlier task was cancelled, or skipped by a journ
   const options = { journal };
   await all(solveOn(pool, [{ id: 0 }, { id: 1 }], options));
   expect(await all(solveOn(pool, later(rows(3)), options))).toEqual([{ id: 2 }]);
+  expect(codes()).toEqual([]);
+});
+
+it('there is no warning if a part changes that is not sent', async () => {
+  const messages$ = from(shallowCopies());
+  await all(messages$.pipe(solveWith(withPayload(open(), () => 'body'))));
+  expect(codes()).toEqual([]);
+});
+
+it('there is no warning if a task in Transfer() changes after it was sent', async () => {
+  const tasks$ = new Subject<unknown>();
+  const { Transfer } = createRequire(import.meta.url)('threads');
+  const bytes = new Uint8Array(1);
+  const results = solveOn(open(), tasks$).forEach(() => {
+    tasks$.next(Transfer(bytes.fill(1).buffer));
+    tasks$.complete();
+  });
+  tasks$.next(Transfer(bytes.buffer));
+  await results;
   expect(codes()).toEqual([]);
 });

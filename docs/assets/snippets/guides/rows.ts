@@ -15,9 +15,9 @@ function* parsed() {
   }
 }
 
-/** Copies each row, so that every task is a separate object. */
+/** Copies each row, so that tasks share nothing. */
 function* rows() {
-  for (const row of parsed()) yield { ...row };
+  for (const row of parsed()) yield structuredClone(row);
 }
 
 console.log(await lastValueFrom(pullFrom(rows).pipe(solveWith(pool), toArray())));
