@@ -306,11 +306,27 @@ describe('the circuit breaker', () => {
       ['a trap as a cause', () => fail(new Error('wrapped', { cause: new WebAssembly.RuntimeError() })), [10]],
       ['a base class', () => fail(new (class Special extends LibraryError {})()), [10]],
       ['a code', () => fail(Object.assign(new Error(), { code: 'E_BROKEN' })), [10]],
+      ['the name of an object', () => fail({ name: 'LibraryError' }), [10]],
+      ['the code of an object', () => fail({ code: 'E_BROKEN' }), [10]],
+      ['the class of an object', () => fail(new (class LibraryError {})()), [10]],
+      ['the inherited name of an object', () => fail(Object.create({ name: 'LibraryError' })), [10]],
+      ['an object that cannot be cloned', () => fail({ name: 'LibraryError', fail }), [10]],
+      ['an object as a cause', () => fail(new Error('wrapped', { cause: { name: 'LibraryError' } })), [10]],
+      ['an object among errors', () => fail(new AggregateError([{ code: 'E_BROKEN' }])), [10]],
+      ['not an object with another name', () => fail({ name: 'Other' }), [10, 11, 12]],
       ['not another class with the name of a trap', () => fail(new RuntimeError()), [10, 11, 12]],
     ])('results from %s', async (_, corrupt, failed) => {
       useBatchesOf(8);
       const pool = open(corruptedBy(corrupt), { size: 1, recycle: { onErrors: ['LibraryError', 'E_BROKEN'] } });
       expect((await solveAll(pool, 13)).failed).toEqual(failed);
+    });
+
+    it.each(['text', 0, null, undefined, {}])("results from a thrown %j if onErrors has 'Error'", async (thrown) => {
+      const pool = open(
+        corruptedBy(() => fail(thrown)),
+        { size: 1, recycle: { onErrors: ['Error'] } },
+      );
+      expect((await solveAll(pool, 13)).failed).toEqual([10]);
     });
 
     it('is replaced once its other task has finished', async () => {
