@@ -62,7 +62,7 @@ describe('an exit during setup', () => {
   it('does not wait for a worker that is still in its setup when it is terminated', async () => {
     const held = gate();
     const setups = { 1: { do: 'gate', gate: held.cells } };
-    const pool = open({ stopTimeout: 50, workerData: { counter: counter(), setups } });
+    const pool = open({ stopTimeout: 600_000, workerData: { counter: counter(), setups } });
     await held.arrived(1);
     await pool.terminate();
     expect(await expectEnd(pool)).toMatchObject({ done: 0, lostWorkers: 0 });
