@@ -175,7 +175,7 @@ function hooksOf({ setup, teardown }: { setup?: Handler; teardown?: Handler }): 
       areHooks = !setup?.length || !lacksData || takesContext;
       return areHooks ? setup?.(...data) : undefined;
     },
-    teardown: () => (areHooks && teardown?.length === 0 ? teardown() : undefined),
+    ...(teardown?.length === 0 && { teardown: () => (areHooks ? teardown() : undefined) }),
   };
 }
 

@@ -121,7 +121,7 @@ export interface SolverHooks<D = unknown> {
   setup?: ((data: D, context: SetupContext) => unknown) | undefined;
   /**
    * Called once before the worker stops. May be async. Not called if the worker is lost or terminated. A failure is
-   * reported as a `TeardownError`. Default: none.
+   * reported as a `TeardownError`, and so is exceeding `stopTimeout`, unless the run was cancelled. Default: none.
    */
   teardown?(): unknown;
   /**

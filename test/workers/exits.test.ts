@@ -157,7 +157,7 @@ describe('an exit on request', () => {
     const workerData = { onExit: onExit.cells, teardown: { do: 'never' } };
     const pool = open({ size: 1, stopTimeout: 30, workerData });
     expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
-    await pool.close();
+    await expect(pool.close()).rejects.toThrow(TeardownError);
     await onExit.arrived(1);
     await expectEnd(pool);
   });

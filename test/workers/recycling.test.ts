@@ -108,7 +108,8 @@ describe('recycling', () => {
     const pool = open({ size: 1, stopTimeout: 50, recycle: { maxTasks: 1 }, workerData });
     expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
     await until(pool.quorum$, ({ members }) => members.length === 1 && members[0]?.id === 'worker-2');
-    expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
+    await expect(pool.close()).rejects.toThrow('worker 1 did not finish teardown');
+    expect(latest(pool.status$)).toMatchObject({ done: 1, lostWorkers: 0 });
   });
 
   it('replaces an old worker only once if it crashes while exiting', async () => {
