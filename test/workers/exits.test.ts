@@ -1,5 +1,8 @@
-import { SpawnError, TeardownError, WorkerLostError, workerPool } from 'rearguard';
-import { describe, expect, it } from 'vitest';
+import { once } from 'node:events';
+import { BroadcastChannel } from 'node:worker_threads';
+import { createPool, SpawnError, TeardownError, WorkerLostError, workerPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { read } from '../fixtures/shared-cells.mjs';
 import { type Gate, gate, sharedCells, valuesOf } from '../support/gate.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
@@ -57,6 +60,21 @@ describe('an exit during setup', () => {
     held.open();
     expect(await over).toMatchObject({ done: 1, lostWorkers: 0 });
     expect(valuesOf(log, 2)).toEqual([2, 2]);
+  });
+
+  it('lets a thread load its file after terminate(), and then ends its setup', async () => {
+    const channel = new BroadcastChannel('slow-load');
+    channel.unref();
+    onTestFinished(() => channel.close());
+    const options = { size: 1, gracePeriod: 0, stopTimeout: 600_000 };
+    const pool = createPool(new URL('../fixtures/slow-load.worker.mjs', import.meta.url), options);
+    await once(channel, 'message');
+    const terminated = pool.terminate();
+    // Once a later pool has used up its grace period, so has this one.
+    await createPool(inlineWorker(String, { setup: () => new Promise(() => undefined) }), options).terminate();
+    channel.postMessage('continue');
+    expect(await once(channel, 'message')).toMatchObject([{ data: 'loaded' }]);
+    await terminated;
   });
 
   it('does not wait for a worker that is still in its setup when it is terminated', async () => {
