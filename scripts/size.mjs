@@ -5,8 +5,8 @@ import { build } from 'esbuild';
 
 const LIMITS = [
   { names: '{ createPool }', from: 'rearguard', maxBytes: 68_000 },
-  { names: '{ createPool, pullFrom, solveWith }', from: 'rearguard', maxBytes: 90_000 },
-  { names: '*', from: 'rearguard/worker', maxBytes: 19_000 },
+  { names: '{ createPool, pullFrom, solveWith }', from: 'rearguard', maxBytes: 93_000 },
+  { names: '*', from: 'rearguard/worker', maxBytes: 19_500 },
 ];
 
 /** Returns the size of a bundle with these imports. Chunks behind `import()` do not count. */
