@@ -3,6 +3,7 @@ import { countWork, work } from '../fixtures/work-clock.mjs';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createPool, mapAsync, type Pool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { map, Subject, tap } from 'rxjs';
@@ -161,6 +162,32 @@ describe('results that wait for a slice are saved before the error of', () => {
     const pool$ = workerPool({ scheduler: [...ROWS, -1], worker, size: 1, processResult, ...options });
     await expect(all(pool$)).rejects.toThrow('broken');
     expect(saved).toEqual(ROWS);
+  });
+});
+
+describe('a result that onOutcome has acknowledged is emitted before the error of', () => {
+  it.each([
+    ['processResult', false],
+    ['processResult', true],
+    ['onOutcome', false],
+    ['onOutcome', true],
+  ])('%s, with ordered: %s', async (broken, ordered) => {
+    const pass = (callback: string, row: number): number => {
+      if (callback === broken && row === ROWS.at(-1)) throw new Error('broken');
+      return row;
+    };
+    const emitted: number[] = [];
+    const pool$ = workerPool({
+      scheduler: ROWS,
+      worker,
+      size: 1,
+      ordered,
+      processConcurrency: 4,
+      processResult: (row: number) => pass('processResult', row),
+      onOutcome: ({ task }) => nextTurn(pass('onOutcome', task)),
+    });
+    await expect(pool$.forEach((row) => void emitted.push(work(row)))).rejects.toThrow('broken');
+    expect(emitted).toEqual(ROWS.slice(0, -1));
   });
 });
 
