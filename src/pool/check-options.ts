@@ -44,7 +44,7 @@ export type CheckedWorkerPoolOptions<T, R> = CheckedPoolOptions &
  * @throws OptionError: an option is unknown or invalid; the first one found
  */
 export function checkCreatePoolOptions(options: CreatePoolOptions | undefined): CheckedPoolOptions {
-  const rules = { ...poolRules({ size: defaultSize() }), ...callRules() };
+  const rules = { ...poolRules(defaultSize()), ...callRules() };
   const { timeout, retry, maxCrashes, ...checked } = checkAll(options, rules, hint);
   return { ...checked, taskDefaults: { timeout, retry, maxCrashes }, cloneWarning: createCloneWarning() };
 }
@@ -61,7 +61,7 @@ export function checkWorkerPoolOptions<T, R>(
   const rules: Rules<Omit<CheckedWorkerPoolOptions<T, R>, 'cloneWarning'>> = {
     scheduler: schedulerRule<T>(),
     worker: (value) => checkWorker<T, R>(unwrapWorker(value).target, workerProtocols),
-    ...poolRules({ size: defaultSize() }),
+    ...poolRules(defaultSize()),
     ...solveRules<T, R>(),
   };
   const checked = checkCombination(checkAll(options, rules, hint));

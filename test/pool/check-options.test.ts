@@ -10,8 +10,7 @@ import { checkSolveOptions, checkTaskOptions, checkWorkerPoolOptions } from '../
 import { CloneWarning } from '../../src/protocol/clone-checks.js';
 import { runs } from '../support/property-runs.js';
 
-const defaults = { size: 4 };
-const pool = (options: unknown) => checkAll(options, poolRules(defaults), optionHint);
+const pool = (options: unknown) => checkAll(options, poolRules(4), optionHint);
 const solve = (options: unknown) => checkSolveOptions(options as never);
 const checkWorkerPool = (options: unknown) => checkWorkerPoolOptions(options as never);
 
@@ -40,7 +39,7 @@ const throwing = (name: string) =>
   });
 
 const POOL_DEFAULTS = {
-  size: { min: 4, max: 4 },
+  size: { min: 4, max: 4, isDefault: true },
   concurrencyPerWorker: 1,
   queueCapacity: undefined,
   rate: undefined,
