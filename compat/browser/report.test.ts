@@ -107,6 +107,28 @@ test('failures come first, and the timeline reports them', async () => {
   expect(await page.locator('.tip:visible').innerText()).toMatch(/^\d tasks? failed after /);
 });
 
+test('a worker and its replacement share a slot, and keep their own ids', async () => {
+  const pool = createPool(new URL('../../test/fixtures/any.worker.mjs', import.meta.url), { size: 1 });
+  report(pool, join(HOME, 'slots.html'));
+  await expect(pool.run({ do: 'exit', code: 3 })).rejects.toThrow();
+  await expect(pool.run({ do: 'throw', message: 'last' })).rejects.toThrow();
+  const id = pool.status.lostWorkers + 1;
+  await pool.close();
+  const { page } = await open('slots', { viewport: { width: 1280, height: 800 } });
+  expect(await page.locator('svg text[text-anchor=end]').allTextContents()).toEqual(['failed', 'slot 1']);
+  expect(await page.locator('tr', { hasText: 'last' }).innerText()).toContain(`\t1\t${id}\t`);
+  await page.locator('figure path[stroke="var(--failed)"]').first().hover({ force: true });
+  expect(await page.locator('.tip:visible').innerText()).toMatch(/^worker 1 lost after /);
+  const tips = await page.locator('figure rect[stroke]').evaluateAll((bars) =>
+    bars.map((bar) => {
+      const { right, top } = bar.getBoundingClientRect();
+      bar.dispatchEvent(new MouseEvent('click', { bubbles: true, clientX: right - 1, clientY: top + 1 }));
+      return document.querySelector('.tip')?.textContent;
+    }),
+  );
+  expect(tips).toContainEqual(expect.stringContaining(`on worker ${id}, failed`));
+});
+
 test('the report of a run without tasks says so', async () => {
   const pool = createPool(new URL('../../test/fixtures/any.worker.mjs', import.meta.url), { size: 1 });
   report(pool, join(HOME, 'none.html'));

@@ -3,15 +3,16 @@
 import { closeSync, writeSync } from 'node:fs';
 import { describeThrown, originalError } from '../../errors.js';
 import type { Phase } from '../../observer.js';
-import { observeInto, openOutput, type Reportable, type RunEvents, type TimedAttempt, taskText } from './attempts.js';
+import type { LostWorker, Reportable, RunEvents, TimedAttempt } from './attempts.js';
+import { observeInto, openOutput, taskText } from './attempts.js';
 
 /**
  * Writes a timeline of a run in the Trace Event Format: open the file with https://ui.perfetto.dev, or in Chrome with
  * `chrome://tracing`.
  *
- * Each worker appears as a thread, and each attempt as an event named after its task. Lost workers are marked. After
- * 500,000 attempts, short ones are merged into one event per 10 ms. The file is written incrementally, at about 150
- * bytes per event, and remains readable if the process is killed.
+ * A worker and its replacements share a slot, which appears as a thread. Each attempt is an event named after its task,
+ * with its `workerId`. Lost workers are marked. After 500,000 attempts, short ones are merged into one event per 10 ms.
+ * The file is written incrementally, at about 150 bytes per event, and remains readable if the process is killed.
  *
  * Call `trace` before the run starts, because earlier events are not recorded.
  *
@@ -62,23 +63,24 @@ export class TraceWriter implements RunEvents {
     this.maxIndividualEvents = maxIndividualEvents;
   }
 
-  attempt({ lane, from, to, end, task, failure }: TimedAttempt): void {
+  attempt({ lane, workerId, from, to, end, task, failure }: TimedAttempt): void {
     if (this.individualEvents >= this.maxIndividualEvents && end === 'done' && to - from < SUMMARY_MS)
       return this.summarize(lane, from, to);
     this.individualEvents++;
     const args = {
       task: taskText(task.value),
+      workerId,
       attempt: failure?.attempt ?? task.attempts + 1,
       ...(failure && { error: describeThrown(originalError(failure.error)) }),
     };
     this.event(lane, from, to, args.task.slice(0, 60), args, end);
   }
 
-  lost(lane: number, _from: number, at: number, reason: string): void {
+  lost({ lane, workerId, at, reason }: LostWorker): void {
     // The marker must not occupy its row, because the attempt that crashed is reported after it.
     const tid = this.rows[lane] ? threadIdOf(lane, 0) : this.placeOf(lane, 0, 0).tid;
     const ts = Math.round(at * 1_000);
-    this.write({ name: `worker lost: ${reason}`, ph: 'i', s: 't', ts, pid: 1, tid });
+    this.write({ name: `worker lost: ${reason}`, ph: 'i', s: 't', ts, pid: 1, tid, args: { workerId } });
   }
 
   over(_phase: Phase): void {
@@ -120,7 +122,7 @@ export class TraceWriter implements RunEvents {
     let row = rows.findIndex((end) => end <= startedAt + OVERLAP_US);
     if (row < 0) {
       row = Math.min(rows.length, MAX_ROWS - 1);
-      const name = `worker ${lane + 1}${row > 0 ? ` (${row + 1})` : ''}`;
+      const name = `slot ${lane + 1}${row > 0 ? ` (${row + 1})` : ''}`;
       this.write({ name: 'thread_name', ph: 'M', pid: 1, tid: threadIdOf(lane, row), args: { name } });
     }
     const ts = Math.max(startedAt, rows[row] ?? 0);

@@ -24,7 +24,7 @@ describe('the timeline of attempts', () => {
       runs.push(run);
       return {
         attempt: ({ lane, from, to, end }) => void run.attempts.push({ lane, from, to, end }),
-        lost: (lane, from, at, reason) => void run.losses.push([lane, from, at, reason]),
+        lost: ({ lane, from, at, reason }) => void run.losses.push([lane, from, at, reason]),
         cancelled: () => undefined,
         over: (phase) => {
           run.phase = phase;
@@ -90,6 +90,17 @@ describe('the timeline of attempts', () => {
     });
   });
 
+  it('shows a lost worker as idle if its tasks were moved or cancelled', () => {
+    const { observer, runs } = observed();
+    const [moved, cancelled] = [tasks(AT_START, 1), tasks(AT_START, 1)];
+    observer.started(1, [...moved, ...cancelled]);
+    observer.started(2, moved);
+    observer.cancelled(cancelled);
+    pass(10);
+    observer.workerLost(1, loss);
+    expect(runs[0]?.losses).toEqual([[0, 10, 10, 'exited']]);
+  });
+
   it('needs few rows for many workers', () => {
     const { observer, runs } = observed();
     for (let worker = 1; worker <= 10_000; worker++) {
@@ -122,6 +133,7 @@ describe('the recorder', () => {
     from,
     to: from + ms,
     end: 'done',
+    workerId: 1,
     task: taskOf(from),
     ...rest,
   });

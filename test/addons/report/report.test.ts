@@ -106,7 +106,8 @@ describe('the trace', () => {
     const writer = new TraceWriter(openSync(file, 'w'));
     const [task] = batch(1, 0) as [Task];
     // The durations that the worker reports add up to more than the elapsed time.
-    for (const from of [0, 10, 20]) writer.attempt({ lane: 0, from, to: from + 10.2001, end: 'done', task });
+    for (const from of [0, 10, 20])
+      writer.attempt({ lane: 0, workerId: 7, from, to: from + 10.2001, end: 'done', task });
     writer.over('stopped');
     const events = (JSON.parse(readFileSync(file, 'utf8')) as Event[]).filter(({ ph }) => ph === 'X');
     expect(events.map(({ tid, ts, dur }) => [tid, ts, ts + dur])).toEqual([
@@ -120,14 +121,14 @@ describe('the trace', () => {
     const file = join(temporaryFolder(), 'run.json');
     const writer = new TraceWriter(openSync(file, 'w'));
     const [task] = batch(1, 0) as [Task];
-    writer.lost(0, 0, 10, 'exited with code 1');
-    writer.attempt({ lane: 0, from: 0, to: 10, end: 'retried', task });
+    writer.lost({ lane: 0, workerId: 7, from: 0, at: 10, reason: 'exited with code 1' });
+    writer.attempt({ lane: 0, workerId: 7, from: 0, to: 10, end: 'retried', task });
     writer.over('stopped');
     expect(JSON.parse(readFileSync(file, 'utf8'))).toMatchObject([
       { name: 'process_name' },
-      { name: 'thread_name', tid: 1, args: { name: 'worker 1' } },
-      { ph: 'i', tid: 1, ts: 10_000 },
-      { ph: 'X', tid: 1, ts: 0, dur: 10_000 },
+      { name: 'thread_name', tid: 1, args: { name: 'slot 1' } },
+      { ph: 'i', tid: 1, ts: 10_000, args: { workerId: 7 } },
+      { ph: 'X', tid: 1, ts: 0, dur: 10_000, args: { workerId: 7 } },
     ]);
   });
 

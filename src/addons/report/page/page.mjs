@@ -82,23 +82,23 @@ function timeline(width) {
     ...kept.filter(({ end }) => end === 'failed'),
   ];
   for (const [lane, busy] of run.busyByTime.entries()) {
-    if (run.lanes <= 40 || lane % 5 === 0) drawing.yLabel(middle(lane), `worker ${lane + 1}`);
+    if (run.lanes <= 40 || lane % 5 === 0) drawing.yLabel(middle(lane), `slot ${lane + 1}`);
     for (const [i, ms] of bars.length < ATTEMPT_COUNT ? busy.entries() : []) {
       // A minimum opacity keeps workers with low utilization visible.
       const strength = 0.35 + 0.4 * Math.min(1, ms / run.bucketMs);
       if (ms > 0) drawing.rect(box(lane, ...bucket(i)), { fill: COLORS.done, 'fill-opacity': strength });
     }
   }
-  for (const { lane, from, to, end, task } of bars) {
+  for (const { lane, workerId, from, to, end, task } of bars) {
     const style = { fill: COLORS[end], stroke: 'var(--paper)', 'stroke-width': 0.5 };
-    const tip = `${task}\n${duration(to - from)}, ${OUTCOME_LABELS[end]}`;
+    const tip = `${task}\n${duration(to - from)} on worker ${workerId}, ${OUTCOME_LABELS[end]}`;
     drawing.rect(box(lane, from, to, end === 'done' ? 2 : 3), style, tip);
   }
-  for (const { lane, from, at, reason } of run.losses) {
+  for (const { lane, workerId, from, at, reason } of run.losses) {
     drawing.rect(box(lane, from, at), { fill: COLORS.failed, 'fill-opacity': 0.35 });
     drawing.line(`M${x(at) - 5},${middle(lane) - 5}l10,10m0,-10l-10,10`, COLORS.failed, 2.5);
     const cross = { x: x(at) - 5, y: middle(lane) - 5, width: 10, height: 10 };
-    drawing.tip(cross, `worker lost after ${duration(at)}: it ${reason}`);
+    drawing.tip(cross, `worker ${workerId} lost after ${duration(at)}: it ${reason}`);
   }
   return drawing;
 }
@@ -225,7 +225,7 @@ if (ATTEMPT_COUNT > 0) {
   sections.push(
     chart(
       'Worker timeline',
-      `Each bar is a task attempt, and each cross marks a lost worker.${run.failed + run.retried > 0 ? ' Failed attempts are red, or amber if they were retried.' : ''}${ATTEMPT_COUNT > MIN_ATTEMPTS_FOR_CHARTS ? ' Where tasks are too short to draw, the shading shows worker utilization.' : ''}`,
+      `A worker and its replacements share a slot. Each bar is a task attempt, and each cross marks a lost worker.${run.failed + run.retried > 0 ? ' Failed attempts are red, or amber if they were retried.' : ''}${ATTEMPT_COUNT > MIN_ATTEMPTS_FOR_CHARTS ? ' Where tasks are too short to draw, the shading shows worker utilization.' : ''}`,
       timeline,
     ),
   );
@@ -240,10 +240,11 @@ if (ATTEMPT_COUNT > 0) {
     table(
       'Slowest',
       'The attempts with the longest run times.',
-      ['Time', 'Worker', 'Start time', 'Task'],
-      run.slowest.map(({ lane, from, to, task }) => [
+      ['Time', 'Slot', 'Worker', 'Start time', 'Task'],
+      run.slowest.map(({ lane, workerId, from, to, task }) => [
         duration(to - from),
         `${lane + 1}`,
+        `${workerId}`,
         duration(from),
         element('code', '', task),
       ]),
