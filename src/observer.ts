@@ -42,6 +42,9 @@ export interface Observer {
   phase?(phase: Phase): void;
 }
 
+/** During `started`: whether the task was taken back from a worker, so that this is still the same attempt. */
+export const isResent = (task: Task): boolean => task.sentAttempt > task.attempts;
+
 /** Why a worker was lost, as reported to observers. */
 export interface ObservedLoss {
   readonly reason: string;

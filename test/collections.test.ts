@@ -191,6 +191,13 @@ describe('a histogram', () => {
     expect(times.ran.read()?.p99).toBeCloseTo(2, 0);
   });
 
+  it('does not count the wait of a moved task again', () => {
+    const times = new TaskDurations();
+    times.started(1, [task(1)], 5);
+    times.started(2, [{ ...task(1), attempts: 0, sentAttempt: 1 }], 50);
+    expect(times.queued.read()).toMatchObject({ max: 5 });
+  });
+
   it('includes failed attempts in the number of executions', () => {
     const times = new TaskDurations();
     times.failed(task(1), { runTime: 7 });

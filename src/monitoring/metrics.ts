@@ -1,6 +1,6 @@
 // The measured parts of a pool's status: durations, throughput and utilization.
 
-import type { Observer } from '../observer.js';
+import { isResent, type Observer } from '../observer.js';
 import type { StreamId, Task } from '../task.js';
 import type { WorkerStatus } from '../workers/types.js';
 import type { Percentiles, PoolStatus } from './types.js';
@@ -27,7 +27,7 @@ export class TaskDurations implements Observer {
   }
 
   started(worker: number, tasks: readonly Task[], at: number): void {
-    sample(tasks, this.queued, (task) => at - task.queuedAt);
+    sample(tasks, this.queued, (task) => (isResent(task) ? undefined : at - task.queuedAt));
     this.ofTask(tasks[0])?.started(worker, tasks, at);
   }
 
@@ -55,9 +55,12 @@ export class TaskDurations implements Observer {
 /** Number of tasks that are sampled from a batch. They are evenly spread, and each stands for its neighbours. */
 const SAMPLES_PER_BATCH = 8;
 
-function sample<V>(values: readonly V[], into: DurationHistogram, ms: (value: V) => number): void {
+function sample<V>(values: readonly V[], into: DurationHistogram, ms: (value: V) => number | undefined): void {
   const step = Math.max(values.length / SAMPLES_PER_BATCH, 1);
-  for (let at = 0; at < values.length; at += step) into.record(ms(values[Math.floor(at)] as V), step);
+  for (let at = 0; at < values.length; at += step) {
+    const duration = ms(values[Math.floor(at)] as V);
+    if (duration !== undefined) into.record(duration, step);
+  }
 }
 /** Number of buckets for each doubling: a reading is at most 4.5 % too high. */
 const BUCKETS_PER_DOUBLING = 16;

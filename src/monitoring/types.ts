@@ -78,8 +78,8 @@ export interface PoolStatus {
   /** Estimated milliseconds that the remaining tasks of `total` take at the current `throughput`; `undefined` if unknown. */
   readonly remainingTime: number | undefined;
   /**
-   * How long tasks waited until they were sent to a worker. Measured while `status$` has subscribers, and `undefined`
-   * before. Eight tasks are sampled from each large batch.
+   * How long tasks waited until they were first sent to a worker, for each attempt. Measured while `status$` has
+   * subscribers, and `undefined` before. Eight tasks are sampled from each large batch.
    */
   readonly waitTime: Percentiles | undefined;
   /** How long attempts ran. Measured like `waitTime`. For batched tasks, only the mean may be known. */

@@ -1,7 +1,7 @@
 // Publishes the events of pools on `node:diagnostics_channel`, for monitoring tools.
 
 import { type Channel, channel } from 'node:diagnostics_channel';
-import type { Observer } from '../../observer.js';
+import { isResent, type Observer } from '../../observer.js';
 import type { StreamId, Task } from '../../task.js';
 
 const start: Channel = channel('rearguard:task:start');
@@ -19,8 +19,6 @@ const phases: Channel = channel('rearguard:pool:phase');
  * subscribers, a batch costs only one check.
  */
 export function openChannels(pool: string, inContext: (work: () => void) => void): Observer {
-  /** The last attempt of each task for which a start was published. */
-  const publishedStarts = new WeakMap<Task, number>();
   let solvers: ReadonlyMap<StreamId, string> | undefined;
   const describeTask = ({ id, index, value, streamId }: Task) => {
     const solver = solvers?.get(streamId);
@@ -37,11 +35,8 @@ export function openChannels(pool: string, inContext: (work: () => void) => void
       if (!start.hasSubscribers) return;
       inContext(() => {
         for (const task of tasks) {
-          const attempt = task.attempts + 1;
-          // The task was dispatched before, and was recalled without having started.
-          if (publishedStarts.get(task) === attempt) continue;
-          publishedStarts.set(task, attempt);
-          start.publish({ ...describeTask(task), workerId, attempt, waitTime: at - task.queuedAt });
+          if (isResent(task)) continue;
+          start.publish({ ...describeTask(task), workerId, attempt: task.attempts + 1, waitTime: at - task.queuedAt });
         }
       });
     },

@@ -265,6 +265,19 @@ describe('scraped metrics', () => {
     await pass(3_000);
   });
 
+  it('have one wait for each attempt, also if tasks are moved between workers', async () => {
+    const scraper = new Scraper();
+    const solve = inlineWorker(async (n: number, { attempt }) => {
+      if (n % 100 === 50) await wait(1_000);
+      if (n === 7 && attempt === 1) throw new Error('once');
+    });
+    const pool$ = workerPool({ scheduler: [...Array(400).keys()], worker: solve, size: 4, retry: 1 });
+    instrument(pool$, { meter: scraper.meter, name: 'a' });
+    await Promise.all([all(pool$), pass(10_000)]);
+    expect(await scraper.read('task.queue.duration')).toMatchObject({ a: { count: 401 } });
+    expect(spans()).toHaveLength(401);
+  });
+
   it('count no live workers after the pool has closed', async () => {
     const scraper = new Scraper();
     const states = () => scraper.read('worker.count', 'rearguard.worker.state');
