@@ -77,8 +77,8 @@ describe('fairness between streams', () => {
 describe('work stealing', () => {
   expectNothingLeftBehind();
 
-  /** Time after which a loop on this thread gives up. A test timeout could not stop such a loop. */
-  const TIMEOUT_MS = 15_000;
+  /** Time after which one blocking wait gives up. A test timeout could not interrupt it. */
+  const TIMEOUT_MS = 60_000;
 
   it('a task is started or reclaimed, never both and never neither, however two threads race for it', async () => {
     const rounds = 4_000;
@@ -91,18 +91,21 @@ describe('work stealing', () => {
     const taken = new Int32Array(rounds * size);
     const worker = new Worker(fixture('dispatch/claims.worker.mjs'));
     worker.postMessage({ shared, ready, begun, rounds, size });
-    await once(worker, 'online');
-    const until = performance.now() + TIMEOUT_MS;
+    await once(worker, 'message');
     const count = (leases: readonly number[]): void => {
       for (const lease of leases) taken[lease] = (taken[lease] as number) + 1;
     };
     try {
       for (let round = 0; round < rounds; round++) {
         while (Atomics.load(ready, 1) < round - 16)
-          if (performance.now() > until) throw new Error('the worker makes no progress');
+          if (Atomics.wait(ready, 1, round - 17, TIMEOUT_MS) === 'timed-out')
+            throw new Error('the worker makes no progress');
         revocable.add(round * size, size);
+        // The worker cannot win this one, however the threads are scheduled.
+        if (round === 0) count(revocable.revoke(1));
         Atomics.store(ready, 0, round + 1);
         count(revocable.revoke(1 + (round % 3)));
+        Atomics.notify(ready, 0);
       }
       const [refused] = await once(worker, 'message');
       count(revocable.returned(refused).leases);

@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads';
 import { type CreatePoolOptions, createPool, fromThread, PoolClosedError, SpawnError, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { Subject } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { pass, passUntil, settled, wait } from '../support/fake-time.js';
 import { gate, sharedCells } from '../support/gate.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
@@ -146,13 +146,21 @@ describe('a partial startup', () => {
   });
 
   it('continues with one worker when the setup of the other never ends', async () => {
-    const counter = sharedCells(1);
-    const never = { do: 'never' };
+    // The clock stands still until one worker is ready, so only the other can miss the limit.
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const held = gate();
+    const never = { do: 'gate', gate: held.cells };
     const setups = { 2: never, 3: never, 4: never };
-    const pool = open({ startTimeout: 2_000, workerData: { counter, setups } });
-    await until(pool.status$, ({ lostWorkers }) => lostWorkers >= 1);
-    expect(await all(solveOn(pool, echoes(20)))).toHaveLength(20);
-    expect(await closed(pool)).toMatchObject({ done: 20 });
+    const pool = open({ startTimeout: 2_000, workerData: { counter: sharedCells(1), setups } });
+    await pool.run({ do: 'echo', value: 1 });
+    while (pool.status.lostWorkers === 0) await pass(10);
+    const results = all(solveOn(pool, echoes(20)));
+    while (pool.status.done < 21) await pass(1);
+    expect(await results).toHaveLength(20);
+    vi.useRealTimers();
+    held.open();
+    expect(await closed(pool)).toMatchObject({ done: 21 });
   });
 
   it('reaches full size if some workers start only on the second or third attempt', async () => {
@@ -229,6 +237,15 @@ describe('when workers fail to start', () => {
     pools.push(pool);
     return pool;
   }
+
+  it('continues with one worker that is still starting when the other fails', async () => {
+    let started = 0;
+    const setup = async () => void (await (started++ === 0 ? wait(1_500) : Promise.reject(new Error('no database'))));
+    const pool = open({ ...database(), setup }, { size: 2 });
+    await pass(20_000);
+    expect(pool.status.lostWorkers).toBeGreaterThan(0);
+    expect(await settled(pool.run(1), pool.run(2))).toEqual([2, 4]);
+  });
 
   it.each([3, { min: 0, max: 3 }])(
     'calls fail fast, one worker is tried at a time, and the pool recovers: size %o',
