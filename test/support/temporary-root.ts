@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestProject } from 'vitest/node';
@@ -10,7 +10,8 @@ import type { TestProject } from 'vitest/node';
 export default function setup(project: TestProject): (() => void) | undefined {
   // Each project inherits this setup.
   if (!project.isRootProject()) return undefined;
-  const folder = mkdtempSync(join(tmpdir(), 'rg-'));
+  // On macOS the folder is behind a symbolic link, and messages name real paths.
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'rg-')));
   // Windows reads TEMP.
   Object.assign(process.env, { TMPDIR: folder, TEMP: folder });
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
