@@ -242,9 +242,10 @@ describe('when workers fail to start', () => {
     let started = 0;
     const setup = async () => void (await (started++ === 0 ? wait(1_500) : Promise.reject(new Error('no database'))));
     const pool = open({ ...database(), setup }, { size: 2 });
+    const results = Promise.all([pool.run(1), pool.run(2)]).catch((error: unknown) => error);
     await pass(20_000);
     expect(pool.status.lostWorkers).toBeGreaterThan(0);
-    expect(await settled(pool.run(1), pool.run(2))).toEqual([2, 4]);
+    expect(await results).toEqual([2, 4]);
   });
 
   it.each([3, { min: 0, max: 3 }])(
