@@ -52,7 +52,7 @@ export type {
 export { Claim, dropHeld, emitHeld, Held, isHeld } from '../backpressure/tickets.js';
 export { withBranches } from '../backpressure/downstream.js';
 export { hasUntrackedOperators } from '../backpressure/subscriber-chain.js';
-export type { ConsumerFailure, Producer, Ticket } from '../backpressure/types.js';
+export type { ConsumerFailure, OutletHandle, Ticket } from '../backpressure/types.js';
 
 // Summarizing run times as the status of a pool does (`journal`).
 export { DurationHistogram } from '../monitoring/metrics.js';

@@ -5,7 +5,7 @@ import { captureContext } from '#platform';
 import { Outlet } from '../backpressure/outlet.js';
 import { emitAs } from '../backpressure/subscriber-chain.js';
 import { dropHeld, type Held, isHeld } from '../backpressure/tickets.js';
-import type { ConsumerFailure, Supplier, Ticket } from '../backpressure/types.js';
+import type { ConsumerFailure, PipeControl, Ticket } from '../backpressure/types.js';
 import { ArrayQueue } from '../collections.js';
 import { isAsyncIterable, isObservableLike, isThenable } from '../interop.js';
 import { callable, checkAll, flag, integerAtLeast, optional } from '../options/rules.js';
@@ -126,9 +126,9 @@ interface Call<R> {
   failure: ConsumerFailure | undefined;
 }
 
-/** One subscription to `mapAsync`. It is a `Stage` to its source, and a `Supplier` to downstream stages. */
-class MapAsyncStage<T, R> implements SourceSink<T | Held>, Stage, Supplier {
-  readonly outlet = new Outlet();
+/** One subscription to `mapAsync`. It is a `Stage` to its source, and a `PipeControl` to downstream stages. */
+class MapAsyncStage<T, R> implements SourceSink<T | Held>, Stage, PipeControl {
+  readonly outlet: Outlet = new Outlet(this, () => this.resume());
   readonly holds = true;
   private readonly inContext = captureContext();
   private readonly subscriber: Subscriber<R>;
@@ -181,9 +181,7 @@ class MapAsyncStage<T, R> implements SourceSink<T | Held>, Stage, Supplier {
       this.source.close();
       for (const call of this.calls) this.discard(call);
     });
-    outlet.supplier = this;
     outlet.connect(subscriber);
-    outlet.onResume = () => this.resume();
     fromObservable<T | Held>(source$, undefined)(this, { stage: this });
   }
 
@@ -222,7 +220,7 @@ class MapAsyncStage<T, R> implements SourceSink<T | Held>, Stage, Supplier {
   }
 
   abort(reason: unknown): void {
-    this.outlet.cancellation ??= { reason };
+    this.outlet.abort(reason);
     this.cancel(reason);
   }
 
@@ -271,7 +269,7 @@ class MapAsyncStage<T, R> implements SourceSink<T | Held>, Stage, Supplier {
       this.advance();
     };
     const next = (result: R): void => this.emit(call, result);
-    const stream = new PausableEmitter<R>(this.outlet, { next, error, complete }, this.inContext);
+    const stream = new PausableEmitter<R>({ next, error, complete }, this.inContext, undefined, this.outlet);
     call.stream = stream;
     // The callback itself may have unsubscribed.
     if (this.calls.has(call)) this.streams.add(call);

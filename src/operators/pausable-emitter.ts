@@ -2,9 +2,9 @@
 
 import type { Observer, Subscription } from 'rxjs';
 import { warn } from '#platform';
-import type { Outlet } from '../backpressure/outlet.js';
+import { Outlet } from '../backpressure/outlet.js';
 import { dropHeld, emitHeld } from '../backpressure/tickets.js';
-import type { Producer, Supplier } from '../backpressure/types.js';
+import type { OutletHandle, PipeControl } from '../backpressure/types.js';
 import { ArrayQueue } from '../collections.js';
 import { describeThrown } from '../errors.js';
 import { eventLoop, eventLoopOf, rxjsClock } from '../platform/clocks.js';
@@ -27,8 +27,8 @@ const ONE_AT_A_TIME: StageIntake = { slots: 1, queueCapacity: 0, takesBatches: f
 const UNTIMED: EventLoop = { now: () => 0, yieldToLoop: (resume) => eventLoop.yieldToLoop(resume) };
 
 /** Returns the event loop of the next pool downstream. Without a pool, time may be virtual. */
-function eventLoopAfter(producer: Producer | undefined): EventLoop {
-  const inlet = producer?.inlets[0];
+function eventLoopAfter(outlet: OutletHandle | undefined): EventLoop {
+  const inlet = outlet?.inlets[0];
   return inlet ? (inlet.eventLoop ?? eventLoopAfter(inlet.outlet)) : eventLoopOf(rxjsClock);
 }
 
@@ -41,7 +41,7 @@ const whenReleased = (source: Source): Promise<void> | undefined =>
  * Emits the values of a source while its outlet (the downstream side) is not paused. It pulls a value only when it can
  * emit it.
  */
-export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
+export class PausableEmitter<T> implements SourceSink<T>, Stage, PipeControl {
   readonly outlet: Outlet;
   readonly holds = true;
   readonly intake: StageIntake = ONE_AT_A_TIME;
@@ -63,16 +63,17 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
   private isRunning = false;
   private cancelYield: (() => void) | undefined;
 
-  constructor(outlet: Outlet, observer: Observer<T>, inContext: InContext, onDropped?: (value: T) => void) {
+  /** @param shared - for a call of `mapAsync`, the outlet of that stage */
+  constructor(observer: Observer<T>, inContext: InContext, onDropped?: (value: T) => void, shared?: Outlet) {
     this.onDropped = onDropped;
     this.inContext = inContext;
-    this.outlet = outlet;
+    this.outlet = shared ?? new Outlet(this, () => this.run());
     this.observer = observer;
   }
 
-  /** The emitter of `pullFrom` supplies its outlet alone, while calls share theirs. */
+  /** The emitter of `pullFrom` has its own outlet, while calls share theirs. */
   get isCall(): boolean {
-    return this.outlet.supplier !== this;
+    return this.outlet.control !== this;
   }
 
   get isLossy(): boolean {
@@ -97,7 +98,7 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
   }
 
   abort(reason: unknown): void {
-    this.outlet.cancellation ??= { reason };
+    this.outlet.abort(reason);
     this.cancel(reason);
   }
 
@@ -218,7 +219,7 @@ export class PausableEmitter<T> implements SourceSink<T>, Stage, Supplier {
 
   private emit(): void {
     const { outlet, values, source } = this;
-    const page = source?.isPaged || source?.watch ? PAGE : 1;
+    const page = source?.isPaged || source?.hasThread ? PAGE : 1;
     while (this.phase === 'started' && !outlet.isPaused) {
       if (values.size > 0) {
         emitHeld(values.take(), outlet, this.observer);

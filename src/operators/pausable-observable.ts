@@ -18,7 +18,7 @@ import {
   setOrigin,
 } from '../backpressure/subscriber-chain.js';
 import { dropHeld, Held, type HoldingIterator } from '../backpressure/tickets.js';
-import type { ConsumerFailure, Supplier, Ticket } from '../backpressure/types.js';
+import type { ConsumerFailure, PipeControl, Ticket } from '../backpressure/types.js';
 import type { TimeSlicer } from '../platform/time-slicer.js';
 import type { StopRequest } from '../protocol/frames.js';
 import type { PullingConsumer, ReadableBuffer } from '../results/sink.js';
@@ -140,7 +140,7 @@ const iterate = <T>(values$: Observable<T>): AsyncIterableIterator<T> =>
       source.close();
       ended(undefined);
     };
-    return { abandon: close, supplier: source.upstream };
+    return { abandon: close, input: source.upstream };
   });
 
 /**
@@ -154,7 +154,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   /** See `endsReads`. */
   readonly returnEndsReads = true;
   /** With this, a scheduler thread ends the input of the pipe that it reads. */
-  readonly pipeControl: Pick<Supplier, 'stopHead' | 'hasUnreadInput'> = this;
+  readonly pipeControl: Pick<PipeControl, 'stopHead' | 'hasUnreadInput'> = this;
   private readonly open: OpenStream;
   private readonly shouldYield: (() => boolean) | undefined;
   private readonly phase$ = new BehaviorSubject<'unstarted' | 'open' | 'ended'>('unstarted');
@@ -232,11 +232,11 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   }
 
   get hasUnreadInput(): boolean {
-    return this.stream?.supplier?.hasUnreadInput ?? true;
+    return this.stream?.input?.hasUnreadInput ?? true;
   }
 
   stopHead(request: StopRequest): void {
-    if (this.stream) this.stream.supplier?.stopHead(request);
+    if (this.stream) this.stream.input?.stopHead(request);
     else void this.return();
   }
 
@@ -280,7 +280,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   }
 }
 
-type Cancellable = { abandon(reason: unknown): void; readonly supplier?: Supplier | undefined };
+type Cancellable = { abandon(reason: unknown): void; readonly input?: PipeControl | undefined };
 
 /** Starts a stream, and may call `ended` before it returns. Returns undefined if the pool has rejected the stream. */
 type OpenStream = (consumer: PullingConsumer, ended: (ending: Ending) => void) => Cancellable | undefined;

@@ -2,7 +2,6 @@
 
 import { asapScheduler } from 'rxjs';
 import { captureContext } from '#platform';
-import { Outlet } from '../backpressure/outlet.js';
 import { byteCount, callable, checkAll, integerAtLeast, nested, oneOf, optional, type Rule } from '../options/rules.js';
 import type { Scheduler } from '../options/scheduler-types.js';
 import { SOURCE, sourceFor } from '../scheduler/source-definition.js';
@@ -55,12 +54,9 @@ export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<N
   const source = sourceFor(scheduler, checked);
   const values$ = new PausableObservable<T>(source.scheduler, (subscriber) => {
     const inContext = captureContext();
-    const outlet = new Outlet();
-    const emitter = new PausableEmitter<T>(outlet, subscriber, inContext, source.onDropped);
+    const emitter = new PausableEmitter<T>(subscriber, inContext, source.onDropped);
     subscriber.add(() => inContext(() => emitter.close()));
-    outlet.supplier = emitter;
-    outlet.connect(subscriber);
-    outlet.onResume = () => emitter.run();
+    emitter.outlet.connect(subscriber);
     emitter.open(source.open);
     asapScheduler.schedule(() => emitter.start());
   });

@@ -1,9 +1,9 @@
 // The interface between the runtime of a scheduler and what reads its tasks from an iterator or an Observable.
 
-import type { Supplier } from '../backpressure/types.js';
+import type { PipeControl } from '../backpressure/types.js';
 
 /** A scheduler that is an Observable, as far as a graceful shutdown needs it. */
-export type Pipe = Pick<Supplier, 'stopHead' | 'hasUnreadInput'>;
+export type Pipe = Pick<PipeControl, 'stopHead' | 'hasUnreadInput'>;
 
 /** Reads the tasks of a scheduler as credits allow. */
 export interface TaskReader {

@@ -2,19 +2,16 @@
 
 import { BehaviorSubject, filter, interval, switchMap, takeUntil, timer } from 'rxjs';
 import { warn } from '#platform';
-import { SERVER } from '#server';
 import type { Outlet } from '../backpressure/outlet.js';
-import { isHeld } from '../backpressure/tickets.js';
-import type { Supplier } from '../backpressure/types.js';
+import type { PipeControl } from '../backpressure/types.js';
 import type { PoolClosedError, StreamCounts } from '../errors.js';
 import { asSourceError, describeThrown } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
 import { eventLoopOf, slicedEventLoop } from '../platform/clocks.js';
 import type { EarlyEnd, StopRequest } from '../protocol/frames.js';
 import type { MemberState } from '../quorum/quorum.js';
-import { TicketRelay } from '../results/sink.js';
 import { isDropping } from '../scheduler/overflow-buffer.js';
-import { BoundSource, EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
+import { bindSource, EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
 import type { ResumeCounts, Source, SourceSink, Stage, StageIntake } from '../scheduler/types.js';
 import { StateSubject } from '../state-subject.js';
 import type { EventLoop } from '../timers.js';
@@ -23,8 +20,8 @@ import type { ReuseWatch } from './reused-task-warning.js';
 import type { StreamContext, StreamOutput } from './stream-output.js';
 import type { StreamPhase } from './stream-phase.js';
 
-/** Reads the scheduler of a stream. It is a `Stage` to that scheduler and a `Supplier` to downstream stages. */
-export class StreamInput implements Stage, StageIntake, Supplier {
+/** Reads the scheduler of a stream. It is a `Stage` to that scheduler and a `PipeControl` to downstream stages. */
+export class StreamInput implements Stage, StageIntake, PipeControl {
   readonly stream: StreamContext;
   readonly outlet: Outlet | undefined;
   readonly eventLoop: EventLoop;
@@ -39,8 +36,7 @@ export class StreamInput implements Stage, StageIntake, Supplier {
   /** Whether its own pool is closing, and is one from `createPool`. To drain a `workerPool` is to ask for its end. */
   isSharedPoolClosing = false;
   finalCounts: StreamCounts | undefined;
-  /** Number of values that did not become tasks because an option threw. */
-  unqueued = 0;
+  private unqueued = 0;
   private readonly output: StreamOutput;
   private readonly phase$: StreamPhase;
   /** Set if a downstream pool cancels its waiting tasks. This stream then starts none either. */
@@ -59,7 +55,7 @@ export class StreamInput implements Stage, StageIntake, Supplier {
     this.phase$ = stream.phase$;
     this.output = output;
     this.outlet = output.outlet;
-    if (this.outlet) this.outlet.supplier = this;
+    if (this.outlet) this.outlet.control = this;
   }
 
   /** Starts the scheduler. */
@@ -71,7 +67,7 @@ export class StreamInput implements Stage, StageIntake, Supplier {
     const options = { stage: this, startTimeout, stopTimeout, cloneWarning, serializer, clock, eventLoop };
     const { open } = session ?? definition;
     const source = destination.inContext(() => open(this.sourceSink(reuse), options));
-    this.source = new BoundSource(source, destination.inContext);
+    this.source = bindSource(source, destination.inContext);
     if (this.cancellation) this.source.close();
   }
 
@@ -115,6 +111,7 @@ export class StreamInput implements Stage, StageIntake, Supplier {
       if (cause === 'completion' || source.isExhausted?.()) this.isComplete = true;
     }
     if (phase$.value === 'reading' || phase$.value === 'draining') phase$.next('finishing');
+    // A source that can be watched reports its own end.
     if (!source.watch) this.state$.next('stopped');
     destination.onInputEnd?.();
     if (cause === 'completion') return engine.dispatcher.endInput(id);
@@ -135,6 +132,12 @@ export class StreamInput implements Stage, StageIntake, Supplier {
 
   releaseFailed(error: unknown): boolean {
     return this.output.releaseFailed(error);
+  }
+
+  /** These values did not become tasks, because an option threw. */
+  rejected(values: readonly unknown[], error: unknown): void {
+    this.unqueued += values.length;
+    this.drop(values, { error });
   }
 
   drop(values: readonly unknown[], cause: Ending = this.cancellation): void {
@@ -264,9 +267,7 @@ export class StreamInput implements Stage, StageIntake, Supplier {
     this.reads$?.next();
     const firstIndex = this.nextIndex;
     this.nextIndex += values.length;
-    if (!SERVER || !values.some(isHeld)) return values;
-    this.output.tickets ??= new TicketRelay();
-    return this.output.tickets.receive(values, firstIndex);
+    return this.output.takeTickets(values, firstIndex);
   }
 
   /** Takes no new tasks from the scheduler, and finishes those that were taken. */

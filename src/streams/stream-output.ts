@@ -1,13 +1,15 @@
 // The output of a stream: the way of its results to the consumer, and the error with which it ends.
 
 import { firstValueFrom } from 'rxjs';
+import { SERVER } from '#server';
 import type { Outlet } from '../backpressure/outlet.js';
+import { isHeld } from '../backpressure/tickets.js';
 import type { TaskStream } from '../dispatch/task-stream.js';
 import { asSourceError } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
 import { createBuffer, createSink } from '../results/create-sink.js';
 import type { ResultBuffer } from '../results/result-buffer.js';
-import type { InContext, ResultConsumer, ResultSink, SinkEvents, TicketRelay } from '../results/sink.js';
+import { type InContext, type ResultConsumer, type ResultSink, type SinkEvents, TicketRelay } from '../results/sink.js';
 import { type LeavingLoop, leavingLoop } from '../scheduler/leaving-loop.js';
 import type { StreamId } from '../task.js';
 import type { Engine } from './engine-interface.js';
@@ -78,7 +80,7 @@ export class StreamOutput implements SinkEvents {
 
   /** Tells downstream stages that the coming error is a cancellation, after which they must not finish their work. */
   markAborted(reason: unknown): void {
-    if (this.outlet && !this.isDelivered) this.outlet.cancellation ??= { reason };
+    if (!this.isDelivered) this.outlet?.abort(reason);
   }
 
   /** The consumer has left: nothing more is delivered to it. */
@@ -87,6 +89,13 @@ export class StreamOutput implements SinkEvents {
     this.left ??= { loop };
     loop?.releases.push(firstValueFrom(this.stream.phase$.entered('ended')));
     this.mute(reason);
+  }
+
+  /** Keeps the tickets of consecutive inputs for their results, and returns the bare values. */
+  takeTickets(values: readonly unknown[], firstIndex: number): readonly unknown[] {
+    if (!SERVER || !values.some(isHeld)) return values;
+    this.tickets ??= new TicketRelay();
+    return this.tickets.receive(values, firstIndex);
   }
 
   /** Discards further results. */

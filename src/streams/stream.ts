@@ -5,7 +5,6 @@ import { DEVELOPMENT } from '#development';
 import { warn } from '#platform';
 import { loopsDownstreamOf } from '../backpressure/outlet.js';
 import { isInInnerStream } from '../backpressure/subscriber-chain.js';
-import type { Supplier } from '../backpressure/types.js';
 import { FlowControl } from '../dispatch/streaming-results.js';
 import type { TaskStream } from '../dispatch/task-stream.js';
 import type { StreamHandlers } from '../dispatch/types.js';
@@ -95,10 +94,6 @@ export class Stream implements StreamContext {
     });
   }
 
-  get supplier(): Supplier {
-    return this.input;
-  }
-
   /** Describes what the stream waits for, apart from its tasks. */
   get awaited(): string | undefined {
     const tasks = this.engine.dispatcher.streams.get(this.id);
@@ -150,8 +145,7 @@ export class Stream implements StreamContext {
         sink.cancel(tasks, reason);
       },
       fatal: (error, unqueued = []) => {
-        input.unqueued += unqueued.length;
-        if (unqueued.length > 0) input.drop(unqueued, { error });
+        if (unqueued.length > 0) input.rejected(unqueued, error);
         output.end(error, 'earlier results');
       },
       over: (counts) => {
