@@ -3,7 +3,7 @@
 import { ArrayQueue } from '../collections.js';
 import type { Rate } from '../options/types.js';
 import type { OutcomesFrame } from '../protocol/frames.js';
-import type { LeaseId, Task } from '../task.js';
+import type { LeaseId } from '../task.js';
 import type { DispatchState } from './state.js';
 import type { TaskStream } from './task-stream.js';
 import { revoke } from './work-stealing.js';
@@ -56,8 +56,9 @@ export class RateLimiter {
     return (this.rate ?? config.queue.keyRules?.rate) !== undefined;
   }
 
-  reserve(stream: TaskStream, worker: WorkerLeases, tasks: readonly Task[]): void {
-    if (this.appliesTo(stream)) for (const task of tasks) worker.unstarted.set(task.lease, task);
+  /** The report of a start may have been lost with the worker. */
+  onWorkerGone(worker: WorkerLeases): void {
+    for (const lease of worker.unstarted.keys()) this.onStarted(worker, lease);
   }
 
   /** An outcome in shared memory can overtake the report of its start. */
@@ -71,8 +72,7 @@ export class RateLimiter {
     const { state } = this;
     for (const [lease, task] of worker.unstarted) {
       if (lease > last) return;
-      worker.unstarted.delete(lease);
-      worker.startedBelow = Math.max(worker.startedBelow, lease + 1);
+      worker.onStarted(lease);
       if (this.rate) this.log.push(state.now);
       const stream = state.streams.get(task.streamId);
       if (stream) state.touch(stream).queue.resolveStart?.(task, state.now);

@@ -36,7 +36,7 @@ export class RetryPlacement {
     let slots = 0;
     if (this.hasParked) for (const tasks of this.lines.values()) slots += tasks.size + concurrency;
     const only = workers.length === 1 ? workers[0] : undefined;
-    const retriesOnOnlyWorker = only && only.failedTasks.size > 0 && only.tasks.some((task) => hasFailedOn(task, only));
+    const retriesOnOnlyWorker = only?.hasFailures && only.tasks.some((task) => hasFailedOn(task, only));
     return retriesOnOnlyWorker ? slots + concurrency : slots;
   }
 

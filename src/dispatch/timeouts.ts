@@ -43,6 +43,7 @@ export class Watchdog {
   private readonly hasRealWorkers: boolean;
   /** The workers that were unresponsive at the last check. */
   private unresponsive = new Set<WorkerLeases>();
+  private readonly terminatedForAbort = new WeakSet<WorkerLeases>();
 
   constructor(state: DispatchState, policies: Policies) {
     this.state = state;
@@ -53,6 +54,11 @@ export class Watchdog {
     this.timer = new TimerQueue(this.hasRealWorkers ? lagCompensatedClock : state.clock, () =>
       state.post(() => this.check()),
     );
+  }
+
+  /** Whether a worker is terminated because of an abandoned attempt, whose answer may still arrive before its exit. */
+  hasTerminatedForAbort(worker: WorkerLeases): boolean {
+    return this.terminatedForAbort.has(worker);
   }
 
   /** Sets the timer for the next check. */
@@ -69,8 +75,8 @@ export class Watchdog {
       const violation = worker.load > 0 && worker.phase !== 'terminating' && this.checkWorker(worker);
       if (!violation) continue;
       if (unresponsive.has(worker)) {
-        worker.phase = 'terminating';
-        worker.isTerminatedForAbort = worker.abandoned.size > 0;
+        worker.leaveService('terminating');
+        if (worker.abandoned.size > 0) this.terminatedForAbort.add(worker);
         state.effects.push(() => worker.port.terminate(`was forcibly terminated: ${violation}`));
       } else {
         // If it was the main thread that was slow, the answer is waiting, and is received before a second check.
@@ -100,7 +106,7 @@ export class Watchdog {
     this.checkAgainIn(timeout);
     if (running?.size) return undefined;
     const limit = Math.max(timeout, this.graceMs);
-    const leftMs = this.timeLeftUnlessDebugging(limit, Math.max(task.leasedAt, worker.lastFrameAt));
+    const leftMs = this.timeLeftUnlessDebugging(limit, Math.max(task.leasedAt, worker.activity.lastFrameAt));
     if (leftMs === 0) return `it did not start a task within ${limit} ms`;
     this.checkAgainIn(leftMs);
     return undefined;
@@ -133,10 +139,10 @@ export class Watchdog {
     const mayBeRunning = started !== undefined || !running;
     // Without shared memory, it has started at the latest when the task before it ended.
     const startedAt =
-      !running && state.concurrency === 1 ? worker.activeAt : state.now - this.runTime(leasedAt, started);
+      !running && state.concurrency === 1 ? worker.activity.activeAt : state.now - this.runTime(leasedAt, started);
     // Only running tasks are marked in shared memory, and one that started later may block before the frame arrives.
     if (started && startedAt > at) worker.port.send({ type: 'abort', leases: [lease], reason: abandoned.reason });
-    const since = Math.max(at, mayBeRunning ? startedAt : worker.lastFrameAt);
+    const since = Math.max(at, mayBeRunning ? startedAt : worker.activity.lastFrameAt);
 
     let missed = this.missed(isCancelled ? state.options.stopTimeout : graceMs, since);
     if (mayBeRunning && isCancelled && task.timeout !== undefined)
@@ -147,12 +153,12 @@ export class Watchdog {
     if (hasLiveTasks && this.respondsWithin(patienceMs, worker)) {
       if (missed) this.retire(worker);
       // The consumers of paused tasks may be waiting for the very work that this worker holds up.
-      const isPaused = worker.tasks.every(awaitsCredit) && this.timeLeft(patienceMs, worker.emittedAt) === 0;
+      const isPaused = worker.tasks.every(awaitsCredit) && this.timeLeft(patienceMs, worker.activity.emittedAt) === 0;
       return isPaused && (isKeyAwaited(state, task) || this.policies.spares.areLacking) ? missed : undefined;
     }
     // The shorter limits are not worth failing another task.
     if (missed || !mayBeRunning || !worker.tasks.every(canRerun)) return missed;
-    const cannotStop = started && worker.ignoresAbort && !worker.closable.has(lease);
+    const cannotStop = started && !worker.canAbort(lease);
     if (cannotStop && this.missed(UNABORTABLE_GRACE_MS, since)) return 'its task was aborted';
     // Without shared memory, a busy solver cannot see the abort, and would take a core from the pool that follows.
     if (!running && this.hasRealWorkers && state.control.isStopping && !this.respondsWithin(cancelGraceMs, worker))
@@ -169,7 +175,7 @@ export class Watchdog {
 
   private retire(worker: WorkerLeases): void {
     if (worker.phase === 'stuck') return;
-    worker.phase = 'stuck';
+    worker.leaveService('stuck');
     revoke(this.state, worker, worker.load);
     this.state.effects.push(() => worker.port.replace());
   }
@@ -183,10 +189,10 @@ export class Watchdog {
 
   /** Keeps pinging a worker. Returns false once it has left a ping unanswered for `ms`. */
   private respondsWithin(ms: number, worker: WorkerLeases): boolean {
-    if (worker.pingedAt === undefined) worker.port.send({ type: 'return', count: 0 });
-    worker.pingedAt ??= this.state.now;
+    if (worker.activity.pingedAt === undefined) worker.port.send({ type: 'ping' });
+    worker.activity.onPinged(worker.activity.pingedAt ?? this.state.now);
     this.checkAgainIn(POLL_MS);
-    return this.timeLeft(Math.max(ms, POLL_MS), worker.pingedAt) > 0;
+    return this.timeLeft(Math.max(ms, POLL_MS), worker.activity.pingedAt as number) > 0;
   }
 
   /** Without shared memory, a task counts as started when it was sent. */

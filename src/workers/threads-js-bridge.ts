@@ -59,7 +59,7 @@ export function openBridge(
     post(message, transfer) {
       const frame = message as StartFrame | DownFrame;
       // threads.js has no ping. An answer from this thread would make a blocked worker look responsive for ever.
-      if (frame.type === 'return' && frame.count === 0) return;
+      if (frame.type === 'ping') return;
       if (frame.type === 'connect') start(frame.workerInit);
       else postWithTransfer(port, message, transfer, warnOnce);
     },
