@@ -14,6 +14,7 @@ import type { WorkerLeases } from './worker-leases.js';
  * when it is sent, and enters the log when its worker reports that start.
  */
 export class RateLimiter {
+  isPaused = false;
   private rate: Rate | undefined;
   private log = new ArrayQueue<number>();
   private readonly state: DispatchState;
@@ -26,27 +27,31 @@ export class RateLimiter {
   /** Number of attempts that may be sent now. */
   get startsAllowed(): number {
     const { rate, log, state } = this;
-    if (state.isPaused) return 0;
+    if (this.isPaused) return 0;
     if (!rate) return Infinity;
-    while (this.nextExpiry <= state.now) log.take();
-    const reserved = state.workers.reduce((sum, { unstarted }) => sum + unstarted.size, 0);
+    while (this.nextExpiry <= state.round.now) log.take();
+    const reserved = state.workers.all.reduce((sum, { unstarted }) => sum + unstarted.size, 0);
     return Math.max(0, rate.limit - log.size - reserved);
   }
 
   /** Whether a task would start now if there were a worker for it. */
   get admitsTask(): boolean {
-    return this.state.ready.size > 0 && this.startsAllowed > 0;
+    return this.state.streams.ready.size > 0 && this.startsAllowed > 0;
   }
 
   /** When the oldest attempt leaves the window, so that another may start. */
   get nextExpiry(): number {
-    return this.rate && !this.state.isPaused ? (this.log.peek() ?? Infinity) + this.rate.interval : Infinity;
+    return this.rate && !this.isPaused ? (this.log.peek() ?? Infinity) + this.rate.interval : Infinity;
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.isPaused = isPaused;
   }
 
   setRate(rate: Rate | undefined): void {
     const { state } = this;
     // Tasks that wait in a worker would start regardless of a new rate.
-    if (rate && !this.rate) for (const worker of state.workers) revoke(state, worker, worker.load);
+    if (rate && !this.rate) for (const worker of state.workers.all) revoke(state, worker, worker.load);
     if (!rate) this.log = new ArrayQueue();
     this.rate = rate;
   }
@@ -73,9 +78,9 @@ export class RateLimiter {
     for (const [lease, task] of worker.unstarted) {
       if (lease > last) return;
       worker.onStarted(lease);
-      if (this.rate) this.log.push(state.now);
+      if (this.rate) this.log.push(state.round.now);
       const stream = state.streams.get(task.streamId);
-      if (stream) state.touch(stream).queue.resolveStart?.(task, state.now);
+      if (stream) state.streams.touch(stream).queue.resolveStart?.(task, state.round.now);
     }
   }
 }

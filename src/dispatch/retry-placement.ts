@@ -32,7 +32,7 @@ export class RetryPlacement {
 
   /** How many slots an elastic pool should add for retries: a worker that they avoid is of no use to them. */
   get wantedSlots(): number {
-    const { workers, concurrency } = this.state;
+    const { all: workers, concurrency } = this.state.workers;
     let slots = 0;
     if (this.hasParked) for (const tasks of this.lines.values()) slots += tasks.size + concurrency;
     const only = workers.length === 1 ? workers[0] : undefined;
@@ -47,7 +47,7 @@ export class RetryPlacement {
 
   /** A parked retry for which every acceptable worker is suspended or busy with other streams. */
   get blocked(): Task | undefined {
-    const { workers, concurrency } = this.state;
+    const { all: workers, concurrency } = this.state.workers;
     const willBeFree = (task: Task, worker: WorkerLeases): boolean =>
       mayTakeOver(task, worker) &&
       (worker.load === 0 || worker.runs(task.streamId)) &&
@@ -67,8 +67,8 @@ export class RetryPlacement {
   /** Returns a free worker that a retry may take: one on which it has not failed, or else has failed longest ago. */
   workerFor(task: Task): WorkerLeases | undefined {
     const { state } = this;
-    return state.workers
-      .filter(({ acceptsTasks, load }) => acceptsTasks && load < (task.suspect ? 1 : state.concurrency))
+    return state.workers.all
+      .filter(({ acceptsTasks, load }) => acceptsTasks && load < (task.suspect ? 1 : state.workers.concurrency))
       .sort((a, b) => lastFailureOn(task, a) - lastFailureOn(task, b) || a.load - b.load)
       .find((worker) => this.spares.mayCompute(worker) && !this.mustWait(task, worker));
   }
@@ -77,12 +77,12 @@ export class RetryPlacement {
   park(task: Task): void {
     const { lines, deadlines, state } = this;
     // Only the first task of a line is checked, so all of its tasks must wait for the same workers.
-    const key = `${task.streamId} ${state.workers.filter((worker) => hasFailedOn(task, worker)).map(({ id }) => id)}`;
+    const key = `${task.streamId} ${state.workers.all.filter((worker) => hasFailedOn(task, worker)).map(({ id }) => id)}`;
     lines.set(key, (lines.get(key) ?? new Set<Task>()).add(task));
-    if (state.streamOf(task).config.kind === 'stream') return park(state, task, 'worker');
-    const deadline = deadlines.get(task) ?? state.now + MAX_CALL_WAIT_MS;
+    if (state.streams.of(task).config.kind === 'stream') return park(state, task, 'worker');
+    const deadline = deadlines.get(task) ?? state.round.now + MAX_CALL_WAIT_MS;
     deadlines.set(task, deadline);
-    park(state, task, 'worker', deadline - state.now);
+    park(state, task, 'worker', deadline - state.round.now);
   }
 
   /** Requeues the parked retries that need not wait any longer, and a batch of those for which a worker is free. */
@@ -93,8 +93,8 @@ export class RetryPlacement {
       for (const task of tasks) {
         // A task that is no longer parked was cancelled, or has reached its deadline.
         if (isParked(state, task)) {
-          if (state.workers.some((worker) => this.mustWait(task, worker))) {
-            freeSlots ??= this.workerFor(task) ? state.streamOf(task).batchSize * state.concurrency : 0;
+          if (state.workers.all.some((worker) => this.mustWait(task, worker))) {
+            freeSlots ??= this.workerFor(task) ? state.streams.of(task).batchSize * state.workers.concurrency : 0;
             if (freeSlots-- === 0) break;
           }
           unpark(state, task);
@@ -113,18 +113,18 @@ export class RetryPlacement {
   /** Whether a retry has to wait for another worker even if this one is free. */
   private mustWait(task: Task, worker: WorkerLeases): boolean {
     const { state } = this;
-    const { workers, concurrency } = state;
+    const { all: workers, concurrency } = state.workers;
     // A task suspected of crashing a worker needs an idle worker, and one with several slots may never be idle.
     if (!hasFailedOn(task, worker) || (task.suspect && concurrency > 1)) return false;
-    const { config, handlers } = state.streamOf(task);
+    const { config, handlers } = state.streams.of(task);
     // A worker that is about to be recycled stands for its replacement.
-    const isStarting = state.hasStartingWorker || workers.some(({ isInService, load }) => !isInService && load === 0);
+    const isStarting = state.workers.hasStarting || workers.some(({ isInService, load }) => !isInService && load === 0);
     // If no spare worker can be started, a suspended worker may be waiting for this very task.
     const others = workers.filter((other) => mayTakeOver(task, other) && !this.spares.isDeadlocked(other));
     // A stream has to wait for its own tasks anyway, so this wait needs no limit.
     if (config.kind === 'stream')
       return !!handlers.isLastAttempt?.(task) && (isStarting || others.some((other) => other.runs(task.streamId)));
-    const isOverdue = state.now >= (this.deadlines.get(task) ?? Infinity);
+    const isOverdue = state.round.now >= (this.deadlines.get(task) ?? Infinity);
     return worker.seemsBroken && !isOverdue && (isStarting || others.length > 0);
   }
 }

@@ -44,18 +44,18 @@ export class SpareWorkers {
 
   /** Whether a task waits only because no more spare workers can be started. */
   get areLacking(): boolean {
-    return this.limiter.admitsTask && this.isBelowSize && !this.state.hasStartingWorker;
+    return this.limiter.admitsTask && this.isBelowSize && !this.state.workers.hasStarting;
   }
 
   /** Whether a worker is suspended while no spare one can be started, so that it is futile to wait for it. */
   isDeadlocked(worker: WorkerLeases): boolean {
-    return this.deadlock !== 'none' && worker.isSuspended(this.state.concurrency);
+    return this.deadlock !== 'none' && worker.isSuspended(this.state.workers.concurrency);
   }
 
   /** Whether a worker may get tasks or credit. One that computes must run out of both when a paused task is due. */
   mayCompute(worker: WorkerLeases): boolean {
-    if (!this.state.hasSpares) return true;
-    return worker.isComputing(this.state.concurrency) ? !this.isResumeDue : this.isBelowSize;
+    if (!this.state.workers.hasSpares) return true;
+    return worker.isComputing(this.state.workers.concurrency) ? !this.isResumeDue : this.isBelowSize;
   }
 
   /** Records the turn of a running task, or else of the queues. */
@@ -71,18 +71,18 @@ export class SpareWorkers {
   resumeInTurn(credit: Credit, position: 'before queue' | 'after queue'): void {
     const { state } = this;
     this.isResumeDue = false;
-    if (!state.hasSpares) return;
+    if (!state.workers.hasSpares) return;
     const turnOf = ({ streamed }: Task): number => (streamed as StreamingProgress).turn;
-    const paused = [...state.emitting].flatMap(({ streaming }) =>
+    const paused = [...state.streams.emitting].flatMap(({ streaming }) =>
       [...(streaming as Streaming).tasks].filter(awaitsCredit),
     );
     for (const task of paused.sort((a, b) => turnOf(a) - turnOf(b))) {
-      const stream = state.touch(state.streamOf(task));
+      const stream = state.streams.touch(state.streams.of(task));
       // While the consumer has half a buffer to read, a turn would be spent on only a few results.
       const canWait = 2 * (stream.buffered - (stream.order?.blocked ?? 0)) > resultCapacity(state, stream);
       if (position === 'before queue' && (canWait || turnOf(task) > this.queueTurn)) continue;
       const count = credit.creditDue(stream, task);
-      if (this.mayCompute(state.worker(task.worker) as WorkerLeases)) credit.sendCredit(task, count);
+      if (this.mayCompute(state.workers.get(task.worker) as WorkerLeases)) credit.sendCredit(task, count);
       else this.isResumeDue ||= count > 0;
     }
   }
@@ -95,7 +95,7 @@ export class SpareWorkers {
   /** @param retry - a parked retry that no worker will become free for */
   replaceSuspended(credit: Credit, retry: Task | undefined): void {
     const { state } = this;
-    const { workers, concurrency } = state;
+    const { all: workers, concurrency } = state.workers;
     const suspended = workers.filter((worker) => worker.isSuspended(concurrency)).length;
     const needsWorker = this.limiter.admitsTask && !workers.some((worker) => worker.load === 0 && worker.acceptsTasks);
     if (suspended === 0 || !(retry || needsWorker) || !this.isBelowSize) {
@@ -106,11 +106,11 @@ export class SpareWorkers {
     if (this.deadlock === 'none') {
       this.deadlock = 'unresolved';
       // Parked retries must now make do with the worker that they avoid.
-      if (retry) state.wakeBy(state.now);
+      if (retry) state.round.wakeBy(state.round.now);
     }
     if (suspended < workers.length) return;
     // An ordered stream whose head has no worker is certain to wait forever.
-    const headless = [...state.emitting].find((stream) => {
+    const headless = [...state.streams.emitting].find((stream) => {
       const next = retry?.streamId === stream.id ? retry : nextTask(state, stream);
       return next && isHead(stream, next);
     });
@@ -121,9 +121,9 @@ export class SpareWorkers {
 
   /** Whether fewer than `size` workers compute. */
   private get isBelowSize(): boolean {
-    const { workers, concurrency, slots } = this.state;
-    const computing = workers.filter((worker) => worker.isComputing(concurrency) && worker.port.countsAgainstSize);
-    return computing.length * concurrency < slots;
+    const { all, concurrency, maxSize } = this.state.workers;
+    const computing = all.filter((worker) => worker.isComputing(concurrency) && worker.port.countsAgainstSize);
+    return computing.length < maxSize;
   }
 
   /** Frees a worker for the head of an ordered stream by letting the earliest running task overfill the buffer. */
@@ -137,14 +137,14 @@ export class SpareWorkers {
   }
 }
 
-function describeDeadlock({ emitting, workers }: DispatchState): string {
+function describeDeadlock({ streams: { emitting }, workers }: DispatchState): string {
   const named = [...emitting].slice(0, MAX_NAMED_STREAMS).map(({ id, config: { solver }, streaming }) => {
     const [task] = (streaming as Streaming).tasks;
     return `stream ${id}${solver ? ` of the solver "${solver}"` : ''} at task ${task?.index}`;
   });
   if (emitting.size > named.length) named.push(`${emitting.size - named.length} more`);
   return (
-    `all ${workers.length} workers are blocked by tasks whose results are not being consumed, and other tasks wait: ${named.join('; ')}. ` +
+    `all ${workers.all.length} workers are blocked by tasks whose results are not being consumed, and other tasks wait: ${named.join('; ')}. ` +
     'Read or cancel these streams, run them in a separate pool, or increase size'
   );
 }

@@ -34,6 +34,7 @@ export class Watchdog {
   private readonly policies: Policies;
   private readonly timer: TimerQueue;
   private readonly hasRealWorkers: boolean;
+  private checkAt = Infinity;
   /** The workers that were unresponsive at the last check. */
   private unresponsive = new Set<WorkerLeases>();
   private readonly terminatedForAbort = new WeakSet<WorkerLeases>();
@@ -41,9 +42,9 @@ export class Watchdog {
   constructor(state: DispatchState, policies: Policies) {
     this.state = state;
     this.policies = policies;
-    this.hasRealWorkers = state.clock === wallClock;
-    this.timer = new TimerQueue(this.hasRealWorkers ? lagCompensatedClock : state.clock, () =>
-      state.post(() => this.check()),
+    this.hasRealWorkers = state.round.clock === wallClock;
+    this.timer = new TimerQueue(this.hasRealWorkers ? lagCompensatedClock : state.round.clock, () =>
+      state.round.post(() => this.check()),
     );
   }
 
@@ -52,34 +53,38 @@ export class Watchdog {
     return this.terminatedForAbort.has(worker);
   }
 
+  checkBy(at: number): void {
+    if (at < this.checkAt) this.checkAt = at;
+  }
+
   /** Sets the timer for the next check. */
   arm(isIdle: boolean): void {
-    if (isIdle) this.state.checkTimeoutsAt = Infinity;
-    this.timer.arm(this.state.checkTimeoutsAt, isIdle);
+    if (isIdle) this.checkAt = Infinity;
+    this.timer.arm(this.checkAt, isIdle);
   }
 
   private check(): void {
     const { state, unresponsive } = this;
-    state.checkTimeoutsAt = Infinity;
+    this.checkAt = Infinity;
     this.unresponsive = new Set();
-    for (const worker of state.workers) {
+    for (const worker of state.workers.all) {
       const violation = worker.load > 0 && worker.phase !== 'terminating' && this.checkWorker(worker);
       if (!violation) continue;
       if (unresponsive.has(worker)) {
         worker.leaveService('terminating');
         if (worker.abandoned.size > 0) this.terminatedForAbort.add(worker);
-        state.effects.push(() => worker.port.terminate(`was forcibly terminated: ${violation}`));
+        state.round.defer(() => worker.port.terminate(`was forcibly terminated: ${violation}`));
       } else {
         // If it was the main thread that was slow, the answer is waiting, and is received before a second check.
         this.unresponsive.add(worker);
-        state.checkTimeoutsBy(state.now);
+        this.checkBy(state.round.now);
       }
     }
   }
 
   /** Returns why the worker must be terminated, if it must. */
   private checkWorker(worker: WorkerLeases): string | undefined {
-    const inspection = inspect(this.state, worker);
+    const inspection = inspect(worker, this.state.workers.concurrency);
     const { running } = inspection;
     let violation: string | undefined;
     for (const [lease, abandoned] of worker.abandoned) violation ??= this.checkAbandoned(inspection, lease, abandoned);
@@ -109,7 +114,7 @@ export class Watchdog {
     const runTime = this.runTime(task.leasedAt, started);
     // The clock of a task stops while it waits for credit.
     if (started?.waitsAfterMs !== undefined && runTime < timeout) return this.checkAgainIn(Math.max(10, timeout / 8));
-    const leftMs = this.timeLeftUnlessDebugging(timeout, state.now - runTime);
+    const leftMs = this.timeLeftUnlessDebugging(timeout, state.round.now - runTime);
     if (leftMs > 0) return this.checkAgainIn(leftMs);
     const error = timeoutError(task, this.state);
     abort(state, worker, [task], 'timeout', error);
@@ -121,16 +126,16 @@ export class Watchdog {
     const { state } = this;
     const { worker } = inspection;
     const decision = decide(this.situationOf(inspection, lease, abandoned), state.options);
-    state.checkTimeoutsBy(decision.checkAt);
+    this.checkBy(decision.checkAt);
     if (decision.repeatsAbort) worker.port.send({ type: 'abort', leases: [lease], reason: abandoned.reason });
     if (decision.pings && worker.activity.pingedAt === undefined) {
       worker.port.send({ type: 'ping' });
-      worker.activity.onPinged(state.now);
+      worker.activity.onPinged(state.round.now);
     }
     if (decision.action === 'retire') {
       worker.leaveService('stuck');
       revoke(state, worker, worker.load);
-      state.effects.push(() => worker.port.replace());
+      state.round.defer(() => worker.port.replace());
     }
     return decision.action === 'terminate' ? decision.reason : undefined;
   }
@@ -140,7 +145,8 @@ export class Watchdog {
     lease: LeaseId,
     { task, leasedAt, at, cause }: AbandonedLease,
   ): Situation {
-    const { now, concurrency, control } = this.state;
+    const { now } = this.state.round;
+    const { concurrency } = this.state.workers;
     const { limiter, retries, spares } = this.policies;
     const { worker, running } = inspection;
     const { activeAt, lastFrameAt, emittedAt, pingedAt = now } = worker.activity;
@@ -164,19 +170,19 @@ export class Watchdog {
       deadlockedMs: isDeadlocked ? this.elapsedSince(emittedAt) : 0,
       canAbort: worker.canAbort(lease),
       delaysWork: limiter.admitsTask || retries.hasParked || inspection.hasUnstarted || holdsKey,
-      isPoolStopping: this.hasRealWorkers && control.isStopping,
+      isPoolStopping: this.hasRealWorkers && this.state.control.isStopping,
     };
   }
 
   /** Without shared memory, a task counts as started when it was sent. */
   private runTime(leasedAt: number, started: RunningLease | undefined): number {
-    const { now } = this.state;
+    const { now } = this.state.round;
     return started ? (started.waitsAfterMs ?? elapsedMs(started, now)) : now - leasedAt;
   }
 
   /** Time in which the main thread was blocked does not count, because the whole machine may have been suspended. */
   private elapsedSince(since: number): number {
-    const { now } = this.state;
+    const { now } = this.state.round;
     return now - since - (this.hasRealWorkers ? lagCompensatedClock.blockedTime(since, now) : 0);
   }
 
@@ -188,11 +194,11 @@ export class Watchdog {
   }
 
   private checkAgainIn(ms: number): void {
-    this.state.checkTimeoutsBy(this.state.now + ms);
+    this.checkBy(this.state.round.now + ms);
   }
 }
 
-function inspect({ concurrency }: DispatchState, worker: WorkerLeases): Inspection {
+function inspect(worker: WorkerLeases, concurrency: number): Inspection {
   // A worker sends an outcome before it frees the slot, so one that freezes in between still shows that lease.
   const open = new Set([...worker.tasks.map(({ lease }) => lease), ...worker.abandoned.keys()].map(tagOf));
   const leases = worker.port.running()?.filter(({ tag }) => open.has(tag));

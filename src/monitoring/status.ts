@@ -109,12 +109,12 @@ interface StatusSource {
 }
 
 /** Counts the tasks in each state, over open and closed streams: those of one solver, or all. */
-export function countTasks({ closedCounters, streams }: Dispatcher, solver?: string): TaskCounts {
+export function countTasks({ streams }: Dispatcher, solver?: string): TaskCounts {
   const sum = zeroCounts();
   const add = (counters: TaskCounters): void => {
     for (const name of Object.keys(counters) as (keyof TaskCounters)[]) sum[name] += counters[name];
   };
-  for (const [name, counters] of closedCounters) if (solver === undefined || name === solver) add(counters);
+  for (const [name, counters] of streams.closedCounters) if (solver === undefined || name === solver) add(counters);
   for (const stream of streams.values()) {
     if (solver !== undefined && stream.config.solver !== solver) continue;
     add(stream.counters);
@@ -159,7 +159,7 @@ function expectedTotal(
 /** Returns the status of each named solver that has been used. */
 function solverStatuses(engine: EngineWithStreams, durations: TaskDurations): Pick<PoolStatus, 'solvers'> {
   const { dispatcher, solvers } = engine;
-  const entries = [...dispatcher.closedCounters.keys()]
+  const entries = [...dispatcher.streams.closedCounters.keys()]
     // A name may have been used before it was known to be wrong.
     .filter((name): name is string => name !== undefined && !solvers.check(name))
     .map((name) => [name, { ...progressOf(engine, name), ...durations.of(name).read() }]);

@@ -48,7 +48,7 @@ export class WaitingForWorkers {
     const { outage$ } = engine.workers.breaker;
     const isWaiting$ = engine.changed$.pipe(
       startWith(undefined),
-      map(() => this.pending !== undefined || (engine.dispatcher.queued > 0 && !engine.dispatcher.isPaused)),
+      map(() => this.pending !== undefined || (engine.dispatcher.streams.queued > 0 && !engine.dispatcher.isPaused)),
     );
     outage$
       .pipe(

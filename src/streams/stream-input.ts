@@ -3,7 +3,9 @@
 import { BehaviorSubject, filter, interval, switchMap, takeUntil, timer } from 'rxjs';
 import { warn } from '#platform';
 import type { Outlet } from '../backpressure/outlet.js';
-import type { PipeControl } from '../backpressure/types.js';
+import { isHeld } from '../backpressure/tickets.js';
+import type { Supplier } from '../backpressure/types.js';
+import { DEFAULT_QUEUE_CAPACITY } from '../dispatch/types.js';
 import type { PoolClosedError, StreamCounts } from '../errors.js';
 import { asSourceError, describeThrown } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
@@ -192,7 +194,7 @@ export class StreamInput implements Stage, StageIntake, PipeControl {
   }
 
   get queueCapacity(): number {
-    return this.stream.engine.dispatcher.queueCapacity;
+    return this.stream.engine.options.queueCapacity ?? DEFAULT_QUEUE_CAPACITY;
   }
 
   /** A broker's message may refer to its whole connection, so the size of recent tasks stands in for its own. */

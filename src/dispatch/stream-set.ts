@@ -1,0 +1,73 @@
+// The open streams of the dispatcher, and which of them a round has to visit.
+
+import type { StreamId, Task } from '../task.js';
+import { FairQueue } from './fair-queue.js';
+import { type TaskStream, zeroCounters } from './task-stream.js';
+import type { Timer, TimerQueue } from './timers.js';
+import type { TaskCounters } from './types.js';
+
+/** The totals and the timer of a stream are up to date unless it is in `changed`. A round visits no other stream. */
+export class StreamSet extends Map<StreamId, TaskStream> {
+  readonly changed: Set<TaskStream> = new Set();
+  readonly ready: FairQueue = new FairQueue();
+  /** The streams with running tasks that have sent results. */
+  readonly emitting: Set<TaskStream> = new Set();
+  readonly calls: TaskStream[] = [];
+  /** The counts of the streams that have closed, by the name of their solver. */
+  readonly closedCounters: Map<string | undefined, TaskCounters> = new Map();
+  /** Number of queued tasks that do not wait for a key or a backoff. */
+  readyTasks = 0;
+  private queuedTasks = 0;
+  private readonly visits = new Map<TaskStream, { queued: number; ready: number; timer: Timer | undefined }>();
+
+  /** Number of tasks in all queues, even during a round. */
+  get queued(): number {
+    let queued = this.queuedTasks;
+    for (const stream of this.changed) queued += stream.queue.size - (this.visits.get(stream)?.queued ?? 0);
+    return queued;
+  }
+
+  /** Whether a stream has changed, or a task waits in a queue or may need credit. */
+  get hasBacklog(): boolean {
+    return this.changed.size + this.ready.size + this.emitting.size > 0;
+  }
+
+  /** Returns the stream of an unsettled task. */
+  of(task: Task): TaskStream {
+    return this.get(task.streamId) as TaskStream;
+  }
+
+  open(stream: TaskStream): void {
+    const { id, kind, solver } = stream.config;
+    this.set(id, stream);
+    this.ready.register(stream);
+    if (kind === 'calls') this.calls.push(stream);
+    if (!this.closedCounters.has(solver)) this.closedCounters.set(solver, zeroCounters());
+  }
+
+  /** Marks a stream as changed. A closed one has nothing left for a round to do. */
+  touch(stream: TaskStream): TaskStream {
+    if (stream.phase !== 'closed') this.changed.add(stream);
+    return stream;
+  }
+
+  /** A round has finished with a changed stream. */
+  onVisited(stream: TaskStream, timers: TimerQueue): void {
+    const { queue, wakeAt } = stream;
+    const last = this.visits.get(stream);
+    this.changed.delete(stream);
+    this.queuedTasks += queue.size - (last?.queued ?? 0);
+    this.readyTasks += queue.ready - (last?.ready ?? 0);
+    timers.cancel(last?.timer);
+    const timer = wakeAt < Infinity ? timers.add(wakeAt, () => this.touch(stream)) : undefined;
+    this.visits.set(stream, { queued: queue.size, ready: queue.ready, timer });
+  }
+
+  close(stream: TaskStream): void {
+    const sums = this.closedCounters.get(stream.config.solver) as TaskCounters;
+    for (const name of Object.keys(sums) as (keyof TaskCounters)[]) sums[name] += stream.counters[name];
+    stream.enter('closed');
+    this.delete(stream.id);
+    this.visits.delete(stream);
+  }
+}
