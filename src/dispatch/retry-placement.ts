@@ -94,7 +94,7 @@ export class RetryPlacement {
         // A task that is no longer parked was cancelled, or has reached its deadline.
         if (isParked(state, task)) {
           if (state.workers.all.some((worker) => this.mustWait(task, worker))) {
-            freeSlots ??= this.workerFor(task) ? state.streams.of(task).batchSize * state.workers.concurrency : 0;
+            freeSlots ??= this.workerFor(task) ? state.streams.of(task).cost.batchSize * state.workers.concurrency : 0;
             if (freeSlots-- === 0) break;
           }
           unpark(state, task);
@@ -118,7 +118,7 @@ export class RetryPlacement {
     if (!hasFailedOn(task, worker) || (task.suspect && concurrency > 1)) return false;
     const { config, handlers } = state.streams.of(task);
     // A worker that is about to be recycled stands for its replacement.
-    const isStarting = state.workers.hasStarting || workers.some(({ isInService, load }) => !isInService && load === 0);
+    const isStarting = state.control.isStarting || workers.some(({ isInService, load }) => !isInService && load === 0);
     // If no spare worker can be started, a suspended worker may be waiting for this very task.
     const others = workers.filter((other) => mayTakeOver(task, other) && !this.spares.isDeadlocked(other));
     // A stream has to wait for its own tasks anyway, so this wait needs no limit.

@@ -5,10 +5,9 @@ import { DEVELOPMENT } from '#development';
 import { warn } from '#platform';
 import { OptionError } from '../errors.js';
 import type { StreamingProgress, Task } from '../task.js';
-import { isHead, maxCredit, nextTask, resultCapacity } from './demand.js';
 import type { RateLimiter } from './rate-limiter.js';
 import type { DispatchState } from './state.js';
-import type { Streaming, TaskStream } from './task-stream.js';
+import type { TaskStream } from './task-stream.js';
 import { awaitsCredit, type WorkerLeases } from './worker-leases.js';
 
 /** An ordered stream fails if breaking a deadlock would buffer more than this. */
@@ -44,7 +43,7 @@ export class SpareWorkers {
 
   /** Whether a task waits only because no more spare workers can be started. */
   get areLacking(): boolean {
-    return this.limiter.admitsTask && this.isBelowSize && !this.state.workers.hasStarting;
+    return this.limiter.admitsTask && this.isBelowSize && !this.state.control.isStarting;
   }
 
   /** Whether a worker is suspended while no spare one can be started, so that it is futile to wait for it. */
@@ -73,13 +72,11 @@ export class SpareWorkers {
     this.isResumeDue = false;
     if (!state.workers.hasSpares) return;
     const turnOf = ({ streamed }: Task): number => (streamed as StreamingProgress).turn;
-    const paused = [...state.streams.emitting].flatMap(({ streaming }) =>
-      [...(streaming as Streaming).tasks].filter(awaitsCredit),
-    );
+    const paused = [...state.streams.emitting].flatMap(({ results }) => [...results.emitting].filter(awaitsCredit));
     for (const task of paused.sort((a, b) => turnOf(a) - turnOf(b))) {
       const stream = state.streams.touch(state.streams.of(task));
       // While the consumer has half a buffer to read, a turn would be spent on only a few results.
-      const canWait = 2 * (stream.buffered - (stream.order?.blocked ?? 0)) > resultCapacity(state, stream);
+      const canWait = 2 * stream.results.deliverable > stream.results.total;
       if (position === 'before queue' && (canWait || turnOf(task) > this.queueTurn)) continue;
       const count = credit.creditDue(stream, task);
       if (this.mayCompute(state.workers.get(task.worker) as WorkerLeases)) credit.sendCredit(task, count);
@@ -111,8 +108,8 @@ export class SpareWorkers {
     if (suspended < workers.length) return;
     // An ordered stream whose head has no worker is certain to wait forever.
     const headless = [...state.streams.emitting].find((stream) => {
-      const next = retry?.streamId === stream.id ? retry : nextTask(state, stream);
-      return next && isHead(stream, next);
+      const next = retry?.streamId === stream.config.id ? retry : stream.nextTask(state.workers);
+      return next && stream.results.isHead(next);
     });
     if (headless) return this.overrunBuffer(credit, headless);
     if (DEVELOPMENT && this.deadlock !== 'reported') warn('REARGUARD_DEADLOCK', describeDeadlock(state));
@@ -128,18 +125,18 @@ export class SpareWorkers {
 
   /** Frees a worker for the head of an ordered stream by letting the earliest running task overfill the buffer. */
   private overrunBuffer(credit: Credit, stream: TaskStream): void {
-    if (stream.buffered * (stream.resultBytes + BUFFER_ENTRY_BYTES) > MAX_OVERRUN_BYTES) {
-      const message = `${stream.buffered} ordered results wait for an earlier task that has no worker, and no spare worker can be started: split the tasks into smaller ones, or remove ordered`;
+    if (stream.results.buffered * (stream.cost.resultBytes + BUFFER_ENTRY_BYTES) > MAX_OVERRUN_BYTES) {
+      const message = `${stream.results.buffered} ordered results wait for an earlier task that has no worker, and no spare worker can be started: split the tasks into smaller ones, or remove ordered`;
       return stream.handlers.fatal(new OptionError('ordered', true, message));
     }
-    const earliest = [...(stream.streaming as Streaming).tasks].reduce((a, b) => (a.seq < b.seq ? a : b));
-    credit.sendCredit(earliest, maxCredit(this.state, stream));
+    const earliest = [...stream.results.emitting].reduce((a, b) => (a.seq < b.seq ? a : b));
+    credit.sendCredit(earliest, stream.results.maxCredit);
   }
 }
 
 function describeDeadlock({ streams: { emitting }, workers }: DispatchState): string {
-  const named = [...emitting].slice(0, MAX_NAMED_STREAMS).map(({ id, config: { solver }, streaming }) => {
-    const [task] = (streaming as Streaming).tasks;
+  const named = [...emitting].slice(0, MAX_NAMED_STREAMS).map(({ config: { id, solver }, results }) => {
+    const [task] = results.emitting;
     return `stream ${id}${solver ? ` of the solver "${solver}"` : ''} at task ${task?.index}`;
   });
   if (emitting.size > named.length) named.push(`${emitting.size - named.length} more`);

@@ -67,7 +67,7 @@ export class StreamSet extends Map<StreamId, TaskStream> {
     const sums = this.closedCounters.get(stream.config.solver) as TaskCounters;
     for (const name of Object.keys(sums) as (keyof TaskCounters)[]) sums[name] += stream.counters[name];
     stream.enter('closed');
-    this.delete(stream.id);
+    this.delete(stream.config.id);
     this.visits.delete(stream);
   }
 }

@@ -13,7 +13,6 @@ export class WorkerSet {
   concurrency: number;
   /** Whether the worker sets `concurrency` itself. That number includes the tasks that it wants in advance. */
   isSelfPaced = false;
-  hasStarting = false;
 
   constructor(maxSize: number, concurrency: number) {
     this.maxSize = maxSize;
@@ -48,10 +47,6 @@ export class WorkerSet {
 
   remove(worker: WorkerLeases): void {
     this.all = this.all.filter((each) => each !== worker);
-  }
-
-  onSupervisorEvent(hasStarting: boolean): void {
-    this.hasStarting = hasStarting;
   }
 
   resize(maxSize: number): void {

@@ -62,7 +62,7 @@ export class PoolMonitor {
       closing: (early ?? cancellation) !== undefined,
       dropped: streams.dropped,
       buffered: streams.buffered,
-      waitingForConsumer: streams.all.some(({ tasks }) => tasks && dispatcher.awaitsConsumer(tasks)),
+      waitingForConsumer: streams.all.some(({ awaitsConsumer }) => awaitsConsumer),
       lostWorkers: workers.lostWorkers,
       lingering: this.lingering?.count ?? 0,
       workers: workers
@@ -147,9 +147,9 @@ function expectedTotal(
   solver: string | undefined,
 ): number | undefined {
   let total = pulled + enqueued + skipped;
-  for (const { id, phase, config, counters } of dispatcher.streams.values()) {
+  for (const { phase, config, counters } of dispatcher.streams.values()) {
     if (phase !== 'open' || config.kind === 'calls' || (solver !== undefined && config.solver !== solver)) continue;
-    const toCome = streams.tasksToCome(id, counters.pulled);
+    const toCome = streams.tasksToCome(config.id, counters.pulled);
     if (toCome === undefined) return undefined;
     total += toCome;
   }

@@ -1,8 +1,14 @@
 // A scheduler with its validated options, and the settings that the dispatcher derives from them.
 
 import { isLastAttempt, retryAfter } from '../dispatch/retries.js';
-import { createAttributeReader } from '../dispatch/task-lifecycle.js';
-import { DEFAULT_QUEUE_CAPACITY, MAX_BYTES, type StreamConfig, type StreamHandlers } from '../dispatch/types.js';
+import {
+  DEFAULT_QUEUE_CAPACITY,
+  MAX_BYTES,
+  NO_KEY,
+  type StreamConfig,
+  type StreamHandlers,
+} from '../dispatch/types.js';
+import { describeType, OptionError } from '../errors.js';
 import { isThenable } from '../interop.js';
 import { invalidOption } from '../options/rules.js';
 import type { Scheduler } from '../options/scheduler-types.js';
@@ -11,8 +17,11 @@ import type { InContext } from '../results/sink.js';
 import { isDropping, queueShareOf } from '../scheduler/overflow-buffer.js';
 import { type SourceDefinition, sourceFor } from '../scheduler/source-definition.js';
 import type { Overflow, Source } from '../scheduler/types.js';
-import type { StreamId } from '../task.js';
+import type { StreamId, TaskAttributes, TransferList } from '../task.js';
 import type { CreateSession, StreamInfo, StreamMiddleware, StreamOptions } from './middleware.js';
+
+/** A generator behind the head of an ordered stream keeps running only while all its results fit into the buffer. */
+const ORDERED_RESULTS_PER_WORKER = 512;
 
 /** @throws OptionError: `scheduler` is not a scheduler, or its overflow strategy or the journal does not support the stream. */
 export function defineStream(
@@ -52,11 +61,12 @@ function checkOverflow(overflow: Overflow | undefined, { ordered, onOutcome, pri
 /** Derives the dispatcher's settings for a stream whose source is open. */
 export function dispatchConfig(
   id: StreamId,
-  { options, maxWaitingResults }: StreamDefinition,
+  { options, maxWaitingResults, poolOptions: { queueCapacity } }: StreamDefinition,
   { upstream }: Source,
 ): StreamConfig {
   const { ordered, priority, timeout, processResult, onOutcome } = options;
   const journal = options.journal as StreamMiddleware | undefined;
+  const hasMessages = options.payload !== undefined;
   // An outcome holds only one value, and so does a journal's record of a broker's message.
   const takesOneResult = (onOutcome && !processResult) || journal?.takesOneResult;
   return {
@@ -64,11 +74,13 @@ export function dispatchConfig(
     kind: 'stream',
     solver: options.solver,
     queue: { ranked: priority !== undefined, ordered, keyRules: options.key && keyRulesOf(options) },
-    queueCapacity: upstream?.queueLimit || undefined,
+    maxWaitingTasks: Math.min(queueCapacity ?? DEFAULT_QUEUE_CAPACITY, upstream?.queueLimit || Infinity),
     isLossy: upstream?.isLossy && !priority,
     retainsTasks: ordered || (processResult ?? onOutcome) !== undefined,
-    ackConcurrency: options.payload && options.processConcurrency,
+    hasMessages,
+    pacing: hasMessages && queueCapacity === undefined ? { ackConcurrency: options.processConcurrency } : undefined,
     maxWaitingResults,
+    streamedResultsPerWorker: ordered && queueCapacity === undefined ? ORDERED_RESULTS_PER_WORKER : 0,
     maxResultBytes: MAX_BYTES.results,
     maxCrashes: options.maxCrashes,
     timeout: typeof timeout === 'number' ? timeout : undefined,
@@ -101,4 +113,49 @@ function readPayload(payload: (value: unknown) => unknown, value: unknown): unkn
   if (!isThenable(part)) return part;
   part.then(undefined, () => undefined);
   throw invalidOption('payload', payload, 'a synchronous function: await in the scheduler or in the solver');
+}
+
+/** The options that are read once for each task, when it is queued. */
+interface AttributeOptions<T> {
+  readonly key?: ((task: T) => unknown) | undefined;
+  readonly priority?: ((task: T) => number) | undefined;
+  readonly timeout?: ((task: T) => number | undefined) | undefined;
+  readonly transferList?: ((task: T) => TransferList) | undefined;
+}
+
+/**
+ * Returns the function that computes the key, priority, timeout and transfer list of each task; undefined if none of
+ * the options is set.
+ *
+ * The returned function propagates errors from these options. It throws an OptionError if `priority` does not return a
+ * finite number, or `transferList` does not return an array.
+ */
+export function createAttributeReader<T>({
+  key,
+  priority,
+  timeout,
+  transferList,
+}: AttributeOptions<T>): ((tasks: readonly T[]) => TaskAttributes[]) | undefined {
+  if (!key && !priority && !timeout && !transferList) return undefined;
+  return (tasks) =>
+    tasks.map((task) => ({
+      key: key ? key(task) : NO_KEY,
+      priority: priority ? checkPriority(priority(task)) : 0,
+      timeout: timeout?.(task),
+      transferList: transferList && checkTransferList(transferList(task)),
+    }));
+}
+
+function checkTransferList(transferList: TransferList): TransferList {
+  if (Array.isArray(transferList)) return transferList;
+  throw new OptionError(
+    'transferList',
+    transferList,
+    `transferList must return an array: got ${describeType(transferList)}`,
+  );
+}
+
+function checkPriority(priority: number): number {
+  if (Number.isFinite(priority)) return priority;
+  throw new OptionError('priority', priority, `priority must return a finite number: got ${describeType(priority)}`);
 }

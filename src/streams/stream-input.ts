@@ -3,8 +3,7 @@
 import { BehaviorSubject, filter, interval, switchMap, takeUntil, timer } from 'rxjs';
 import { warn } from '#platform';
 import type { Outlet } from '../backpressure/outlet.js';
-import { isHeld } from '../backpressure/tickets.js';
-import type { Supplier } from '../backpressure/types.js';
+import type { PipeControl } from '../backpressure/types.js';
 import { DEFAULT_QUEUE_CAPACITY } from '../dispatch/types.js';
 import type { PoolClosedError, StreamCounts } from '../errors.js';
 import { asSourceError, describeThrown } from '../errors.js';
@@ -199,7 +198,7 @@ export class StreamInput implements Stage, StageIntake, PipeControl {
 
   /** A broker's message may refer to its whole connection, so the size of recent tasks stands in for its own. */
   get sizeOf(): StageIntake['sizeOf'] {
-    return this.stream.definition.options.payload && (() => this.tasks?.taskBytes ?? 0);
+    return this.stream.definition.options.payload && (() => this.tasks?.cost.taskBytes ?? 0);
   }
 
   get stopSignal(): AbortSignal {
@@ -311,7 +310,7 @@ export class StreamInput implements Stage, StageIntake, PipeControl {
       .pipe(
         switchMap(() => interval(options.stopTimeout, clock)),
         takeUntil(this.phase$.left('draining')),
-        filter(() => this.tasks?.requested !== 0),
+        filter(() => this.tasks?.demand.requested !== 0),
       )
       .subscribe(() => this.end('interruption'));
   }

@@ -46,7 +46,7 @@ export class StreamOutput implements SinkEvents {
 
   /** Number of results that the consumer has not taken. Once the stream is delivered, only a loop can have any left. */
   get buffered(): number {
-    return this.isDelivered ? this.buffer.size : (this.stream.tasks?.buffered ?? 0) - this.buffer.unreported;
+    return this.isDelivered ? this.buffer.size : (this.stream.tasks?.results.buffered ?? 0) - this.buffer.unreported;
   }
 
   /** The error, if it has cancelled the tasks. */
@@ -118,6 +118,10 @@ export class StreamOutput implements SinkEvents {
     const { engine, id, tasks } = this.stream;
     if (this.isDelivered && this.buffered === 0) engine.streams.onEmptied(id);
     engine.dispatcher.consumed(tasks as TaskStream, count);
+  }
+
+  rebuffered(count: number): void {
+    this.stream.engine.dispatcher.rebuffered(this.stream.tasks as TaskStream, count);
   }
 
   waiting(count: number): void {

@@ -5,7 +5,7 @@ import { DEVELOPMENT } from '#development';
 import { warn } from '#platform';
 import { loopsDownstreamOf } from '../backpressure/outlet.js';
 import { isInInnerStream } from '../backpressure/subscriber-chain.js';
-import { FlowControl } from '../dispatch/streaming-results.js';
+import { FlowControl } from '../dispatch/flow-control.js';
 import type { TaskStream } from '../dispatch/task-stream.js';
 import type { StreamHandlers } from '../dispatch/types.js';
 import { abortedBy, onAbort } from '../interop.js';
@@ -94,11 +94,16 @@ export class Stream implements StreamContext {
     });
   }
 
+  /** See `PoolStatus.waitingForConsumer`. */
+  get awaitsConsumer(): boolean {
+    return this.tasks?.phase === 'closed' ? this.output.buffered > 0 : !!this.tasks?.results.isBackedUp;
+  }
+
   /** Describes what the stream waits for, apart from its tasks. */
   get awaited(): string | undefined {
     const tasks = this.engine.dispatcher.streams.get(this.id);
     if (this.phase$.value === 'draining' || this.output.isDelivered) return `the scheduler of stream ${this.id}`;
-    if (tasks?.buffered !== 0 || tasks.pendingOutcomes !== 0)
+    if (tasks?.results.buffered !== 0 || tasks.results.pendingOutcomes !== 0)
       return `the consumer, deadLetters, onOutcome or processResult of stream ${this.id} to take its results`;
     return this.input.isAwaited ? `the steps before stream ${this.id} to finish their values` : undefined;
   }

@@ -21,13 +21,16 @@ export class PoolConsumer {
     const { stream, tasks } = this;
     if (!stream || !tasks) return 0;
     const { processResult, processConcurrency } = stream.definition.options;
-    return Math.max(0, tasks.buffered - (tasks.order?.blocked ?? 0) - (processResult ? processConcurrency : 0));
+    return Math.max(0, tasks.results.deliverable - (processResult ? processConcurrency : 0));
   }
 
   /** Whether the outcome of at least one task was taken. */
   get hasOutcomesTaken(): boolean {
     const { tasks } = this;
-    return tasks !== undefined && tasks.counters.done + tasks.counters.failed > tasks.buffered + tasks.pendingOutcomes;
+    return (
+      tasks !== undefined &&
+      tasks.counters.done + tasks.counters.failed > tasks.results.buffered + tasks.results.pendingOutcomes
+    );
   }
 
   /** Whether the `signal` of the stream was aborted. */

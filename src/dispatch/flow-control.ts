@@ -4,22 +4,12 @@ import { discard } from '#codec';
 import type { PartsFrame } from '../protocol/frames.js';
 import { decodeWith } from '../protocol/serializer.js';
 import type { StreamingProgress, Task } from '../task.js';
-import {
-  bytesPerSlot,
-  freeCapacity,
-  headCapacity,
-  headReserve,
-  isHead,
-  maxCredit,
-  resultsPerSlot,
-  updateReadiness,
-} from './demand.js';
 import { failRunning } from './outcomes.js';
 import type { SpareWorkers } from './spare-workers.js';
 import type { DispatchState } from './state.js';
 import { emitResults } from './task-lifecycle.js';
-import type { Streaming, TaskStream } from './task-stream.js';
-import { awaitsCredit, type WorkerLeases } from './worker-leases.js';
+import type { TaskStream } from './task-stream.js';
+import type { WorkerLeases } from './worker-leases.js';
 
 /** Number of results that a new task may send, if its stream is known to stream them and has the capacity. */
 const INITIAL_CREDIT = 16;
@@ -29,6 +19,7 @@ const INITIAL_CREDIT = 16;
  * that a page that only makes calls does not download it.
  */
 export class FlowControl {
+  private readonly newTasksWentFirst = new WeakSet<TaskStream>();
   private readonly spares: SpareWorkers;
   private readonly state: DispatchState;
 
@@ -39,21 +30,17 @@ export class FlowControl {
 
   /** Reserves credit for tasks that have just been counted as in flight. Returns it, or 0 if they may not stream. */
   initialCredit(stream: TaskStream, tasks: readonly Task[]): number {
-    const { state } = this;
-    const { streaming, config } = stream;
+    const { results, config } = stream;
     this.spares.takeTurn();
-    if (!streaming) return config.allowsStreaming ? 1 : 0;
-    const capacity =
-      isHead(stream, tasks[0] as Task) && tasks.length === 1
-        ? headCapacity(state, stream, 1)
-        : freeCapacity(state, stream);
-    const surplus = capacity - slotsWithoutCredit(state, stream);
-    const share = Math.min(1 + surplus / (2 * tasks.length), resultsPerSlot(state, stream) / tasks.length);
+    if (!results.isStreaming) return config.allowsStreaming ? 1 : 0;
+    const capacity = results.isHead(tasks[0] as Task) && tasks.length === 1 ? results.freeForHead(1) : results.free;
+    const surplus = capacity - results.slotsWithoutCredit;
+    const share = Math.min(1 + surplus / (2 * tasks.length), results.perSlot / tasks.length);
     const credit = Math.max(1, Math.floor(Math.min(INITIAL_CREDIT, share)));
-    streaming.extraCredit += (credit - 1) * tasks.length;
     for (const task of tasks) {
       const { delivered = 0, earlierRetries = 0 } = task.streamed ?? {};
-      task.streamed = { credit, received: 0, delivered, earlierRetries, turn: 0 };
+      task.streamed = { credit: 1, received: 0, delivered, earlierRetries, turn: 0 };
+      results.reserve(task, credit);
     }
     return credit;
   }
@@ -89,18 +76,15 @@ export class FlowControl {
 
   /** A task has given up the rest of its credit, because its results were larger than expected. */
   returnCredit(task: Task | undefined): void {
-    if (!task?.streamed) return;
-    (this.state.streams.touch(this.state.streams.of(task)).streaming as Streaming).extraCredit -= task.streamed.credit;
-    task.streamed.credit = 0;
+    const { streams } = this.state;
+    if (task?.streamed) streams.touch(streams.of(task)).results.reserve(task, 0);
   }
 
   /** Running and new tasks take turns at the result buffer, so that neither can starve the other. */
-  grantCreditBeforeNewTasks(stream: TaskStream, streaming: Streaming): void {
-    if (stream.queue.ready > 0 && this.state.workers.hasFreeSlot && freeCapacity(this.state, stream) > 0) {
-      streaming.newTasksWentFirst = !streaming.newTasksWentFirst;
-      if (streaming.newTasksWentFirst) return;
-    }
-    this.grantCredit(stream, streaming);
+  grantCreditBeforeNewTasks(stream: TaskStream): void {
+    const isContended = stream.queue.ready > 0 && this.state.workers.hasFreeSlot && stream.results.free > 0;
+    if (isContended && !this.newTasksWentFirst.delete(stream)) this.newTasksWentFirst.add(stream);
+    else this.grantCredit(stream);
   }
 
   /** Gives running tasks the capacity that new ones have left. Returns whether that has ended a stream's turn. */
@@ -110,68 +94,52 @@ export class FlowControl {
     const readyBefore = state.streams.ready.size;
     this.spares.resumeInTurn(this, 'after queue');
     for (const stream of state.streams.changed) {
-      if (stream.streaming) this.grantCredit(stream, stream.streaming);
-      updateReadiness(state, stream);
+      if (stream.results.isStreaming) this.grantCredit(stream);
+      state.streams.ready.update(stream, state.workers);
     }
     return state.streams.ready.size !== readyBefore;
   }
 
   /** Returns the share of the result buffer that a task should get now, apart from `reserved` places. */
-  creditDue(stream: TaskStream, task: Task, reserved: number = slotsWithoutCredit(this.state, stream)): number {
-    const { state } = this;
+  creditDue({ results }: TaskStream, task: Task, reserved: number = results.slotsWithoutCredit): number {
     const { credit } = task.streamed as StreamingProgress;
     if (credit > INITIAL_CREDIT / 2) return 0;
-    const isFirst = isHead(stream, task);
-    const capacity = isFirst ? headCapacity(state, stream, credit) : freeCapacity(state, stream);
-    const minCredit = isFirst ? headReserve(state, stream) : 1;
-    const share = Math.ceil((capacity - reserved) / (isFirst ? 1 : (stream.streaming as Streaming).tasks.size));
-    const count = Math.min(capacity, maxCredit(state, stream) - credit, Math.max(minCredit - credit, share));
+    const isFirst = results.isHead(task);
+    const capacity = isFirst ? results.freeForHead(credit) : results.free;
+    const minCredit = isFirst ? results.headReserve : 1;
+    const share = Math.ceil((capacity - reserved) / (isFirst ? 1 : results.emitting.size));
+    const count = Math.min(capacity, results.maxCredit - credit, Math.max(minCredit - credit, share));
     // Smaller grants would cost a message for nearly every result.
     return count >= credit ? count : 0;
   }
 
   sendCredit(task: Task, count: number): void {
-    const { state } = this;
     if (count === 0) return;
-    const stream = state.streams.of(task);
-    const streaming = stream.streaming as Streaming;
+    const { results } = this.state.streams.of(task);
     const progress = task.streamed as StreamingProgress;
-    progress.credit += count;
+    results.reserve(task, progress.credit + count);
     this.spares.takeTurn(progress);
-    streaming.extraCredit += count;
-    streaming.tasks.delete(task);
-    streaming.tasks.add(task);
     const until = progress.received + progress.credit;
     // The margin keeps results of the expected size from reaching this limit.
-    const bytes = 2 * bytesPerSlot(state, stream);
-    state.workers.get(task.worker)?.port.send({ type: 'credit', lease: task.lease, until, bytes });
+    const bytes = 2 * results.bytesPerSlot;
+    this.state.workers.get(task.worker)?.port.send({ type: 'credit', lease: task.lease, until, bytes });
   }
 
   /** Shares the free capacity of the result buffer among the tasks that run low on credit, unless they take turns. */
-  private grantCredit(stream: TaskStream, streaming: Streaming): void {
-    const { state } = this;
-    if (state.workers.hasSpares) return;
-    const reserved = slotsWithoutCredit(state, stream);
-    for (const task of [...streaming.tasks]) this.sendCredit(task, this.creditDue(stream, task, reserved));
+  private grantCredit(stream: TaskStream): void {
+    if (this.state.workers.hasSpares) return;
+    const { emitting, slotsWithoutCredit } = stream.results;
+    for (const task of [...emitting]) this.sendCredit(task, this.creditDue(stream, task, slotsWithoutCredit));
   }
 
-  /** Counts results that a task has sent. An Observable cannot be paused, so they may exceed its credit. */
+  /** Counts results that a task has sent. */
   private useCredit(task: Task, count: number): void {
     const stream = this.state.streams.touch(this.state.streams.of(task));
-    stream.streaming ??= { tasks: new Set(), extraCredit: 0, newTasksWentFirst: false };
     task.streamed ??= { credit: 1, received: 0, delivered: 0, earlierRetries: 0, turn: 0 };
-    const used = Math.min(count, task.streamed.credit);
-    task.streamed.credit -= used;
     task.streamed.received += count;
     task.streamed.delivered += count;
     if (count > 0) task.streamed.earlierRetries = task.attempts - task.losses - task.backoffs;
-    stream.streaming.extraCredit -= used;
-    stream.streaming.tasks.add(task);
+    stream.results.onEmitted(task, count);
     this.state.streams.emitting.add(stream);
   }
-}
-
-/** Each of these slots needs capacity for one result. If other tasks held that as credit, the slot would stay idle. */
-function slotsWithoutCredit({ workers: { slots } }: DispatchState, { inFlight, streaming }: TaskStream): number {
-  return Math.max(0, slots - inFlight) + [...(streaming as Streaming).tasks].filter(awaitsCredit).length;
 }

@@ -1,0 +1,38 @@
+// The keys of a stream whose next task has to wait although no task of theirs is in flight.
+
+import { Heap } from '../collections.js';
+import type { Task } from '../task.js';
+import type { TaskQueue } from './types.js';
+
+/** A key is held back in its queue until its backoff has ended, and until its abandoned attempt has. */
+export class HeldKeys {
+  /** Tasks whose key stays locked because an abandoned attempt may still be running. */
+  readonly locked: Set<Task> = new Set();
+  /** For each key that backs off after a `RetryAfterError`, when that ends. */
+  private readonly until = new Map<unknown, number>();
+  private readonly ends = new Heap<{ readonly key: unknown; readonly at: number }>((a, b) => a.at < b.at);
+
+  /** When the next backoff may end, if there is one. */
+  get backoffEnd(): number | undefined {
+    return this.ends.peek()?.at;
+  }
+
+  /** Starts no task of a key before the time `at`. Returns false if the key was backing off already. */
+  backOff(queue: TaskQueue, key: unknown, at: number): boolean {
+    const before = this.until.get(key);
+    this.until.set(key, Math.max(at, before ?? at));
+    this.ends.push({ key, at });
+    if (before === undefined) queue.setBackoff(key, true);
+    return before === undefined;
+  }
+
+  /** Releases the tasks that have waited for a backoff or a per-key rate. */
+  advance(queue: TaskQueue, now: number): void {
+    const { until, ends } = this;
+    queue.advance?.(now);
+    for (let end = ends.peek(); end && end.at <= now; end = ends.peek()) {
+      ends.pop();
+      if (until.get(end.key) === end.at && until.delete(end.key)) queue.setBackoff(end.key, false);
+    }
+  }
+}

@@ -1,0 +1,195 @@
+// The room in the result buffer of a stream: what is in it, what running tasks have reserved, and what is free.
+
+import type { StreamingProgress, Task } from '../task.js';
+import type { TaskCost } from './task-cost.js';
+import type { StreamTasks } from './types.js';
+import { awaitsCredit } from './worker-leases.js';
+import type { WorkerSet } from './worker-set.js';
+
+/** Maximum number of results that a task may send ahead of the consumer. */
+const MAX_CREDIT = 256;
+
+/** Every result has its place before it is produced: each task in flight reserves one, or as many as it has credit. */
+export class ResultCapacity {
+  /** Number of results in the result buffer. */
+  buffered = 0;
+  /** Number of finished tasks with results in that buffer, at most. */
+  unreleased = 0;
+  /** Number of failed or cancelled tasks that wait for the consumer. */
+  pendingOutcomes = 0;
+  /** Set once a task has streamed its results. */
+  isStreaming = false;
+  /** The running tasks that have sent results, in the order of their turns for credit. */
+  readonly emitting: Set<Task> = new Set();
+  /** The credit of all tasks in flight, less the one result that each reserves anyway. */
+  private extraCredit = 0;
+  private drainAllowance = 0;
+  private readonly order: ResultOrder | undefined;
+  private readonly stream: StreamTasks & { readonly cost: TaskCost };
+  private readonly workers: WorkerSet;
+
+  constructor(stream: ResultCapacity['stream'], workers: WorkerSet) {
+    this.stream = stream;
+    this.workers = workers;
+    this.order = stream.config.queue.ordered ? new ResultOrder() : undefined;
+  }
+
+  /** The maximum number of tasks in flight plus buffered results. It grows with the pool, to keep it busy. */
+  get total(): number {
+    const { isLossy, maxWaitingResults, streamedResultsPerWorker = 0 } = this.stream.config;
+    const { slots, maxSize } = this.workers;
+    const waiting = Math.max(maxWaitingResults, this.isStreaming ? streamedResultsPerWorker * maxSize : 0);
+    return slots + (isLossy ? slots : waiting) + this.drainAllowance;
+  }
+
+  /** How many more results fit, apart from the reserve for an ordered stream's head. */
+  get free(): number {
+    if (this.stream.config.kind === 'calls') return Infinity;
+    if (this.isFullByBytes) return 0;
+    if (!this.isStreaming || !this.order) return Math.max(0, this.unreserved);
+    const head = [...this.emitting].find((task) => this.isHead(task));
+    return Math.max(0, this.unreserved - Math.max(0, this.headReserve - (head?.streamed?.credit ?? 0)));
+  }
+
+  /** Number of buffered results that wait for the consumer, and not for an earlier task. */
+  get deliverable(): number {
+    return this.buffered - (this.order?.blocked ?? 0);
+  }
+
+  /** Whether the results that the consumer could take fill over half of the buffer, by count or by bytes. */
+  get isBackedUp(): boolean {
+    return 2 * this.deliverable > Math.min(this.total, this.maxByBytes);
+  }
+
+  get isFullByBytes(): boolean {
+    return this.buffered >= this.maxByBytes;
+  }
+
+  /** How many bytes one batch or one grant of credit may stand for. All slots share a quarter of the limit. */
+  get bytesPerSlot(): number {
+    return this.stream.config.maxResultBytes / (4 * this.workers.slots);
+  }
+
+  get perSlot(): number {
+    return Math.max(1, Math.floor(this.bytesPerSlot / this.stream.cost.resultBytes));
+  }
+
+  get maxCredit(): number {
+    return Math.min(MAX_CREDIT, this.perSlot);
+  }
+
+  /** How much of the buffer only the head of an ordered stream may use. */
+  get headReserve(): number {
+    return Math.min(MAX_CREDIT, Math.ceil((this.total - this.workers.slots) / 4));
+  }
+
+  /** Each of these slots needs room for one result. If other tasks held that as credit, the slot would stay idle. */
+  get slotsWithoutCredit(): number {
+    return Math.max(0, this.workers.slots - this.stream.inFlight) + [...this.emitting].filter(awaitsCredit).length;
+  }
+
+  isHead(task: Task): boolean {
+    return task.seq === this.order?.head;
+  }
+
+  /** Like `free`, for the head. It waits only for the consumer, because all other results wait for the head. */
+  freeForHead(credit: number): number {
+    const ahead = this.deliverable + credit;
+    const byCount = this.buffered - this.deliverable >= this.total ? this.headReserve - ahead : this.unreserved;
+    return Math.max(ahead > 0 ? 0 : 1, Math.min(byCount, this.isFullByBytes ? this.perSlot - ahead : Infinity));
+  }
+
+  /** Adds a place for each unsettled task, which lets a drain finish without the consumer. */
+  onDrain(): void {
+    this.drainAllowance += this.stream.unsettled;
+  }
+
+  /** Sets the credit of a task in flight, which then goes last in line for more. */
+  reserve(task: Task, credit: number): void {
+    const progress = task.streamed as StreamingProgress;
+    if (credit > progress.credit && this.emitting.delete(task)) this.emitting.add(task);
+    this.extraCredit += credit - progress.credit;
+    progress.credit = credit;
+  }
+
+  /** A task has streamed results. An Observable cannot be paused, so they may exceed its credit. */
+  onEmitted(task: Task, count: number): void {
+    this.isStreaming = true;
+    this.emitting.add(task);
+    this.reserve(task, Math.max(0, (task.streamed as StreamingProgress).credit - count));
+  }
+
+  onAttemptEnded(task: Task): void {
+    this.emitting.delete(task);
+    if (task.streamed) this.extraCredit -= task.streamed.credit - 1;
+  }
+
+  /** Results enter the buffer: one of each task, or all of a single task. */
+  onBuffered(tasks: readonly Task[], count: number, bytesEach: number): void {
+    this.stream.cost.onResults(count, bytesEach, this.buffered);
+    this.buffered += count;
+    this.order?.buffer(tasks, count / tasks.length);
+  }
+
+  /** Results that a sink had set aside, and reported as consumed, enter the buffer again. */
+  onRebuffered(count: number): void {
+    this.buffered += count;
+    this.unreleased += count;
+  }
+
+  onSettled(tasks: readonly Task[], areDone: boolean): void {
+    if (areDone && this.stream.config.kind === 'stream') this.unreleased += tasks.length;
+    if (this.order) for (const task of tasks) this.order.settle(task);
+  }
+
+  /** Results leave the buffer. Returns how many finished tasks have no result left in it. */
+  onConsumed(count: number): number {
+    this.buffered -= count;
+    const released = Math.max(0, this.unreleased - Math.max(0, this.buffered));
+    this.unreleased -= released;
+    return released;
+  }
+
+  onOutcomesPending(change: number): void {
+    this.pendingOutcomes += change;
+  }
+
+  private get maxByBytes(): number {
+    return this.stream.config.maxResultBytes / this.stream.cost.resultBytes;
+  }
+
+  /** A task keeps its place for a rerun, unless results are streamed. */
+  private get unreserved(): number {
+    const { inFlight, parked, queue } = this.stream;
+    return this.total - this.buffered - inFlight - (this.isStreaming ? this.extraCredit : parked.size + queue.returned);
+  }
+}
+
+/** Tracks the head of an ordered stream: its first unsettled task, for which all later results wait. */
+class ResultOrder {
+  /** The `seq` of the head. */
+  head = 0;
+  /** Number of buffered results that wait for the head, and not for the consumer. */
+  blocked = 0;
+  private readonly resultCounts = new Map<number, number>();
+  private readonly settled = new Set<number>();
+
+  buffer(tasks: readonly Task[], countEach: number): void {
+    let next = this.head;
+    for (const { seq } of tasks) {
+      if (seq === next) next++;
+      else {
+        this.resultCounts.set(seq, (this.resultCounts.get(seq) ?? 0) + countEach);
+        this.blocked += countEach;
+      }
+    }
+  }
+
+  settle({ seq }: Task): void {
+    if (seq !== this.head) return void this.settled.add(seq);
+    do {
+      this.blocked -= this.resultCounts.get(++this.head) ?? 0;
+      this.resultCounts.delete(this.head);
+    } while (this.settled.delete(this.head));
+  }
+}
