@@ -76,8 +76,7 @@ export class FlowControl {
 
   /** A task has given up the rest of its credit, because its results were larger than expected. */
   returnCredit(task: Task | undefined): void {
-    const { streams } = this.state;
-    if (task?.streamed) streams.touch(streams.of(task)).results.reserve(task, 0);
+    if (task?.streamed) this.state.streams.touchOf(task).results.reserve(task, 0);
   }
 
   /** Running and new tasks take turns at the result buffer, so that neither can starve the other. */
@@ -134,7 +133,7 @@ export class FlowControl {
 
   /** Counts results that a task has sent. */
   private useCredit(task: Task, count: number): void {
-    const stream = this.state.streams.touch(this.state.streams.of(task));
+    const stream = this.state.streams.touchOf(task);
     task.streamed ??= { credit: 1, received: 0, delivered: 0, earlierRetries: 0, turn: 0 };
     task.streamed.received += count;
     task.streamed.delivered += count;

@@ -74,7 +74,7 @@ export class SpareWorkers {
     const turnOf = ({ streamed }: Task): number => (streamed as StreamingProgress).turn;
     const paused = [...state.streams.emitting].flatMap(({ results }) => [...results.emitting].filter(awaitsCredit));
     for (const task of paused.sort((a, b) => turnOf(a) - turnOf(b))) {
-      const stream = state.streams.touch(state.streams.of(task));
+      const stream = state.streams.touchOf(task);
       // While the consumer has half a buffer to read, a turn would be spent on only a few results.
       const canWait = 2 * stream.results.deliverable > stream.results.total;
       if (position === 'before queue' && (canWait || turnOf(task) > this.queueTurn)) continue;

@@ -51,6 +51,10 @@ export class StreamSet extends Map<StreamId, TaskStream> {
     return stream;
   }
 
+  touchOf(task: Task): TaskStream {
+    return this.touch(this.of(task));
+  }
+
   /** A round has finished with a changed stream. */
   onVisited(stream: TaskStream, timers: TimerQueue): void {
     const { queue, wakeAt } = stream;

@@ -6,7 +6,7 @@ import { lagCompensatedClock, wallClock } from '../platform/clocks.js';
 import { elapsedMs, type RunningLease, tagOf } from '../protocol/leases.js';
 import type { LeaseId, Task } from '../task.js';
 import { decide, EPSILON_MS, type Situation } from './grace-period.js';
-import type { Policies } from './load-balancer.js';
+import type { LoadBalancer } from './load-balancer.js';
 import { retryOrFail } from './retries.js';
 import type { DispatchState } from './state.js';
 import { abort, canRerun, timeoutError } from './task-lifecycle.js';
@@ -31,7 +31,7 @@ interface Inspection {
  */
 export class Watchdog {
   private readonly state: DispatchState;
-  private readonly policies: Policies;
+  private readonly balancer: LoadBalancer;
   private readonly timer: TimerQueue;
   private readonly hasRealWorkers: boolean;
   private checkAt = Infinity;
@@ -39,9 +39,9 @@ export class Watchdog {
   private unresponsive = new Set<WorkerLeases>();
   private readonly terminatedForAbort = new WeakSet<WorkerLeases>();
 
-  constructor(state: DispatchState, policies: Policies) {
+  constructor(state: DispatchState, balancer: LoadBalancer) {
     this.state = state;
-    this.policies = policies;
+    this.balancer = balancer;
     this.hasRealWorkers = state.round.clock === wallClock;
     this.timer = new TimerQueue(this.hasRealWorkers ? lagCompensatedClock : state.round.clock, () =>
       state.round.post(() => this.check()),
@@ -147,7 +147,7 @@ export class Watchdog {
   ): Situation {
     const { now } = this.state.round;
     const { concurrency } = this.state.workers;
-    const { limiter, retries, spares } = this.policies;
+    const { limiter, retries, spares } = this.balancer;
     const { worker, running } = inspection;
     const { activeAt, lastFrameAt, emittedAt, pingedAt = now } = worker.activity;
     const progress = progressOf(inspection, lease, concurrency);
