@@ -1,12 +1,12 @@
 // The measured parts of a pool's status: durations, throughput and utilization.
 
-import { isResent, type Observer } from '../observer.js';
+import { isResent, type PoolListener } from '../pool-listener.js';
 import type { StreamId, Task } from '../task.js';
 import type { WorkerStatus } from '../workers/types.js';
 import type { Percentiles, PoolStatus } from './types.js';
 
 /** Measures how long tasks wait and run. The cost of a batch does not depend on its size. */
-export class TaskDurations implements Observer {
+export class TaskDurations implements PoolListener {
   readonly queued: DurationHistogram = new DurationHistogram();
   readonly ran: DurationHistogram = new DurationHistogram();
   private readonly bySolver = new Map<string, TaskDurations>();

@@ -19,8 +19,8 @@ import {
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { zeroCounters } from '../dispatch/task-stream.js';
 import type { TaskCounters } from '../dispatch/types.js';
-import type { Phase } from '../observer.js';
 import { rxjsClock, rxjsTimer, timerScheduler } from '../platform/clocks.js';
+import type { Phase } from '../pool-listener.js';
 import type { ResumeCounts } from '../scheduler/types.js';
 import { type EngineWithStreams, NOT_RESUMED } from '../streams/active-streams.js';
 import type { RunningTask } from '../workers/types.js';
@@ -35,7 +35,7 @@ const HEARTBEAT_MS = 1000;
 export class PoolMonitor {
   readonly losses: LossWarnings;
   /** Task durations are measured while this has a subscriber. */
-  readonly measuring$: Observable<never> = new Observable<never>(() => this.engine.observers.add(this.durations)).pipe(
+  readonly measuring$: Observable<never> = new Observable<never>(() => this.engine.listeners.add(this.durations)).pipe(
     share(),
   );
   private readonly durations = new TaskDurations();

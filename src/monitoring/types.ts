@@ -1,6 +1,6 @@
 // The public types of `status$`.
 
-import type { Phase } from '../observer.js';
+import type { Phase } from '../pool-listener.js';
 import type { WorkerStatus } from '../workers/types.js';
 
 /**

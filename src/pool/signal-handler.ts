@@ -2,14 +2,14 @@
 
 import type { Observable, SchedulerLike, Subscription } from 'rxjs';
 import { PoolClosedError } from '../errors.js';
-import type { Observer } from '../observer.js';
 import type { Signals } from '../platform/types.js';
+import type { PoolListener } from '../pool-listener.js';
 import { clearImmediate, clearTimeout, setImmediate, setTimeout } from '../timers.js';
 
 /** A pool that can be drained and terminated. */
 export interface Drainable {
   readonly isActive$: Observable<boolean>;
-  observe?(observer: Observer): () => void;
+  observe?(listener: PoolListener): () => void;
   /** Returns the number of finished results that wait for their consumer. The timeout restarts while it changes. */
   readonly unsaved?: (() => number) | undefined;
   drain(signal: string): void;
@@ -102,7 +102,7 @@ const GROUP_MS = 10;
 const SEQUENTIAL_SIGNAL_MS = 1_000;
 
 /** Delays each failure until it is known whether a shutdown signal caused it. If so, the task is cancelled instead. */
-class DeferredFailures implements Observer {
+class DeferredFailures implements PoolListener {
   private readonly waiting = new Set<() => void>();
   private signal: string | undefined;
 

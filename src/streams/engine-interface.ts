@@ -2,11 +2,11 @@
 
 import type { Observable, SchedulerLike } from 'rxjs';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
-import type { ObserverHub } from '../dispatch/observers.js';
-import type { Phase } from '../observer.js';
+import type { ListenerHub } from '../dispatch/listener-hub.js';
 import type { Ending } from '../operators/pausable-observable.js';
 import type { CheckedPoolOptions } from '../options/schema.js';
 import type { TimeSlicer } from '../platform/time-slicer.js';
+import type { Phase } from '../pool-listener.js';
 import type { Members } from '../quorum/quorum.js';
 import type { StreamId } from '../task.js';
 import type { CheckedWorker } from '../workers/check-worker.js';
@@ -28,7 +28,7 @@ export interface Engine {
     readonly state: { readonly early: unknown; readonly cancellation: unknown };
     rejection(): Ending;
   };
-  readonly observers: ObserverHub;
+  readonly listeners: ListenerHub;
   readonly solvers: SolverNames;
   readonly changed$: Observable<void>;
   changed(): void;

@@ -5,7 +5,7 @@ import { ignoreElements, lastValueFrom, merge, NEVER, of, retry, Subject, Virtua
 import { describe, expect, it } from 'vitest';
 import { type PlainStatus, ThroughputMeter } from '../../src/monitoring/metrics.js';
 import { INITIAL_STATUS, statusStream, statusText, withText } from '../../src/monitoring/status.js';
-import type { Phase } from '../../src/observer.js';
+import type { Phase } from '../../src/pool-listener.js';
 import { all } from '../support/pools.js';
 
 describe('status$', () => {

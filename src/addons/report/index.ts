@@ -5,7 +5,7 @@
  * @group Reference
  */
 
-export type { Phase } from '../../observer.js';
+export type { Phase } from '../../pool-listener.js';
 export type { MemberState, Percentiles, PoolStatus, SolverStatus, WorkerStatus } from '../pool-api.js';
 export type { Reportable } from './attempts.js';
 export { type ReportOptions, report } from './report.js';

@@ -2,7 +2,7 @@
 
 import { closeSync, writeSync } from 'node:fs';
 import { describeThrown, originalError } from '../../errors.js';
-import type { Phase } from '../../observer.js';
+import type { Phase } from '../../pool-listener.js';
 import type { LostWorker, Reportable, RunEvents, TimedAttempt } from './attempts.js';
 import { observeInto, openOutput, taskText } from './attempts.js';
 

@@ -1,7 +1,7 @@
 // Publishes the events of pools on `node:diagnostics_channel`, for monitoring tools.
 
 import { type Channel, channel } from 'node:diagnostics_channel';
-import { isResent, type Observer } from '../../observer.js';
+import { isResent, type PoolListener } from '../../pool-listener.js';
 import type { StreamId, Task } from '../../task.js';
 
 const start: Channel = channel('rearguard:task:start');
@@ -15,10 +15,10 @@ const stopped: Channel = channel('rearguard:worker:stopped');
 const phases: Channel = channel('rearguard:pool:phase');
 
 /**
- * Returns an observer that publishes the events of a pool, in the async context in which the pool was opened. Without
+ * Returns a listener that publishes the events of a pool, in the async context in which the pool was opened. Without
  * subscribers, a batch costs only one check.
  */
-export function openChannels(pool: string, inContext: (work: () => void) => void): Observer {
+export function openChannels(pool: string, inContext: (work: () => void) => void): PoolListener {
   let solvers: ReadonlyMap<StreamId, string> | undefined;
   const describeTask = ({ id, index, value, streamId }: Task) => {
     const solver = solvers?.get(streamId);

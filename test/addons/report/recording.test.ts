@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { AttemptObserver, type RunEvents, type TimedAttempt } from '../../../src/addons/report/attempts.js';
+import { AttemptListener, type RunEvents, type TimedAttempt } from '../../../src/addons/report/attempts.js';
 import { errorLocation, withLocation } from '../../../src/addons/report/error-location.js';
 import { type RunRecord, RunRecorder, TimeSeries } from '../../../src/addons/report/report.js';
 import { TaskError } from '../../../src/errors.js';
@@ -17,9 +17,9 @@ describe('the timeline of attempts', () => {
     phase: string | undefined;
   }
 
-  function observed(): { observer: AttemptObserver; runs: Run[] } {
+  function observed(): { listener: AttemptListener; runs: Run[] } {
     const runs: Run[] = [];
-    const observer = new AttemptObserver((): RunEvents => {
+    const listener = new AttemptListener((): RunEvents => {
       const run: Run = { attempts: [], losses: [], phase: undefined };
       runs.push(run);
       return {
@@ -31,7 +31,7 @@ describe('the timeline of attempts', () => {
         },
       };
     });
-    return { observer, runs };
+    return { listener, runs };
   }
 
   /** A task with 0 was never handed to a worker. */
@@ -42,10 +42,10 @@ describe('the timeline of attempts', () => {
   const loss = { reason: 'exited', exitCode: 1, cause: undefined };
 
   it('is reconstructed sequentially from the end of their batch', () => {
-    const { observer, runs } = observed();
-    observer.workerReady(1);
+    const { listener, runs } = observed();
+    listener.workerReady(1);
     pass(100);
-    observer.done(1, tasks(AT_START, 2), [10, 20], performance.now());
+    listener.done(1, tasks(AT_START, 2), [10, 20], performance.now());
     expect(runs[0]?.attempts).toEqual([
       { lane: 0, from: 70, to: 80, end: 'done' },
       { lane: 0, from: 80, to: 100, end: 'done' },
@@ -53,12 +53,12 @@ describe('the timeline of attempts', () => {
   });
 
   it('overlaps attempts whose total duration exceeds the elapsed time', () => {
-    const { observer, runs } = observed();
-    observer.workerReady(1);
+    const { listener, runs } = observed();
+    listener.workerReady(1);
     pass(50);
     const leasedAt = performance.now();
     pass(50);
-    observer.done(1, tasks(leasedAt, 2), [40, 45], performance.now());
+    listener.done(1, tasks(leasedAt, 2), [40, 45], performance.now());
     expect(runs[0]?.attempts.map(({ from, to }) => [from, to])).toEqual([
       [60, 100],
       [55, 100],
@@ -66,18 +66,18 @@ describe('the timeline of attempts', () => {
   });
 
   it('assigns the row of a crashed worker to its replacement, and shows the last attempt there', () => {
-    const { observer, runs } = observed();
-    observer.workerReady(1);
-    observer.workerReady(2);
+    const { listener, runs } = observed();
+    listener.workerReady(1);
+    listener.workerReady(2);
     pass(3);
-    observer.started(1, tasks(AT_START, 1));
+    listener.started(1, tasks(AT_START, 1));
     pass(7);
-    observer.workerLost(1, loss);
-    observer.workerLost(2, loss);
-    observer.failed({} as Task, { workerId: 1, runTime: 4 } as FailedAttempt);
-    observer.workerReady(3);
+    listener.workerLost(1, loss);
+    listener.workerLost(2, loss);
+    listener.failed({} as Task, { workerId: 1, runTime: 4 } as FailedAttempt);
+    listener.workerReady(3);
     pass(10);
-    observer.done(3, tasks(performance.now() - 5, 1), 5, performance.now());
+    listener.done(3, tasks(performance.now() - 5, 1), 5, performance.now());
     expect(runs[0]).toMatchObject({
       losses: [
         [0, 3, 10, 'exited'],
@@ -91,36 +91,36 @@ describe('the timeline of attempts', () => {
   });
 
   it('shows a lost worker as idle if its tasks were moved or cancelled', () => {
-    const { observer, runs } = observed();
+    const { listener, runs } = observed();
     const [moved, cancelled] = [tasks(AT_START, 1), tasks(AT_START, 1)];
-    observer.started(1, [...moved, ...cancelled]);
-    observer.started(2, moved);
-    observer.cancelled(cancelled);
+    listener.started(1, [...moved, ...cancelled]);
+    listener.started(2, moved);
+    listener.cancelled(cancelled);
     pass(10);
-    observer.workerLost(1, loss);
+    listener.workerLost(1, loss);
     expect(runs[0]?.losses).toEqual([[0, 10, 10, 'exited']]);
   });
 
   it('needs few rows for many workers', () => {
-    const { observer, runs } = observed();
+    const { listener, runs } = observed();
     for (let worker = 1; worker <= 10_000; worker++) {
-      observer.workerReady(worker);
-      observer.done(worker, tasks(AT_START, 1), 0, 0);
-      observer.workerStopped(worker - 1);
+      listener.workerReady(worker);
+      listener.done(worker, tasks(AT_START, 1), 0, 0);
+      listener.workerStopped(worker - 1);
     }
     expect(Math.max(...(runs[0]?.attempts ?? []).map(({ lane }) => lane))).toBe(1);
   });
 
   it('is reset for each run', () => {
-    const { observer, runs } = observed();
-    observer.opened();
-    observer.phase('stopped');
+    const { listener, runs } = observed();
+    listener.opened();
+    listener.phase('stopped');
     pass(1_000);
-    observer.opened();
+    listener.opened();
     pass(5);
-    observer.done(9, tasks(AT_START, 1), 5, performance.now());
-    observer.end('running');
-    observer.end('running');
+    listener.done(9, tasks(AT_START, 1), 5, performance.now());
+    listener.end('running');
+    listener.end('running');
     expect(runs.map(({ phase }) => phase)).toEqual(['stopped', 'running']);
     expect(runs[1]?.attempts).toEqual([{ lane: 0, from: 0, to: 5, end: 'done' }]);
   });

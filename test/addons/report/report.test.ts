@@ -6,7 +6,7 @@ import { report, trace } from 'rearguard/report';
 import { inlineWorker } from 'rearguard/testing';
 import { NEVER } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { AttemptObserver } from '../../../src/addons/report/attempts.js';
+import { AttemptListener } from '../../../src/addons/report/attempts.js';
 import { TraceWriter } from '../../../src/addons/report/trace.js';
 import type { Task } from '../../../src/task.js';
 import { temporaryFolder } from '../../support/programs.js';
@@ -78,12 +78,12 @@ describe('the trace', () => {
     readonly dur: number;
   }
 
-  /** Writes a trace of what `run` reports to the observer, and returns the events of attempts. */
-  function traced(run: (observer: AttemptObserver) => void, maxIndividualEvents?: number): Event[] {
+  /** Writes a trace of what `run` reports to the listener, and returns the events of attempts. */
+  function traced(run: (listener: AttemptListener) => void, maxIndividualEvents?: number): Event[] {
     const file = join(temporaryFolder(), 'run.json');
-    const observer = new AttemptObserver(() => new TraceWriter(openSync(file, 'w'), maxIndividualEvents));
-    run(observer);
-    observer.phase('stopped');
+    const listener = new AttemptListener(() => new TraceWriter(openSync(file, 'w'), maxIndividualEvents));
+    run(listener);
+    listener.phase('stopped');
     return (JSON.parse(readFileSync(file, 'utf8')) as Event[]).filter(({ ph }) => ph === 'X');
   }
 
@@ -91,11 +91,11 @@ describe('the trace', () => {
     Array.from({ length: count }, (_, value) => ({ value, attempts: 0, leasedAt }) as unknown as Task);
 
   it('puts concurrent tasks in separate rows, because the events of one thread must not overlap', () => {
-    const events = traced((observer) => {
-      observer.workerReady(1);
+    const events = traced((listener) => {
+      listener.workerReady(1);
       for (const until = performance.now() + 30; performance.now() < until; );
       const now = performance.now();
-      observer.done(1, batch(3, now - 11), [10, 8, 10], now);
+      listener.done(1, batch(3, now - 11), [10, 8, 10], now);
     });
     expect(events.map(({ name }) => name)).toEqual(['0', '1', '2']);
     expect(new Set(events.map(({ tid }) => tid)).size).toBe(3);
@@ -146,11 +146,11 @@ describe('the trace', () => {
   });
 
   it('merges short tasks when there are very many', () => {
-    const events = traced((observer) => {
-      observer.workerReady(1);
+    const events = traced((listener) => {
+      listener.workerReady(1);
       for (let i = 0; i < 60; i++) {
         const now = performance.now();
-        observer.done(1, batch(1_000, now), 0, now);
+        listener.done(1, batch(1_000, now), 0, now);
       }
     }, 1_000);
     expect(events.length).toBeLessThan(10_000);

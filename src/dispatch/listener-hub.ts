@@ -1,20 +1,20 @@
-// The observers of one pool.
+// The listeners of one pool.
 
 import { SERVER } from '#server';
-import type { Observer } from '../observer.js';
+import type { PoolListener } from '../pool-listener.js';
 import type { StreamId, Task, TraceHeaders } from '../task.js';
 
-/** Holds the observers of a pool, and the solver names of its open streams for those that are added later. */
-export class ObserverHub {
-  all: readonly Observer[] = [];
+/** Holds the listeners of a pool, and the solver names of its open streams for those that are added later. */
+export class ListenerHub {
+  all: readonly PoolListener[] = [];
   private readonly solvers = new Map<StreamId, string>();
 
-  /** Adds an observer. Returns a function that removes it. */
-  add(observer: Observer): () => void {
-    observer.attached?.(this.solvers);
-    this.all = [...this.all, observer];
+  /** Adds a listener. Returns a function that removes it. */
+  add(listener: PoolListener): () => void {
+    listener.attached?.(this.solvers);
+    this.all = [...this.all, listener];
     return () => {
-      this.all = this.all.filter((each) => each !== observer);
+      this.all = this.all.filter((each) => each !== listener);
     };
   }
 

@@ -5,7 +5,7 @@ import type { FailedAttempt, StreamId, Task, TraceHeaders, WorkerId } from './ta
 /**
  * Watches a pool. Task events are reported once per batch, just before the pool acts on them. Methods must not throw.
  */
-export interface Observer {
+export interface PoolListener {
   /** Whether `done` needs the running time of each task instead of the mean of its batch. Read for every batch. */
   readonly wantsTimes?: boolean;
   /** Called first, with the name of the solver of each open stream that has one. The pool keeps the map up to date. */
@@ -45,7 +45,7 @@ export interface Observer {
 /** During `started`: whether the task was taken back from a worker, so that this is still the same attempt. */
 export const isResent = (task: Task): boolean => task.sentAttempt > task.attempts;
 
-/** Why a worker was lost, as reported to observers. */
+/** Why a worker was lost, as reported to listeners. */
 export interface ObservedLoss {
   readonly reason: string;
   readonly exitCode: number | undefined;
