@@ -3,6 +3,7 @@
 import { ArrayQueue, Heap } from '../collections.js';
 import type { KeyRules } from '../options/types.js';
 import type { Task } from '../task.js';
+import { setQueueIndex } from './priority-queue.js';
 import { NO_KEY, type TaskQueue } from './types.js';
 
 /** What a keyed queue knows about a task, from when it is queued until it settles and releases its key. */
@@ -110,7 +111,7 @@ export class KeyedQueue implements TaskQueue {
   putBack(tasks: readonly Task[]): void {
     for (const task of tasks) {
       const entry = this.entries.get(task.id) as QueueEntry;
-      this.resolveReservation(entry);
+      this.resolveStart(task);
       entry.isReturned = !this.resultSlots;
       this.size++;
       this.returned++;
@@ -138,9 +139,17 @@ export class KeyedQueue implements TaskQueue {
     for (const { group } of this.entries.values()) if (group.key === NO_KEY) this.update(group);
   }
 
+  /** Begins the period of a reserved start. Without a time, the task has not started, and the start is given back. */
   resolveStart({ id }: Task, startedAt?: number): void {
     const entry = this.entries.get(id);
-    if (entry) this.resolveReservation(entry, startedAt);
+    if (!entry?.reservesStart) return;
+    entry.reservesStart = false;
+    if (startedAt === undefined) {
+      entry.group.starts--;
+      return this.update(entry.group);
+    }
+    this.started.push(entry.group);
+    this.startedAt.push(startedAt);
   }
 
   awaitsKey(key: unknown): boolean {
@@ -235,21 +244,9 @@ export class KeyedQueue implements TaskQueue {
     return entry.task;
   }
 
-  /** Begins the period of a reserved start. Without a time, the task has not started, and the start is given back. */
-  private resolveReservation(entry: QueueEntry, startedAt?: number): void {
-    if (!entry.reservesStart) return;
-    entry.reservesStart = false;
-    if (startedAt === undefined) {
-      entry.group.starts--;
-      return this.update(entry.group);
-    }
-    this.started.push(entry.group);
-    this.startedAt.push(startedAt);
-  }
-
   /** Takes a task out of its group if it waits there, and frees its key. */
   private forget(entry: QueueEntry): void {
-    this.resolveReservation(entry);
+    this.resolveStart(entry.task);
     if (entry.isWaiting) this.leave(entry);
     if (entry.holdsKey) entry.group.holders--;
     this.update(entry.group);
@@ -286,21 +283,17 @@ export class KeyedQueue implements TaskQueue {
   }
 
   private setReady(group: KeyGroup, ready: number): void {
-    if (group.ready === 0 && ready > 0) this.addReady(group.first as QueueEntry);
-    else if (group.ready > 0 && ready === 0) this.withdraw(group.first as QueueEntry);
+    const { first } = group;
+    if (!first) return;
+    const candidates = first.isReturned ? this.returnedCandidates : this.candidates;
+    if (group.ready === 0 && ready > 0) {
+      // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
+      // round-robin.
+      if (this.rules.fair && !first.holdsKey) first.turn = this.turns++;
+      candidates.push(first);
+    } else if (group.ready > 0 && ready === 0) candidates.removeAt(first.queueIndex);
     this.ready += ready - group.ready;
     group.ready = ready;
-  }
-
-  private addReady(entry: QueueEntry): void {
-    // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
-    // round-robin.
-    if (this.rules.fair && !entry.holdsKey) entry.turn = this.turns++;
-    (entry.isReturned ? this.returnedCandidates : this.candidates).push(entry);
-  }
-
-  private withdraw(entry: QueueEntry): void {
-    (entry.isReturned ? this.returnedCandidates : this.candidates).removeAt(entry.queueIndex);
   }
 }
 
@@ -357,9 +350,5 @@ const byRank = (a: QueueEntry, b: QueueEntry): boolean =>
  */
 const byArrival = (a: QueueEntry, b: QueueEntry): boolean =>
   a.isReturned === b.isReturned ? a.task.id < b.task.id : a.isReturned;
-
-function setQueueIndex(value: { queueIndex: number }, at: number): void {
-  value.queueIndex = at;
-}
 
 const entryHeap = (before: typeof byRank): Heap<QueueEntry> => new Heap<QueueEntry>(before, setQueueIndex);
