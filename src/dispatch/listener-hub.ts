@@ -19,8 +19,7 @@ export class ListenerHub {
   }
 
   get wantsTimes(): boolean {
-    for (const each of this.all) if (each.wantsTimes) return true;
-    return false;
+    return this.all.some((each) => each.wantsTimes);
   }
 
   opened(id: StreamId, solver: string | undefined, isCallStream: boolean): void {

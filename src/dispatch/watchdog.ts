@@ -17,11 +17,10 @@ import { type AbandonedLease, awaitsCredit, type WorkerLeases } from './worker-l
 const DEBUGGER_POLL_MS = 1_000;
 
 /** What one check has found out about a worker. */
-interface Inspection {
+interface Inspection extends Pick<Situation, 'hasLiveTasks' | 'canRerunOthers'> {
   readonly worker: WorkerLeases;
   /** The leases (task assignments) that it is running, by their tags in shared memory. Unknown without that. */
   readonly running: ReadonlyMap<number, RunningLease> | undefined;
-  readonly others: Pick<Situation, 'hasLiveTasks' | 'canRerunOthers'>;
   readonly hasUnstarted: boolean;
 }
 
@@ -87,7 +86,7 @@ export class Watchdog {
     const inspection = inspect(worker, this.state.workers.concurrency);
     const { running } = inspection;
     let violation: string | undefined;
-    for (const [lease, abandoned] of worker.abandoned) violation ??= this.checkAbandoned(inspection, lease, abandoned);
+    for (const abandoned of worker.abandoned.values()) violation ??= this.checkAbandoned(inspection, abandoned);
     for (const task of [...worker.tasks]) {
       if (violation || task.timeout === undefined) continue;
       const started = findLease(running, task.lease);
@@ -122,12 +121,12 @@ export class Watchdog {
   }
 
   /** Carries out the decision on an abandoned attempt. Returns why its worker must be terminated, if it must. */
-  private checkAbandoned(inspection: Inspection, lease: LeaseId, abandoned: AbandonedLease): string | undefined {
+  private checkAbandoned(inspection: Inspection, abandoned: AbandonedLease): string | undefined {
     const { state } = this;
     const { worker } = inspection;
-    const decision = decide(this.situationOf(inspection, lease, abandoned), state.options);
+    const decision = decide(this.situationOf(inspection, abandoned), state.options);
     this.checkBy(decision.checkAt);
-    if (decision.repeatsAbort) worker.port.send({ type: 'abort', leases: [lease], reason: abandoned.reason });
+    if (decision.repeatsAbort) worker.port.send({ type: 'abort', leases: [abandoned.lease], reason: abandoned.reason });
     if (decision.pings && worker.activity.pingedAt === undefined) {
       worker.port.send({ type: 'ping' });
       worker.activity.onPinged(state.round.now);
@@ -140,11 +139,7 @@ export class Watchdog {
     return decision.action === 'terminate' ? decision.reason : undefined;
   }
 
-  private situationOf(
-    inspection: Inspection,
-    lease: LeaseId,
-    { task, leasedAt, at, cause }: AbandonedLease,
-  ): Situation {
+  private situationOf(inspection: Inspection, { task, lease, leasedAt, at, cause }: AbandonedLease): Situation {
     const { now } = this.state.round;
     const { concurrency } = this.state.workers;
     const { limiter, retries, spares } = this.balancer;
@@ -158,10 +153,9 @@ export class Watchdog {
     // The consumers of paused tasks may be waiting for the very work that this worker holds up.
     const isDeadlocked = worker.tasks.every(awaitsCredit) && (holdsKey || spares.areLacking);
     return {
-      ...inspection.others,
+      ...inspection,
       now,
       cause,
-      worker,
       progress,
       startedAfterAbort: startedAt > at,
       abortedMs: this.elapsedSince(Math.max(at, progress === 'not running' ? lastFrameAt : startedAt)),
@@ -205,7 +199,7 @@ function inspect(worker: WorkerLeases, concurrency: number): Inspection {
   const running = leases && new Map(leases.map((lease) => [lease.tag, lease]));
   const hasLiveTasks = worker.tasks.some(({ lease }) => (running ? findLease(running, lease) : concurrency > 1));
   const hasUnstarted = worker.tasks.some(({ lease }) => !findLease(running, lease));
-  return { worker, running, hasUnstarted, others: { hasLiveTasks, canRerunOthers: worker.tasks.every(canRerun) } };
+  return { worker, running, hasUnstarted, hasLiveTasks, canRerunOthers: worker.tasks.every(canRerun) };
 }
 
 /** Whether the retry of an aborted task, or another task, waits for the key that it holds. */
