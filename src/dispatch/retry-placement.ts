@@ -118,14 +118,15 @@ export class RetryPlacement {
     if (!hasFailedOn(task, worker) || (task.suspect && concurrency > 1)) return false;
     const { config, handlers } = state.streams.of(task);
     // A worker that is about to be recycled stands for its replacement.
-    const isStarting = state.control.isStarting || workers.some(({ isInService, load }) => !isInService && load === 0);
+    const isStarting = () =>
+      state.control.isStarting || workers.some(({ isInService, load }) => !isInService && load === 0);
     // If no spare worker can be started, a suspended worker may be waiting for this very task.
     const others = workers.filter((other) => mayTakeOver(task, other) && !this.spares.isDeadlocked(other));
     // A stream has to wait for its own tasks anyway, so this wait needs no limit.
     if (config.kind === 'stream')
-      return !!handlers.isLastAttempt?.(task) && (isStarting || others.some((other) => other.runs(task.streamId)));
+      return !!handlers.isLastAttempt?.(task) && (others.some((other) => other.runs(task.streamId)) || isStarting());
     const isOverdue = state.round.now >= (this.deadlines.get(task) ?? Infinity);
-    return worker.seemsBroken && !isOverdue && (isStarting || others.length > 0);
+    return worker.seemsBroken && !isOverdue && (others.length > 0 || isStarting());
   }
 }
 
