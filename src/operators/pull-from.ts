@@ -2,7 +2,7 @@
 
 import { asapScheduler } from 'rxjs';
 import { captureContext } from '#platform';
-import { byteCount, callable, checkAll, integerAtLeast, nested, oneOf, optional, type Rule } from '../options/rules.js';
+import { byteCount, callable, checkAll, integerAtLeast, nested, oneOf, optional } from '../options/rules.js';
 import type { Scheduler } from '../options/scheduler-types.js';
 import { SOURCE, sourceFor } from '../scheduler/source-definition.js';
 import type { Overflow } from '../scheduler/types.js';
@@ -48,7 +48,11 @@ import { PausableObservable } from './pausable-observable.js';
  */
 export function pullFrom<T>(scheduler: Scheduler<T>, options?: PullFromOptions<NoInfer<T>>): PausableObservable<T> {
   const checked = checkAll(options, {
-    overflow: overflowRule,
+    overflow: nested<Overflow>({
+      strategy: optional(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer')),
+      bytes: optional(byteCount),
+      limit: optional(integerAtLeast(0)),
+    }),
     onDropped: optional(callable<(value: T) => void>()),
   });
   const source = sourceFor(scheduler, checked);
@@ -92,10 +96,3 @@ export interface PullFromOptions<T = unknown> {
    */
   onDropped?(value: T): void;
 }
-
-const overflowRule: Rule<Overflow> = (given = {}, option) =>
-  nested<Overflow>({
-    strategy: optional(oneOf('error', 'drop-newest', 'drop-oldest', 'buffer')),
-    bytes: optional(byteCount),
-    limit: optional(integerAtLeast(0)),
-  })(given, option);

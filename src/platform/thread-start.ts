@@ -34,20 +34,13 @@ export function acceptStart(control: Control, transport: Omit<WorkerChannel, 'li
   return (frame) => receive(frame);
 }
 
-/**
- * Terminates a worker that was created by mistake, and returns whether the value was one. For a promise it returns
- * false, and terminates the worker once it is there.
- */
-export function terminateStrayWorker(created: unknown): boolean {
-  if (isThenable(created)) {
-    Promise.resolve(created).then(terminateStrayWorker, () => undefined);
-    return false;
-  }
-  if (!isWorkerThread(created)) return false;
+/** Terminates a worker that was created by mistake, or that a promise resolves to. Any other value is ignored. */
+export function terminateStrayWorker(created: unknown): void {
+  if (isThenable(created)) return void Promise.resolve(created).then(terminateStrayWorker, () => undefined);
+  if (!isWorkerThread(created)) return;
   // Without a listener, an `error` event of a Node worker would be thrown in this thread.
   created.on?.('error', () => undefined);
   new Promise((resolve) => resolve(created.terminate())).catch(() => undefined);
-  return true;
 }
 
 /** A worker of Node, of the browser, or of a library that imitates one of them. */

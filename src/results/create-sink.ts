@@ -3,20 +3,8 @@
 import type { TimeSlicer } from '../platform/time-slicer.js';
 import { OrderedSink } from './ordered-sink.js';
 import { type ProcessingOptions, ProcessingSink } from './processing-sink.js';
-import { PullBuffer, PushBuffer, type ResultBuffer } from './result-buffer.js';
-import type { InContext, ResultConsumer, ResultSink, SinkEvents } from './sink.js';
-
-/** Creates the kind of result buffer that a consumer expects. */
-export const createBuffer = (
-  { expects, consumer }: ResultConsumer,
-  capacity: number,
-  inContext: InContext,
-  events: SinkEvents,
-  slicer?: TimeSlicer,
-): ResultBuffer =>
-  expects === 'values'
-    ? new PushBuffer(consumer, inContext, events, capacity, slicer)
-    : new PullBuffer(consumer, inContext, events, capacity);
+import type { ResultBuffer } from './result-buffer.js';
+import type { ResultSink, SinkEvents } from './sink.js';
 
 /**
  * Builds the path of the results of a stream. The steps in brackets exist only if an option needs them.

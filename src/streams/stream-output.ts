@@ -7,8 +7,8 @@ import { isHeld } from '../backpressure/tickets.js';
 import type { TaskStream } from '../dispatch/task-stream.js';
 import { asSourceError } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
-import { createBuffer, createSink } from '../results/create-sink.js';
-import type { ResultBuffer } from '../results/result-buffer.js';
+import { createSink } from '../results/create-sink.js';
+import { PullBuffer, PushBuffer, type ResultBuffer } from '../results/result-buffer.js';
 import { type InContext, type ResultConsumer, type ResultSink, type SinkEvents, TicketRelay } from '../results/sink.js';
 import { type LeavingLoop, leavingLoop } from '../scheduler/leaving-loop.js';
 import type { StreamId } from '../task.js';
@@ -32,8 +32,11 @@ export class StreamOutput implements SinkEvents {
     const { definition, destination, session, engine } = stream;
     this.stream = stream;
     this.outlet = destination.expects === 'pulled values' ? undefined : destination.consumer.outlet;
-    const make: MakeSink = (target, options, events) => {
-      this.buffer = createBuffer(target, definition.maxWaitingResults, destination.inContext, events, engine.slicer);
+    const make: MakeSink = ({ expects, consumer }, options, events) => {
+      this.buffer =
+        expects === 'values'
+          ? new PushBuffer(consumer, destination.inContext, events, definition.maxWaitingResults, engine.slicer)
+          : new PullBuffer(consumer, destination.inContext, events, definition.maxWaitingResults);
       return createSink(this.buffer, options, events, engine.slicer);
     };
     this.sink = session?.sink(make, destination, this) ?? make(destination, definition.options, this);

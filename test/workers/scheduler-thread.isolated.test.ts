@@ -7,7 +7,7 @@ import type { Notice, StartFrame } from '../../src/protocol/handshake.js';
 import { unpack } from '../../src/protocol/pack-values.js';
 import type { Packed } from '../../src/protocol/value-format.js';
 import type { SchedulerThread } from '../../src/workers/link.js';
-import { schedulerThread } from '../../src/workers/thread-link.js';
+import { SchedulerLink } from '../../src/workers/thread-link.js';
 
 /** The thread of the current test. It does nothing by itself. */
 const fake = vi.hoisted(() => ({ current: undefined as FakeThread | undefined, warnings: [] as string[] }));
@@ -25,7 +25,7 @@ class FakeThread {
 
   start(): SchedulerThread {
     fake.current = this;
-    return schedulerThread(
+    return new SchedulerLink(
       {
         source: { kind: 'factory', create: () => undefined },
         data: 'data',
