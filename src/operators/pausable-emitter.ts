@@ -13,8 +13,7 @@ import type { InContext } from '../results/sink.js';
 import { type LeavingLoop, leavingLoop } from '../scheduler/leaving-loop.js';
 import { OverflowBuffer } from '../scheduler/overflow-buffer.js';
 import type { OpenSource, Source, SourceSink, Stage, StageIntake } from '../scheduler/types.js';
-import type { EventLoop } from '../timers.js';
-import { TimeSlice } from '../timers.js';
+import { type EventLoop, TimeSlice } from '../timers.js';
 
 /** Number of values that a source is asked for at once if each request costs a query or a message. */
 const PAGE = 256;

@@ -90,15 +90,11 @@ export function dispatchConfig(
 
 /** Binds the options that are called for each task to the async context of the consumer. */
 export function taskCallbacks(
-  { key, priority, timeout, transferList, payload, retry, onProgress }: StreamOptions,
+  options: StreamOptions,
   inContext: InContext,
 ): Required<Pick<StreamHandlers, 'attributes' | 'payload' | 'retryAfter' | 'isLastAttempt' | 'progress'>> {
-  const attributes = createAttributeReader({
-    key,
-    priority,
-    transferList,
-    timeout: typeof timeout === 'function' ? timeout : undefined,
-  });
+  const { payload, retry, onProgress } = options;
+  const attributes = createAttributeReader(options);
   return {
     attributes: attributes && ((values) => inContext(() => attributes(values))),
     payload: payload && ((value) => inContext(() => readPayload(payload, value))),
@@ -115,14 +111,6 @@ function readPayload(payload: (value: unknown) => unknown, value: unknown): unkn
   throw invalidOption('payload', payload, 'a synchronous function: await in the scheduler or in the solver');
 }
 
-/** The options that are read once for each task, when it is queued. */
-interface AttributeOptions<T> {
-  readonly key?: ((task: T) => unknown) | undefined;
-  readonly priority?: ((task: T) => number) | undefined;
-  readonly timeout?: ((task: T) => number | undefined) | undefined;
-  readonly transferList?: ((task: T) => TransferList) | undefined;
-}
-
 /**
  * Returns the function that computes the key, priority, timeout and transfer list of each task; undefined if none of
  * the options is set.
@@ -130,12 +118,11 @@ interface AttributeOptions<T> {
  * The returned function propagates errors from these options. It throws an OptionError if `priority` does not return a
  * finite number, or `transferList` does not return an array.
  */
-export function createAttributeReader<T>({
-  key,
-  priority,
-  timeout,
-  transferList,
-}: AttributeOptions<T>): ((tasks: readonly T[]) => TaskAttributes[]) | undefined {
+export function createAttributeReader(
+  options: StreamOptions,
+): ((tasks: readonly unknown[]) => TaskAttributes[]) | undefined {
+  const { key, priority, transferList } = options;
+  const timeout = typeof options.timeout === 'function' ? options.timeout : undefined;
   if (!key && !priority && !timeout && !transferList) return undefined;
   return (tasks) =>
     tasks.map((task) => ({
