@@ -1,4 +1,5 @@
 // Checks the options of each public function against the rules in `schema.ts`, and applies their defaults.
+// `undefined` means all defaults. Each check throws an `OptionError` for the first unknown or invalid option.
 
 import { DEVELOPMENT } from '#development';
 import { defaultSize, workerProtocols } from '#platform';
@@ -37,12 +38,7 @@ const TASK_RULES = /* @__PURE__ */ taskRules();
 export type CheckedWorkerPoolOptions<T, R> = CheckedPoolOptions &
   CheckedSolveOptions<T, R> & { readonly scheduler: Scheduler<T>; readonly worker: CheckedWorker<T, R> };
 
-/**
- * Checks the options of a pool before any thread is started.
- *
- * @param options - `undefined` means all defaults
- * @throws OptionError: an option is unknown or invalid; the first one found
- */
+/** Checks the options of a pool before any thread is started. */
 export function checkCreatePoolOptions(options: CreatePoolOptions | undefined): CheckedPoolOptions {
   const rules = { ...poolRules(defaultSize()), ...callRules() };
   const { timeout, retry, maxCrashes, ...checked } = checkAll(options, rules, hint);
@@ -73,12 +69,7 @@ export function checkWorkerPoolOptions<T, R>(
   );
 }
 
-/**
- * Checks the options of one stream of tasks.
- *
- * @param options - `undefined` means all defaults
- * @throws OptionError: an option is unknown or invalid; the first one found
- */
+/** Checks the options of one stream of tasks. */
 export function checkSolveOptions<T, R>(options?: SolveOptions<T, R>): CheckedSolveOptions<T, R> {
   return checkCombination(checkAll(options, solveRules<T, R>(), hint));
 }
@@ -86,12 +77,7 @@ export function checkSolveOptions<T, R>(options?: SolveOptions<T, R>): CheckedSo
 /** An option that can change while a pool runs. */
 export type Limit = Pick<CheckedPoolOptions, 'size'> | Pick<CheckedPoolOptions, 'rate'>;
 
-/**
- * Checks the options of one task.
- *
- * @param options - `undefined` means all defaults
- * @throws OptionError: an option is unknown or invalid; the first one found
- */
+/** Checks the options of one task. */
 export function checkTaskOptions<T>(options?: TaskOptions<T>): CheckedTaskOptions<T> {
   return (checkPresentOptions(options) ?? checkAll(options, TASK_RULES, hint)) as CheckedTaskOptions<T>;
 }
