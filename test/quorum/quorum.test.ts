@@ -1,8 +1,8 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Worker } from 'node:worker_threads';
 import { type Quorum, workerPool } from 'rearguard';
-import { type Observable, tap } from 'rxjs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { first, type Observable, tap } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type Member, type MemberState, Members, quorumOf } from '../../src/quorum/quorum.js';
 import { StateSubject } from '../../src/state-subject.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
@@ -119,6 +119,43 @@ describe('members', () => {
     const quorums = collect(members.quorum$);
     worker$.next('idle');
     expect(quorums.at(-1)?.members).toMatchObject([{ state: 'stopping' }]);
+  });
+
+  it('subscribes to a scheduler once, however many others join and leave', () => {
+    const members = new Members();
+    const quorums = collect(members.quorum$);
+    const state$ = new StateSubject<MemberState>('busy');
+    const subscribeToState = vi.spyOn(state$, 'subscribe');
+    members.add('scheduler', 0, state$);
+    for (let id = 1; id <= 100; id++) join(members, 'scheduler', id, 'busy').complete();
+    expect(subscribeToState).toHaveBeenCalledTimes(1);
+    expect(quorums).toHaveLength(202);
+  });
+
+  describe.each(['joins', 'changes'])('if a subscriber causes a change when a scheduler %s', (event) => {
+    it.each([
+      ['stop', ['worker-1 idle', 'scheduler-1 stopped']],
+      ['leave', ['worker-1 idle']],
+      ['join', ['worker-1 idle', 'scheduler-1 idle', 'scheduler-2 busy']],
+      ['work', ['worker-1 busy', 'scheduler-1 idle']],
+    ] as const)('every subscriber ends with the current members: %s', (change, expected) => {
+      const members = new Members();
+      const worker$ = join(members, 'worker', 1, 'idle');
+      const scheduler$ = new StateSubject<MemberState>(event === 'joins' ? 'idle' : 'busy');
+      const changes = {
+        stop: () => scheduler$.next('stopped'),
+        leave: () => scheduler$.complete(),
+        join: () => void join(members, 'scheduler', 2, 'busy'),
+        work: () => worker$.next('busy'),
+      };
+      const earlier = collect(members.quorum$);
+      members.quorum$.pipe(first((quorum) => quorum.members[1]?.state === 'idle')).subscribe(changes[change]);
+      const later = collect(members.quorum$);
+      members.add('scheduler', 1, scheduler$);
+      if (event === 'changes') scheduler$.next('idle');
+      for (const quorums of [earlier, later, collect(members.quorum$)])
+        expect(quorums.at(-1)?.members.map(({ id, state }) => `${id} ${state}`)).toEqual(expected);
+    });
   });
 });
 
