@@ -1,4 +1,5 @@
 // The jobs. `input` returns the number of tasks and a function that makes each.
+// A job is one stream, unless `streams` divides it.
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -16,6 +17,9 @@ export const filesOf = (folders, pattern = /./) =>
   );
 
 export const repeated = (times, list) => ({ count: times * list.length, taskAt: (at) => list[at % list.length] });
+
+const sourceLines = () =>
+  filesOf([RXJS, ACORN], /\.(ts|js)$/).flatMap((file) => readFileSync(file, 'utf8').split('\n'));
 
 const PEERS = ['piscina', 'tinypool'].map((name) => ({ name, label: name, pool: name }));
 const REARGUARD = { name: 'rearguard', label: 'rearguard', pool: 'rearguard' };
@@ -38,11 +42,20 @@ export const JOBS = [
   {
     name: 'rows',
     title: 'Split lines into records',
-    input: () =>
-      repeated(
-        4,
-        filesOf([RXJS, ACORN], /\.(ts|js)$/).flatMap((file) => readFileSync(file, 'utf8').split('\n')),
-      ),
+    input: () => repeated(4, sourceLines()),
+  },
+  {
+    name: 'generator',
+    title: 'Yield the words of each line (peers return arrays)',
+    contestants: [REARGUARD, ...PEERS],
+    input: () => repeated(1, sourceLines()),
+  },
+  {
+    name: 'streams',
+    title: 'Streams of 20 lines, 8 at a time',
+    contestants: [REARGUARD, ...PEERS],
+    streams: { length: 20, concurrency: 8 },
+    input: () => repeated(1, sourceLines()),
   },
   {
     name: 'hash',

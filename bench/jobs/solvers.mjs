@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 
 const textOf = (file) => readFileSync(file, 'utf8');
+const wordsOf = (line) => line.match(/\w+/g) ?? [];
 const isModule = (file) => /[\\/]esm|\.mjs$/.test(file);
 
 const SOLVERS = {
@@ -18,6 +19,8 @@ const SOLVERS = {
       comment: /^\s*(\*|\/\/)/.test(line),
     };
   },
+  generator: () => wordsOf,
+  streams: () => wordsOf,
   async hash() {
     const { createHash } = await import('node:crypto');
     return (file) => createHash('sha256').update(readFileSync(file)).digest('hex');

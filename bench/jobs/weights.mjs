@@ -2,6 +2,8 @@
 export const WEIGHTS = {
   ast: (tree) => tree.body.length + tree.loc.end.line,
   rows: ({ size, first }) => size.words + first.length,
+  generator: (word) => word.length,
+  streams: (words) => words.length,
   hash: (digest) => digest.charCodeAt(0),
   gzip: (bytes) => bytes.length,
   minify: ({ code, map }) => code.length + map.length,

@@ -3,4 +3,8 @@ import { solve } from '../solvers.mjs';
 
 const { exposeSolver } = await import(`${process.env.BENCH_BUILD ?? '../../..'}/dist/node/worker.js`);
 
-export default exposeSolver(solve, options);
+function* yieldEach(task) {
+  yield* solve(task);
+}
+
+export default exposeSolver(process.env.BENCH_LOAD === 'generator' ? yieldEach : solve, options);
