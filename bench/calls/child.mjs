@@ -12,14 +12,15 @@ const [loadName, poolName, scale] = process.argv.slice(2);
 const { callers, callsPerCaller, pauseMs, values, task, transferList, contestants } = LOADS.find(
   ({ name }) => name === loadName,
 );
-const { idleStreams = 0 } = contestants.find(({ pool }) => pool === poolName);
+const { idleStreams = 0, options } = contestants.find(({ pool }) => pool === poolName);
+const isRearguard = poolName === 'rearguard' || idleStreams > 0 || options !== undefined;
 
 const loadRearguard = () => import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
 
 async function startPool() {
-  if (poolName === 'rearguard' || idleStreams > 0) {
+  if (isRearguard) {
     const { createPool, solveWith } = await loadRearguard();
-    const pool = createPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE });
+    const pool = createPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE, rate: options?.rate });
     for (let i = 0; i < idleStreams; i++) NEVER.pipe(solveWith(pool)).subscribe();
     return pool;
   }
@@ -56,7 +57,9 @@ async function caller(pool) {
 async function pipeline(pool) {
   const tasks = Array.from({ length: values * Number(scale) }, (_, id) => task(id));
   const { rearguard, peer } = PIPELINES[loadName];
-  const results$ = poolName === 'rearguard' ? rearguard(tasks, pool, await loadRearguard()) : peer(tasks, pool);
+  const results$ = isRearguard
+    ? rearguard(tasks, pool, await loadRearguard(), { key: options?.key })
+    : peer(tasks, pool);
   const results = await lastValueFrom(results$.pipe(count()));
   if (results !== tasks.length) throw new Error(`Expected ${tasks.length} results, got ${results}`);
 }
