@@ -35,8 +35,9 @@ export function defineStream(
   const middleware = (options.journal ?? ('wrapStream' in open ? open : undefined)) as StreamMiddleware | undefined;
   // A result counts as waiting while it is being processed, so a short queue must not limit `processConcurrency`.
   const maxWaitingResults = Math.max(poolOptions.queueCapacity ?? DEFAULT_QUEUE_CAPACITY, options.processConcurrency);
-  const stream = { ...source, options, poolOptions, maxWaitingResults };
-  return { ...stream, createSession: middleware?.wrapStream(stream) };
+  // V8 is several times slower to add a property after a spread, which short streams notice.
+  const stream = { options, poolOptions, maxWaitingResults, ...source };
+  return { createSession: middleware?.wrapStream(stream), ...stream };
 }
 
 /** A scheduler with its options. Like a cold Observable, it can be run once for each subscription. */
