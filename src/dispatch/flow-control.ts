@@ -11,7 +11,7 @@ import { emitResults } from './task-lifecycle.js';
 import type { TaskStream } from './task-stream.js';
 import type { WorkerLeases } from './worker-leases.js';
 
-/** Number of results that a new task may send, if its stream is known to stream them and has the capacity. */
+/** The least credit of a new batch, if its stream is known to stream results and has the capacity. */
 const INITIAL_CREDIT = 16;
 
 /**
@@ -35,8 +35,11 @@ export class FlowControl {
     if (!results.isStreaming) return config.allowsStreaming ? 1 : 0;
     const capacity = results.isHead(tasks[0] as Task) && tasks.length === 1 ? results.freeForHead(1) : results.free;
     const surplus = capacity - results.slotsWithoutCredit;
-    const share = Math.min(1 + surplus / (2 * tasks.length), results.perSlot / tasks.length);
-    const credit = Math.max(1, Math.floor(Math.min(INITIAL_CREDIT, share)));
+    const wanted = Math.max(results.creditPerTask, Math.min(INITIAL_CREDIT, 1 + surplus / 2) / tasks.length);
+    const credit = Math.max(
+      1,
+      Math.floor(Math.min(wanted, 1 + surplus / tasks.length, results.perSlot / tasks.length)),
+    );
     for (const task of tasks) {
       const { delivered = 0, earlierRetries = 0 } = task.streamed ?? {};
       task.streamed = { credit: 1, received: 0, delivered, earlierRetries, turn: 0 };
@@ -113,10 +116,10 @@ export class FlowControl {
   }
 
   sendCredit(task: Task, count: number): void {
-    if (count === 0) return;
     const { results } = this.state.streams.of(task);
     const progress = task.streamed as StreamingProgress;
     results.reserve(task, progress.credit + count);
+    if (count === 0) return;
     this.spares.takeTurn(progress);
     const until = progress.received + progress.credit;
     // The margin keeps results of the expected size from reaching this limit.
@@ -127,8 +130,13 @@ export class FlowControl {
   /** Shares the free capacity of the result buffer among the tasks that run low on credit, unless they take turns. */
   private grantCredit(stream: TaskStream): void {
     if (this.state.workers.hasSpares) return;
-    const { emitting, slotsWithoutCredit } = stream.results;
-    for (const task of [...emitting]) this.sendCredit(task, this.creditDue(stream, task, slotsWithoutCredit));
+    const { results } = stream;
+    const { head, slotsWithoutCredit } = results;
+    if (head) this.sendCredit(head, this.creditDue(stream, head, slotsWithoutCredit));
+    for (const task of results.asking) {
+      if (results.free === 0) return;
+      this.sendCredit(task, this.creditDue(stream, task, slotsWithoutCredit));
+    }
   }
 
   /** Counts results that a task has sent. */

@@ -3,7 +3,6 @@
 import type { StreamingProgress, Task } from '../task.js';
 import type { TaskCost } from './task-cost.js';
 import type { StreamTasks } from './types.js';
-import { awaitsCredit } from './worker-leases.js';
 import type { WorkerSet } from './worker-set.js';
 
 /** Maximum number of results that a task may send ahead of the consumer. */
@@ -19,8 +18,12 @@ export class ResultCapacity {
   pendingOutcomes = 0;
   /** Set once a task has streamed its results. */
   isStreaming = false;
-  /** The running tasks that have sent results, in the order of their turns for credit. */
-  readonly emitting: Set<Task> = new Set();
+  /** The running tasks that have sent results, by their `seq`. */
+  readonly emitting: Map<number, Task> = new Map();
+  /** Those of them that have no credit left. */
+  readonly paused: Set<Task> = new Set();
+  /** Those that have used credit since they were last offered more, in that order. A round visits no others. */
+  readonly asking: Set<Task> = new Set();
   /** The credit of all tasks in flight, less the one result that each reserves anyway. */
   private extraCredit = 0;
   private drainAllowance = 0;
@@ -47,8 +50,7 @@ export class ResultCapacity {
     if (this.stream.config.kind === 'calls') return Infinity;
     if (this.isFullByBytes) return 0;
     if (!this.isStreaming || !this.order) return Math.max(0, this.unreserved);
-    const head = [...this.emitting].find((task) => this.isHead(task));
-    return Math.max(0, this.unreserved - Math.max(0, this.headReserve - (head?.streamed?.credit ?? 0)));
+    return Math.max(0, this.unreserved - Math.max(0, this.headReserve - (this.head?.streamed?.credit ?? 0)));
   }
 
   /** Number of buffered results that wait for the consumer, and not for an earlier task. */
@@ -85,7 +87,22 @@ export class ResultCapacity {
 
   /** Each of these slots needs room for one result. If other tasks held that as credit, the slot would stay idle. */
   get slotsWithoutCredit(): number {
-    return Math.max(0, this.workers.slots - this.stream.inFlight) + [...this.emitting].filter(awaitsCredit).length;
+    return Math.max(0, this.workers.slots - this.stream.inFlight) + this.paused.size;
+  }
+
+  /** The head of an ordered stream, if it is running and has sent results. */
+  get head(): Task | undefined {
+    return this.order && this.emitting.get(this.order.head);
+  }
+
+  /** The credit with which most tasks finish, as far as one task may have that much. */
+  get creditPerTask(): number {
+    return this.isStreaming ? Math.min(Math.ceil(this.stream.cost.credit), this.maxCredit) : 1;
+  }
+
+  /** One batch for each slot has to fit, with the credit of all its tasks. */
+  get maxBatchSize(): number {
+    return Math.min(this.perSlot, this.isStreaming ? this.total / this.workers.slots : Infinity) / this.creditPerTask;
   }
 
   isHead(task: Task): boolean {
@@ -104,10 +121,13 @@ export class ResultCapacity {
     this.drainAllowance += this.stream.unsettled;
   }
 
-  /** Sets the credit of a task in flight, which then goes last in line for more. */
+  /** Sets the credit of a task in flight. */
   reserve(task: Task, credit: number): void {
     const progress = task.streamed as StreamingProgress;
-    if (credit > progress.credit && this.emitting.delete(task)) this.emitting.add(task);
+    if (credit === 0) this.paused.add(task);
+    else this.paused.delete(task);
+    if (credit === 0 || credit < progress.credit) this.asking.add(task);
+    else this.asking.delete(task);
     this.extraCredit += credit - progress.credit;
     progress.credit = credit;
   }
@@ -115,13 +135,15 @@ export class ResultCapacity {
   /** A task has streamed results. An Observable cannot be paused, so they may exceed its credit. */
   onEmitted(task: Task, count: number): void {
     this.isStreaming = true;
-    this.emitting.add(task);
+    this.emitting.set(task.seq, task);
     this.reserve(task, Math.max(0, (task.streamed as StreamingProgress).credit - count));
   }
 
   onAttemptEnded(task: Task): void {
-    this.emitting.delete(task);
     if (task.streamed) this.extraCredit -= task.streamed.credit - 1;
+    if (!this.emitting.delete(task.seq)) return;
+    this.paused.delete(task);
+    this.asking.delete(task);
   }
 
   /** Results enter the buffer: one of each task, or all of a single task. */

@@ -8,7 +8,7 @@ import type { StreamingProgress, Task } from '../task.js';
 import type { RateLimiter } from './rate-limiter.js';
 import type { DispatchState } from './state.js';
 import type { TaskStream } from './task-stream.js';
-import { awaitsCredit, type WorkerLeases } from './worker-leases.js';
+import type { WorkerLeases } from './worker-leases.js';
 
 /** An ordered stream fails if breaking a deadlock would buffer more than this. */
 const MAX_OVERRUN_BYTES = 256 * 2 ** 20;
@@ -72,7 +72,7 @@ export class SpareWorkers {
     this.isResumeDue = false;
     if (!state.workers.hasSpares) return;
     const turnOf = ({ streamed }: Task): number => (streamed as StreamingProgress).turn;
-    const paused = [...state.streams.emitting].flatMap(({ results }) => [...results.emitting].filter(awaitsCredit));
+    const paused = [...state.streams.emitting].flatMap(({ results }) => [...results.paused]);
     for (const task of paused.sort((a, b) => turnOf(a) - turnOf(b))) {
       const stream = state.streams.touchOf(task);
       // While the consumer has half a buffer to read, a turn would be spent on only a few results.
@@ -129,14 +129,14 @@ export class SpareWorkers {
       const message = `${stream.results.buffered} ordered results wait for an earlier task that has no worker, and no spare worker can be started: split the tasks into smaller ones, or remove ordered`;
       return stream.handlers.fatal(new OptionError('ordered', true, message));
     }
-    const earliest = [...stream.results.emitting].reduce((a, b) => (a.seq < b.seq ? a : b));
+    const earliest = [...stream.results.emitting.values()].reduce((a, b) => (a.seq < b.seq ? a : b));
     credit.sendCredit(earliest, stream.results.maxCredit);
   }
 }
 
 function describeDeadlock({ streams: { emitting }, workers }: DispatchState): string {
   const named = [...emitting].slice(0, MAX_NAMED_STREAMS).map(({ config: { id, solver }, results }) => {
-    const [task] = results.emitting;
+    const [task] = results.emitting.values();
     return `stream ${id}${solver ? ` of the solver "${solver}"` : ''} at task ${task?.index}`;
   });
   if (emitting.size > named.length) named.push(`${emitting.size - named.length} more`);

@@ -2,6 +2,7 @@
 
 import type { StreamId, Task } from '../task.js';
 import { FairQueue } from './fair-queue.js';
+import type { TaskCost } from './task-cost.js';
 import { type TaskStream, zeroCounters } from './task-stream.js';
 import type { Timer, TimerQueue } from './timers.js';
 import type { TaskCounters } from './types.js';
@@ -17,6 +18,8 @@ export class StreamSet extends Map<StreamId, TaskStream> {
   readonly closedCounters: Map<string | undefined, TaskCounters> = new Map();
   /** Number of queued tasks that do not wait for a key or a backoff. */
   readyTasks = 0;
+  /** The estimates of the last stream of each solver that has measured its tasks. */
+  private readonly lastCosts = new Map<string | undefined, TaskCost>();
   private queuedTasks = 0;
   private readonly visits = new Map<TaskStream, { queued: number; ready: number; timer: Timer | undefined }>();
 
@@ -37,11 +40,14 @@ export class StreamSet extends Map<StreamId, TaskStream> {
     return this.get(task.streamId) as TaskStream;
   }
 
-  open(stream: TaskStream): void {
+  /** @param canRevoke - whether tasks can be taken back from a busy worker if an earlier estimate is wrong for them */
+  open(stream: TaskStream, canRevoke: boolean): void {
     const { id, kind, solver } = stream.config;
     this.set(id, stream);
     this.ready.register(stream);
+    const cost = this.lastCosts.get(solver);
     if (kind === 'calls') this.calls.push(stream);
+    else if (cost && canRevoke) stream.cost.inherit(cost);
     if (!this.closedCounters.has(solver)) this.closedCounters.set(solver, zeroCounters());
   }
 
@@ -70,6 +76,7 @@ export class StreamSet extends Map<StreamId, TaskStream> {
   close(stream: TaskStream): void {
     const sums = this.closedCounters.get(stream.config.solver) as TaskCounters;
     for (const name of Object.keys(sums) as (keyof TaskCounters)[]) sums[name] += stream.counters[name];
+    if (stream.cost.isMeasured) this.lastCosts.set(stream.config.solver, stream.cost);
     stream.enter('closed');
     this.delete(stream.config.id);
     this.visits.delete(stream);

@@ -10,6 +10,12 @@ const SMOOTHING_TASKS = 32;
 const MIN_SPEEDUP_WEIGHT = 0.25;
 /** The factor by which tasks must be slower than estimated to count as a lasting change. */
 const SEVERE_SLOWDOWN = 4;
+/** The first batch of a stream that relies on the estimates of an earlier one. Its tasks may be quite different. */
+const MAX_INHERITED_BATCH_SIZE = 32;
+/** One task that runs out of credit raises the estimate by at most this factor, so rare large ones hardly count. */
+const CREDIT_GROWTH = 1.25;
+/** The estimate halves within this many smaller tasks, divided by itself: the more it shrinks batches, the sooner. */
+const CREDIT_DECAY = 6000;
 
 /** Moving estimates for one task or result, which only measurements change. Sizes are 0 until they are known. */
 export class TaskCost {
@@ -17,6 +23,8 @@ export class TaskCost {
   resultBytes = 0;
   /** Number of tasks per message and slot. */
   batchSize = 1;
+  /** The credit with which most recent streaming tasks would have finished. */
+  credit = 1;
   private sampledBytes = 0;
   private serializedBytes = 0;
   private timedTasks = 0;
@@ -27,6 +35,19 @@ export class TaskCost {
     return Math.max(this.sampledBytes, this.serializedBytes);
   }
 
+  /** Whether a task of this stream itself has been timed. */
+  get isMeasured(): boolean {
+    return this.timedTasks > 0;
+  }
+
+  /** Starts from the estimates of an earlier stream. Tasks get no credit until the first has streamed a result. */
+  inherit({ taskMs, resultBytes, batchSize, credit }: TaskCost): void {
+    this.taskMs = taskMs;
+    this.resultBytes = resultBytes;
+    this.credit = credit;
+    this.batchSize = credit > 1 ? 1 : Math.min(batchSize, MAX_INHERITED_BATCH_SIZE);
+  }
+
   /** A source that meets a large task delivers at once, so the last value is the best sample of their size. */
   onPulled(values: readonly unknown[], held: number, areMessages = false): void {
     // A broker's message may refer to its whole connection, so what it shares with an earlier one does not count.
@@ -35,6 +56,7 @@ export class TaskCost {
       estimateBytes(values[0], this.seen);
     }
     this.sampledBytes = movingSize(this.sampledBytes, held, estimateBytes(values.at(-1), this.seen), values.length);
+    this.limitBatch(this.batchSize);
   }
 
   onSent(count: number, bytesEach: number, held: number): void {
@@ -45,14 +67,23 @@ export class TaskCost {
     this.resultBytes = movingSize(this.resultBytes, held, bytesEach, count);
   }
 
+  /** A generator needs one credit more than it has results, to find that it has ended. */
+  onStreamed(results: number): void {
+    const decayed = this.credit / (1 + this.credit / CREDIT_DECAY);
+    this.credit = Math.max(decayed, Math.min(results + 1, CREDIT_GROWTH * this.credit));
+  }
+
   /** Updates the running time. The batch size follows it, and at most doubles, like TCP slow start. */
   onFinished(count: number, runTime: number, batch: { ms: number; maxSize: number; isRevocable: boolean }): void {
     const measured = runTime / count;
-    const estimate = this.taskMs ?? measured;
+    const estimate = this.isMeasured ? (this.taskMs as number) : measured;
     this.timedTasks += count;
     this.taskMs = estimate + (measured - estimate) * this.weightOf(measured, estimate, count, batch.isRevocable);
-    const limit = Math.min(batch.ms / this.taskMs, MAX_BATCH_BYTES / this.taskBytes, batch.maxSize);
-    this.batchSize = Math.max(1, Math.floor(Math.min(limit, MAX_BATCH_SIZE, 2 * this.batchSize)));
+    this.limitBatch(Math.min(batch.ms / this.taskMs, batch.maxSize, MAX_BATCH_SIZE, 2 * this.batchSize));
+  }
+
+  private limitBatch(size: number): void {
+    this.batchSize = Math.max(1, Math.floor(Math.min(size, MAX_BATCH_BYTES / this.taskBytes)));
   }
 
   /** Returns how far the mean running time of `count` tasks moves the estimate towards it: from 0 to 1. */

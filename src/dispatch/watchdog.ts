@@ -139,7 +139,7 @@ export class Watchdog {
     return decision.action === 'terminate' ? decision.reason : undefined;
   }
 
-  private situationOf(inspection: Inspection, { task, lease, leasedAt, at, cause }: AbandonedLease): Situation {
+  private situationOf(inspection: Inspection, { task, lease, leasedAt, at, cause, solver }: AbandonedLease): Situation {
     const { now } = this.state.round;
     const { concurrency } = this.state.workers;
     const { limiter, retries, spares } = this.balancer;
@@ -162,7 +162,7 @@ export class Watchdog {
       overdueMs: this.elapsedSince(startedAt) - (task.timeout ?? Infinity),
       unansweredPingMs: this.elapsedSince(pingedAt),
       deadlockedMs: isDeadlocked ? this.elapsedSince(emittedAt) : 0,
-      canAbort: worker.canAbort(lease),
+      canAbort: worker.canAbort(solver),
       delaysWork: limiter.admitsTask || retries.hasParked || inspection.hasUnstarted || holdsKey,
       isPoolStopping: this.hasRealWorkers && this.state.control.isStopping,
     };

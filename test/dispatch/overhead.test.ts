@@ -1,0 +1,109 @@
+// What a shape of job costs, in frames and in visits of a round.
+import { createPool, type Pool, pullFrom, solveWith } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Dispatcher } from '../../src/dispatch/dispatcher.js';
+import { FlowControl } from '../../src/dispatch/flow-control.js';
+import { PoolWorker } from '../../src/workers/pool-worker.js';
+import { inVirtualTime, wait } from '../support/fake-time.js';
+import { all, typedFixture } from '../support/pools.js';
+import { useByteLimits } from '../support/stream-tuning.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+const solve = <R>(pool: Pool<number, R>, tasks: number[], options = {}) =>
+  all(pullFrom(tasks).pipe(solveWith(pool, options)));
+
+function recordFrames() {
+  const { calls } = vi.spyOn(PoolWorker.prototype, 'send').mock;
+  return {
+    credits: () => calls.filter(([{ type }]) => type === 'credit').length,
+    batchSizes: () => calls.flatMap(([frame]) => (frame.type === 'tasks' ? frame.values.length : [])),
+  };
+}
+
+describe.each(['counting.worker.mjs', 'counting-module.mjs'])('in %s', (file) => {
+  const tasks = Array.from({ length: 5_000 }, (_, at) => (at * 7) % 10);
+  const expected = tasks.flatMap((count) => [...Array(count).keys()]);
+
+  describe.each(['generator', 'asyncGenerator', 'observable'])('a short %s', (solver) => {
+    it.each([false, true])('needs no frame of its own (ordered: %s)', async (ordered) => {
+      const pool = createPool(typedFixture<number, number>(file), { size: 1 });
+      onTestFinished(() => pool.close());
+      const sent = recordFrames();
+      const received = vi.spyOn(Dispatcher.prototype, 'receive');
+      expect(await solve(pool.solver(solver) as Pool<number, number>, tasks, { ordered })).toEqual(expected);
+      expect(sent.credits()).toBeLessThan(tasks.length / 20);
+      expect(received.mock.calls.length).toBeLessThan(tasks.length / 2);
+    });
+  });
+});
+
+it('a rare large generator does not shrink the batches of the others', () =>
+  inVirtualTime(async () => {
+    const worker = inlineWorker((count: number) => Array(count).keys());
+    const pool = createPool(worker, { size: 2 });
+    const sent = recordFrames();
+    const tasks = Array.from({ length: 5_000 }, (_, at) => (at % 500 === 0 ? 300 : 0));
+    expect(await solve(pool, tasks)).toHaveLength(3_000);
+    expect(sent.batchSizes().length).toBeLessThan(100);
+    await pool.close();
+  }));
+
+it('a round visits only the generators that have sent a result', () =>
+  inVirtualTime(async () => {
+    const worker = inlineWorker(async function* (ms: number) {
+      for (let page = 0; page < 4; page++) yield await wait(ms);
+    });
+    const pool = createPool(worker, { size: 1, concurrencyPerWorker: 100 });
+    const visits = vi.spyOn(FlowControl.prototype, 'creditDue');
+    const results = await solve(pool, [...Array(100).keys()]);
+    expect(visits.mock.calls.length).toBeLessThanOrEqual(results.length);
+    await pool.close();
+  }));
+
+describe('after a stream of tiny tasks', () => {
+  async function warmPool<R>(solver: (task: number) => R, size: number) {
+    const pool = createPool(inlineWorker(solver), { size });
+    await solve(pool, Array(2_000).fill(0));
+    return pool;
+  }
+
+  it.each([
+    [32, true],
+    [1, false],
+  ])('the next starts with a batch of %i (shared memory: %s)', (size, hasSharedMemory) =>
+    inVirtualTime(
+      async () => {
+        const pool = await warmPool((task) => task, 1);
+        const sent = recordFrames();
+        await solve(pool, Array(200).fill(0));
+        expect(sent.batchSizes()[0]).toBe(size);
+        await pool.close();
+      },
+      { hasSharedMemory },
+    ),
+  );
+
+  it.each([2, 4, 16])('slow tasks still use all %i workers', (size) =>
+    inVirtualTime(async () => {
+      const pool = await warmPool((ms) => ms && wait(ms), size);
+      const startedAt = Date.now();
+      await solve(pool, Array(2 * size).fill(1_000));
+      expect(Date.now() - startedAt).toBeLessThan(2_100);
+      await pool.close();
+    }),
+  );
+
+  it('large results keep to the byte limit', () =>
+    inVirtualTime(async () => {
+      useByteLimits({ results: 400_000 });
+      const pool = await warmPool((bytes) => bytes && wait(1).then(() => new Uint8Array(bytes)), 2);
+      const stalled = solveWith(pool, { processResult: () => new Promise(() => {}) });
+      const subscription = pullFrom(Array(200).fill(100_000)).pipe(stalled).subscribe();
+      await wait(1_000);
+      expect(pool.status.buffered).toBeLessThanOrEqual(8);
+      subscription.unsubscribe();
+      await pool.close();
+    }));
+});
