@@ -42,10 +42,11 @@ export class TaskCost {
 
   /** Starts from the estimates of an earlier stream. Tasks get no credit until the first has streamed a result. */
   inherit({ taskMs, resultBytes, batchSize, credit }: TaskCost): void {
-    this.taskMs = taskMs;
     this.resultBytes = resultBytes;
     this.credit = credit;
     this.batchSize = credit > 1 ? 1 : Math.min(batchSize, MAX_INHERITED_BATCH_SIZE);
+    // The time of a slow task would be charged to all new streams, and a generator prefetched without credit.
+    if (this.batchSize > 1) this.taskMs = taskMs;
   }
 
   /** A source that meets a large task delivers at once, so the last value is the best sample of their size. */
@@ -69,8 +70,7 @@ export class TaskCost {
 
   /** A generator needs one credit more than it has results, to find that it has ended. */
   onStreamed(results: number): void {
-    const decayed = this.credit / (1 + this.credit / CREDIT_DECAY);
-    this.credit = Math.max(decayed, Math.min(results + 1, CREDIT_GROWTH * this.credit));
+    this.credit = Math.max(this.credit, Math.min(results + 1, CREDIT_GROWTH * this.credit));
   }
 
   /** Updates the running time. The batch size follows it, and at most doubles, like TCP slow start. */
@@ -78,6 +78,7 @@ export class TaskCost {
     const measured = runTime / count;
     const estimate = this.isMeasured ? (this.taskMs as number) : measured;
     this.timedTasks += count;
+    this.credit = Math.max(1, 1 / (1 / this.credit + count / CREDIT_DECAY));
     this.taskMs = estimate + (measured - estimate) * this.weightOf(measured, estimate, count, batch.isRevocable);
     this.limitBatch(Math.min(batch.ms / this.taskMs, batch.maxSize, MAX_BATCH_SIZE, 2 * this.batchSize));
   }

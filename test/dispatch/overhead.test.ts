@@ -107,3 +107,27 @@ describe('after a stream of tiny tasks', () => {
       await pool.close();
     }));
 });
+
+it('single results after large generators are batched again', () =>
+  inVirtualTime(async () => {
+    const worker = inlineWorker((count: number) => count && Array(count).keys());
+    const pool = createPool(worker, { size: 2 });
+    const sent = recordFrames();
+    await solve(pool, [...Array(40).fill(300), ...Array(5_000).fill(0)]);
+    expect(sent.batchSizes().length).toBeLessThan(500);
+    await pool.close();
+  }));
+
+it('the slow tasks of an earlier stream do not hold up new streams beside a long one', () =>
+  inVirtualTime(async () => {
+    const worker = inlineWorker((ms: number) => wait(ms));
+    const pool = createPool(worker, { size: 2 });
+    await solve(pool, [60_000]);
+    const long = solve(pool, Array(1_000).fill(20));
+    await wait(100);
+    const startedAt = Date.now();
+    await Promise.all([0, 30].map((ms) => wait(ms).then(() => solve(pool, [50]))));
+    expect(Date.now() - startedAt).toBeLessThan(200);
+    await long;
+    await pool.close();
+  }));
