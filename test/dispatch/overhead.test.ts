@@ -95,6 +95,16 @@ describe('after a stream of tiny tasks', () => {
     }),
   );
 
+  it('only one batch is sent before the first measurement', () =>
+    inVirtualTime(async () => {
+      const pool = await warmPool((ms) => ms && wait(ms), 4);
+      const results = solve(pool, Array(200).fill(10));
+      await wait(1);
+      expect(pool.status.inFlight).toBeLessThanOrEqual(32 + 4);
+      await results;
+      await pool.close();
+    }));
+
   it('large results keep to the byte limit', () =>
     inVirtualTime(async () => {
       useByteLimits({ results: 400_000 });
