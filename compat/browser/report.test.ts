@@ -20,7 +20,7 @@ async function write(name: string, count: number): Promise<void> {
   const pool = createPool(new URL('../../test/fixtures/any.worker.mjs', import.meta.url), {
     size: 2,
   });
-  const end = report(pool, join(HOME, `${name}.html`));
+  const end = report(pool, join(HOME, `${name}.html`), { includeTasks: true });
   const tasks = Array.from({ length: count }, (_, value) => ({ do: 'echo', value: `<b>${value}</b></script>` }));
   const poor = { do: 'throw', message: '</script><i>no' };
   await pullFrom([poor, { do: 'exit', code: 3 }, ...tasks])
@@ -109,7 +109,7 @@ test('failures come first, and the timeline reports them', async () => {
 
 test('a worker and its replacement share a slot, and keep their own ids', async () => {
   const pool = createPool(new URL('../../test/fixtures/any.worker.mjs', import.meta.url), { size: 1 });
-  report(pool, join(HOME, 'slots.html'));
+  report(pool, join(HOME, 'slots.html'), { includeTasks: true });
   await expect(pool.run({ do: 'exit', code: 3 })).rejects.toThrow();
   await expect(pool.run({ do: 'throw', message: 'last' })).rejects.toThrow();
   const id = pool.status.lostWorkers + 1;

@@ -7,6 +7,6 @@
 
 export type { Phase } from '../../pool-listener.js';
 export type { MemberState, Percentiles, PoolStatus, SolverStatus, WorkerStatus } from '../pool-api.js';
-export type { Reportable } from './attempts.js';
+export type { Reportable, TraceOptions } from './attempts.js';
 export { type ReportOptions, report } from './report.js';
 export { trace } from './trace.js';

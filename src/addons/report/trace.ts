@@ -2,8 +2,9 @@
 
 import { closeSync, writeSync } from 'node:fs';
 import { describeThrown, originalError } from '../../errors.js';
+import { checkAll, flag, optional } from '../../options/rules.js';
 import type { Phase } from '../../pool-listener.js';
-import type { LostWorker, Reportable, RunEvents, TimedAttempt } from './attempts.js';
+import type { LostWorker, Reportable, RunEvents, TimedAttempt, TraceOptions } from './attempts.js';
 import { observeInto, openOutput, taskText } from './attempts.js';
 
 /**
@@ -14,18 +15,20 @@ import { observeInto, openOutput, taskText } from './attempts.js';
  * with its `workerId`. Lost workers are marked. After 500,000 attempts, short ones are merged into one event per 10 ms.
  * The file is written incrementally, at about 150 bytes per event, and remains readable if the process is killed.
  *
- * Call `trace` before the run starts, because earlier events are not recorded.
+ * Call `trace` before the run starts, because earlier events are not recorded. It ends with the pool or the process.
  *
  * @param pool - what `createPool` or `workerPool` returned.
  * @param file - path of the file. An existing file is replaced. Each run of a `workerPool` overwrites the previous
  *   trace.
+ * @param options - whether the content of tasks is shown.
  * @returns a function that ends the trace, for a pool that stays open.
- * @throws OptionError: `pool` is not a pool, or the file cannot be written.
+ * @throws OptionError: `pool` is not a pool, an option is unknown or invalid, or the file cannot be written.
  * @example
  * {@includeCode ../../../docs/assets/snippets/guides/report.ts}
  */
-export function trace(pool: Reportable, file: string | URL): () => void {
-  return observeInto(file, pool, () => new TraceWriter(openOutput(file)));
+export function trace(pool: Reportable, file: string | URL, options?: TraceOptions): () => void {
+  const checked = checkAll(options, { includeTasks: optional(flag) });
+  return observeInto(file, pool, () => new TraceWriter(openOutput(file), checked));
 }
 
 /** Maximum number of attempts written as individual events. Trace viewers become slow with more. */
@@ -51,6 +54,7 @@ interface Summary {
 /** Writes the events of one run into an open file, and closes it. A task that never ran is not part of the trace. */
 export class TraceWriter implements RunEvents {
   private readonly file: number;
+  private readonly options: TraceOptions;
   private readonly maxIndividualEvents: number;
   private text = '[\n{"name":"process_name","ph":"M","pid":1,"args":{"name":"rearguard"}}';
   private individualEvents = 0;
@@ -58,8 +62,9 @@ export class TraceWriter implements RunEvents {
   private readonly rows: number[][] = [];
   private readonly summaries: (Summary | undefined)[] = [];
 
-  constructor(file: number, maxIndividualEvents: number = MAX_INDIVIDUAL_EVENTS) {
+  constructor(file: number, options: TraceOptions = {}, maxIndividualEvents: number = MAX_INDIVIDUAL_EVENTS) {
     this.file = file;
+    this.options = options;
     this.maxIndividualEvents = maxIndividualEvents;
   }
 
@@ -68,7 +73,7 @@ export class TraceWriter implements RunEvents {
       return this.summarize(lane, from, to);
     this.individualEvents++;
     const args = {
-      task: taskText(task.value),
+      task: taskText(task, this.options),
       workerId,
       attempt: failure?.attempt ?? task.attempts + 1,
       ...(failure && { error: describeThrown(originalError(failure.error)) }),

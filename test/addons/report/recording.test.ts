@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { AttemptListener, type RunEvents, type TimedAttempt } from '../../../src/addons/report/attempts.js';
 import { errorLocation, withLocation } from '../../../src/addons/report/error-location.js';
 import { type RunRecord, RunRecorder, TimeSeries } from '../../../src/addons/report/report.js';
@@ -31,6 +31,7 @@ describe('the timeline of attempts', () => {
         },
       };
     });
+    onTestFinished(() => listener.end('stopped'));
     return { listener, runs };
   }
 
@@ -140,7 +141,7 @@ describe('the recorder', () => {
 
   function recordOf(attempts: Iterable<TimedAttempt>, ms: number): RunRecord {
     const records: RunRecord[] = [];
-    const recorder = new RunRecorder((record) => records.push(record));
+    const recorder = new RunRecorder((record) => records.push(record), { includeTasks: true });
     for (const each of attempts) recorder.attempt(each);
     recorder.over('stopped', ms);
     expect(records).toHaveLength(1);

@@ -22,6 +22,29 @@ describe.each([
     expect(observe).not.toHaveBeenCalled();
   });
 
+  it.each([undefined, true])('shows errors, and tasks only on request (includeTasks: %s)', async (includeTasks) => {
+    const file = join(temporaryFolder(), 'run');
+    const worker = inlineWorker((address: string) => {
+      if (!address.includes('@')) throw new Error('not an address');
+    });
+    const job$ = workerPool({ scheduler: ['secret@example.com', 'secret'], worker, deadLetters: { next() {} } });
+    write(job$, file, { includeTasks });
+    await job$.forEach(() => {});
+    const text = readFileSync(file, 'utf8');
+    expect(text).toContain('not an address');
+    expect(text).toContain(includeTasks ? '"secret"' : '"task 1"');
+    expect(text).not.toContain(includeTasks ? '"task 1"' : 'secret');
+  });
+
+  it('shares one exit listener, and removes it when the pool stops', async () => {
+    const pool = createPool(inlineWorker(String));
+    const before = process.listenerCount('exit');
+    for (const name of ['a', 'b']) write(pool, join(temporaryFolder(), name));
+    expect(process.listenerCount('exit')).toBe(before + 1);
+    await pool.close();
+    expect(process.listenerCount('exit')).toBe(before);
+  });
+
   it('does not touch the file if there is no pool', () => {
     const file = join(temporaryFolder(), 'run');
     expect(() => write({ status$: NEVER }, file)).toThrow('pool must be the return value of createPool or workerPool');
@@ -49,7 +72,7 @@ describe('the report of a pool', () => {
       });
     await job(['a', 'bad', 'b']).forEach(() => {});
     const resumed$ = job(['a', 'bad', 'b', 'c']);
-    report(resumed$, page);
+    report(resumed$, page, { includeTasks: true });
     trace(resumed$, events);
     await resumed$.forEach(() => {});
     expect(recordIn(page)).toMatchObject({
@@ -81,14 +104,14 @@ describe('the trace', () => {
   /** Writes a trace of what `run` reports to the listener, and returns the events of attempts. */
   function traced(run: (listener: AttemptListener) => void, maxIndividualEvents?: number): Event[] {
     const file = join(temporaryFolder(), 'run.json');
-    const listener = new AttemptListener(() => new TraceWriter(openSync(file, 'w'), maxIndividualEvents));
+    const listener = new AttemptListener(() => new TraceWriter(openSync(file, 'w'), {}, maxIndividualEvents));
     run(listener);
     listener.phase('stopped');
     return (JSON.parse(readFileSync(file, 'utf8')) as Event[]).filter(({ ph }) => ph === 'X');
   }
 
   const batch = (count: number, leasedAt: number): Task[] =>
-    Array.from({ length: count }, (_, value) => ({ value, attempts: 0, leasedAt }) as unknown as Task);
+    Array.from({ length: count }, (_, index) => ({ index, attempts: 0, leasedAt }) as unknown as Task);
 
   it('puts concurrent tasks in separate rows, because the events of one thread must not overlap', () => {
     const events = traced((listener) => {
@@ -97,7 +120,7 @@ describe('the trace', () => {
       const now = performance.now();
       listener.done(1, batch(3, now - 11), [10, 8, 10], now);
     });
-    expect(events.map(({ name }) => name)).toEqual(['0', '1', '2']);
+    expect(events.map(({ name }) => name)).toEqual(['task 0', 'task 1', 'task 2']);
     expect(new Set(events.map(({ tid }) => tid)).size).toBe(3);
   });
 
