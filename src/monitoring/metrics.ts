@@ -122,16 +122,15 @@ export class ThroughputMeter {
     this.concurrency = concurrency;
   }
 
-  read(status: PlainStatus, now: number): PoolStatus {
-    const { done, failed, cancelled, skipped, replayed } = status;
+  read(status: PlainStatus, now: number, start?: WorkStart): PoolStatus {
     // Replaying an outcome takes no time, so it says nothing about the remaining tasks.
-    const settled = Math.max(done + failed + cancelled - replayed, 0);
+    const settled = Math.max(tasksRun(status) + status.cancelled, 0);
     const base = this.base(settled, now);
     const elapsedMs = now - base.at;
     const throughput = elapsedMs > 0 ? ((settled - base.settled) * 1000) / elapsedMs : 0;
     this.record(settled, now, status.workers);
     const workers = status.workers.map((worker) => ({ ...worker, utilization: this.share(worker, base, elapsedMs) }));
-    const remainingTime = remainingTimeOf(status.total, done + failed + cancelled + skipped, throughput);
+    const remainingTime = remainingTimeOf(status, now, start);
     return { ...status, throughput, remainingTime, workers, utilization: utilizationOf(workers) };
   }
 
@@ -162,10 +161,19 @@ export class ThroughputMeter {
 const timeWorked = ({ busyTime, running = [] }: Omit<WorkerStatus, 'utilization'>): number =>
   running.reduce((sum, { runTime }) => sum + runTime, busyTime);
 
-function remainingTimeOf(total: number | undefined, settled: number, throughput: number): number | undefined {
-  if (total === undefined) return undefined;
-  if (total <= settled) return 0;
-  return throughput > 0 ? ((total - settled) * 1000) / throughput : undefined;
+/** When the current work began, and the counts at that time. */
+export type WorkStart = readonly [at: number, counts: Pick<PoolStatus, 'done' | 'failed' | 'replayed'>];
+
+const tasksRun = (counts: WorkStart[1]): number => counts.done + counts.failed - counts.replayed;
+
+/** Extrapolates the mean pace since `start`, because the last seconds say little about the next hours. */
+export function remainingTimeOf(status: PlainStatus, now: number, start?: WorkStart): number | undefined {
+  if (status.total === undefined) return undefined;
+  const left = status.total - status.done - status.failed - status.cancelled - status.skipped;
+  if (left <= 0) return 0;
+  const [at, earlier] = start ?? [now, status];
+  const count = tasksRun(status) - tasksRun(earlier);
+  return count > 0 ? (left * (now - at)) / count : undefined;
 }
 /** Mean share of time that the workers which have not stopped were busy. */
 function utilizationOf(workers: PoolStatus['workers']): number {

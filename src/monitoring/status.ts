@@ -25,7 +25,7 @@ import type { ResumeCounts } from '../scheduler/types.js';
 import { type EngineWithStreams, NOT_RESUMED } from '../streams/active-streams.js';
 import type { RunningTask } from '../workers/types.js';
 import { LossWarnings } from './loss-warnings.js';
-import { TaskDurations, ThroughputMeter } from './metrics.js';
+import { TaskDurations, ThroughputMeter, type WorkStart } from './metrics.js';
 import type { PoolStatus, SolverStatus } from './types.js';
 
 const STATUS_INTERVAL_MS = 100;
@@ -42,12 +42,20 @@ export class PoolMonitor {
   private readonly throughput: ThroughputMeter;
   private readonly engine: EngineWithStreams;
   private readonly lingering: { readonly count: number } | undefined;
+  private start: WorkStart | undefined;
 
   constructor(engine: EngineWithStreams, lingering: PoolMonitor['lingering']) {
     this.engine = engine;
     this.lingering = lingering;
     this.losses = new LossWarnings(engine);
     this.throughput = new ThroughputMeter(engine.clock.now(), engine.options.concurrencyPerWorker);
+    // A stream may open as the previous one ends, as with `concat`, so that the pool never seems idle.
+    engine.listeners.add({ over: () => this.trackWork(engine.streams.size > 1 || engine.dispatcher.hasLeases) });
+  }
+
+  trackWork(hasWork: boolean): void {
+    if (!hasWork) this.start = undefined;
+    else if (this.engine.dispatcher.hasLeases) this.start ??= [this.engine.clock.now(), progressOf(this.engine)];
   }
 
   status(): PoolStatus {
@@ -71,7 +79,7 @@ export class PoolMonitor {
       ...this.durations.read(),
       ...solverStatuses(this.engine, this.durations),
     };
-    return withText(this.throughput.read(status, clock.now()));
+    return withText(this.throughput.read(status, clock.now(), this.start));
   }
 }
 

@@ -75,7 +75,7 @@ export interface PoolStatus {
    * if few tasks finish. A status that is read less often covers at least the time since the last read, or the start.
    */
   readonly throughput: number;
-  /** Estimated milliseconds that the remaining tasks of `total` take at the current `throughput`; `undefined` if unknown. */
+  /** Estimated milliseconds to reach `total`, at the mean pace since the pool last had no work; `undefined` if unknown. */
   readonly remainingTime: number | undefined;
   /**
    * How long tasks waited until they were first sent to a worker, for each attempt. Measured while `status$` has

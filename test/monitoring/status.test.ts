@@ -289,7 +289,9 @@ describe('throughput', () => {
 
   it('estimates the remaining time until the total is reached', () => {
     const gauge = new ThroughputMeter(0, 1);
-    expect(gauge.read(status(10, { failed: 5, cancelled: 5, total: 60 }), 1_000).remainingTime).toBe(2_000);
+    expect(gauge.read(status(10, { failed: 5, cancelled: 5, total: 50 }), 1_000, [0, status(0)]).remainingTime).toBe(
+      2_000,
+    );
     expect(gauge.read(status(60, { total: 60 }), 1_100).remainingTime).toBe(0);
     expect(gauge.read(status(60), 1_200).remainingTime).toBeUndefined();
   });

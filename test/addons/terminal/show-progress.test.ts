@@ -120,7 +120,10 @@ describe('the display', () => {
 
   it("uses the configured total while the pool's total is unknown", () => {
     const to = terminal(100);
-    const { progress } = shown(to, { total: 7_400 }, { ...RUNNING, total: undefined, remainingTime: undefined });
+    const unknown = { ...RUNNING, total: undefined, remainingTime: undefined };
+    const { status$, progress } = shown(to, { total: 7_400 }, { ...unknown, done: 0, failed: 0 });
+    vi.advanceTimersByTime(2_000);
+    status$.next(unknown);
     vi.advanceTimersByTime(80);
     expect(to.text()).toContain('10s left  1,234 of 7,400 tasks');
     progress.end();
@@ -265,7 +268,9 @@ describe('a resumed job', () => {
     ['no percentage if the journal has other tasks', { skipped: 5_000 }, '5,020 tasks, 10/s'],
   ])('shows %s', (_what, status, line) => {
     const to = screen();
-    shown(to, { total: 1_000 }, { ...RESUMED, ...status });
+    const { status$ } = shown(to, { total: 1_000 }, { ...RESUMED, ...status, done: RESUMED.done - 5 });
+    vi.advanceTimersByTime(500);
+    status$.next({ ...RESUMED, ...status });
     vi.advanceTimersByTime(1_000);
     expect(to.written).toEqual([`${line}, 1.0s\n`]);
   });
