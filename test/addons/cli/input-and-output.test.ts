@@ -133,7 +133,12 @@ describe('JSON', () => {
       expect(parseJson('[1.0000076293945312, 1.500000000000000000000, 0.0e999]')).toEqual([1 + 2 ** -17, 1.5, 0]);
     });
 
-    it.each(['1e400', '-1e-400', '99999999999999.99', '9007199254740993.0', '0.33333333333333333333'])(
+    it.each(['0.08333333333333333333', '-2.9333333333333333', '999999999.99999999999', '3.3333333333333333333e-7'])(
+      'has %s rounded to the nearest number',
+      (number) => expect(parseJson(`[${number}, 9007199254740993]`)).toEqual([Number(number), 9007199254740993n]),
+    );
+
+    it.each(['1e400', '-1e-400', '99999999999999.99', '9007199254740993.0', '-1000000000.33333333333333333333'])(
       'is rejected if it contains %s, which parsing would alter',
       (number) => expect(() => parseJson(`{"a": ${number}}`)).toThrow(`the number ${number} would become`),
     );
