@@ -39,6 +39,15 @@ describe('the arguments of rearguard run', () => {
     expect(read(line)?.options.isolation).toBe('process');
   });
 
+  it.each(['w', 'w --nats n --queue q', 'w --nats n --serve s'])('set the timeouts of the hooks: %s', (line) => {
+    const { options } = read(`${line} --start-timeout 2m --stop-timeout 20`) ?? {};
+    expect(options).toMatchObject({ startTimeout: 120_000, stopTimeout: 20_000 });
+  });
+
+  it('set the capacity of the queue', () => {
+    expect(read('w --queue-capacity 5')?.options.queueCapacity).toBe(5);
+  });
+
   it('can consist of only a worker', () => {
     expect(read('file:///w.js')).toMatchObject({ files: ['-'], lines: false, outcomes: false, progress: 'auto' });
   });
@@ -72,7 +81,7 @@ describe('the arguments of rearguard run', () => {
     ['w tasks --nats a --serve s', '--serve takes no FILE: its tasks come from remote() callers'],
     [
       'w --nats a --serve s --retry 2',
-      '--retry cannot be used with --serve, which accepts --size, --concurrency-per-worker, --isolation, --recycle, --spread, --timeout, --rate, --progress, --worker-data, --status-port, --status-host',
+      '--retry cannot be used with --serve, which accepts --size, --concurrency-per-worker, --isolation, --recycle, --spread, --timeout, --start-timeout, --stop-timeout, --rate, --progress, --worker-data, --status-port, --status-host',
     ],
     ['w --queue q', '--queue needs --nats URL'],
     ['w --until-empty', '--until-empty needs --queue NAME'],
