@@ -53,9 +53,12 @@ export class PoolMonitor {
     engine.listeners.add({ over: () => this.trackWork(engine.streams.size > 1 || engine.dispatcher.hasLeases) });
   }
 
-  trackWork(hasWork: boolean): void {
+  trackWork(hasWork: boolean, calls = 0): void {
+    const { dispatcher, streams, clock } = this.engine;
     if (!hasWork) this.start = undefined;
-    else if (this.engine.dispatcher.hasLeases) this.start ??= [this.engine.clock.now(), progressOf(this.engine)];
+    // A lone call has no pace, and counting would slow it down.
+    else if (!this.start && (streams.size > 0 || calls > 1) && dispatcher.hasLeases)
+      this.start = [clock.now(), Object.assign(countTasks(dispatcher), streams.resumed())];
   }
 
   status(): PoolStatus {
