@@ -23,3 +23,9 @@ test('preserves the order of an input that is larger than the queue', async () =
   writeFileSync(input, ids.map((id) => JSON.stringify({ id, email: 'ada@example.com', cents: 1 })).join('\n'));
   expect(await runJob(input)).toEqual({ stdout: 'loaded 5001 orders\n', ids });
 });
+
+test('splits records at line feeds only', async () => {
+  const input = join(temporaryFolder(), 'orders.ndjson');
+  writeFileSync(input, '{"id":1,\r"email":"ada@example.com","cents":1,"note":"a\u2028b\u2029c"}\r\n');
+  expect(await runJob(input)).toEqual({ stdout: 'loaded 1 orders\n', ids: [1] });
+});

@@ -9,8 +9,19 @@ const [inputPath = 'orders.ndjson', outputPath = 'clean.ndjson'] = process.argv.
 const input = await open(inputPath);
 const output = await open(outputPath, 'w');
 
+// From Node 24 on, `readLines()` also splits at U+2028, which JSON strings may contain.
+async function* lines() {
+  let rest = '';
+  for await (const chunk of input.createReadStream({ encoding: 'utf8' })) {
+    const parts: string[] = (rest + chunk).split('\n');
+    rest = parts.pop() ?? '';
+    yield* parts;
+  }
+  if (rest) yield rest;
+}
+
 // Extract: read lines only as fast as the pipeline can process them.
-const loaded$ = pullFrom(() => input.readLines()).pipe(
+const loaded$ = pullFrom(lines).pipe(
   // Transform: process the lines in worker threads.
   solveWith(worker, {
     ordered: true,
