@@ -1,17 +1,16 @@
 // The script that a worker process runs before any file of the application. It ends the process when its pool is gone,
 // and reports an error of a file that never gets to call `exposeSolver`.
 
-import { Buffer } from 'node:buffer';
-import { closeSync, readFileSync, writeSync } from 'node:fs';
-import { deserialize, serialize } from 'node:v8';
-import { EMPTY_HEADER } from '../platform/node/framing.js';
-import { PROCESS_MARK, type ProcessMark, UP_FD, WORKER_DATA_FD } from '../platform/node/marks.js';
-import type { Envelope } from '../protocol/handshake.js';
+import { closeSync, readFileSync } from 'node:fs';
+import { Writable } from 'node:stream';
+import { deserialize } from 'node:v8';
+import { PROCESS_MARK, type ProcessMark, WORKER_DATA_FD } from '../platform/node/marks.js';
 import { DEFAULT_STACK_FLAG, killSelf, type PreloadOptions } from './preload.js';
+import { forwarding, writeNotice } from './sync-writes.js';
 
 /** `preloadFlags` defines it in front of this script. */
 declare const OPTIONS: PreloadOptions & { readonly guard: string };
-const { isProgram, ancestors, waitsForDebugger, hasWorkerData, guard } = OPTIONS;
+const { isProgram, ancestors, waitsForDebugger, hasWorkerData, forwarded, guard } = OPTIONS;
 
 // Bun fixes the exports of a built-in module when it is first imported, so this one is not imported.
 const threads = process.getBuiltinModule('node:worker_threads');
@@ -22,10 +21,7 @@ function reportAtLoad(thrown: unknown): void {
   const { name, message, stack = `${name}: ${message}`, code } = error;
   const fields = new Map(typeof code === 'string' ? [['code', code]] : []);
   const part = { kind: 'error' as const, names: [name], message, stack, fields, links: new Map() };
-  const frame = serialize({ rearguard: { type: 'died', error: [part], isFatal: true } } satisfies Envelope);
-  const bytes = Buffer.concat([EMPTY_HEADER, frame]);
-  bytes.writeUInt32LE(frame.length);
-  writeSync(UP_FD, bytes);
+  writeNotice({ type: 'died', error: [part], isFatal: true });
   process.exit(1);
 }
 
@@ -48,18 +44,12 @@ if (threads.isMainThread) {
   if (at > 0) process.execArgv.splice(at - 1, 2);
   // Node would reject it in the flags of a thread.
   if (process.execArgv[0] === DEFAULT_STACK_FLAG) process.execArgv.shift();
-  // Node queues output while a pipe is full, and a result would overtake it. The streams are created on first use.
-  for (const name of process.versions.bun || process.versions.deno ? [] : ['stdout', 'stderr']) {
-    const { get } = Object.getOwnPropertyDescriptor(process, name) ?? {};
-    if (!get) continue;
-    Object.defineProperty(process, name, {
-      get() {
-        Object.defineProperty(process, name, { get });
-        const stream = get.call(process);
-        stream._handle?.setBlocking?.(true);
-        return stream;
-      },
-    });
+  // Creating Node's own stream would make the pipe non-blocking for every process that shares it.
+  for (const name of forwarded) {
+    const stream = Object.assign(new Writable(), forwarding(name));
+    // Like Node's stream, it remains usable after a `pipeline` has ended or destroyed it.
+    stream.on('close', Reflect.get(stream, '_undestroy'));
+    Object.defineProperty(process, name, { get: () => stream });
   }
   // A service manager may signal all processes of a service. It is the pool that ends its workers.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined);

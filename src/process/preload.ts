@@ -19,6 +19,7 @@ const RUN_IN_DENO = ['run', '--allow-all', '--unstable-bare-node-builtins', '--u
 export interface PreloadOptions extends Pick<ProcessMark, 'isProgram' | 'ancestors'> {
   readonly waitsForDebugger: boolean;
   readonly hasWorkerData: boolean;
+  readonly forwarded: readonly ('stdout' | 'stderr')[];
 }
 
 /** The last flags before the file of a worker: they run the preload. */

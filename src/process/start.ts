@@ -1,8 +1,8 @@
 // Starts a process for `isolation: 'process'` or `fromProcess`, and presents it to the pool as a thread.
 
-import type { Buffer } from 'node:buffer';
+import { Buffer } from 'node:buffer';
 import type { ChildProcess, SpawnOptions } from 'node:child_process';
-import { closeSync, readFileSync } from 'node:fs';
+import { closeSync, fstatSync, readFileSync } from 'node:fs';
 import { type Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
@@ -80,7 +80,7 @@ class WorkerProcess implements WorkerCarrier {
     return {
       pid: child.pid,
       post: (message) => this.post(message),
-      writeOutput: ({ stream, chunk }) => process[stream].write(chunk),
+      writeOutput: (output) => writeOutput(child, output),
       async terminate() {
         if (child.exitCode === null && child.signalCode === null) killGroup(child);
         child.kill('SIGKILL');
@@ -189,6 +189,7 @@ function spawnWorker(
       ancestors: startupChain(),
       waitsForDebugger: debugPort?.waits ?? false,
       hasWorkerData,
+      forwarded: (['stdout', 'stderr'] as const).filter(needsForwarding),
     }),
     ...(loader ? [fileURLToPath(loader), loadRequest(file, options)] : [fileURLToPath(file)]),
   ];
@@ -224,6 +225,26 @@ function hasReplacedWrite(name: Output['stream']): boolean {
   const { write, isTTY } = process[name];
   // A progress display replaces `write` too, but worker processes make room for it themselves.
   return write !== Writable.prototype.write && !(isTTY && liveDisplays().size > 0);
+}
+
+/** A pipe or socket splits long writes, so only this process may write to it. */
+function needsForwarding(name: Output['stream']): boolean {
+  const fd = stdioOf(name);
+  // Without `bigint`, the status of a pipe would disturb `require`: see `statOf`.
+  const stats = fd === 'pipe' ? undefined : attempt(() => fstatSync(fd, { bigint: true }));
+  return isNode() && !stats?.isFile() && !stats?.isCharacterDevice();
+}
+
+/** Writes what a worker has forwarded, and stops reading from that worker while the stream is full. */
+function writeOutput(child: ChildProcess, { stream, chunk }: Output): void {
+  const target = process[stream];
+  const bytes = Buffer.from(chunk as string, 'latin1');
+  // As with `console`, a reader that has gone is no reason to crash.
+  target.write(bytes, (error) => error && target.listenerCount('error') === 0 && target.once('error', () => undefined));
+  const up = child.stdio[UP_FD] as Readable;
+  if (!target.writableNeedDrain || up.isPaused() || child.exitCode !== null || child.signalCode !== null) return;
+  up.pause();
+  Writable.prototype.write.call(target, '', 'utf8', () => up.resume());
 }
 
 function pipeOutput(output: Readable, target: Writable): void {
