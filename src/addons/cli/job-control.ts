@@ -1,0 +1,22 @@
+// Ctrl-Z does not reach worker processes, because each has its own process group.
+
+import { lagCompensatedClock } from '../../platform/clocks.js';
+import { ERASE_BELOW, liveDisplays } from '../../platform/node/live-display.js';
+import { attempt } from '../../platform/node/runtime.js';
+import type { PoolStatus } from '../pool-api.js';
+import { isPresent } from '../terminal/lines.js';
+
+/** Stops and continues the workers and their subprocesses together with the command. */
+export function suspendWithWorkers(pool: { readonly status: PoolStatus }, screen: NodeJS.WriteStream): void {
+  process.once('SIGTSTP', () => {
+    const groups = pool.status.workers.filter(isPresent).flatMap(({ pid }) => (pid ? [-pid] : []));
+    for (const group of groups) attempt(() => process.kill(group, 'SIGSTOP'));
+    if (liveDisplays().size > 0) screen.write(ERASE_BELOW);
+    // This timer will be late by the whole pause, which the clock then excludes from timeouts.
+    lagCompensatedClock.schedule(() => undefined, 1);
+    // There is no listener now, so this call returns only when the command is continued.
+    process.kill(process.pid, 'SIGTSTP');
+    suspendWithWorkers(pool, screen);
+    for (const group of groups) attempt(() => process.kill(group, 'SIGCONT'));
+  });
+}
