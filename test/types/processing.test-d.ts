@@ -114,3 +114,7 @@ of('a').pipe(solveWith(inlineWorker(length), { size: 2 }));
 of('a').pipe(solveWith(inlineWorker(length), { siz: 2 }));
 // @ts-expect-error: no such option
 workerPool({ scheduler: ['a'], worker: inlineWorker(length), processresult: even });
+
+// A dead letter has the same error as a failed outcome.
+solveWith(pool, { deadLetters: ({ error }) => error.code });
+solveWith(pool, { deadLetters: ({ error }) => expectTypeOf(error.task).toEqualTypeOf<string>() });
