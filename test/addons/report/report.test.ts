@@ -1,8 +1,9 @@
 import { existsSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createPool, workerPool } from 'rearguard';
+import { createPool, drainOnSignals, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { report, trace } from 'rearguard/report';
+import { showProgress } from 'rearguard/terminal';
 import { inlineWorker } from 'rearguard/testing';
 import { NEVER } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
@@ -180,4 +181,15 @@ describe('the trace', () => {
     const tasks = events.map(({ name }) => Number(/^(\d+) tasks$/.exec(name)?.[1] ?? 1));
     expect(tasks.reduce((a, b) => a + b, 0)).toBe(60_000);
   });
+});
+
+it.each([
+  ['showProgress', showProgress],
+  ['drainOnSignals', drainOnSignals],
+  ['report', (pool: never) => report(pool, join(temporaryFolder(), 'run.html'))],
+])('%s says how to write a job if it is not given the pool', (_, use) => {
+  const worker = inlineWorker((task: number) => task);
+  const stage = solveWith(worker);
+  for (const wrong of [stage, NEVER.pipe(stage), workerPool({ scheduler: [1], worker }).pipe(stage), undefined])
+    expect(() => use(wrong as never)).toThrow('Write a job as workerPool(…).pipe(…)');
 });
