@@ -24,7 +24,8 @@ async function countsPrimes(name: BrowserName, served: Served): Promise<void> {
     let loads = 0;
     page.on('load', () => loads++);
     await page.goto(served.url);
-    await expect.poll(() => page.locator('body').textContent()).toBe('78498 primes');
+    await expect.poll(() => page.locator('output').textContent()).toBe('78498 primes');
+    expect(await page.locator('progress').getAttribute('value')).toBe('1');
     expect(await page.evaluate(() => crossOriginIsolated)).toBe(true);
     await expect.poll(() => page.workers()).toEqual([]);
     expect({ loads, warnings: served.warnings }).toEqual({ loads: 1, warnings: [] });

@@ -1,7 +1,11 @@
 import { defer, switchMap } from 'rxjs';
 
+const bar = document.querySelector('progress') as HTMLProgressElement;
+const output = document.querySelector('output') as HTMLOutputElement;
+
 defer(() => import('./primes.js'))
   .pipe(switchMap(({ countPrimes }) => countPrimes()))
-  .subscribe((sum) => {
-    document.body.textContent = `${sum} primes`;
+  .subscribe(({ sum, progress }) => {
+    bar.value = progress;
+    output.textContent = `${sum} primes`;
   });

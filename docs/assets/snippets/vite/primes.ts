@@ -1,14 +1,15 @@
 import { type WorkerOf, workerPool } from 'rearguard';
-import { type Observable, reduce } from 'rxjs';
+import { map, type Observable, scan } from 'rxjs';
 import type solver from './primes.worker.js';
 
 const worker: WorkerOf<typeof solver> = () =>
   new Worker(new URL('./primes.worker.ts', import.meta.url), { type: 'module' });
 
-function* thousands() {
-  for (let from = 0; from < 1_000_000; from += 1_000) yield from;
-}
+const ranges = Array.from({ length: 1_000 }, (_, index) => index * 1_000);
 
-export function countPrimes(): Observable<number> {
-  return workerPool({ scheduler: thousands, worker }).pipe(reduce((sum, count) => sum + count, 0));
+export function countPrimes(): Observable<{ sum: number; progress: number }> {
+  return workerPool({ scheduler: ranges, worker }).pipe(
+    scan((sum, count) => sum + count, 0),
+    map((sum, index) => ({ sum, progress: (index + 1) / ranges.length })),
+  );
 }
