@@ -7,8 +7,8 @@ const GUIDES = PAGES.filter((page) => page.startsWith('docs/guides/'));
 /** Counts words as `wc -w` does, code included. */
 const wordsIn = (...pages: string[]): number => pages.flatMap((page) => read(page).match(/\S+/g) ?? []).length;
 
-test.each(GUIDES)('%s has at most 1,600 words', (guide) => {
-  expect(wordsIn(guide)).toBeLessThanOrEqual(1_600);
+test.each(['README.md', ...GUIDES])('%s has at most 1,600 words', (page) => {
+  expect(wordsIn(page)).toBeLessThanOrEqual(1_600);
 });
 
 test('the guides have at most 20,000 words in all', () => {

@@ -1,6 +1,5 @@
 import { appendFile, writeFile } from 'node:fs/promises';
 import { type WorkerOf, workerPool } from 'rearguard';
-import { last } from 'rxjs';
 import type solver from './primes.worker.js';
 
 const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
@@ -20,8 +19,6 @@ const pool$ = workerPool({
     return limit;
   },
 });
-
-pool$.quorum$.pipe(last()).subscribe(({ allStopped }) => console.log(`All stopped: ${allStopped}`));
 
 pool$.subscribe({
   next: (limit) => console.log(`Saved ${limit}`),

@@ -1,5 +1,7 @@
 import { appendFile, writeFile } from 'node:fs/promises';
-import { mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import { drainOnSignals, mapAsync, type WorkerOf, workerPool } from 'rearguard';
+import { report } from 'rearguard/report';
+import { showProgress } from 'rearguard/terminal';
 import { bufferCount, map } from 'rxjs';
 import type solver from './primes.worker.js';
 
@@ -11,9 +13,13 @@ function* limits() {
 
 await writeFile('primes.csv', 'limit,count\n');
 
-pullFrom(limits)
+const pool$ = workerPool({ scheduler: limits, worker });
+showProgress(pool$, { total: 5_000 });
+drainOnSignals(pool$); // Ctrl-C finishes and saves the running tasks
+report(pool$, 'report.html');
+
+pool$
   .pipe(
-    solveWith(worker),
     map(({ limit, count }) => `${limit},${count}\n`),
     bufferCount(100),
     mapAsync((rows) => appendFile('primes.csv', rows.join(''))),
