@@ -16,10 +16,12 @@ function folderWith(count: number, bytes: number): string {
 test('runs the task of a killed worker again, and reports the quorum, the counts, memory and the speed-up', async () => {
   const folder = folderWith(10, 1_000);
   symlinkSync(folder, join(folder, 'loop'), 'junction');
-  const { code, stdout } = await runExample(MAIN, folder);
+  const { code, stdout, stderr } = await runExample(MAIN, folder);
 
   expect(stdout).toMatch(/^Recovered +\S*\d\.txt lost its worker, and ran again on worker \d+$/m);
-  expect(stdout).toMatch(/^Quorum +all stopped: .*scheduler-1 stopped$/m);
+  expect(stdout).toMatch(/^Cause +worker \d+ .*code 1/m);
+  expect(stdout + stderr).not.toMatch(/warning/i);
+  expect(stdout).toMatch(/^Quorum +all stopped: the scheduler and \d+ workers?$/m);
   expect(stdout).toMatch(/^Files +10 accepted = 10 done \+ 0 failed \+ 0 cancelled$/m);
   expect(stdout).toMatch(/^Crashes +workers lost: 1, tasks run again: [1-9]/m);
   expect(stdout).toMatch(/^Size +0\.01 MB, compressed to 0\.00 MB$/m);
