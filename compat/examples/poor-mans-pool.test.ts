@@ -15,8 +15,9 @@ const run = async (...args: string[]) => {
   const [lines = '', collected = ''] = stdout.split('\n\n');
   const [heading = '', list = ''] = collected.trimEnd().split('\n');
   const quorums = lines.split('\n').filter((line) => line.startsWith('quorum: '));
-  const results = lines.split('\n').filter((line) => !line.startsWith('quorum: '));
-  return { code, stderr, results, quorums, heading, list: list.split(', ') };
+  const results = lines.split('\n').filter((line) => !/^(quorum|process): /.test(line));
+  const pids = lines.match(/(?<=has PID )\d+/g);
+  return { code, stderr, pids, results, quorums, heading, list: list.split(', ') };
 };
 
 describe("poor man's pool", () => {
@@ -35,6 +36,11 @@ describe("poor man's pool", () => {
     expect([...list].sort()).toEqual([...printed].sort());
     expect(stderr).toBe('');
     expect(code).toBe(0);
+  });
+
+  test('runs the scheduler in a process of its own', async () => {
+    const { pids } = await run('--seed', '7');
+    expect(new Set(pids).size).toBe(2);
   });
 
   test('prints the states of the quorum until all members have stopped', async () => {

@@ -1,11 +1,12 @@
-// The demo of the original pool: random calculations that take up to three seconds. The controller prints
-// and keeps each result, and prints the states of the quorum whenever one changes.
+// The demo of the original pool: random calculations that take up to three seconds. The scheduler runs in a process
+// of its own. The controller prints and keeps each result, and prints the states of the quorum whenever one changes.
 //   node build/examples/poor-mans-pool/main.js [--seed N] [--workers N] [--fast]
 import { parseArgs } from 'node:util';
-import { type WorkerOf, workerPool } from 'rearguard';
+import { fromProcess, type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 import type solver from './arithmetic.worker.js';
-import { type Answer, arithmetic } from './tasks.js';
+import type scheduler from './scheduler.worker.js';
+import type { Answer } from './tasks.js';
 
 const { values: given } = parseArgs({
   options: { seed: { type: 'string' }, workers: { type: 'string' }, fast: { type: 'boolean', default: false } },
@@ -27,9 +28,12 @@ function describe({ task: { operation, a, b }, value }: Answer): string {
   return `${operation}(${a}, ${b}) = ${shown.format(value)}`;
 }
 
+console.log(`process: the controller has PID ${process.pid}`);
+
+const tasks: WorkerOf<typeof scheduler> = new URL('./scheduler.worker.js', import.meta.url);
 const worker: WorkerOf<typeof solver> = new URL('./arithmetic.worker.js', import.meta.url);
 const pool$ = workerPool({
-  scheduler: () => arithmetic({ seed, fast: given.fast }),
+  scheduler: fromProcess(tasks, { seed, fast: given.fast }),
   worker,
   size,
   processResult(answer) {

@@ -1,0 +1,7 @@
+import { exposeScheduler } from 'rearguard/worker';
+import { arithmetic } from './tasks.js';
+
+export default exposeScheduler((options: { seed: number; fast: boolean }) => {
+  console.log(`process: the scheduler has PID ${process.pid}`);
+  return arithmetic(options);
+});
