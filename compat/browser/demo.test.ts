@@ -46,11 +46,32 @@ async function appears(selector: string, act: () => Promise<void>): Promise<void
   await expect.poll(() => watch.evaluate(({ isSeen }) => isSeen)).toBe(true);
 }
 
+/** Runs in the page during every test, and fails it by logging any gauge that reads more than its limit, or has none. */
+function reportExceededGauges(): void {
+  new MutationObserver(() => {
+    for (const bar of document.querySelectorAll('.bar')) {
+      const [value, limit] = bar.querySelector('.value')?.textContent?.split('/') ?? [];
+      if (value && !(Number(value) <= Number(limit))) console.error(`exceeded: ${bar.textContent}`);
+    }
+  }).observe(document, { characterData: true, childList: true, subtree: true });
+}
+
+/** Waits until the result buffer is full, the scheduler waits and all workers are idle. */
+async function backedUp(): Promise<void> {
+  await page.waitForFunction(() => {
+    const { ariaValueNow, ariaValueMax } = document.querySelector('.buffer [role=meter]') as Element;
+    return (
+      ariaValueNow === ariaValueMax && !document.querySelector('.member:not([data-state=idle], [data-state=waiting])')
+    );
+  });
+}
+
 async function open(options: BrowserContextOptions): Promise<void> {
   page = await (await browser.newContext(options)).newPage();
   complaints = [];
   page.on('console', (message) => complaints.push(message.text()));
   page.on('pageerror', (error) => complaints.push(String(error)));
+  await page.addInitScript(reportExceededGauges);
   await page.goto(served.url);
   await page.locator('.member').nth(1).waitFor();
 }
@@ -138,6 +159,34 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     await drawn();
   });
 
+  test('a slow consumer fills the result buffer, and the workers and the scheduler wait', async () => {
+    await drawn();
+    const toggle = page.getByRole('switch', { name: 'Slow consumer' });
+    await toggle.check();
+    await backedUp();
+    await expect.poll(() => text('#pressure')).toBe('waiting for the consumer');
+    await toggle.uncheck();
+    await drawn();
+    await expect.poll(() => text('.buffer .value')).toBe(`0/${32 + (await workers())}`);
+  });
+
+  test('no gauge is exceeded when a full pool gets a new view and a poisoned tile, and is drained', async () => {
+    await page.keyboard.press('s');
+    await backedUp();
+    const cancelled = await count('cancelled');
+    await page.locator('canvas').press('+');
+    await expect.poll(() => count('cancelled')).toBeGreaterThan(cancelled);
+    await backedUp();
+    await page.keyboard.press('h');
+    await page.keyboard.press('p');
+    await expect.poll(() => count('queued')).toBe(33 + (await workers()));
+    await page.keyboard.press('h');
+    await expect.poll(() => count('failed')).toBe(1);
+    await backedUp();
+    await page.keyboard.press('d');
+    await expect.poll(() => text('#summary')).toBe('all stopped');
+  });
+
   test('drain finishes the accepted tiles, shows the progress, and the pool can start again', async () => {
     await drawn();
     await page.locator('canvas').focus();
@@ -160,14 +209,13 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     const canvas = page.locator('canvas');
     await canvas.hover({ position: { x: 420, y: 330 } });
     await appears('[data-picture=drawing]', () => page.mouse.wheel(0, -420));
+    await drawn();
+    await canvas.hover({ position: { x: 860, y: 160 } });
+    await page.keyboard.press('s');
+    await backedUp();
     await page.keyboard.press('p');
-    // Pause about halfway, unless the machine is too fast, so that nothing moves during the screenshot.
-    await page.waitForFunction(() => {
-      const textOf = (id: string): string => document.getElementById(id)?.textContent ?? '';
-      return textOf('log').includes('failed after') && /^[4-9]\d %$|complete/.test(textOf('progress'));
-    });
-    await page.keyboard.press('h');
-    await expect.poll(() => count('inFlight')).toBe(0);
+    await expect.poll(() => text('#log')).toContain('failed after');
+    await backedUp();
     await page.evaluate(() => Promise.allSettled(document.getAnimations().map(({ finished }) => finished)));
     const path = screenshotOf(way);
     mkdirSync(dirname(path), { recursive: true });

@@ -72,12 +72,19 @@ new ResizeObserver(() => {
   look({ ...picture.view });
 }).observe(canvas);
 
-const buttons = { kill: byId('kill'), poison: byId('poison'), pause: byId('pause'), drain: byId('drain') };
+const buttons = {
+  slow: byId('slow'),
+  kill: byId('kill'),
+  poison: byId('poison'),
+  pause: byId('pause'),
+  drain: byId('drain'),
+};
 const label = (button: HTMLElement, text: string): void => setText(button.firstElementChild as HTMLElement, text);
 let phase: 'running' | 'draining' | 'drained' = 'running';
 
 function allow(isOn: boolean): void {
-  for (const name of ['kill', 'poison', 'pause'] as const) (buttons[name] as HTMLButtonElement).disabled = !isOn;
+  for (const name of ['slow', 'kill', 'poison', 'pause'] as const)
+    (buttons[name] as HTMLButtonElement).disabled = !isOn;
 }
 
 function togglePause(): void {
@@ -86,6 +93,16 @@ function togglePause(): void {
   buttons.pause.setAttribute('aria-pressed', `${session.isPaused}`);
   label(buttons.pause, session.isPaused ? 'Resume' : 'Pause');
   log.note(session.isPaused ? 'paused: workers get no new tiles' : 'resumed');
+}
+
+function toggleSlowConsumer(): void {
+  if (!session) return;
+  session.toggleSlowConsumer();
+  const isSlow = session.hasSlowConsumer;
+  buttons.slow.setAttribute('aria-checked', `${isSlow}`);
+  log.note(isSlow ? 'slow consumer: workers and scheduler wait for it' : 'the consumer is fast again');
+  // A complete picture would leave nothing to consume.
+  if (isSlow) look({ ...picture.view });
 }
 
 async function drainOrStart(): Promise<void> {
@@ -99,6 +116,7 @@ async function drainOrStart(): Promise<void> {
   }
   phase = 'draining';
   if (session.isPaused) togglePause();
+  if (session.hasSlowConsumer) toggleSlowConsumer();
   allow(false);
   label(buttons.drain, 'Draining');
   await session.drain();
@@ -107,12 +125,13 @@ async function drainOrStart(): Promise<void> {
 }
 
 const actions: Record<string, () => unknown> = {
+  s: toggleSlowConsumer,
   k: () => session?.kill(),
   p: () => session?.poison(),
   h: togglePause,
   d: drainOrStart,
 };
-const keys = { kill: 'k', poison: 'p', pause: 'h', drain: 'd' } as const;
+const keys = { slow: 's', kill: 'k', poison: 'p', pause: 'h', drain: 'd' } as const;
 for (const [name, key] of Object.entries(keys)) {
   buttons[name as keyof typeof buttons].addEventListener('click', () => void actions[key]?.());
 }

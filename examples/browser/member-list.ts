@@ -7,13 +7,16 @@ const HEIGHT = 22;
 /** A lost worker stays in the list for a while, so that it is noticed. */
 const LOST_SHOWN_MS = 4_000;
 
+/** To the quorum, a scheduler on the main thread is `busy` until it ends. The list also shows when it is held up. */
+type ShownState = MemberState | 'waiting';
+
 interface Row {
   readonly item: HTMLLIElement;
   readonly state: HTMLElement;
   readonly tasks: HTMLElement;
   readonly line: SVGPathElement | undefined;
   readonly area: SVGPathElement | undefined;
-  last: MemberState;
+  last: ShownState;
   leaving: boolean;
 }
 
@@ -30,7 +33,10 @@ export class MemberList {
 
   show({ members, allStopped }: Quorum, status: PoolStatus, history: BusyHistory): void {
     // Each view has its own scheduler. Only the latest is shown.
-    const scheduler = members.filter(({ kind }) => kind === 'scheduler').slice(-1);
+    const scheduler = members
+      .filter(({ kind }) => kind === 'scheduler')
+      .slice(-1)
+      .map((one) => (one.state === 'busy' && status.waitingForConsumer ? { ...one, state: 'waiting' as const } : one));
     const shown = [...scheduler, ...members.filter(({ kind }) => kind === 'worker')];
     for (const { id, kind, state } of shown) {
       const key = kind === 'scheduler' ? 'scheduler' : id;
@@ -72,7 +78,7 @@ export class MemberList {
     return row;
   }
 
-  private write(row: Row, state: MemberState): void {
+  private write(row: Row, state: ShownState): void {
     row.last = state;
     if (row.item.dataset.state !== state) row.item.dataset.state = state;
     setText(row.state, state);
@@ -91,9 +97,9 @@ export class MemberList {
     }
   }
 
-  private sum(states: readonly MemberState[], allStopped: boolean): void {
+  private sum(states: readonly ShownState[], allStopped: boolean): void {
     if (allStopped && states.length > 0) return setText(this.summary, 'all stopped');
-    const counts = new Map<MemberState, number>();
+    const counts = new Map<ShownState, number>();
     for (const state of states) counts.set(state, (counts.get(state) ?? 0) + 1);
     setText(this.summary, [...counts].map(([state, count]) => `${count} ${state}`).join(' · '));
   }

@@ -8,7 +8,7 @@ import {
   solveWith,
   type WorkerOf,
 } from 'rearguard';
-import { ignoreElements, Observable } from 'rxjs';
+import { firstValueFrom, ignoreElements, Observable, timer } from 'rxjs';
 import type solver from './tile.worker.ts';
 import {
   distance,
@@ -22,10 +22,10 @@ import {
   type View,
 } from './tiles.js';
 
-/** Maximum number of waiting tiles. It is small, so that you can see the scheduler wait. */
-export const QUEUE_CAPACITY = 32;
-/** Tiles that a worker has at a time: one that runs and one that waits. With more, a tile near the pointer would wait too long. */
-export const MAX_IN_FLIGHT = 2;
+/** Limits both the waiting tiles and the waiting results. It is small, so that you can see the scheduler wait. */
+const QUEUE_CAPACITY = 32;
+/** The time that the slow consumer takes for each result. */
+const SLOW_CONSUMER_MS = 150;
 const MAX_WORKERS = 8;
 
 /** The priority of a tile: coarse tiles come before fine ones, and near ones before distant ones. */
@@ -35,6 +35,8 @@ const urgency = (tile: Tile, nearTo: Point, { width, height }: Size): number =>
 /** The pool, and the workers that its factory has made. */
 export class Renderer {
   readonly size: number = Math.min(MAX_WORKERS, Math.max(2, navigator.hardwareConcurrency ?? 2));
+  /** How many unsettled tiles a view may have, and how many results. Each worker adds one to `queueCapacity`. */
+  readonly capacity: number = QUEUE_CAPACITY + this.size;
   readonly pool: Pool<Tile, Painted>;
   private readonly threads: Worker[] = [];
 
@@ -48,9 +50,11 @@ export class Renderer {
   }
 
   /** All tiles of a view, at every level of detail. Unsubscribing cancels those that are not done. */
-  draw(view: View, size: Size, pointer: () => Point): Observable<Outcome<Tile, Painted>> {
+  draw(view: View, size: Size, pointer: () => Point, isSlow: () => boolean): Observable<Outcome<Tile, Painted>> {
     return this.outcomes(() => tilesOf(view, size, pointer()), {
       priority: (tile) => urgency(tile, pointer(), size),
+      // The pool awaits a promise, so later results wait in its buffer.
+      processResult: (painted) => (isSlow() ? firstValueFrom(timer(SLOW_CONSUMER_MS)).then(() => painted) : painted),
       // A picture that a drain has cut short must not be shown as complete.
       onInterrupted(reason) {
         throw reason;

@@ -22,15 +22,17 @@ export class Session {
   private readonly pointer: () => Point;
   private status: PoolStatus | undefined;
   private lostSoFar = 0;
+  private poisoned = 0;
   private readonly crossed = new Set<string>();
   /** `status$` shows a pause too, but up to 100 ms later. */
   isPaused = false;
+  hasSlowConsumer = false;
 
   constructor(picture: Picture, members: MemberList, log: Log, pointer: () => Point) {
     this.picture = picture;
     this.log = log;
     this.pointer = pointer;
-    const backpressure = new Backpressure(byId('bars'), byId('pressure'), this.renderer.size);
+    const backpressure = new Backpressure(byId('bars'), byId('pressure'));
     const counts = new TaskCounts(byId('counts'), byId('balance'));
     members.clear();
     const { status$, quorum$ } = this.renderer.pool;
@@ -40,7 +42,8 @@ export class Session {
     this.watching = combineLatest([status$, quorum$]).subscribe(([status, latest]) => {
       this.status = status;
       quorum = latest;
-      backpressure.show(status);
+      // The capacity applies to each stream. A poisoned tile is a stream of its own, and adds one until it has failed.
+      backpressure.show(status, this.renderer.capacity + Math.max(0, this.poisoned - status.failed));
       counts.show(status);
       members.show(latest, status, this.history);
       this.notice(status);
@@ -64,7 +67,8 @@ export class Session {
     document.body.dataset.picture = 'drawing';
     setText(progress, '0 %');
     this.crossed.clear();
-    this.drawing = this.renderer.draw(view, size, this.pointer).subscribe({
+    const outcomes$ = this.renderer.draw(view, size, this.pointer, () => this.hasSlowConsumer);
+    this.drawing = outcomes$.subscribe({
       next: (outcome) => {
         settled++;
         if (outcome.status === 'done') this.paint(outcome.task, outcome.value);
@@ -92,6 +96,7 @@ export class Session {
     const { x, y } = this.pointer();
     const corner = { x: Math.floor(x / SIDE) * SIDE, y: Math.floor(y / SIDE) * SIDE };
     this.log.note(`poisoned tile at ${corner.x}, ${corner.y}: it kills every worker that runs it`, 'bad');
+    this.poisoned++;
     this.renderer.poison(view, size, corner).subscribe({
       next: (outcome) => {
         if (outcome.status !== 'failed') return;
@@ -106,6 +111,10 @@ export class Session {
     this.isPaused = !this.isPaused;
     if (this.isPaused) this.renderer.pool.pause();
     else this.renderer.pool.resume();
+  }
+
+  toggleSlowConsumer(): void {
+    this.hasSlowConsumer = !this.hasSlowConsumer;
   }
 
   /** Takes no new tiles, finishes the accepted ones and stops the workers. */

@@ -1,6 +1,5 @@
 import type { PoolStatus } from 'rearguard';
 import { element, setText } from '../shared/element.js';
-import { MAX_IN_FLIGHT, QUEUE_CAPACITY } from './renderer.js';
 
 interface Bar {
   readonly fill: HTMLElement;
@@ -8,64 +7,61 @@ interface Bar {
   readonly value: HTMLElement;
 }
 
-/** Shows how far the scheduler is ahead: waiting tasks, tasks in flight, and how many more it may send. */
+/** Shows how many more tasks the scheduler may send, the waiting tasks, those in flight, and the waiting results. */
 export class Backpressure {
-  private readonly bars: Record<'queue' | 'hand' | 'credits', Bar>;
+  private readonly bars: Record<'credits' | 'queue' | 'inFlight' | 'buffer', Bar>;
   private readonly headline: HTMLElement;
-  private readonly size: number;
 
-  constructor(into: HTMLElement, headline: HTMLElement, size: number) {
+  constructor(into: HTMLElement, headline: HTMLElement) {
     into.replaceChildren();
     this.headline = headline;
-    this.size = size;
-    const limit = QUEUE_CAPACITY + size;
     this.bars = {
-      queue: addBar(into, 'Queue', 'queue', limit),
-      hand: addBar(into, 'In flight', 'hand', size * MAX_IN_FLIGHT),
-      credits: addBar(into, 'Credits', 'credits', limit),
+      credits: addBar(into, 'Credits', 'credits'),
+      queue: addBar(into, 'Queue', 'queue'),
+      inFlight: addBar(into, 'In flight', 'in-flight'),
+      buffer: addBar(into, 'Result buffer', 'buffer'),
     };
   }
 
-  show({ queued, inFlight, waitingRetry, paused, phase, closing }: PoolStatus): void {
-    const limit = QUEUE_CAPACITY + this.size;
-    const credits = Math.max(0, limit - queued - inFlight - waitingRetry);
-    // Child tasks wait in the queue as well, so it may hold more than the scheduler may send.
-    fill(this.bars.queue, queued, limit, `${queued}`);
-    fill(this.bars.hand, inFlight, this.size * MAX_IN_FLIGHT);
-    fill(this.bars.credits, credits, limit);
-    const words =
-      phase === 'stopped'
-        ? 'stopped'
-        : closing
-          ? 'draining'
-          : paused
-            ? 'paused'
-            : credits === 0
-              ? 'the scheduler waits'
-              : queued + inFlight === 0
-                ? 'nothing to do'
-                : `capacity for ${credits} more`;
-    setText(this.headline, words);
+  show(status: PoolStatus, capacity: number): void {
+    const { queued, inFlight, waitingRetry, buffered } = status;
+    const credits = Math.max(0, capacity - queued - inFlight - waitingRetry);
+    fill(this.bars.credits, credits, capacity);
+    // The pool does not limit child tasks, but a tile has at most one, which takes its place.
+    fill(this.bars.queue, queued, capacity);
+    // Workers receive short tasks in batches, so there can be more in flight than there are workers.
+    fill(this.bars.inFlight, inFlight, capacity);
+    fill(this.bars.buffer, buffered, capacity);
+    setText(this.headline, headlineOf(status, credits));
   }
 }
 
-function addBar(into: HTMLElement, name: string, kind: string, max: number): Bar {
+function headlineOf(status: PoolStatus, credits: number): string {
+  if (status.phase === 'stopped') return 'stopped';
+  if (status.closing) return 'draining';
+  if (status.paused) return 'paused';
+  if (status.waitingForConsumer) return 'waiting for the consumer';
+  if (credits === 0) return 'the scheduler waits';
+  return status.queued + status.inFlight === 0 ? 'nothing to do' : `capacity for ${credits} more`;
+}
+
+function addBar(into: HTMLElement, name: string, kind: string): Bar {
   const fillElement = element('i', 'fill');
   const meter = element('div', 'meter', fillElement);
   meter.setAttribute('role', 'meter');
   meter.setAttribute('aria-label', name);
   meter.setAttribute('aria-valuemin', '0');
-  meter.setAttribute('aria-valuemax', `${max}`);
-  meter.style.setProperty('--cells', `${max}`);
   const value = element('span', 'value');
   into.append(element('div', `bar ${kind}`, element('span', 'label', name), meter, value));
   return { fill: fillElement, meter, value };
 }
 
-function fill({ fill: cells, meter, value }: Bar, count: number, max: number, text = `${count}/${max}`): void {
-  cells.style.inlineSize = `${(Math.min(count, max) / max) * 100}%`;
-  meter.setAttribute('aria-valuenow', `${Math.min(count, max)}`);
-  setText(value, text);
+function fill({ fill: cells, meter, value }: Bar, count: number, max: number): void {
+  cells.style.inlineSize = `${(count / max) * 100}%`;
+  meter.style.setProperty('--cells', `${max}`);
+  meter.setAttribute('aria-valuemax', `${max}`);
+  meter.setAttribute('aria-valuenow', `${count}`);
+  setText(value, `${count}/${max}`);
 }
 
 const LEFT = ['pulled', 'enqueued'] as const;
