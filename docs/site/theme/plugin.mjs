@@ -3,7 +3,7 @@
 // It also shows linked source files as text, because a server would offer them for download or take .ts for a video.
 import { readFileSync, renameSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Application, Converter, DefaultTheme, JSX, MarkdownEvent, PageEvent, RendererEvent } from 'typedoc';
 import { drawMarbles } from '../draw-marbles.mjs';
 import { hideOpaqueDefinitions } from './opaque-types.mjs';
@@ -151,5 +151,6 @@ export function load(app) {
   });
   app.renderer.on(RendererEvent.END, ({ outputDirectory }) => {
     for (const file of shown) renameSync(join(outputDirectory, file), join(outputDirectory, `${file}.txt`));
+    console.log(`Open ${pathToFileURL(join(outputDirectory, 'index.html'))}`);
   });
 }
