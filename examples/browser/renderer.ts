@@ -8,7 +8,7 @@ import {
   solveWith,
   type WorkerOf,
 } from 'rearguard';
-import { firstValueFrom, ignoreElements, Observable, timer } from 'rxjs';
+import { finalize, firstValueFrom, ignoreElements, Observable, race, Subject, timer } from 'rxjs';
 import type solver from './tile.worker.ts';
 import {
   distance,
@@ -51,15 +51,18 @@ export class Renderer {
 
   /** All tiles of a view, at every level of detail. Unsubscribing cancels those that are not done. */
   draw(view: View, size: Size, pointer: () => Point, isSlow: () => boolean): Observable<Outcome<Tile, Painted>> {
+    const ended$ = new Subject<void>();
+    // A result is buffered until it is processed, so the delay must not outlast its view.
+    const delay = () => firstValueFrom(race(timer(SLOW_CONSUMER_MS), ended$));
     return this.outcomes(() => tilesOf(view, size, pointer()), {
       priority: (tile) => urgency(tile, pointer(), size),
       // The pool awaits a promise, so later results wait in its buffer.
-      processResult: (painted) => (isSlow() ? firstValueFrom(timer(SLOW_CONSUMER_MS)).then(() => painted) : painted),
+      processResult: (painted) => (isSlow() ? delay().then(() => painted) : painted),
       // A picture that a drain has cut short must not be shown as complete.
       onInterrupted(reason) {
         throw reason;
       },
-    });
+    }).pipe(finalize(() => ended$.next()));
   }
 
   /** Sends a tile that kills every worker that runs it. */
