@@ -2,7 +2,7 @@
 
 import { Buffer } from 'node:buffer';
 import type { ChildProcess, SpawnOptions } from 'node:child_process';
-import { closeSync, fstatSync, readFileSync } from 'node:fs';
+import { closeSync, readFileSync } from 'node:fs';
 import { type Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
@@ -10,6 +10,7 @@ import { safeOptions } from '../interop.js';
 import { findLoader, loadRequest, resolveWorkerFile, warnOfMissingSolver } from '../loader/worker-file.js';
 import { type DebugPort, takeDebugPort } from '../platform/node/debugging.js';
 import { environmentOf, type WorkerEnvironment } from '../platform/node/environment.js';
+import { statOf } from '../platform/node/file-status.js';
 import { type ForwardMessage, MessageReader, toBytes } from '../platform/node/framing.js';
 import { type DisplayMessage, liveDisplays } from '../platform/node/live-display.js';
 import { DOWN_FD, LIFELINE_FD, UP_FD, workerProcess } from '../platform/node/marks.js';
@@ -230,8 +231,7 @@ function hasReplacedWrite(name: Output['stream']): boolean {
 /** A pipe or socket splits long writes, so only this process may write to it. */
 function needsForwarding(name: Output['stream']): boolean {
   const fd = stdioOf(name);
-  // Without `bigint`, the status of a pipe would disturb `require`: see `statOf`.
-  const stats = fd === 'pipe' ? undefined : attempt(() => fstatSync(fd, { bigint: true }));
+  const stats = fd === 'pipe' ? undefined : statOf(fd);
   return isNode() && !stats?.isFile() && !stats?.isCharacterDevice();
 }
 

@@ -1,0 +1,16 @@
+// The status of files, pipes and sockets.
+
+import { type BigIntStats, fstatSync, statSync } from 'node:fs';
+import { attempt } from './runtime.js';
+
+/**
+ * Returns the status of a path or descriptor that may be a pipe. Undefined if it has none.
+ *
+ * Node keeps the last result of `stat` in a shared array. While that describes a pipe or socket, `require` stops
+ * resolving symbolic links, and so misses the dependencies that pnpm has installed. `bigint` results use another array.
+ */
+export function statOf(file: string | number): BigIntStats | undefined {
+  if (typeof file === 'string') return statSync(file, { bigint: true, throwIfNoEntry: false });
+  // An inherited handle can be usable without having a status, as under Wine.
+  return attempt(() => fstatSync(file, { bigint: true }));
+}
