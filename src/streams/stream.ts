@@ -5,7 +5,7 @@ import { DEVELOPMENT } from '#development';
 import { warn } from '#platform';
 import { loopsDownstreamOf } from '../backpressure/outlet.js';
 import { isInInnerStream } from '../backpressure/subscriber-chain.js';
-import { FlowControl } from '../dispatch/flow-control.js';
+import { FlowControl } from '../dispatch/streaming-results.js';
 import type { TaskStream } from '../dispatch/task-stream.js';
 import type { StreamHandlers } from '../dispatch/types.js';
 import { abortedBy, onAbort } from '../interop.js';
