@@ -63,8 +63,8 @@ it('a round visits only the generators that have sent a result', () =>
   }));
 
 describe('after a stream of tiny tasks', () => {
-  async function warmPool<R>(solver: (task: number) => R, size: number) {
-    const pool = createPool(inlineWorker(solver), { size });
+  async function warmPool<R>(solver: (task: number) => R, size: number, concurrencyPerWorker = 1) {
+    const pool = createPool(inlineWorker(solver), { size, concurrencyPerWorker });
     await solve(pool, Array(2_000).fill(0));
     return pool;
   }
@@ -94,6 +94,27 @@ describe('after a stream of tiny tasks', () => {
       await pool.close();
     }),
   );
+
+  it('concurrent slow tasks are spread over all workers', () =>
+    inVirtualTime(async () => {
+      const pool = await warmPool((ms) => ms && wait(ms), 4, 8);
+      const workers = new Set<unknown>();
+      await solve(pool, Array(8).fill(1_000), {
+        onOutcome: ({ workerId }: { workerId: number }) => workers.add(workerId),
+      });
+      expect(workers.size).toBe(4);
+      await pool.close();
+    }));
+
+  it('slow tasks start in the order of their priority', () =>
+    inVirtualTime(async () => {
+      const started: number[] = [];
+      const pool = await warmPool((ms) => ms && started.push(ms) && wait(ms), 4);
+      const tasks = Array.from({ length: 24 }, (_, at) => 1_000 - at);
+      await solve(pool, tasks, { priority: (ms: number) => ms });
+      expect(started).toEqual(tasks);
+      await pool.close();
+    }));
 
   it('only one batch is sent before the first measurement', () =>
     inVirtualTime(async () => {
