@@ -27,6 +27,7 @@ export class ResultCapacity {
   /** The credit of all tasks in flight, less the one result that each reserves anyway. */
   private extraCredit = 0;
   private drainAllowance = 0;
+  private overtakenLoops = 0;
   private readonly order: ResultOrder | undefined;
   private readonly stream: StreamTasks & { readonly cost: TaskCost };
   private readonly workers: WorkerSet;
@@ -61,6 +62,13 @@ export class ResultCapacity {
   /** Whether the results that the consumer could take fill over half of the buffer, by count or by bytes. */
   get isBackedUp(): boolean {
     return 2 * this.deliverable > Math.min(this.total, this.maxByBytes);
+  }
+
+  /** Results that wait for a time slice count against the two batches that each slot may hold. */
+  get awaitsSlice(): boolean {
+    if (this.overtakenLoops === 0) return false;
+    const { inFlight, cost } = this.stream;
+    return inFlight + this.deliverable / this.creditPerTask >= 2 * cost.batchSize * this.workers.slots;
   }
 
   get isFullByBytes(): boolean {
@@ -174,6 +182,10 @@ export class ResultCapacity {
 
   onOutcomesPending(change: number): void {
     this.pendingOutcomes += change;
+  }
+
+  onOvertaken(change: number): void {
+    this.overtakenLoops += change;
   }
 
   private get maxByBytes(): number {

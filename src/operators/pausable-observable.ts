@@ -19,7 +19,7 @@ import {
 } from '../backpressure/subscriber-chain.js';
 import { dropHeld, Held, type HoldingIterator } from '../backpressure/tickets.js';
 import type { ConsumerFailure, PipeControl, Ticket } from '../backpressure/types.js';
-import type { TimeSlicer } from '../platform/time-slicer.js';
+import type { YieldPoints } from '../platform/time-slicer.js';
 import type { StopRequest } from '../protocol/frames.js';
 import type { PullingConsumer, ReadableBuffer } from '../results/sink.js';
 import { fromObservable, isPulled } from '../scheduler/from-observable.js';
@@ -156,7 +156,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   /** With this, a scheduler thread ends the input of the pipe that it reads. */
   readonly pipeControl: Pick<PipeControl, 'stopHead' | 'hasUnreadInput'> = this;
   private readonly open: OpenStream;
-  private readonly shouldYield: (() => boolean) | undefined;
+  private shouldYield: (() => boolean) | undefined;
   private readonly phase$ = new BehaviorSubject<'unstarted' | 'open' | 'ended'>('unstarted');
   private stream: Cancellable | undefined;
   private buffer: ReadableBuffer | undefined;
@@ -168,9 +168,8 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   private readonly ticketsByLoop: [Ticket[], ...Ticket[][]] = [[]];
   private hasLoop = false;
 
-  constructor(open: OpenStream, slicer?: TimeSlicer) {
+  constructor(open: OpenStream) {
     this.open = open;
-    this.shouldYield = slicer?.yieldPoint(() => this.answerReads());
   }
 
   /** Starts the stream, unless it was started before. */
@@ -185,6 +184,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
       this.phase$.next('ended');
       this.answerReads();
     });
+    this.shouldYield = this.stream?.output?.yieldPoint(() => this.answerReads());
     // The consumer may have left while the stream was starting.
     if (this.left) this.stream?.abandon(this.left.reason);
   }
@@ -280,7 +280,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   }
 }
 
-type Cancellable = { abandon(reason: unknown): void; readonly input?: PipeControl | undefined };
+type Cancellable = { abandon(reason: unknown): void; input?: PipeControl | undefined; output?: YieldPoints };
 
 /** Starts a stream, and may call `ended` before it returns. Returns undefined if the pool has rejected the stream. */
 type OpenStream = (consumer: PullingConsumer, ended: (ending: Ending) => void) => Cancellable | undefined;

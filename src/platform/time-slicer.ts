@@ -100,14 +100,28 @@ export class SharedSlice {
   };
 }
 
+/** The stream whose results a loop delivers. */
+export interface SlicedStream {
+  /** Whether its pool also has calls or another stream. */
+  readonly sharesPool: boolean;
+  /** Messages overtake one more of its loops, or one fewer. */
+  onOvertaken(change: 1 | -1): void;
+}
+
+/** See `TimeSlicer.yieldPoint`. */
+export type YieldPoints = { yieldPoint(resume: () => void): (() => boolean) | undefined };
+
 /**
  * Spreads the work of one pool over time slices. Messages of workers wait until the pool's earlier results are
- * delivered. Their workers get no new tasks meanwhile, so they cannot run ahead of a slow subscriber.
+ * delivered. Their workers get no new tasks meanwhile, so they cannot run ahead of a slow subscriber. In a shared pool,
+ * the messages may belong to others, so they overtake a stream's results, and only that stream is held back.
  */
 export class TimeSlicer {
   private readonly deliveries = new ArrayQueue<() => void>();
   private readonly messages = new ArrayQueue<() => void>();
   private readonly slice: SharedSlice;
+  /** Number of places among the deliveries that are reserved for messages. */
+  private overtaking = 0;
 
   constructor(slice: SharedSlice) {
     this.slice = slice;
@@ -133,7 +147,7 @@ export class TimeSlicer {
    * Returns a function for a loop to call before each iteration. If that returns true, the loop must stop, and `resume`
    * is called in a later slice.
    */
-  yieldPoint(resume: () => void): () => boolean {
+  yieldPoint(resume: () => void, stream: SlicedStream): () => boolean {
     const continuation = this.slice.trackLoop();
     let isScheduled = false;
     const resumeOnce = (): void => {
@@ -142,7 +156,7 @@ export class TimeSlicer {
     };
     return () => {
       if (this.slice.enter()) return false;
-      if (!isScheduled) this.schedule(continuation(resumeOnce));
+      if (!isScheduled) this.resumeLater(continuation(resumeOnce), stream);
       isScheduled = true;
       return true;
     };
@@ -165,5 +179,21 @@ export class TimeSlicer {
     if (deliveries.size === 0 && messages.size > 0) messages.take()();
     // A message may have settled a call, which is delivered in the same step for the sake of Angular.
     if (deliveries.size > 0) deliveries.take()();
+  }
+
+  private resumeLater(resume: () => void, stream: SlicedStream): void {
+    if (!stream.sharesPool) return this.schedule(resume);
+    this.schedule(() => stream.onOvertaken(1));
+    for (; this.overtaking < this.messages.size; this.overtaking++) {
+      this.schedule(() => {
+        this.overtaking--;
+        if (this.messages.size > 0) this.messages.take()();
+      });
+    }
+    this.schedule(() => {
+      // A loop that is still behind yields again before this message, so its stream remains held back.
+      this.messages.push(() => stream.onOvertaken(-1));
+      resume();
+    });
   }
 }

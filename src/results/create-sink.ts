@@ -1,6 +1,6 @@
 // Assembles the sinks between the dispatcher and the consumer of a stream.
 
-import type { TimeSlicer } from '../platform/time-slicer.js';
+import type { YieldPoints } from '../platform/time-slicer.js';
 import { OrderedSink } from './ordered-sink.js';
 import { type ProcessingOptions, ProcessingSink } from './processing-sink.js';
 import type { ResultBuffer } from './result-buffer.js';
@@ -15,7 +15,7 @@ export function createSink(
   buffer: ResultBuffer,
   options: ProcessingOptions,
   events: SinkEvents,
-  slicer?: TimeSlicer,
+  slicer?: YieldPoints,
 ): ResultSink {
   const handlesFailures = (options.deadLetters ?? options.onOutcome) !== undefined;
   const sink = handlesFailures || options.processResult ? new ProcessingSink(options, buffer, events, slicer) : buffer;

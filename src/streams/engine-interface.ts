@@ -21,7 +21,8 @@ export interface Engine {
   readonly slicer: TimeSlicer | undefined;
   readonly workers: Supervisor;
   readonly dispatcher: Dispatcher;
-  readonly streams: { newId(): StreamId; remove(id: StreamId): void; onEmptied(id: StreamId): void };
+  readonly streams: { size: number; newId(): StreamId; remove(id: StreamId): void; onEmptied(id: StreamId): void };
+  readonly calls: { readonly pending: number };
   readonly members: Members;
   readonly shutdown: {
     readonly phase: Phase;

@@ -70,7 +70,7 @@ function iterate<V>(engine: EngineWithStreams, definition: StreamDefinition): As
     if (rejection) return void ended(rejection);
     const destination: Destination = { expects: 'pulled values', consumer, inContext: captureContext(), ended };
     return engine.streams.open(new Stream(definition, destination, engine));
-  }, engine.slicer);
+  });
 }
 
 class PausableSubscriber implements Consumer<unknown> {

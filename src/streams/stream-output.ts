@@ -7,6 +7,7 @@ import { isHeld } from '../backpressure/tickets.js';
 import type { TaskStream } from '../dispatch/task-stream.js';
 import { asSourceError } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
+import type { SlicedStream } from '../platform/time-slicer.js';
 import { createSink } from '../results/create-sink.js';
 import { PullBuffer, PushBuffer, type ResultBuffer } from '../results/result-buffer.js';
 import { type InContext, type ResultConsumer, type ResultSink, type SinkEvents, TicketRelay } from '../results/sink.js';
@@ -18,7 +19,7 @@ import type { StreamDefinition } from './stream-definition.js';
 import type { StreamPhase } from './stream-phase.js';
 
 /** Delivers the outcomes of a stream, and decides how it ends. */
-export class StreamOutput implements SinkEvents {
+export class StreamOutput implements SinkEvents, SlicedStream {
   readonly outlet: Outlet | undefined;
   readonly sink: ResultSink;
   tickets: TicketRelay | undefined = undefined;
@@ -29,15 +30,15 @@ export class StreamOutput implements SinkEvents {
   private readonly stream: StreamContext;
 
   constructor(stream: StreamContext) {
-    const { definition, destination, session, engine } = stream;
+    const { definition, destination, session } = stream;
     this.stream = stream;
     this.outlet = destination.expects === 'pulled values' ? undefined : destination.consumer.outlet;
     const make: MakeSink = ({ expects, consumer }, options, events) => {
       this.buffer =
         expects === 'values'
-          ? new PushBuffer(consumer, destination.inContext, events, definition.maxWaitingResults, engine.slicer)
+          ? new PushBuffer(consumer, destination.inContext, events, definition.maxWaitingResults, this)
           : new PullBuffer(consumer, destination.inContext, events, definition.maxWaitingResults);
-      return createSink(this.buffer, options, events, engine.slicer);
+      return createSink(this.buffer, options, events, this);
     };
     this.sink = session?.sink(make, destination, this) ?? make(destination, definition.options, this);
   }
@@ -59,6 +60,21 @@ export class StreamOutput implements SinkEvents {
 
   get isActive(): boolean {
     return !this.isDelivered && !this.cancellation;
+  }
+
+  get sharesPool(): boolean {
+    const { engine, phase$ } = this.stream;
+    // A loop may still be reading after its stream has ended.
+    return engine.calls.pending > 0 || engine.streams.size > (phase$.value === 'ended' ? 0 : 1);
+  }
+
+  yieldPoint(resume: () => void): (() => boolean) | undefined {
+    return this.stream.engine.slicer?.yieldPoint(resume, this);
+  }
+
+  onOvertaken(change: 1 | -1): void {
+    this.stream.engine.dispatcher.overtaken(this.stream.id, change);
+    this.buffer.onOvertaken();
   }
 
   /**
