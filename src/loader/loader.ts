@@ -6,7 +6,7 @@ import { clearInterval, clearTimeout, setInterval, setTimeout } from 'node:timer
 import { getEnvironmentData, isMainThread, parentPort } from 'node:worker_threads';
 import { toBytes } from '../platform/node/framing.js';
 import { removeThreadsJsListeners } from '../platform/node/load-threads.js';
-import { LOAD_REQUEST, LOADER, type Loader, type LoadRequest, UP_FD } from '../platform/node/marks.js';
+import { LOAD_REQUEST, LOADER, type Loader, type LoadRequest, markExiting, UP_FD } from '../platform/node/marks.js';
 import type { ExposeCall } from '../platform/types.js';
 import { type Envelope, type NoSolverReason, SLOW_START_MS } from '../protocol/handshake.js';
 import type { Solve } from '../protocol/solver-types.js';
@@ -33,6 +33,7 @@ const calls: ExposeCall[] = [];
 const callsForRole = (): ExposeCall[] => calls.filter((call) => call.role === role);
 const loader: Loader = { url, isRuntimeImported: false, onCall: (call) => void calls.push(call) };
 Reflect.set(process, LOADER, loader);
+if (!isMainThread) process.prependListener('exit', markExiting);
 
 async function start(): Promise<void> {
   removeThreadsJsListeners();

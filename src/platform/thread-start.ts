@@ -1,6 +1,7 @@
 // The steps of starting a thread that Node and browsers share: the thread accepts its role, and the pool disposes of a
 // worker that it cannot use.
 
+import { SERVER } from '#server';
 import { isThenable } from '../interop.js';
 import { encodeError } from '../protocol/errors.js';
 import type { Notice, StartFrame } from '../protocol/handshake.js';
@@ -19,14 +20,14 @@ export function acceptStart(control: Control, transport: Omit<WorkerChannel, 'li
     },
   };
   let receive = (message: unknown): void => {
-    const frame = message as StartFrame;
+    const frame = message as StartFrame | { readonly type: 'exit' };
     try {
       if (frame.type === 'connect')
         notify({ type: 'started', heapLimitMb: control.connect(channel, frame.workerInit) });
       else if (frame.type === 'schedule') {
         control.schedule(channel, frame.data, frame.reportsCloneLoss);
         notify({ type: 'started' });
-      }
+      } else if (SERVER && frame.type === 'exit') transport.exit();
     } catch (error) {
       notify({ type: 'start-failed', error: encodeError(error) });
     }

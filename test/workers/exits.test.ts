@@ -62,7 +62,7 @@ describe('an exit during setup', () => {
     expect(valuesOf(log, 2)).toEqual([2, 2]);
   });
 
-  it('lets a thread load its file after terminate(), and then ends its setup', async () => {
+  it('lets a thread load its file after terminate(), and then ends it', async () => {
     const channel = new BroadcastChannel('slow-load');
     channel.unref();
     onTestFinished(() => channel.close());

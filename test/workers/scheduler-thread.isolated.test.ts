@@ -137,11 +137,23 @@ describe('the thread of a scheduler', () => {
 });
 
 describe('closing the thread of a scheduler', () => {
-  it('terminates it immediately if it never received its port', () => {
+  it('terminates it at stopTimeout, without a warning, if it is still loading', () => {
     const thread = new FakeThread();
     thread.start().close();
+    fake.warnings.length = 0;
+    thread.pass(99);
+    expect(thread.terminations).toBe(0);
+    thread.pass(1);
+    expect(fake.warnings).toEqual([]);
     expect(thread.posted).toEqual([]);
     expect(thread.terminations).toBe(1);
+  });
+
+  it('asks it to exit once it has loaded, without starting its scheduler', async () => {
+    const thread = new FakeThread();
+    thread.start().close();
+    await undefined;
+    expect(thread).toMatchObject({ data: undefined, posted: [{ type: 'exit' }], terminations: 0 });
   });
 
   it('sends a close, requests an exit after stopTimeout, and terminates it if that is ignored', async () => {
