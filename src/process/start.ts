@@ -2,7 +2,7 @@
 
 import { Buffer } from 'node:buffer';
 import type { ChildProcess, SpawnOptions } from 'node:child_process';
-import { closeSync, readFileSync } from 'node:fs';
+import { closeSync, constants, openSync, readFileSync } from 'node:fs';
 import { type Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
@@ -179,19 +179,15 @@ function spawnWorker(
   // Only the main process counts as the program, not a worker that runs the same file.
   const isProgram = !workerProcess() && isMainThread && isOwnEntry(file);
   const hasWorkerData = options.workerData !== undefined;
+  const waitsForDebugger = debugPort?.waits ?? false;
+  const forwarded = (['stdout', 'stderr'] as const).filter(needsForwarding);
   const loader = findLoader(file);
   const args = [
     // It comes first, so that a flag of the application or `resourceLimits` overrides it.
     ...(hasRoomForDefaultStack() ? [DEFAULT_STACK_FLAG] : []),
     ...[...flags, ...(debugPort?.flags ?? [])].flat(),
     ...limitFlags(options.resourceLimits),
-    ...preloadFlags({
-      isProgram,
-      ancestors: startupChain(),
-      waitsForDebugger: debugPort?.waits ?? false,
-      hasWorkerData,
-      forwarded: (['stdout', 'stderr'] as const).filter(needsForwarding),
-    }),
+    ...preloadFlags({ isProgram, ancestors: startupChain(), waitsForDebugger, hasWorkerData, forwarded }),
     ...(loader ? [fileURLToPath(loader), loadRequest(file, options)] : [fileURLToPath(file)]),
   ];
   // The Electron executable behaves as Node only with this variable.
@@ -199,6 +195,13 @@ function spawnWorker(
   // Loaded only now, because most pools have no processes.
   const { spawn } = process.getBuiltinModule('node:child_process');
   const dataFds = hasWorkerData ? [openUnnamedFile(loadV8().serialize(options.workerData))] : [];
+  const [stdout, stderr] = [reopenPipe('stdout'), reopenPipe('stderr')];
+  const outputs = [stdout ?? stdioOf('stdout'), stderr ?? stdioOf('stderr')];
+  // A process makes the pipes that it shares blocking when it starts, and may do so again when it exits.
+  const shared = forwarded.filter((name) => HAS_GROUP && outputs.includes(process[name].fd));
+  const unblock = (): void => {
+    for (const name of shared) Reflect.get(process[name], '_handle')?.setBlocking?.(false);
+  };
   try {
     return spawn(process.execPath, args, {
       __proto__: null,
@@ -206,12 +209,20 @@ function spawnWorker(
       env,
       // In a separate process group, terminal signals reach neither the worker nor its subprocesses.
       detached: HAS_GROUP,
-      stdio: ['ignore', stdioOf('stdout'), stdioOf('stderr'), 'pipe', 'pipe', 'pipe', leaseFd, ...dataFds],
+      stdio: ['ignore', ...outputs, 'pipe', 'pipe', 'pipe', leaseFd, ...dataFds],
       windowsHide: true,
-    } as SpawnOptions);
+    } as SpawnOptions).once('exit', unblock);
   } finally {
-    for (const fd of dataFds) closeSync(fd);
+    unblock();
+    for (const fd of [...dataFds, stdout, stderr]) if (fd !== undefined) closeSync(fd);
   }
+}
+
+/** On Linux, opens a pipe again, so that it can block a worker and its subprocesses without blocking this process. */
+function reopenPipe(name: Output['stream']): number | undefined {
+  const fd = stdioOf(name);
+  if (fd === 'pipe' || !isNode() || !statOf(fd)?.isFIFO()) return undefined;
+  return attempt(() => openSync(`/proc/self/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK));
 }
 
 /** A worker process prints where a thread would, even if the application has replaced a stream or its `write`. */

@@ -1,0 +1,47 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import type { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { fileURLToPath } from 'node:url';
+import { expect, it, onTestFinished } from 'vitest';
+import { fixture } from '../support/pools.js';
+import { describeOnPosix } from '../support/posix.js';
+import { USER_ENV } from '../support/programs.js';
+
+/** Reads the output of a shell command only after the program has found it full, and counts the whole records. */
+async function recordsOf(command: string): Promise<number> {
+  const shell = spawn('sh', ['-c', command, process.execPath], {
+    cwd: fileURLToPath(fixture('processes')),
+    env: USER_ENV,
+    stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
+    detached: true,
+  });
+  onTestFinished(() => {
+    if (shell.exitCode === null) process.kill(-(shell.pid as number), 'SIGKILL');
+  });
+  await once(shell.stdio[3] as Readable, 'readable');
+  const [stdout, stderr] = [shell.stdout, shell.stderr] as [Readable, Readable];
+  const [out, errors] = await Promise.all([text(stdout), text(stderr), once(shell, 'exit')]);
+  return `${out}${errors}`.match(/^record\.{1994}$/gm)?.length ?? 0;
+}
+
+describeOnPosix('while nobody reads the log of a worker process', () => {
+  it.each(['log', 'error', 'log exit', 'log | cat', 'error 2>&1 | cat'])(
+    'the main thread goes on: %s',
+    async (args) => {
+      expect(await recordsOf(`"$0" stalled-log.mjs ${args}`)).toBe(500);
+    },
+  );
+
+  it.runIf(process.platform === 'linux')('the main thread goes on after a subprocess has used the pipe', async () => {
+    expect(await recordsOf('"$0" stalled-log.mjs log subprocess | cat')).toBe(500);
+  });
+
+  it.each([
+    '"$0" --require ./logger.cjs stalled-log.mjs log',
+    '"$0" --import ./logger.cjs stalled-log.mjs error',
+    'NODE_OPTIONS="--require ./logger.cjs" "$0" stalled-log.mjs logger | cat',
+  ])('a preload that prints costs no lines: %s', async (command) => {
+    expect(await recordsOf(command)).toBe(500);
+  });
+});
