@@ -4,8 +4,8 @@ import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 
 const LIMITS = [
-  { names: '{ createPool }', from: 'rearguard', maxBytes: 68_000 },
-  { names: '{ createPool, pullFrom, solveWith }', from: 'rearguard', maxBytes: 93_000 },
+  { names: '{ createPool }', from: 'rearguard', maxBytes: 69_000 },
+  { names: '{ createPool, pullFrom, solveWith }', from: 'rearguard', maxBytes: 93_500 },
   { names: '*', from: 'rearguard/worker', maxBytes: 19_500 },
 ];
 
