@@ -19,7 +19,7 @@ import {
 } from '../backpressure/subscriber-chain.js';
 import { dropHeld, Held, type HoldingIterator } from '../backpressure/tickets.js';
 import type { ConsumerFailure, PipeControl, Ticket } from '../backpressure/types.js';
-import type { YieldPoints } from '../platform/time-slicer.js';
+import type { ShouldYield, YieldPoints } from '../platform/time-slicer.js';
 import type { StopRequest } from '../protocol/frames.js';
 import type { PullingConsumer, ReadableBuffer } from '../results/sink.js';
 import { fromObservable, isPulled } from '../scheduler/from-observable.js';
@@ -156,7 +156,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
   /** With this, a scheduler thread ends the input of the pipe that it reads. */
   readonly pipeControl: Pick<PipeControl, 'stopHead' | 'hasUnreadInput'> = this;
   private readonly open: OpenStream;
-  private shouldYield: (() => boolean) | undefined;
+  private shouldYield: ShouldYield | undefined;
   private readonly phase$ = new BehaviorSubject<'unstarted' | 'open' | 'ended'>('unstarted');
   private stream: Cancellable | undefined;
   private buffer: ReadableBuffer | undefined;
@@ -262,7 +262,7 @@ export class ResultIterator<R> implements AsyncIterableIterator<R>, HoldingItera
       for (const tickets of this.ticketsByLoop) release(tickets, false, { error: this.left.reason });
     }
     while (reads.length > 0 && buffer && buffer.size > 0) {
-      if (this.shouldYield?.()) return;
+      if (this.shouldYield?.(true)) return;
       const read = reads.shift() as PendingRead<R>;
       const result = buffer.take();
       const isHeld = result instanceof Held;

@@ -104,17 +104,18 @@ export class SharedSlice {
 export interface SlicedStream {
   /** Whether its pool also has calls or another stream. */
   readonly sharesPool: boolean;
-  /** Messages overtake one more of its loops, or one fewer. */
+  /** Messages may overtake one more of its loops, or one fewer. */
   onOvertaken(change: 1 | -1): void;
 }
 
-/** See `TimeSlicer.yieldPoint`. */
-export type YieldPoints = { yieldPoint(resume: () => void): (() => boolean) | undefined };
+/** See `TimeSlicer.yieldPoint`. A consumer `isAsync` if it can make results wait, so that a whole buffer may pile up. */
+export type ShouldYield = (isAsync: boolean) => boolean;
+export type YieldPoints = { yieldPoint(resume: () => void): ShouldYield | undefined };
 
 /**
  * Spreads the work of one pool over time slices. Messages of workers wait until the pool's earlier results are
  * delivered. Their workers get no new tasks meanwhile, so they cannot run ahead of a slow subscriber. In a shared pool,
- * the messages may belong to others, so they overtake a stream's results, and only that stream is held back.
+ * they overtake the results of an asynchronous consumer, and only the streams whose results wait are held back.
  */
 export class TimeSlicer {
   private readonly deliveries = new ArrayQueue<() => void>();
@@ -147,16 +148,16 @@ export class TimeSlicer {
    * Returns a function for a loop to call before each iteration. If that returns true, the loop must stop, and `resume`
    * is called in a later slice.
    */
-  yieldPoint(resume: () => void, stream: SlicedStream): () => boolean {
+  yieldPoint(resume: () => void, stream: SlicedStream): ShouldYield {
     const continuation = this.slice.trackLoop();
     let isScheduled = false;
     const resumeOnce = (): void => {
       isScheduled = false;
       resume();
     };
-    return () => {
+    return (isAsync) => {
       if (this.slice.enter()) return false;
-      if (!isScheduled) this.resumeLater(continuation(resumeOnce), stream);
+      if (!isScheduled) this.resumeLater(continuation(resumeOnce), stream, isAsync);
       isScheduled = true;
       return true;
     };
@@ -181,10 +182,10 @@ export class TimeSlicer {
     if (deliveries.size > 0) deliveries.take()();
   }
 
-  private resumeLater(resume: () => void, stream: SlicedStream): void {
+  private resumeLater(resume: () => void, stream: SlicedStream, isAsync: boolean): void {
     if (!stream.sharesPool) return this.schedule(resume);
     this.schedule(() => stream.onOvertaken(1));
-    for (; this.overtaking < this.messages.size; this.overtaking++) {
+    for (; isAsync && this.overtaking < this.messages.size; this.overtaking++) {
       this.schedule(() => {
         this.overtaking--;
         if (this.messages.size > 0) this.messages.take()();

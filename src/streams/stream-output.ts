@@ -7,7 +7,7 @@ import { isHeld } from '../backpressure/tickets.js';
 import type { TaskStream } from '../dispatch/task-stream.js';
 import { asSourceError } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
-import type { SlicedStream } from '../platform/time-slicer.js';
+import type { ShouldYield, SlicedStream } from '../platform/time-slicer.js';
 import { createSink } from '../results/create-sink.js';
 import { PullBuffer, PushBuffer, type ResultBuffer } from '../results/result-buffer.js';
 import { type InContext, type ResultConsumer, type ResultSink, type SinkEvents, TicketRelay } from '../results/sink.js';
@@ -68,13 +68,13 @@ export class StreamOutput implements SinkEvents, SlicedStream {
     return engine.calls.pending > 0 || engine.streams.size > (phase$.value === 'ended' ? 0 : 1);
   }
 
-  yieldPoint(resume: () => void): (() => boolean) | undefined {
+  yieldPoint(resume: () => void): ShouldYield | undefined {
     return this.stream.engine.slicer?.yieldPoint(resume, this);
   }
 
   onOvertaken(change: 1 | -1): void {
     this.stream.engine.dispatcher.overtaken(this.stream.id, change);
-    this.buffer.onOvertaken();
+    this.buffer.reportNow();
   }
 
   /**

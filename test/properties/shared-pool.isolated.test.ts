@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { createPool, mapAsync, type Pool, pullFrom, solveWith } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { NEVER, noop, type Observable } from 'rxjs';
+import { noop, type Observable } from 'rxjs';
 import { expect, it, vi } from 'vitest';
 import { inVirtualTime, wait } from '../support/fake-time.js';
 import { expectConservation } from '../support/pools.js';
@@ -65,7 +65,9 @@ type Job = typeof jobs extends fc.Arbitrary<infer J> ? J : never;
 
 async function runJob(pool: Pool<Task, number>, job: Job, onResult: () => void): Promise<void> {
   const { consumer, phases, opensAfterMs, ordered, abortsAfterRows } = job;
-  const tasks = phases.flatMap(({ length, ms }) => Array<number>(length).fill(ms)).map((ms, row) => ({ row, ms }));
+  // Without a limit on their size, the batches of a subscriber could overtake a call with all its rows.
+  const costs = phases.flatMap(({ length, ms }) => Array<number>(length).fill(consumer === 'subscriber' ? ms + 1 : ms));
+  const tasks = costs.map((ms, row) => ({ row, ms }));
   const controller = new AbortController();
   const saved: number[] = [];
   const save = (row: number): void => {
@@ -106,29 +108,25 @@ const withPool = (size: number, use: (pool: Pool<Task, number>) => Promise<void>
     expectConservation(pool.status);
   });
 
-it(
-  'a call waits for a few slices of each job, and no turn delivers more than two slices',
-  { timeout: runsMs(300_000) },
-  () =>
-    fc.assert(
-      fc.asyncProperty(fc.array(jobs, { minLength: 1, maxLength: 3 }), fc.constantFrom(1, 2, 8), (drawn, size) =>
-        withPool(size, async (pool) => {
-          // A job that has the pool to itself, between two calls, delivers the rest of its batch when it is aborted.
-          if (drawn.some(({ abortsAfterRows }) => abortsAfterRows))
-            NEVER.pipe(solveWith(pool)).subscribe({ error: noop });
-          const perTurn = new Map<number, number>();
-          const onResult = (): void => {
-            host.results++;
-            perTurn.set(Date.now(), (perTurn.get(Date.now()) ?? 0) + 1);
-          };
-          const overtaking = await callDuring(pool, Promise.all(drawn.map((job) => runJob(pool, job, onResult))));
-          // A call also waits for its worker's batches, and for the messages that have arrived before its own.
-          expect(overtaking).toBeLessThanOrEqual(host.sliceMs * (16 + 8 * drawn.length + 6 * size));
-          expect(Math.max(...perTurn.values())).toBeLessThanOrEqual(2 * host.sliceMs + drawn.length);
-        }),
-      ),
-      runs(400),
+it('a call waits for a few slices of each job, and the event loop keeps turning', { timeout: runsMs(300_000) }, () =>
+  fc.assert(
+    fc.asyncProperty(fc.array(jobs, { minLength: 1, maxLength: 3 }), fc.constantFrom(1, 2, 8), (drawn, size) =>
+      withPool(size, async (pool) => {
+        const perTurn = new Map<number, number>();
+        const onResult = (): void => {
+          host.results++;
+          perTurn.set(Date.now(), (perTurn.get(Date.now()) ?? 0) + 1);
+        };
+        const overtaking = await callDuring(pool, Promise.all(drawn.map((job) => runJob(pool, job, onResult))));
+        // A call also waits for its worker's batches, and for the messages that have arrived before its own.
+        expect(overtaking).toBeLessThanOrEqual(host.sliceMs * (16 + 8 * drawn.length + 6 * size));
+        // An abort delivers at once what a subscriber's workers had finished: up to three batches of 8 ms each.
+        const flushed = drawn.filter((job) => job.consumer === 'subscriber' && job.abortsAfterRows).length * 24 * size;
+        expect(Math.max(...perTurn.values())).toBeLessThanOrEqual(2 * host.sliceMs + drawn.length + flushed);
+      }),
     ),
+    runs(400),
+  ),
 );
 
 it.each(Object.entries(CONSUMERS))('beside calls, workers do not run ahead of a slow %s', (_, consume) =>
@@ -143,3 +141,20 @@ it.each(Object.entries(CONSUMERS))('beside calls, workers do not run ahead of a 
     expect(mostBuffered).toBeLessThanOrEqual(100);
   }),
 );
+
+it('beside calls, an aborted subscriber receives every result that counts as done', () =>
+  withPool(2, async (pool) => {
+    const tasks = Array.from({ length: 2_000 }, (_, row) => ({ row, ms: 0 }));
+    const controller = new AbortController();
+    const calls = vi.spyOn(pool, 'run');
+    let saved = 0;
+    const save = (): void => {
+      host.results++;
+      if (++saved === 300) setTimeout(() => controller.abort(ABORTED));
+    };
+    const job = pullFrom(tasks)
+      .pipe(solveWith(pool, { signal: controller.signal }))
+      .forEach(save);
+    await expect(callDuring(pool, job)).rejects.toBe(ABORTED);
+    expect(pool.status.done).toBe(saved + calls.mock.calls.length);
+  }));
