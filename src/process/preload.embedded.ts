@@ -66,12 +66,12 @@ if (threads.isMainThread) {
     });
   }
   new threads.Worker(guard, { eval: true, execArgv: [], env: {}, name: 'rearguard guard' }).unref();
-  // An earlier preload may have given Node's stream to `console` or a logger. Its pending writes hold up later ones.
+  // An earlier preload may have given Node's stream to `console` or a logger. New writes bypass its pending ones.
   for (const name of forwarded) {
     const handles: (Writable & { fd?: number })[] = Reflect.get(process, '_getActiveHandles')();
     const stream = handles.find(({ fd }) => fd === process[name].fd);
-    if (stream?.writableLength) await new Promise((done) => Writable.prototype.write.call(stream, '', 'utf8', done));
     if (stream) Object.assign(stream, forwarding(name));
+    if (stream?.writableLength && !Object.hasOwn(stream, 'write')) stream.write = stream.write.bind(process[name]);
   }
   const inspector = waitsForDebugger && process.getBuiltinModule('node:inspector');
   if (inspector && !inspector.url()) inspector.open(undefined, undefined, true);

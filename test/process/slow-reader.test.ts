@@ -37,6 +37,10 @@ describeOnPosix('while nobody reads the log of a worker process', () => {
     expect(await recordsOf('"$0" stalled-log.mjs log subprocess | cat')).toBe(500);
   });
 
+  it('a worker starts although its preload prints', async () => {
+    expect(await recordsOf('"$0" --require ./logger.cjs starts-at-full-log.mjs')).toBe(1);
+  });
+
   it.each([
     '"$0" --require ./logger.cjs stalled-log.mjs log',
     '"$0" --import ./logger.cjs stalled-log.mjs error',
