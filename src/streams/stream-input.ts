@@ -7,6 +7,7 @@ import type { PipeControl } from '../backpressure/types.js';
 import { DEFAULT_QUEUE_CAPACITY } from '../dispatch/types.js';
 import { asSourceError, describeThrown, type PoolClosedError, type StreamCounts } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
+import { CANCEL_GRACE_MS } from '../options/rules.js';
 import { eventLoopOf, slicedEventLoop } from '../platform/clocks.js';
 import type { EarlyEnd, StopRequest } from '../protocol/frames.js';
 import type { MemberState } from '../quorum/quorum.js';
@@ -80,10 +81,10 @@ export class StreamInput implements Stage, StageIntake, PipeControl {
     this.stop({ early, timeout, onGroup: () => this.cancel(groupError(early)) });
     if (!early.cancelsWaiting || !this.isAwaited) return;
     // Slow work upstream must not use up the time in which the finished results have to be saved.
-    timer(timeout, clock)
+    timer(early.cancelsRunning ? CANCEL_GRACE_MS : timeout, clock)
       .pipe(takeUntil(this.phase$.left('reading')))
       .subscribe(() => {
-        warn('REARGUARD_UPSTREAM_DISCARDED', discardWarning(timeout));
+        if (!early.cancelsRunning) warn('REARGUARD_UPSTREAM_DISCARDED', discardWarning(timeout));
         this.drainSource();
       });
   }
