@@ -27,6 +27,8 @@ export interface PoolListener {
    * with a reason to cancel the task instead, or without one to let it fail.
    */
   readonly deferFailure?: (error: Error, end: (reason?: Error) => void) => void;
+  /** A final failure is being deferred. It is called during the round, before any other task starts. */
+  failing?(): void;
   failed?(task: Task, last: FailedAttempt, at: number): void;
   /**
    * An attempt failed or threw a `RetryAfterError`, and the task is retried after `delay`; undefined: when a notifier

@@ -13,6 +13,7 @@ export function failFast(pool: PoolObservable<unknown>, messages: TextOutput): (
   };
   // With `--ordered`, a dead letter would come too late, because it waits for all earlier tasks.
   pool.observe({
+    failing: stop,
     failed(task, last) {
       // A failure that the journal replays names a worker, although the task has none in this run.
       if (task.worker !== 0 || last.workerId === 0) stop();
