@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Worker } from 'node:worker_threads';
-import { type Quorum, workerPool } from 'rearguard';
-import { first, type Observable, tap } from 'rxjs';
+import { pullFrom, type Quorum, workerPool } from 'rearguard';
+import { filter, first, type Observable, take, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type Member, type MemberState, Members, quorumOf } from '../../src/quorum/quorum.js';
 import { StateSubject } from '../../src/state-subject.js';
@@ -186,4 +186,20 @@ it('does not close while a member of the quorum has not stopped', async () => {
   member$.next('stopped');
   pool.engine.changed();
   await closing;
+});
+
+it.each([
+  ['after', undefined],
+  ['before', undefined],
+  ['before', { min: 0, max: 1 }],
+])('reports all stopped once to a subscriber that comes %s the run starts, with size %j', async (when, size) => {
+  const pool$ = workerPool({ scheduler: pullFrom(echoes(9)).pipe(take(3)), worker: anyWorker, ordered: true, size });
+  const lines: unknown[] = [];
+  const allStopped$ = pool$.quorum$.pipe(filter(({ allStopped }) => allStopped));
+  const watch = () => allStopped$.subscribe(() => lines.push('All stopped'));
+  if (when === 'before') watch();
+  const ended = all(pool$.pipe(tap({ next: (line) => lines.push(line), complete: () => lines.push('Complete') })));
+  if (when === 'after') watch();
+  await ended;
+  expect(lines).toEqual([0, 1, 2, 'All stopped', 'Complete']);
 });
