@@ -58,7 +58,7 @@ export type { ConsumerFailure, OutletHandle, Ticket } from '../backpressure/type
 export { DurationHistogram } from '../monitoring/metrics.js';
 
 // Describing a status, and deriving that of one solver (`terminal`).
-export { remainingTimeOf, ThroughputMeter, type WorkStart } from '../monitoring/metrics.js';
+export { remainingTimeOf, ThroughputMeter, type PaceLog, isPresent } from '../monitoring/metrics.js';
 export { describeLongest, INITIAL_STATUS } from '../monitoring/status.js';
 
 // Providing workers (`nats`). Start with `Link`.

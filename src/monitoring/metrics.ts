@@ -3,7 +3,7 @@
 import { isResent, type PoolListener } from '../pool-listener.js';
 import type { StreamId, Task } from '../task.js';
 import type { WorkerStatus } from '../workers/types.js';
-import type { Percentiles, PoolStatus } from './types.js';
+import type { Percentiles, PoolStatus, SolverStatus } from './types.js';
 
 /** Measures how long tasks wait and run. The cost of a batch does not depend on its size. */
 export class TaskDurations implements PoolListener {
@@ -122,7 +122,7 @@ export class ThroughputMeter {
     this.concurrency = concurrency;
   }
 
-  read(status: PlainStatus, now: number, start?: WorkStart): PoolStatus {
+  read(status: PlainStatus, now: number, remainingTime?: number): PoolStatus {
     // Replaying an outcome takes no time, so it says nothing about the remaining tasks.
     const settled = Math.max(tasksRun(status) + status.cancelled, 0);
     const base = this.base(settled, now);
@@ -130,7 +130,6 @@ export class ThroughputMeter {
     const throughput = elapsedMs > 0 ? ((settled - base.settled) * 1000) / elapsedMs : 0;
     this.record(settled, now, status.workers);
     const workers = status.workers.map((worker) => ({ ...worker, utilization: this.share(worker, base, elapsedMs) }));
-    const remainingTime = remainingTimeOf(status, now, start);
     return { ...status, throughput, remainingTime, workers, utilization: utilizationOf(workers) };
   }
 
@@ -161,22 +160,30 @@ export class ThroughputMeter {
 const timeWorked = ({ busyTime, running = [] }: Omit<WorkerStatus, 'utilization'>): number =>
   running.reduce((sum, { runTime }) => sum + runTime, busyTime);
 
-/** When the current work began, and the counts at that time. */
-export type WorkStart = readonly [at: number, counts: Pick<PoolStatus, 'done' | 'failed' | 'replayed'>];
+/** How many tasks had run at earlier times of the current work, oldest first. */
+export type PaceLog = (readonly [at: number, count: number])[];
+export type Counts = Omit<SolverStatus, 'waitTime' | 'runTime'>;
 
-const tasksRun = (counts: WorkStart[1]): number => counts.done + counts.failed - counts.replayed;
+const tasksRun = (counts: Counts): number => counts.done + counts.failed - counts.replayed;
 
-/** Extrapolates the mean pace since `start`, because the last seconds say little about the next hours. */
-export function remainingTimeOf(status: PlainStatus, now: number, start?: WorkStart): number | undefined {
-  if (status.total === undefined) return undefined;
-  const left = status.total - status.done - status.failed - status.cancelled - status.skipped;
+/** Extrapolates the pace of the latest tasks, and updates `samples`, which holds about 16 for that window. */
+export function remainingTimeOf(counts: Counts, slots: number, now: number, samples?: PaceLog): number | undefined {
+  const count = tasksRun(counts);
+  const left = (counts.total ?? 0) - counts.done - counts.failed - counts.cancelled - counts.skipped;
+  const window = Math.max(MIN_SETTLED, 2 * slots, left / 3);
+  if (samples?.every(([, earlier]) => count - earlier >= window / 16)) samples.push([now, count]);
+  while (samples?.[1] && count - samples[1][1] >= window) samples.shift();
+  if (counts.total === undefined) return undefined;
   if (left <= 0) return 0;
-  const [at, earlier] = start ?? [now, status];
-  const count = tasksRun(status) - tasksRun(earlier);
-  return count > 0 ? (left * (now - at)) / count : undefined;
+  const [at, earlier] = samples?.[0] ?? [now, count];
+  return count > earlier ? (left * (now - at)) / (count - earlier) : undefined;
 }
+
+/** Whether a worker has not ended. */
+export const isPresent = ({ state }: Pick<WorkerStatus, 'state'>): boolean => state !== 'stopped' && state !== 'lost';
+
 /** Mean share of time that the workers which have not stopped were busy. */
 function utilizationOf(workers: PoolStatus['workers']): number {
-  const present = workers.filter(({ state }) => state !== 'stopped' && state !== 'lost');
+  const present = workers.filter(isPresent);
   return present.length === 0 ? 0 : present.reduce((sum, { utilization }) => sum + utilization, 0) / present.length;
 }

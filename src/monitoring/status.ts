@@ -25,8 +25,8 @@ import type { ResumeCounts } from '../scheduler/types.js';
 import { type EngineWithStreams, NOT_RESUMED } from '../streams/active-streams.js';
 import type { RunningTask } from '../workers/types.js';
 import { LossWarnings } from './loss-warnings.js';
-import { TaskDurations, ThroughputMeter, type WorkStart } from './metrics.js';
-import type { PoolStatus, SolverStatus } from './types.js';
+import { type Counts, isPresent, type PaceLog, remainingTimeOf, TaskDurations, ThroughputMeter } from './metrics.js';
+import type { PoolStatus } from './types.js';
 
 const STATUS_INTERVAL_MS = 100;
 const HEARTBEAT_MS = 1000;
@@ -42,7 +42,8 @@ export class PoolMonitor {
   private readonly throughput: ThroughputMeter;
   private readonly engine: EngineWithStreams;
   private readonly lingering: { readonly count: number } | undefined;
-  private start: WorkStart | undefined;
+  private pace: PaceLog | undefined;
+  private dueAt = 0;
 
   constructor(engine: EngineWithStreams, lingering: PoolMonitor['lingering']) {
     this.engine = engine;
@@ -55,10 +56,13 @@ export class PoolMonitor {
 
   trackWork(hasWork: boolean, calls = 0): void {
     const { dispatcher, streams, clock } = this.engine;
-    if (!hasWork) this.start = undefined;
+    if (!hasWork) this.pace = undefined;
     // A lone call has no pace, and counting would slow it down.
-    else if (!this.start && (streams.size > 0 || calls > 1) && dispatcher.hasLeases)
-      this.start = [clock.now(), Object.assign(countTasks(dispatcher), streams.resumed())];
+    else if (this.pace ? clock.now() >= this.dueAt : (streams.size > 0 || calls > 1) && dispatcher.hasLeases) {
+      this.pace ??= [];
+      this.dueAt = clock.now() + STATUS_INTERVAL_MS;
+      remainingTimeOf(progressOf(this.engine), dispatcher.slots, clock.now(), this.pace);
+    }
   }
 
   status(): PoolStatus {
@@ -82,7 +86,8 @@ export class PoolMonitor {
       ...this.durations.read(),
       ...solverStatuses(this.engine, this.durations),
     };
-    return withText(this.throughput.read(status, clock.now(), this.start));
+    const remainingTime = remainingTimeOf(status, dispatcher.slots, clock.now(), this.pace);
+    return withText(this.throughput.read(status, clock.now(), remainingTime));
   }
 }
 
@@ -136,7 +141,7 @@ export function countTasks({ streams }: Dispatcher, solver?: string): TaskCounts
   return sum;
 }
 
-type TaskCounts = Omit<SolverStatus, 'waitTime' | 'runTime' | 'total' | keyof ResumeCounts>;
+type TaskCounts = Omit<Counts, 'total' | keyof ResumeCounts>;
 
 const zeroCounts = (): Record<keyof TaskCounts, number> => ({
   ...zeroCounters(),
@@ -146,18 +151,14 @@ const zeroCounts = (): Record<keyof TaskCounts, number> => ({
 });
 
 /** Counts the tasks of this run, of earlier runs and in total: those of one solver, or all. */
-function progressOf(engine: EngineWithStreams, solver?: string): Omit<SolverStatus, 'waitTime' | 'runTime'> {
+function progressOf(engine: EngineWithStreams, solver?: string): Counts {
   const counts = { ...countTasks(engine.dispatcher, solver), ...engine.streams.resumed(solver) };
-  return { ...counts, total: expectedTotal(engine, counts, solver) };
+  return { ...counts, total: expectedTotal(engine, counts.pulled + counts.enqueued + counts.skipped, solver) };
 }
 
 /** Returns the number of tasks so far plus those still to come, or undefined if the size of an open scheduler is unknown. */
-function expectedTotal(
-  { dispatcher, streams }: EngineWithStreams,
-  { pulled, enqueued, skipped }: Pick<PoolStatus, 'pulled' | 'enqueued' | 'skipped'>,
-  solver: string | undefined,
-): number | undefined {
-  let total = pulled + enqueued + skipped;
+function expectedTotal({ dispatcher, streams }: EngineWithStreams, soFar: number, solver?: string): number | undefined {
+  let total = soFar;
   for (const { phase, config, counters } of dispatcher.streams.values()) {
     if (phase !== 'open' || config.kind === 'calls' || (solver !== undefined && config.solver !== solver)) continue;
     const toCome = streams.tasksToCome(config.id, counters.pulled);
@@ -212,12 +213,12 @@ export function statusText(status: PoolStatus): string {
   const { phase, closing, paused, done, failed, cancelled, queued, waitingRetry, inFlight } = status;
   const { total, throughput, remainingTime, lostWorkers, workers, utilization, skipped } = status;
   const settled = done + failed + cancelled + skipped;
-  const present = workers.filter(({ state }) => state !== 'stopped' && state !== 'lost').length;
+  const present = workers.filter(isPresent).length;
   const state = phase === 'running' && closing ? 'draining' : phase;
-  const isComplete = total === undefined || total <= settled;
+  const hasOnlyCounts = closing || total === undefined || total <= settled;
   const pieces = [
     paused ? `${state}, paused` : state,
-    isComplete ? `${settled} tasks` : `${settled} of ${total} tasks (${percentage(settled, total)})`,
+    hasOnlyCounts ? `${settled} tasks` : `${settled} of ${total} tasks (${percentage(settled, total)})`,
     skipped > 0 && `${skipped} skipped`,
     failed > 0 && `${failed} failed`,
     cancelled > 0 && `${cancelled} cancelled`,
@@ -226,7 +227,7 @@ export function statusText(status: PoolStatus): string {
     inFlight > 0 && `${inFlight} in flight`,
     status.buffered > 0 && `${status.buffered} buffered`,
     throughput > 0 && phase === 'running' && `${Number(throughput.toPrecision(3))}/s`,
-    !isComplete && remainingTime !== undefined && `${roughTime(remainingTime)} left`,
+    !hasOnlyCounts && remainingTime !== undefined && `${roughTime(remainingTime)} left`,
     lostWorkers > 0 && `${lostWorkers} ${lostWorkers === 1 ? 'worker' : 'workers'} lost`,
     present > 0 && `${present} worker${present === 1 ? '' : 's'} ${percentage(utilization, 1)} busy`,
   ];

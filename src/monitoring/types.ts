@@ -75,7 +75,7 @@ export interface PoolStatus {
    * if few tasks finish. A status that is read less often covers at least the time since the last read, or the start.
    */
   readonly throughput: number;
-  /** Estimated milliseconds to reach `total`, at the mean pace since the pool last had no work; `undefined` if unknown. */
+  /** Estimated milliseconds to reach `total`, at the pace of the latest tasks; `undefined` if unknown. */
   readonly remainingTime: number | undefined;
   /**
    * How long tasks waited until they were first sent to a worker, for each attempt. Measured while `status$` has

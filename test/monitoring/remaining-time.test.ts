@@ -50,3 +50,21 @@ it.each([
   await pass(11.5);
   expect(lines.at(-1)).toMatch(/^10 of 20 .* 11m ?2\ds left/);
 });
+
+it('forgets a quick start, even if the status is read only once', async () => {
+  const { pool, solve } = virtualPool();
+  solve([...Array(200).fill(1), ...Array(60).fill(MINUTE)]).subscribe({ error() {} });
+  await pass(20.1);
+  expect(Number(pool.status.remainingTime) / MINUTE).toBeCloseTo(10, 0);
+});
+
+it('forgets a pause', async () => {
+  const { pool, solve } = virtualPool();
+  solve(Array(70).fill(MINUTE)).subscribe({ error() {} });
+  await pass(4.5);
+  pool.pause();
+  await pass(480);
+  pool.resume();
+  await pass(20.1);
+  expect(Number(pool.status.remainingTime) / MINUTE).toBeCloseTo(10, 0);
+});

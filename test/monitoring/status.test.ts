@@ -3,7 +3,7 @@ import { createPool, type PoolStatus, pullFrom, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { ignoreElements, lastValueFrom, merge, NEVER, of, retry, Subject, VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { type PlainStatus, ThroughputMeter } from '../../src/monitoring/metrics.js';
+import { type PlainStatus, remainingTimeOf, ThroughputMeter } from '../../src/monitoring/metrics.js';
 import { INITIAL_STATUS, statusStream, statusText, withText } from '../../src/monitoring/status.js';
 import type { Phase } from '../../src/pool-listener.js';
 import { all } from '../support/pools.js';
@@ -145,7 +145,7 @@ describe('status$ and quorum$', () => {
     const pool$ = workerPool({ worker, size: 1, scheduler: new Subject<string>(), signal });
     const quorum = lastValueFrom(pool$.quorum$);
     pool$.subscribe({ error: () => undefined }).unsubscribe();
-    expect(await quorum).toMatchObject({ allStopped: true });
+    expect(await quorum).toMatchObject({ allStopped: !signal });
   });
 
   it('continue with the run that retry() starts', async () => {
@@ -190,7 +190,7 @@ describe('the status as text', () => {
       },
     ],
     ['running, paused, 3 of 4 tasks (75 %), 1 queued', { paused: true, done: 3, total: 4, queued: 1 }],
-    ['draining, 3 tasks, 1 waiting for a retry', { closing: true, done: 3, waitingRetry: 1 }],
+    ['draining, 3 tasks, 1 waiting for a retry', { closing: true, done: 3, total: 4, waitingRetry: 1 }],
     ['draining, 1 tasks, 1 worker lost', { phase: 'draining', done: 1, lostWorkers: 1, workers: [worker('lost', 0)] }],
     ['stopped, 9 tasks, 9 cancelled', { phase: 'stopped', cancelled: 9, total: 9, throughput: 12 }],
   ])('%s', (line, status) => {
@@ -288,12 +288,9 @@ describe('throughput', () => {
   });
 
   it('estimates the remaining time until the total is reached', () => {
-    const gauge = new ThroughputMeter(0, 1);
-    expect(gauge.read(status(10, { failed: 5, cancelled: 5, total: 50 }), 1_000, [0, status(0)]).remainingTime).toBe(
-      2_000,
-    );
-    expect(gauge.read(status(60, { total: 60 }), 1_100).remainingTime).toBe(0);
-    expect(gauge.read(status(60), 1_200).remainingTime).toBeUndefined();
+    expect(remainingTimeOf(status(10, { failed: 5, cancelled: 5, total: 50 }), 1, 1_000, [[0, 0]])).toBe(2_000);
+    expect(remainingTimeOf(status(60, { total: 60 }), 1, 1_100)).toBe(0);
+    expect(remainingTimeOf(status(60), 1, 1_200)).toBeUndefined();
   });
 
   it('reports the utilization of a worker', () => {

@@ -3,8 +3,7 @@
 import { lagCompensatedClock } from '../../platform/clocks.js';
 import { ERASE_BELOW, liveDisplays } from '../../platform/node/live-display.js';
 import { attempt } from '../../platform/node/runtime.js';
-import type { PoolStatus } from '../pool-api.js';
-import { isPresent } from '../terminal/lines.js';
+import { isPresent, type PoolStatus } from '../pool-api.js';
 
 /** Stops and continues the workers and their subprocesses together with the command. */
 export function suspendWithWorkers(pool: { readonly status: PoolStatus }, screen: NodeJS.WriteStream): void {

@@ -1,5 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
-import { createPool, pullFrom, solveWith } from 'rearguard';
+import { createPool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { BehaviorSubject, NEVER, startWith } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -350,5 +350,37 @@ describe('the view of a named solver', () => {
     for (const run of runs) run.unsubscribe();
     await Promise.all([pool.terminate(), vi.runAllTimersAsync()]);
     expect(to.text()).toMatch(/^1 of 2 tasks/);
+  });
+});
+
+describe('a shutdown', () => {
+  const worker = inlineWorker((ms: number) => new Promise((resolve) => setTimeout(resolve, ms)));
+  const tasks: number[] = Array(5_000).fill(200);
+
+  it.each([
+    ['an array', 'finish', 500, tasks, undefined],
+    ['an array', 'finish', 10, tasks, undefined],
+    ['an array', 'cancel', 500, tasks, undefined],
+    ['an iterator', 'finish', 500, tasks.values(), undefined],
+    ['an iterator with a total', 'finish', 500, tasks.values(), 5_000],
+  ] as const)('that cuts %s short shows only counts: %s after %d ms', async (_, waiting, ms, scheduler, total) => {
+    const to = terminal(120);
+    const pool$ = workerPool({ scheduler, worker, size: 1, queueCapacity: 4, onInterrupted() {} });
+    showProgress(pool$, { screen: to, total });
+    pool$.subscribe();
+    await vi.advanceTimersByTimeAsync(ms);
+    to.written.length = 0;
+    pool$.drain({ waiting });
+    await vi.advanceTimersByTimeAsync(2_000);
+    expect(to.text()).toMatch(/draining +\d+ task/);
+    expect(to.text()).not.toMatch(/%|left/);
+  });
+
+  it('that finishes all tasks keeps the percentage', async () => {
+    const to = terminal(120);
+    const pool = createPool(worker, { size: 1 });
+    showProgress(pool, { screen: to });
+    await Promise.all([pool.run(200), pool.run(500), pool.close(), vi.advanceTimersByTimeAsync(2_000)]);
+    expect(to.text()).toContain('50 %');
   });
 });
