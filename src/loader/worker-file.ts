@@ -90,7 +90,7 @@ export const loadHints: LoadHints | undefined = {
     const { name, message } = (error ?? {}) as { name?: unknown; message?: unknown };
     if (name === 'SyntaxError') return ', or a file that it imports: `node --check` shows the line';
     if (/^Unknown file extension "\.[cm]?ts"/.test(String(message)))
-      return ': compile it, run the program with tsx, or use Node 22.18 or later';
+      return ': compile it, run node with --import tsx, or use Node 22.18 or later';
     if (message === 'expose() called in the master thread.')
       return (
         ': in a process, it needs the packages threads and rearguard installed, not bundled. ' +

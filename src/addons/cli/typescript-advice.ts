@@ -24,7 +24,7 @@ export function lineWithTsx(
   if (!isTypeScript(file.pathname) || detectTool(file)) return undefined;
   // The failed run may have created the journal.
   const resume = journal && !journal.resume && hasContent(journal.file) ? ['--resume'] : [];
-  return ['npx', 'tsx', process.argv[1] as string, 'run', ...resume, ...args].map(quoteForShell).join(' ');
+  return ['node', '--import', 'tsx', process.argv[1] as string, 'run', ...resume, ...args].map(quoteForShell).join(' ');
 }
 
 function quoteForShell(word: string): string {

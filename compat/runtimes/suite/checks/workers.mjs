@@ -52,7 +52,7 @@ export const checks = {
     const result = await doubled(file('typed.ts')).catch((error) => error);
     if (result !== 42) {
       assert.ok(result instanceof SpawnError, String(result));
-      assert.match(result.message, /typed\.ts: compile it, run the program with tsx, or use Node 22\.18 or later$/);
+      assert.match(result.message, /typed\.ts: compile it, run node with --import tsx, or use Node 22\.18 or later$/);
     }
     ability('worker files in TypeScript', result === 42 ? 'yes' : 'need a loader, such as tsx');
   },
