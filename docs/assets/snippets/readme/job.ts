@@ -8,13 +8,17 @@ import type solver from './primes.worker.js';
 const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
 
 function* limits() {
-  for (let limit = 1; limit <= 5_000; limit++) yield limit;
+  for (let limit = 1; limit <= 25_000; limit++) yield limit;
 }
 
 await writeFile('primes.csv', 'limit,count\n');
 
-const pool$ = workerPool({ scheduler: limits, worker });
-showProgress(pool$, { total: 5_000 });
+const pool$ = workerPool({
+  scheduler: limits,
+  worker,
+  onInterrupted: ({ done }) => console.log(`Interrupted after ${done} tasks`),
+});
+showProgress(pool$, { total: 25_000 });
 drainOnSignals(pool$); // Ctrl-C finishes and saves the running tasks
 report(pool$, 'report.html');
 
