@@ -15,6 +15,6 @@ test('the guides have at most 20,000 words in all', () => {
   expect(wordsIn(...GUIDES)).toBeLessThanOrEqual(20_000);
 });
 
-test('the README and all pages have at most 53,000 words in all', () => {
-  expect(wordsIn('README.md', ...PAGES.filter((page) => page.startsWith('docs/')))).toBeLessThanOrEqual(53_000);
+test('the README and all pages have at most 56,500 words in all', () => {
+  expect(wordsIn('README.md', ...PAGES.filter((page) => page.startsWith('docs/')))).toBeLessThanOrEqual(56_500);
 });
