@@ -1,0 +1,27 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { expect, test } from 'vitest';
+import { ROOT, start, temporaryFolder } from '../../test/support/programs.js';
+
+/** The job kills itself, because it could finish before a signal from the test arrives. */
+const KILL_AFTER_20_BATCHES = `data:text/javascript,
+  let batches = 0;
+  console.log = () => {
+    if (++batches === 20) process.kill(process.pid, 'SIGKILL');
+  };`;
+
+test('the compressed file of a killed and resumed job has every row', async () => {
+  const folder = temporaryFolder();
+  const program = join(ROOT, 'build/docs/assets/snippets/readme/resume.js');
+  function savedRows(): number {
+    const text = gunzipSync(readFileSync(join(folder, 'primes.ndjson.gz'))).toString();
+    return new Set(text.trimEnd().split('\n')).size;
+  }
+
+  await start('node', ['--import', KILL_AFTER_20_BATCHES, program], folder).ended;
+  expect(savedRows()).toBe(2_000);
+
+  expect(await start('node', [program], folder).ended).toMatchObject({ code: 0, stderr: '' });
+  expect(savedRows()).toBe(3_000);
+});
