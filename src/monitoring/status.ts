@@ -159,8 +159,8 @@ function progressOf(engine: EngineWithStreams, solver?: string): Counts {
 /** Returns the number of tasks so far plus those still to come, or undefined if the size of an open scheduler is unknown. */
 function expectedTotal({ dispatcher, streams }: EngineWithStreams, soFar: number, solver?: string): number | undefined {
   let total = soFar;
-  for (const { phase, config, counters } of dispatcher.streams.values()) {
-    if (phase !== 'open' || config.kind === 'calls' || (solver !== undefined && config.solver !== solver)) continue;
+  for (const { config, counters } of dispatcher.streams.values()) {
+    if (config.kind === 'calls' || (solver !== undefined && config.solver !== solver)) continue;
     const toCome = streams.tasksToCome(config.id, counters.pulled);
     if (toCome === undefined) return undefined;
     total += toCome;
@@ -215,7 +215,7 @@ export function statusText(status: PoolStatus): string {
   const settled = done + failed + cancelled + skipped;
   const present = workers.filter(isPresent).length;
   const state = phase === 'running' && closing ? 'draining' : phase;
-  const hasOnlyCounts = closing || total === undefined || total <= settled;
+  const hasOnlyCounts = (closing && cancelled > 0) || total === undefined || total <= settled;
   const pieces = [
     paused ? `${state}, paused` : state,
     hasOnlyCounts ? `${settled} tasks` : `${settled} of ${total} tasks (${percentage(settled, total)})`,

@@ -67,7 +67,7 @@ export interface PoolStatus {
   /**
    * Expected number of tasks in total, including skipped tasks and the child tasks found so far. It is known for a
    * stream once its scheduler has finished. Before that, it is known only for an array, a Set or a Map, also inside
-   * `pullFrom`. `undefined` while the number is unknown for any open stream.
+   * `pullFrom`. `undefined` while the number is unknown for any open stream, or its input was cut short.
    */
   readonly total: number | undefined;
   /**

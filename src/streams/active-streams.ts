@@ -59,6 +59,9 @@ export class ActiveStreams {
   /** Returns the number of tasks that a stream will still pull after the first `pulled`, if it is known. */
   tasksToCome(id: StreamId, pulled: number): number | undefined {
     const stream = this.byId.get(id);
+    // An input that was cut short does not tell the size of its job.
+    if (stream && stream.tasks?.phase !== 'open')
+      return stream.input.isComplete && !stream.output.error ? 0 : undefined;
     const announced = stream?.definition.count();
     if (announced === undefined) return undefined;
     const { skipped, enqueuedEarlier } = stream?.input.resumed ?? NOT_RESUMED;

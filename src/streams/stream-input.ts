@@ -37,6 +37,7 @@ export class StreamInput implements Stage, StageIntake, PipeControl {
   /** Whether its own pool is closing, and is one from `createPool`. To drain a `workerPool` is to ask for its end. */
   isSharedPoolClosing = false;
   finalCounts: StreamCounts | undefined;
+  isComplete = false;
   private unqueued = 0;
   private readonly output: StreamOutput;
   private readonly phase$: StreamPhase;
@@ -44,7 +45,6 @@ export class StreamInput implements Stage, StageIntake, PipeControl {
   private cancelling: EarlyEnd | undefined;
   /** Emits when a draining scheduler has answered. */
   private reads$: BehaviorSubject<void> | undefined;
-  private isComplete = false;
   /** The index that the next input will have as a task. */
   private nextIndex = 0;
   private stopController: AbortController | undefined;

@@ -145,7 +145,7 @@ describe('status$ and quorum$', () => {
     const pool$ = workerPool({ worker, size: 1, scheduler: new Subject<string>(), signal });
     const quorum = lastValueFrom(pool$.quorum$);
     pool$.subscribe({ error: () => undefined }).unsubscribe();
-    expect(await quorum).toMatchObject({ allStopped: !signal });
+    expect(await quorum).toMatchObject({ allStopped: true });
   });
 
   it('continue with the run that retry() starts', async () => {
@@ -190,7 +190,9 @@ describe('the status as text', () => {
       },
     ],
     ['running, paused, 3 of 4 tasks (75 %), 1 queued', { paused: true, done: 3, total: 4, queued: 1 }],
-    ['draining, 3 tasks, 1 waiting for a retry', { closing: true, done: 3, total: 4, waitingRetry: 1 }],
+    ['draining, 3 tasks, 1 waiting for a retry', { closing: true, done: 3, waitingRetry: 1 }],
+    ['draining, 3 of 4 tasks (75 %)', { closing: true, done: 3, total: 4 }],
+    ['draining, 3 tasks, 1 cancelled', { closing: true, done: 2, cancelled: 1, total: 4 }],
     ['draining, 1 tasks, 1 worker lost', { phase: 'draining', done: 1, lostWorkers: 1, workers: [worker('lost', 0)] }],
     ['stopped, 9 tasks, 9 cancelled', { phase: 'stopped', cancelled: 9, total: 9, throughput: 12 }],
   ])('%s', (line, status) => {

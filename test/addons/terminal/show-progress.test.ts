@@ -371,9 +371,23 @@ describe('a shutdown', () => {
     await vi.advanceTimersByTimeAsync(ms);
     to.written.length = 0;
     pool$.drain({ waiting });
+    expect(String(pool$.status)).not.toContain(' of ');
     await vi.advanceTimersByTimeAsync(2_000);
     expect(to.text()).toMatch(/draining +\d+ task/);
     expect(to.text()).not.toMatch(/%|left/);
+  });
+
+  it('after an error of the scheduler does not move the bar', async () => {
+    const to = terminal(120);
+    function* scheduler() {
+      yield* tasks.slice(0, 5);
+      throw new Error('broken');
+    }
+    const pool$ = workerPool({ scheduler, worker, size: 1 });
+    showProgress(pool$, { screen: to, total: 5_000 });
+    pool$.subscribe({ error() {} });
+    await vi.advanceTimersByTimeAsync(2_000);
+    expect(to.text()).not.toMatch(/of 5 tasks/);
   });
 
   it('that finishes all tasks keeps the percentage', async () => {
