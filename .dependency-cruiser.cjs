@@ -6,27 +6,28 @@
  */
 // biome-ignore format: a table
 const IMPORTS = {
-  pool:         ['monitoring', 'streams', 'operators', 'dispatch', 'scheduler', 'results', 'workers', 'backpressure', 'quorum', 'options', 'platform', 'threads-js', 'protocol'],
-  monitoring:   ['streams', 'dispatch', 'scheduler', 'workers', 'quorum', 'platform'],
-  streams:      ['operators', 'dispatch', 'scheduler', 'results', 'workers', 'backpressure', 'quorum', 'options', 'platform', 'protocol'],
-  operators:    ['scheduler', 'results', 'backpressure', 'options', 'platform', 'protocol'],
-  dispatch:     ['scheduler', 'results', 'workers', 'options', 'platform', 'threads-js', 'protocol'],
-  scheduler:    ['results', 'workers', 'backpressure', 'quorum', 'options', 'platform', 'protocol'],
-  results:      ['backpressure', 'platform', 'protocol'],
-  workers:      ['solver', 'quorum', 'options', 'platform', 'threads-js', 'protocol'],
-  solver:       ['backpressure', 'options', 'platform', 'protocol'],
-  backpressure: ['platform', 'protocol'],
-  quorum:       [],
-  options:      ['platform', 'protocol'],
-  process:      ['loader', 'platform', 'protocol'],
-  loader:       ['platform', 'threads-js', 'protocol'],
-  platform:     ['threads-js', 'protocol'],
-  'threads-js': ['protocol'],
-  protocol:     [],
+  pool:          ['monitoring', 'streams', 'operators', 'dispatch', 'scheduler', 'results', 'workers', 'backpressure', 'quorum', 'options', 'platform', 'threads-js', 'protocol', 'serialization'],
+  monitoring:    ['streams', 'dispatch', 'scheduler', 'workers', 'quorum', 'platform'],
+  streams:       ['operators', 'dispatch', 'scheduler', 'results', 'workers', 'backpressure', 'quorum', 'options', 'platform', 'protocol', 'serialization'],
+  operators:     ['scheduler', 'results', 'backpressure', 'options', 'platform', 'protocol'],
+  dispatch:      ['scheduler', 'results', 'workers', 'options', 'platform', 'threads-js', 'protocol', 'serialization'],
+  scheduler:     ['results', 'workers', 'backpressure', 'quorum', 'options', 'platform', 'protocol', 'serialization'],
+  results:       ['backpressure', 'platform', 'protocol'],
+  workers:       ['solver', 'quorum', 'options', 'platform', 'threads-js', 'protocol', 'serialization'],
+  solver:        ['backpressure', 'options', 'platform', 'protocol', 'serialization'],
+  backpressure:  ['platform', 'protocol', 'serialization'],
+  quorum:        [],
+  options:       ['platform', 'protocol', 'serialization'],
+  process:       ['loader', 'platform', 'protocol'],
+  loader:        ['platform', 'threads-js', 'protocol', 'serialization'],
+  platform:      ['threads-js', 'protocol', 'serialization'],
+  'threads-js':  ['protocol', 'serialization'],
+  protocol:      ['serialization'],
+  serialization: [],
 };
 
 /** The folders from which add-ons may import directly. The rest of the core is behind `ADDON_API`. */
-const OPEN_TO_ADDONS = ['options', 'loader', 'platform', 'protocol'];
+const OPEN_TO_ADDONS = ['options', 'loader', 'platform', 'protocol', 'serialization'];
 const ADDON_API = '^src/addons/(pool-api|cli-and-testing-api)\\.ts$';
 
 /** Modules that every folder may use, and that use no folder themselves. Those in `platform` are the flags of a build. */
@@ -73,7 +74,7 @@ module.exports = {
     forbid(
       'node-platform-imports',
       { path: NODE_PLATFORM },
-      outside(SHARED, folders('options', 'process', 'loader', 'platform', 'threads-js', 'protocol')),
+      outside(SHARED, folders('options', 'process', 'loader', 'platform', 'threads-js', 'protocol', 'serialization')),
     ),
     // These two run a solver on the main thread.
     forbid(

@@ -1,6 +1,6 @@
 // How many tasks a stream asks of its source. If a stream is not pulling, one of the three limits here is reached.
 
-import { SMALL_TASK_BYTES } from '../protocol/estimate-bytes.js';
+import { SMALL_TASK_BYTES } from '../serialization/estimate-bytes.js';
 import type { ResultCapacity } from './result-capacity.js';
 import type { TaskCost } from './task-cost.js';
 import { MAX_BYTES, type StreamTasks } from './types.js';

@@ -1,6 +1,6 @@
 // What the tasks of a stream are expected to cost, and how many of them therefore share a message.
 
-import { estimateBytes } from '../protocol/estimate-bytes.js';
+import { estimateBytes } from '../serialization/estimate-bytes.js';
 
 const MAX_BATCH_BYTES = 2 ** 20;
 const MAX_BATCH_SIZE = 1024;

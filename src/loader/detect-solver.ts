@@ -5,8 +5,8 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { resolveInstalled } from '../platform/node/runtime.js';
 import type { ExposeCall } from '../platform/types.js';
-import { isSerializer, type Serializer } from '../protocol/serializer.js';
 import type { SolverHooks } from '../protocol/solver-types.js';
+import { isSerializer, type Serializer } from '../serialization/serializer.js';
 import type { TransferList } from '../task.js';
 import {
   type ForeignCall,

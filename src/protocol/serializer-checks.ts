@@ -3,9 +3,9 @@
 import { pack, snapshot, unpack } from '#codec';
 import { DEVELOPMENT } from '#development';
 import { describeThrown, OptionError } from '../errors.js';
+import { decodeWith, encodeWith, type Serializer } from '../serialization/serializer.js';
+import type { CloneRules } from '../serialization/value-format.js';
 import type { SerializerSample } from './frames.js';
-import { decodeWith, encodeWith, type Serializer } from './serializer.js';
-import type { CloneRules } from './value-format.js';
 
 /** What a worker reports about its serializer during the handshake. */
 export interface SerializerInfo {

@@ -1,7 +1,7 @@
 // The types of solvers, their context and their hooks, and the types that infer tasks and results from a worker.
 
 import type { InteropObservable, Observable } from 'rxjs';
-import type { Serializer } from './serializer.js';
+import type { Serializer } from '../serialization/serializer.js';
 
 /**
  * A solver, which is the worker's task handler. It returns a result, a stream of results, or a promise of either.

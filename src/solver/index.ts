@@ -7,7 +7,6 @@
  */
 
 export type { SchedulerModule, TaskFactory } from '../options/scheduler-types.js';
-export type { Serializer } from '../protocol/serializer.js';
 export type {
   ResultGenerator,
   ResultStream,
@@ -20,6 +19,7 @@ export type {
   SolversModule,
   TaskContext,
 } from '../protocol/solver-types.js';
+export type { Serializer } from '../serialization/serializer.js';
 export type { TransferList } from '../task.js';
 export { exposeScheduler, exposeSolver, exposeSolvers } from './expose.js';
 export { RetryAfterError, transfer } from './task-context.js';

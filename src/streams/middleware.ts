@@ -5,10 +5,10 @@
 // To learn when the consumer has finished with a result, a session attaches a `Ticket` to it.
 
 import type { CheckedSolveOptions } from '../options/schema.js';
-import type { Serializer } from '../protocol/serializer.js';
 import type { ResultConsumer, ResultSink, SinkEvents } from '../results/sink.js';
 import type { SourceDefinition } from '../scheduler/source-definition.js';
 import type { OpenSource } from '../scheduler/types.js';
+import type { Serializer } from '../serialization/serializer.js';
 import type { Adapters, CheckedWorker } from '../workers/check-worker.js';
 
 /** Wraps both ends of a stream. It is the `journal` option or, without one, the `SOURCE` of the scheduler. */

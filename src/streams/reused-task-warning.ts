@@ -1,9 +1,9 @@
 // The development warning for a task that is modified while it is queued.
 
 import { warnOnce } from '#platform';
-import { isObject } from '../protocol/byte-size.js';
-import { unwrapForeignTransfer } from '../protocol/transfer.js';
 import type { HandoverWatch } from '../scheduler/types.js';
+import { isObject } from '../serialization/byte-size.js';
+import { unwrapForeignTransfer } from '../serialization/transfer.js';
 import type { Task } from '../task.js';
 
 /** Every object is tracked until this many have been seen. */

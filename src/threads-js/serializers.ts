@@ -1,6 +1,6 @@
 // Applies serializers that were written for threads.js to the tasks and results of a threads.js worker.
 
-import type { Serializer } from '../protocol/serializer.js';
+import type { Serializer } from '../serialization/serializer.js';
 import { ERROR_MARKER, restoreError } from './messages.js';
 import { registered } from './register-serializer.js';
 

@@ -5,7 +5,7 @@ import { afterPendingEvents, now, warnOnce } from '#platform';
 import type { RawThread } from '../platform/types.js';
 import type { DownFrame } from '../protocol/frames.js';
 import type { StartFrame, WorkerInit } from '../protocol/handshake.js';
-import { postWithTransfer, type TransferPort, toTransfer } from '../protocol/transfer.js';
+import { postWithTransfer, type TransferPort, toTransfer } from '../serialization/transfer.js';
 import { SolverRuntime } from '../solver/runtime.js';
 import type { LeaseId, TransferList } from '../task.js';
 import { foreignSolver, threadsJsCalls } from '../threads-js/foreign-worker.js';

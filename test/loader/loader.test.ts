@@ -20,7 +20,7 @@ import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { plainModule } from '../../src/loader/detect-solver.js';
 import type { TaskContext } from '../../src/protocol/solver-types.js';
-import { unwrapTransfer } from '../../src/protocol/transfer.js';
+import { unwrapTransfer } from '../../src/serialization/transfer.js';
 import { type ForeignModule, foreignSolver } from '../../src/threads-js/foreign-worker.js';
 import { runCommand } from '../support/command.js';
 import { gate } from '../support/gate.js';

@@ -7,7 +7,7 @@ import { optionHint } from '../../src/options/hints.js';
 import { checkAll } from '../../src/options/rules.js';
 import { poolRules } from '../../src/options/schema.js';
 import { checkSolveOptions, checkTaskOptions, checkWorkerPoolOptions } from '../../src/pool/check-options.js';
-import { CloneWarning } from '../../src/protocol/clone-checks.js';
+import { CloneWarning } from '../../src/serialization/clone-checks.js';
 import { runs } from '../support/property-runs.js';
 
 const pool = (options: unknown) => checkAll(options, poolRules(4), optionHint);

@@ -1,3 +1,3 @@
 import { describeOnProcesses } from '../support/isolation.js';
 
-describeOnProcesses('protocol/values', 'dispatch/dispatcher', 'pool/create-pool');
+describeOnProcesses('serialization/values', 'dispatch/dispatcher', 'pool/create-pool');

@@ -16,8 +16,8 @@ import type { DownFrame, EncodedError, OutcomesFrame, TasksFrame, UpFrame } from
 import type { WorkerInit } from '../../src/protocol/handshake.js';
 import { BinaryOutboxReader, BufferedOutbox, type OutboxMessage } from '../../src/protocol/outbox.js';
 import { createSharedBuffer, ThreadMemory } from '../../src/protocol/shared-memory.js';
-import { isPacked } from '../../src/protocol/value-format.js';
-import { ValueWriter } from '../../src/protocol/value-writer.js';
+import { isPacked } from '../../src/serialization/value-format.js';
+import { ValueWriter } from '../../src/serialization/value-writer.js';
 import { runs } from '../support/property-runs.js';
 
 describe('the frame codec', () => {

@@ -5,7 +5,7 @@ import { createPool } from 'rearguard';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { watchExpose } from '../../src/loader/detect-solver.js';
 import { removeThreadsJsListeners } from '../../src/platform/node/load-threads.js';
-import { transferredArguments } from '../../src/protocol/transfer.js';
+import { transferredArguments } from '../../src/serialization/transfer.js';
 import type { ForeignModule } from '../../src/threads-js/foreign-worker.js';
 import { registerSerializer } from '../../src/threads-js/register-serializer.js';
 import { registeredSerializers } from '../../src/threads-js/serializers.js';

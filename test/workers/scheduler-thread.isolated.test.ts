@@ -4,8 +4,8 @@ import type { ThreadEvents } from '../../src/platform/types.js';
 import { encodeError } from '../../src/protocol/errors.js';
 import type { SchedulerDownFrame, SchedulerUpFrame } from '../../src/protocol/frames.js';
 import type { Notice, StartFrame } from '../../src/protocol/handshake.js';
-import { unpack } from '../../src/protocol/pack-values.js';
-import type { Packed } from '../../src/protocol/value-format.js';
+import { unpack } from '../../src/serialization/pack-values.js';
+import type { Packed } from '../../src/serialization/value-format.js';
 import type { SchedulerThread } from '../../src/workers/link.js';
 import { SchedulerLink } from '../../src/workers/thread-link.js';
 

@@ -3,11 +3,11 @@
 import { deserialize, serialize } from 'node:v8';
 import { loadedSerializers } from '#platform';
 import { describeThrown, RearguardError } from '../../errors.js';
-import { SeenObjects } from '../../protocol/object-graph.js';
-import { pack, unpack } from '../../protocol/pack-values.js';
-import { decodeWith, encodeWith, type Serializer } from '../../protocol/serializer.js';
-import { MAX_ARGUMENTS } from '../../protocol/transfer.js';
-import { hasOnlyIndexKeys } from '../../protocol/value-format.js';
+import { SeenObjects } from '../../serialization/object-graph.js';
+import { pack, unpack } from '../../serialization/pack-values.js';
+import { decodeWith, encodeWith, type Serializer } from '../../serialization/serializer.js';
+import { MAX_ARGUMENTS } from '../../serialization/transfer.js';
+import { hasOnlyIndexKeys } from '../../serialization/value-format.js';
 import type { Serializers } from '../pool-api.js';
 
 /** The key of a wrapper object for a value that JSON cannot represent. */

@@ -1,7 +1,7 @@
 // What a page and its workers both send: frames to each other, and warnings to the console.
 
 import { DEVELOPMENT } from '#development';
-import type { TransferPort } from '../../protocol/transfer.js';
+import type { TransferPort } from '../../serialization/transfer.js';
 import type { TransferList } from '../../task.js';
 
 /**

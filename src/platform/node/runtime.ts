@@ -2,7 +2,7 @@
 // code generation, or as a single executable.
 
 import { existsSync } from 'node:fs';
-import type { CompileRecord, MakeRecord } from '../../protocol/value-reader.js';
+import type { CompileRecord, MakeRecord } from '../../serialization/value-reader.js';
 import { clearTimeout, outsideZone, setImmediate, setTimeout } from '../../timers.js';
 
 export const MIB: number = 2 ** 20;

@@ -5,7 +5,7 @@ import { startThread } from '../../../src/platform/browser/web-worker.js';
 import type { RawThread } from '../../../src/platform/types.js';
 import { encodeError } from '../../../src/protocol/errors.js';
 import type { Notice } from '../../../src/protocol/handshake.js';
-import { postWithTransfer, type TransferPort, toTransfer } from '../../../src/protocol/transfer.js';
+import { postWithTransfer, type TransferPort, toTransfer } from '../../../src/serialization/transfer.js';
 import { waitUntil } from '../../support/wait-for.js';
 
 describe('a web worker', () => {

@@ -8,12 +8,12 @@ import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { compileRecord } from '../../src/platform/node/runtime.js';
-import { CloneWarning } from '../../src/protocol/clone-checks.js';
-import { pack, snapshot, unpack } from '../../src/protocol/pack-values.js';
-import { detach, toTransfer } from '../../src/protocol/transfer.js';
-import type { CloneRules } from '../../src/protocol/value-format.js';
-import { ReaderCache, ValueReader } from '../../src/protocol/value-reader.js';
-import { ValueWriter } from '../../src/protocol/value-writer.js';
+import { CloneWarning } from '../../src/serialization/clone-checks.js';
+import { pack, snapshot, unpack } from '../../src/serialization/pack-values.js';
+import { detach, toTransfer } from '../../src/serialization/transfer.js';
+import type { CloneRules } from '../../src/serialization/value-format.js';
+import { ReaderCache, ValueReader } from '../../src/serialization/value-reader.js';
+import { ValueWriter } from '../../src/serialization/value-writer.js';
 import { partsOf } from '../support/parts-of.js';
 import { runs } from '../support/property-runs.js';
 

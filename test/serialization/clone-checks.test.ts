@@ -2,10 +2,10 @@ import { createHistogram } from 'node:perf_hooks';
 import vm from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CloneWarning, findCloneLoss } from '../../src/protocol/clone-checks.js';
-import { estimateBytes } from '../../src/protocol/estimate-bytes.js';
-import { snapshot } from '../../src/protocol/pack-values.js';
-import { plainBytes } from '../../src/protocol/plain-values.js';
+import { CloneWarning, findCloneLoss } from '../../src/serialization/clone-checks.js';
+import { estimateBytes } from '../../src/serialization/estimate-bytes.js';
+import { snapshot } from '../../src/serialization/pack-values.js';
+import { plainBytes } from '../../src/serialization/plain-values.js';
 
 describe('what a clone loses', () => {
   class Hidden {
