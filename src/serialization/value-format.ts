@@ -100,6 +100,7 @@ export type NodeBytes = ArrayBufferView & {
 export const NodeBuffer: BufferClass = globalThis.process?.getBuiltinModule?.('buffer').Buffer;
 const util = globalThis.process?.getBuiltinModule?.('util');
 export const isProxy: ((value: object) => boolean) | undefined = util?.types.isProxy;
+export const isDate = (value: object): boolean => util.types.isDate(value);
 
 /** Whether this is the pointer of a native add-on, which looks like an empty object. Deno cannot tell. */
 export const isExternal = (value: object): boolean => util?.types.isExternal?.(value) ?? false;
@@ -112,7 +113,7 @@ export const hasOnlyIndexKeys = (array: readonly unknown[]): boolean =>
   util?.inspect(array, { maxArrayLength: 0, depth: 0, customInspect: false }) === `[ ... ${array.length} more items ]`;
 
 /** Longer strings are copied faster by native code. */
-const SHORT_TEXT = 32;
+export const SHORT_TEXT = 32;
 
 /** Writes numbers and strings into a buffer that grows as needed. */
 export class ByteWriter {

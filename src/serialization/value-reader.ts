@@ -335,8 +335,8 @@ export class ValueReader {
     const count = this.count();
     this.values(top, count, 0);
     for (let at = top; at < top + count; at++) asString(this.stack[at]);
-    const shape =
-      this.cache?.shapeOf(this.stack, top, count) ?? new Shape(this.stack.slice(top, top + count) as string[]);
+    const cache = count > MAX_FAST_KEYS ? undefined : this.cache;
+    const shape = cache?.shapeOf(this.stack, top, count) ?? new Shape(this.stack.slice(top, top + count) as string[]);
     this.shapes.push(shape);
     return shape;
   }
@@ -349,6 +349,8 @@ const MAX_SHAPES = 512;
 const MAX_KEYS_LENGTH = 2048;
 /** Longer lists of keys gain nothing by `intern`. */
 const FEW_KEYS = 8;
+/** V8 stores an object with more keys as a hash table, however it was built. */
+const MAX_FAST_KEYS = 1020;
 
 /** A bounded cache that the deserializers of a pool or a worker share across messages. It affects only speed. */
 export class ReaderCache {
@@ -386,14 +388,15 @@ export class ReaderCache {
 class Shape {
   readonly keys: readonly string[];
   make: MakeRecord;
-  /** An assignment to one of its keys would reach the prototype, as with `__proto__`. */
+  /** An assignment to one of its keys may reach the prototype, as with `__proto__`. */
   isInherited: boolean;
 
   constructor(keys: readonly string[], compile?: CompileRecord) {
     this.keys = keys.length <= FEW_KEYS ? keys.map(intern) : keys;
-    this.isInherited = this.keys.some(isInherited);
+    this.isInherited = keys.length > MAX_FAST_KEYS || this.keys.some(isInherited);
     let created = 0;
     this.make = (stack, from) => {
+      if (keys.length > MAX_FAST_KEYS) return dictionaryOf(keys, stack, from);
       if (++created === COMPILE_AFTER) this.make = compile?.(keys) ?? this.make;
       return this.fill({}, stack, from);
     };
@@ -415,6 +418,13 @@ class Shape {
     for (let at = 3; at < length; at++) record[keys[at] as string] = stack[from + at];
     return record;
   }
+}
+
+/** Without a prototype, an object is a hash table from the start, and no key can reach a setter. */
+function dictionaryOf(keys: readonly string[], stack: readonly unknown[], from: number): object {
+  const dictionary = Object.create(null);
+  for (let at = 0; at < keys.length; at++) dictionary[keys[at] as string] = stack[from + at];
+  return Object.setPrototypeOf(dictionary, Object.prototype);
 }
 
 /** Converting another value, such as a sparse array, could take any amount of memory. */

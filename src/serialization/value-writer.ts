@@ -14,6 +14,7 @@ import * as format from './value-format.js';
 const MIN_NATIVE_SIZE = 16_384;
 /** From this length, an array is not copied just to find out whether it has holes or named properties. */
 const LONG_ARRAY = 256;
+const MANY_LINES = 64;
 /** The natives that V8 can serialize to bytes. Others are process-local handles, which it would silently omit. */
 const PORTABLE = /^(Error|RegExp|Boolean|Number|String|BigInt|ArrayBuffer)$/;
 const HANDLES = /(KeyObject|X509Certificate|BlockList|SocketAddress)$/;
@@ -243,8 +244,10 @@ export class ValueWriter extends format.ByteWriter {
   private object(object: object, depth: number): void {
     if (this.writeIfSeen(object)) return;
     if (format.isProxy?.(object)) throw notCloneable(object);
+    if (object instanceof Date && isBareDate(object)) return this.date(object);
     if (this.rules.cloneWarning && lostMembers(object)) this.noteExotic(object);
-    if (Array.isArray(object)) return this.container(format.ARRAY, object, depth);
+    if (Array.isArray(object))
+      return isLongText(object, this.rules) ? this.attach([...object]) : this.container(format.ARRAY, object, depth);
     if (ArrayBuffer.isView(object)) return this.bufferView(object);
     // Most objects can be identified by their tag and their first key, whatever their class.
     if (!this.transferred && depth < format.MAX_DEPTH && isUntagged(object)) {
@@ -270,10 +273,13 @@ export class ValueWriter extends format.ByteWriter {
     else if (tag === 'Set') this.container(format.SET, object, depth);
     else if (tag === 'Error' && Object.hasOwn(object, 'cause')) this.container(format.ERROR, object, depth);
     else if (tag === 'ArrayBuffer') this.wholeBuffer(object as ArrayBuffer);
-    else if (tag === 'Date') {
-      this.byte(format.DATE);
-      this.number(Date.prototype.getTime.call(object));
-    } else this.native(object, depth);
+    else if (tag === 'Date') this.date(object);
+    else this.native(object, depth);
+  }
+
+  private date(date: object): void {
+    this.byte(format.DATE);
+    this.number(Date.prototype.getTime.call(date));
   }
 
   private noteExotic(object: object): void {
@@ -353,7 +359,7 @@ export class ValueWriter extends format.ByteWriter {
     const buffer = view.buffer as ArrayBuffer;
     if (isDetached(buffer)) throw notCloneable(view, DETACHED);
     const { byteOffset: from, byteLength } = view;
-    const isShared = objectTagOf(buffer) === 'SharedArrayBuffer';
+    const isShared = !(buffer instanceof ArrayBuffer) && objectTagOf(buffer) === 'SharedArrayBuffer';
     const { remote } = this.rules;
     if (isShared && remote && remote !== 'a journal')
       throw notCloneable(view, `cannot share its memory with ${remote}`);
@@ -364,9 +370,11 @@ export class ValueWriter extends format.ByteWriter {
     if (isTransferred)
       this.viewed = (this.viewed ?? new Map()).set(buffer, (this.viewed?.get(buffer) ?? 0) + byteLength);
     if (isShared ? !remote : isTransferred || span.to - span.from === buffer.byteLength) span = undefined;
-    const name = Reflect.get(Uint8Array.prototype, Symbol.toStringTag, view) ?? 'DataView';
+    const name = format.NodeBuffer.isBuffer(view)
+      ? 'Buffer'
+      : Reflect.get(Uint8Array.prototype, Symbol.toStringTag, view);
     this.byte(format.VIEW);
-    this.byte(format.NodeBuffer.isBuffer(view) ? 0 : format.VIEWS.indexOf(name));
+    this.byte(format.VIEWS.indexOf(name ?? 'DataView'));
     this.number(from - (span?.from ?? 0));
     this.number(byteLength);
     if (this.writeIfSeen(span ?? buffer)) return;
@@ -413,6 +421,22 @@ const areFields = (object: object, keys: readonly string[]): boolean =>
 /** Detects the other cloneable Node handles, to which a user may have added fields. Few objects have these symbols. */
 const isHandle = (object: object): boolean =>
   (INSPECT in object || Symbol.toStringTag in object) && HANDLES.test(object.constructor?.name);
+
+const isBareDate = (date: Date): boolean =>
+  Object.getPrototypeOf(date) === Date.prototype && format.isDate(date) && Object.keys(date).length === 0;
+
+/** Structured clone is faster for many long strings. Short ones often repeat, and it would copy each repetition. */
+function isLongText(array: readonly unknown[], { remote }: format.CloneRules): boolean {
+  // Journals and queues keep their format.
+  if (array.length < MANY_LINES || (remote && remote !== 'another process')) return false;
+  let length = 0;
+  for (let at = 0; at < array.length; at++) {
+    const text = array[at];
+    if (typeof text !== 'string' || text.length >= MIN_NATIVE_SIZE) return false;
+    length += text.length;
+  }
+  return length >= MIN_NATIVE_SIZE && length > format.SHORT_TEXT * array.length && format.hasOnlyIndexKeys(array);
+}
 
 function areNumbers(array: readonly unknown[]): array is number[] {
   for (let at = 0; at < array.length; at++) if (typeof array[at] !== 'number') return false;
@@ -507,6 +531,8 @@ type Covers = Map<ArrayBuffer, Map<number, Span>>;
 
 /** Joins the spans that overlap. Undefined if none do. */
 function coverOverlaps(spans: readonly Span[]): Covers | undefined {
+  // A whole buffer is written only once, unless it is a journal's copy of shared memory.
+  if (spans.every(({ buffer, from, to }) => buffer instanceof ArrayBuffer && to - from === buffer.byteLength)) return;
   let covers: Covers | undefined;
   /** The last cover of each buffer, and where its first span starts. */
   const open = new Map<ArrayBuffer, { buffer: ArrayBuffer; from: number; to: number; first: number }>();
