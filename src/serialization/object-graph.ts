@@ -2,24 +2,34 @@
 
 import { binaryBytes, countSharedOnce, isObject, platformClassOf, primitiveBytes } from './byte-size.js';
 
-/** Lists the objects in a value and adds up its size. Like structured clone, it calls getters. */
-export function scan(
-  value: unknown,
-  countsShared?: boolean,
-): { readonly objects: Set<object>; readonly bytes: number } {
+/** A scan lists one container for this many bytes, which is enough to notice a cycle or a large shared object. */
+const BYTES_PER_SAMPLE = 512;
+
+/**
+ * Adds up the size of a value, and lists its binary data and media. Like structured clone, it calls getters. Unless it
+ * `listsAll` objects, which is slower, it may count a small one twice, and may skip the named properties of an array.
+ */
+export function scan(value: unknown, countsShared = false, listsAll = false): { objects: Set<object>; bytes: number } {
   const objects = new Set<object>();
+  const pending: object[] = [];
   let bytes = 0;
+  let sampledAt = 0;
   const visit = (member: unknown): void => {
     bytes += primitiveBytes(member);
-    if (isObject(member)) objects.add(member);
+    if (isObject(member)) pending.push(member);
   };
   visit(value);
-  // The set grows during this loop.
-  for (const object of objects) {
-    const size = binaryBytes(object);
-    if (size === undefined) membersOf(object).forEach(visit);
-    else bytes += size || (countsShared ? countSharedOnce(object) : 0);
+  for (let object = pending.pop(); object; object = pending.pop()) {
+    const size = Array.isArray(object) ? undefined : binaryBytes(object);
+    const isListed = listsAll || size !== undefined;
+    if (isListed && objects.size === objects.add(object).size) continue;
+    if (size === undefined) forEachMember(object, visit, listsAll);
+    else bytes += size;
+    if (isListed || bytes - sampledAt < BYTES_PER_SAMPLE) continue;
+    if (objects.size === objects.add(object).size) return scan(value, countsShared, true);
+    sampledAt = bytes;
   }
+  if (countsShared) for (const object of objects) bytes += countSharedOnce(object);
   return { objects, bytes };
 }
 
@@ -43,9 +53,16 @@ export const mediaIn = (value: unknown): { close(): void }[] =>
     ['VideoFrame', 'AudioData', 'ImageBitmap'].includes(platformClassOf(object) as string),
   );
 
-export function membersOf(object: object): unknown[] {
-  if (object instanceof Map) return [...object].flat();
-  return object instanceof Set ? [...object] : Object.values(object);
+export function forEachMember(object: object, visit: (member: unknown) => void, withNamed = true): void {
+  if (Array.isArray(object)) {
+    const isDense = !withNamed && !Array.prototype.includes.call(object, undefined);
+    // An indexed loop would make V8 convert an array of numbers to a form that is slower to clone.
+    for (const member of Array.prototype.values.call(isDense ? object : Object.values(object))) visit(member);
+  } else if (object instanceof Map || object instanceof Set) {
+    for (const member of object.values()) visit(member);
+    if (object instanceof Map) for (const key of object.keys()) visit(key);
+    // biome-ignore lint/suspicious/noPrototypeBuiltins: in this loop V8 knows the answer, unlike with hasOwn
+  } else for (const key in object) if (Object.prototype.hasOwnProperty.call(object, key)) visit(object[key as never]);
 }
 
 /** The value of an own property, without calling a getter. */
