@@ -285,7 +285,7 @@ describe('encoding an error', () => {
       ['a function', function stop() {}, 'Non-error value: [Function stop]'],
       ['an object with a function', { code: 5, retry() {} }, 'Non-error value: {"code":5}'],
       ['a proxy', new Proxy({ code: 5 }, {}), 'Non-error value: {"code":5}'],
-      ['a promise', Promise.resolve(), 'Non-error value: {}'],
+      ['a promise', Promise.resolve(), 'Non-error value: [object Promise]'],
     ])('%s', (_, thrown, message) => {
       const error = errorAcross(thrown);
       expect(error.name).toBe('NonError');
@@ -300,7 +300,7 @@ describe('encoding an error', () => {
     test('a revoked proxy, a throwing getter', () => {
       expect(errorAcross(revoked({})).message).toBe('Non-error value: unreadable');
       expect(errorAcross(revoked(new Error('x'))).message).toBe('Non-error value: unreadable');
-      expect(errorAcross(hostile({}, 'code')).message).toBe('Non-error value: [object Object]');
+      expect(errorAcross(hostile({}, 'code')).message).toBe('Non-error value: {}');
     });
   });
 
