@@ -21,12 +21,15 @@ export function scan(value: unknown, countsShared = false, listsAll = false): { 
   visit(value);
   for (let object = pending.pop(); object; object = pending.pop()) {
     const size = Array.isArray(object) ? undefined : binaryBytes(object);
-    const isListed = listsAll || size !== undefined;
-    if (isListed && objects.size === objects.add(object).size) continue;
+    if (objects.has(object)) {
+      if (listsAll || size !== undefined) continue;
+      return scan(value, countsShared, true);
+    }
     if (size === undefined) forEachMember(object, visit, listsAll);
     else bytes += size;
-    if (isListed || bytes - sampledAt < BYTES_PER_SAMPLE) continue;
-    if (objects.size === objects.add(object).size) return scan(value, countsShared, true);
+    if (listsAll || size !== undefined) objects.add(object);
+    if (size !== undefined || bytes - sampledAt < BYTES_PER_SAMPLE) continue;
+    objects.add(object);
     sampledAt = bytes;
   }
   if (countsShared) for (const object of objects) bytes += countSharedOnce(object);
@@ -55,9 +58,9 @@ export const mediaIn = (value: unknown): { close(): void }[] =>
 
 export function forEachMember(object: object, visit: (member: unknown) => void, withNamed = true): void {
   if (Array.isArray(object)) {
-    const isDense = !withNamed && !Array.prototype.includes.call(object, undefined);
-    // An indexed loop would make V8 convert an array of numbers to a form that is slower to clone.
-    for (const member of Array.prototype.values.call(isDense ? object : Object.values(object))) visit(member);
+    const members = withNamed || Array.prototype.includes.call(object, undefined) ? Object.values(object) : object;
+    // An iterator is slower, and `members[index]` makes V8 convert numbers to a form that is slower to clone.
+    for (let index = 0; index < members.length; index++) visit(Array.prototype.at.call(members, index));
   } else if (object instanceof Map || object instanceof Set) {
     for (const member of object.values()) visit(member);
     if (object instanceof Map) for (const key of object.keys()) visit(key);
