@@ -1,5 +1,6 @@
 // Measures the benchmarks that the documentation shows, saves the measurements and renders the tables.
 import { fileURLToPath } from 'node:url';
+import { browser } from './browser/index.mjs';
 import { calls } from './calls/index.mjs';
 import { http } from './http/index.mjs';
 import { jobs } from './jobs/index.mjs';
@@ -24,6 +25,7 @@ const toArgs = (options) =>
 export async function update(args) {
   const { tables: selection, before, ...common } = parse(args, OPTIONS);
   const benchmarks = [
+    { name: 'browser', measure: browser },
     { name: 'http', measure: http, options: { before } },
     { name: 'processes', measure: processes },
     { name: 'calls', measure: calls, options: { loads: CALLS, only: POOLS } },

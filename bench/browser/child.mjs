@@ -1,11 +1,15 @@
 // Runs one load with one pool and prints the measurements: `child.mjs <load> <pool> <scale>`.
 import { startChromium } from './chromium.mjs';
+import { LOADS } from './loads.mjs';
 import { serveSite } from './site.mjs';
 
 const [load, pool, scale] = process.argv.slice(2);
 const options = { scale: Number(scale), concurrency: Number(process.env.BENCH_CONCURRENCY ?? 1) };
 
-const site = await serveSite(pool);
+const site = await serveSite(
+  pool,
+  LOADS.find(({ name }) => name === load),
+);
 const chromium = startChromium();
 try {
   const page = await chromium.open(site.url);

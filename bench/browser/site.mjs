@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,20 +9,23 @@ import { build } from 'esbuild';
 const HTML = `<!doctype html><meta charset="utf-8"><link rel="icon" href="data:,">
 <script type="importmap">{ "imports": { "rxjs": "/rxjs.js" } }</script>`;
 
+const DATA = new URL('../node_modules/vega-datasets/data/', import.meta.url);
+
 const inPageFolder = (file) => fileURLToPath(new URL(`./page/${file}`, import.meta.url));
 
 /** Bundles the page and the worker of a pool for production, and serves them from memory. */
-export async function serveSite(pool) {
+export async function serveSite(pool, load) {
   const name = basename(pool, '.js');
   const [page, worker, harness] = await Promise.all([
     bundle({ pool: inPageFolder(`${name}.mjs`) }, { external: ['rxjs'], splitting: true }),
-    bundle({ worker: inPageFolder(`${name}.worker.mjs`) }),
+    bundle({ worker: inPageFolder(`${name}.worker.mjs`) }, load.data && withDataSolver(load)),
     bundle({ loads: inPageFolder('loads.mjs'), rxjs: 'rxjs' }),
   ]);
   const scripts = [...page, ...worker, ...harness];
   const requested = new Set();
   const server = createServer(({ url }, response) => {
     requested.add(url);
+    if (url === '/data.json') return response.end(readFileSync(new URL(load.data, DATA)));
     const script = scripts.find(({ path }) => path === url);
     response.writeHead(200, { 'Content-Type': script ? 'text/javascript' : 'text/html' }).end(script?.contents ?? HTML);
   });
@@ -35,6 +39,12 @@ export async function serveSite(pool) {
     }),
     close: () => server.close(),
   };
+}
+
+function withDataSolver({ name }) {
+  const setup = ({ onResolve }) =>
+    onResolve({ filter: /^\.\/solve\.mjs$/ }, () => ({ path: inPageFolder('solve-data.mjs') }));
+  return { define: { 'process.env.BENCH_LOAD': JSON.stringify(name) }, plugins: [{ name: 'data-solver', setup }] };
 }
 
 async function bundle(entryPoints, options) {

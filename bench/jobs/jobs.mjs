@@ -21,6 +21,11 @@ export const repeated = (times, list) => ({ count: times * list.length, taskAt: 
 const sourceLines = () =>
   filesOf([RXJS, ACORN], /\.(ts|js)$/).flatMap((file) => readFileSync(file, 'utf8').split('\n'));
 
+function lineBatches() {
+  const lines = readFileSync(join(DATA, 'birdstrikes.csv'), 'utf8').split('\n');
+  return Array.from({ length: Math.floor(lines.length / 1000) }, (_, at) => lines.slice(at * 1000, (at + 1) * 1000));
+}
+
 const PEERS = ['piscina', 'tinypool'].map((name) => ({ name, label: name, pool: name }));
 const REARGUARD = { name: 'rearguard', label: 'rearguard', pool: 'rearguard' };
 const WITH_MSGPACKR = {
@@ -56,6 +61,12 @@ export const JOBS = [
     contestants: [REARGUARD, ...PEERS],
     streams: { length: 20, concurrency: 8 },
     input: () => repeated(1, sourceLines()),
+  },
+  {
+    name: 'lines',
+    title: 'Filter batches of 1,000 lines',
+    contestants: [REARGUARD, ...PEERS],
+    input: () => repeated(400, lineBatches()),
   },
   {
     name: 'hash',

@@ -21,6 +21,7 @@ const SOLVERS = {
   },
   generator: () => wordsOf,
   streams: () => wordsOf,
+  lines: () => (lines) => lines.filter((line) => line.includes('Night')),
   async hash() {
     const { createHash } = await import('node:crypto');
     return (file) => createHash('sha256').update(readFileSync(file)).digest('hex');

@@ -4,6 +4,7 @@ export const WEIGHTS = {
   rows: ({ size, first }) => size.words + first.length,
   generator: (word) => word.length,
   streams: (words) => words.length,
+  lines: (lines) => lines.length,
   hash: (digest) => digest.charCodeAt(0),
   gzip: (bytes) => bytes.length,
   minify: ({ code, map }) => code.length + map.length,

@@ -31,7 +31,7 @@ export function relativeScore(row, other, metric, isHigherBetter) {
 }
 
 /** The configurations of a peer have a suffix, as in `tinypool-json`. */
-const isPeer = (name) => /^(piscina|tinypool|jest-worker)(-|$)/.test(name);
+const isPeer = (name) => /^(piscina|tinypool|jest-worker|comlink)(-|$)/.test(name);
 
 export const has = (row, metric) => row?.results[0]?.[metric] !== undefined;
 

@@ -1,4 +1,5 @@
 // Each load prepares the page, and returns the function that is measured.
+import { feature } from 'topojson-client';
 import { probeBlocks } from '../../jobs/longest-block.mjs';
 
 const PHOTO = { width: 4000, height: 3000 };
@@ -14,7 +15,7 @@ export async function start({ concurrency }) {
     const { startPool } = await importBundle('pool');
     const importedAt = performance.now();
     const measured = {};
-    await startPool(concurrency)([1], (sum) => {
+    await startPool(concurrency).runAll([1], (sum) => {
       const now = performance.now();
       Object.assign(measured, { ms: now - startedAt, afterImportMs: now - importedAt, results: 1, sum });
     });
@@ -44,9 +45,41 @@ export async function tiny({ scale, concurrency }) {
   return () => measureJob(runAll, numbers, (number) => number);
 }
 
+export async function table({ scale }) {
+  return prepareData([{ rows: await fetchData(), query: 'The' }], 60 * scale, oneAtATime);
+}
+
+export async function series({ scale }) {
+  return prepareData([(await fetchData()).map(({ time }) => time)], 40 * scale, oneAtATime);
+}
+
+export async function features({ scale }) {
+  const counties = feature(await fetchData(), 'counties').features.filter(({ geometry }) => geometry);
+  return prepareData(counties, 12_000 * scale, (pool) => pool.runAll);
+}
+
+export async function counts({ scale }) {
+  return prepareData([new Map((await fetchData()).map(({ date, delay }) => [date, delay]))], 80 * scale, oneAtATime);
+}
+
+const fetchData = async () => (await fetch('/data.json')).json();
+
+const oneAtATime = (pool) => async (tasks, onResult) => {
+  for (const task of tasks) onResult(await pool.run(task));
+};
+
+/** Repeats the values to make `count` tasks, and warms up with a tenth of them. */
+async function prepareData(values, count, runnerOf) {
+  const { startPool } = await importBundle('pool');
+  const runAll = runnerOf(startPool());
+  const tasks = Array.from({ length: Math.ceil(count) }, (_, at) => values[at % values.length]);
+  await runAll(tasks.slice(0, Math.ceil(count / 10)), () => {});
+  return () => measureJob(runAll, tasks, (result) => result.length);
+}
+
 async function startWarmPool(concurrency) {
   const { startPool } = await importBundle('pool');
-  const runAll = startPool(concurrency);
+  const { runAll } = startPool(concurrency);
   await runAll([1, 2], () => {});
   return runAll;
 }

@@ -1,11 +1,15 @@
 import { Pool, spawn, Transfer } from 'threads';
 
-/** Starts two workers, and returns a function that runs a list of tasks on them. */
+/** Starts two workers. */
 export function startPool(concurrency) {
   const pool = Pool(() => spawn(new Worker('/worker.js', { type: 'module' })), { size: 2, concurrency });
-  return (tasks, onResult, transferListOf) => {
-    for (const task of tasks)
-      pool.queue(async (solve) => onResult(await solve(transferListOf ? Transfer(task, transferListOf(task)) : task)));
-    return pool.completed();
+  return {
+    runAll(tasks, onResult, transferListOf) {
+      for (const task of tasks)
+        pool.queue(async (solve) =>
+          onResult(await solve(transferListOf ? Transfer(task, transferListOf(task)) : task)),
+        );
+      return pool.completed();
+    },
   };
 }
