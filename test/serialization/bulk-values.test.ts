@@ -1,0 +1,96 @@
+import { deepStrictEqual } from 'node:assert';
+import { createHash } from 'node:crypto';
+import fc from 'fast-check';
+import { createPool, pullFrom, solveWith } from 'rearguard';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { toText } from '../../src/addons/journal/values.js';
+import { CloneWarning } from '../../src/serialization/clone-checks.js';
+import { pack, snapshot } from '../../src/serialization/pack-values.js';
+import { advance } from '../fixtures/values/reusing.mjs';
+import { partsOf } from '../support/parts-of.js';
+import { all, fixture } from '../support/pools.js';
+import { runs } from '../support/property-runs.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
+import { BULK_VALUES, bytes, dictionary, graphsWith, lines } from './bulk-values.js';
+
+const mixed = (count: number, keys: number) => ({
+  lines: lines(count, 20_000),
+  date: new Date(1),
+  digest: bytes(32),
+  counts: dictionary(keys),
+});
+
+describe.each(['thread', 'process'] as const)('a worker %s', (isolation) => {
+  const open = () => createPool(fixture('values/reusing.mjs'), { size: 1, isolation });
+  let pool: ReturnType<typeof open>;
+  beforeAll(() => {
+    pool = open();
+    // Decorated dates lose their properties.
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    return () => warn.mockRestore();
+  });
+  afterAll(() => pool.close());
+
+  const solve = (name: string, tasks: unknown[]) => all(pullFrom(tasks).pipe(solveWith(pool.solver(name))));
+
+  it.each(BULK_VALUES)('copies %s as structuredClone does', async (_, make) => {
+    useBatchesOf(4);
+    await fc.assert(
+      fc.asyncProperty(graphsWith(make), async (graph) => {
+        const tasks = [graph, graph[0], graph];
+        deepStrictEqual(partsOf(await solve('echo', tasks)), partsOf(tasks.map((task) => structuredClone(task))));
+      }),
+      runs(60),
+    );
+  });
+
+  it.each([
+    [63, 1_020],
+    [64, 1_021],
+  ])('sends each state of a reused value with %i lines and %i keys', async (count, keys) => {
+    useBatchesOf(4);
+    const value = mixed(count, keys);
+    const returned = await solve('reuse', [value, null, null]);
+    const yielded = await solve('yieldThrice', [value]);
+    const states = partsOf(Array.from({ length: 3 }, () => structuredClone(advance(value))));
+    deepStrictEqual(partsOf(returned), states);
+    deepStrictEqual(partsOf(yielded), states);
+    expect(Object.getPrototypeOf((returned[0] as typeof value).counts)).toBe(Object.prototype);
+  });
+
+  it.each([0, 8])('keeps a view from byte %i on the same memory as a whole one', async (from) => {
+    const whole = bytes(32);
+    const views = [whole, Buffer.from(whole.buffer, from), bytes(32)];
+    const [first, second] = (await pool.solver('echo').run(views)) as [Uint8Array, Buffer];
+    first.fill(9);
+    expect(second).toStrictEqual(Buffer.alloc(32 - from, 9));
+  });
+});
+
+it('checks a decorated date for lost data, but not a bare one', () => {
+  const warn = vi.fn();
+  const rules = { cloneWarning: new CloneWarning(warn) };
+  snapshot('task', [new Date(1)], rules);
+  expect(warn).not.toHaveBeenCalled();
+  snapshot('task', [Object.assign(new Date(1), { zone: 'UTC' })], rules);
+  expect(warn).toHaveBeenCalledOnce();
+});
+
+// Other versions read these bytes, so a new digest needs a new version of the format.
+describe('the stored format', () => {
+  const shared = new SharedArrayBuffer(8);
+  const value = [mixed(63, 1_020), mixed(64, 1_021), Buffer.alloc(4, 1), new DataView(bytes(32).buffer, 8, 8)];
+  const digestOf = (data: string | Uint8Array) => createHash('sha256').update(data).digest('hex').slice(0, 16);
+
+  it('stays the same in a journal', () => {
+    expect(digestOf(toText([value, new Uint8Array(shared), new Int32Array(shared)]))).toMatchInlineSnapshot(
+      `"f71715618bbcc96d"`,
+    );
+  });
+
+  it('stays the same in a queue to another machine', () => {
+    const packed = pack(value, { remote: 'another machine' });
+    expect(packed).toBeInstanceOf(Uint8Array);
+    expect(digestOf(packed as Uint8Array)).toMatchInlineSnapshot(`"1f1d8edde5fea624"`);
+  });
+});
