@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 // Every pool starts with RxJS loaded, as it is in an application that would choose Rearguard.
 import { count, lastValueFrom, NEVER } from 'rxjs';
 import { report, settle, startClocks } from '../support/measurement.mjs';
+import { callsOn, rollCall } from '../support/roll-call.mjs';
 import { LOADS } from './loads.mjs';
 import { PIPELINES } from './pipelines.mjs';
 
@@ -68,7 +69,7 @@ async function measureStart() {
   await settle();
   const readClocks = startClocks();
   const pool = await startPool();
-  await pool.run({ id: 0 });
+  await rollCall(SIZE, callsOn(pool));
   await stopPool(pool);
   return readClocks();
 }
@@ -76,7 +77,7 @@ async function measureStart() {
 async function measureCalls() {
   const pool = await startPool();
   await pool.waitUntilReady?.();
-  await Promise.all(Array.from({ length: SIZE }, () => pool.run({ id: 0 })));
+  await rollCall(SIZE, callsOn(pool));
   await settle();
   const readClocks = startClocks();
   await (values ? pipeline(pool) : Promise.all(Array.from({ length: callers }, () => caller(pool))));

@@ -5,7 +5,7 @@ const pools = ['rearguard', 'piscina', 'tinypool'].map(contestant);
 const contestants = [...pools, contestant('threads.js')];
 
 export const LOADS = [
-  { name: 'start', title: 'Start a pool, run one task and stop', contestants: pools },
+  { name: 'start', title: 'Start a pool, run a task on each worker and stop', contestants: pools },
   { name: 'serial', title: 'One call at a time', callers: 1, callsPerCaller: 5000, contestants },
   { name: 'sparse', title: 'One call every 2 ms', callers: 1, callsPerCaller: 600, pauseMs: 2, contestants },
   {

@@ -1,5 +1,7 @@
 // The code that the workers of all contestants run. A task without `steps` is trivial.
-export default ({ id, steps }) => (steps ? { id: id + 1, sum: sumOfRoots(steps) } : { id: id + 1 });
+import { answeringRollCall } from '../support/roll-call.mjs';
+
+export default answeringRollCall(({ id, steps }) => (steps ? { id: id + 1, sum: sumOfRoots(steps) } : { id: id + 1 }));
 
 function sumOfRoots(steps) {
   let sum = 0;

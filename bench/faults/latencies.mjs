@@ -1,4 +1,5 @@
 import { createPool, pullFrom, solveWith } from '../../dist/node/index.js';
+import { callsOn, rollCall } from '../support/roll-call.mjs';
 import { RESOURCE_LIMITS, WORKERS } from './limits.mjs';
 
 const TIMEOUT_MS = 200;
@@ -53,6 +54,8 @@ export async function latency({ fault, what, targetMs, timeout }, runs) {
     outcome.push(endedAt - since);
     if (timeout === undefined && lostAt !== undefined) lost.push(lostAt - since);
   }
+  await allIdle(pool);
+  await rollCall(WORKERS, callsOn(pool));
   await pool.close();
   return { fault, what, targetMs, runs, outcome: spread(outcome), lost: lost.length > 0 ? spread(lost) : undefined };
 }

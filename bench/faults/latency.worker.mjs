@@ -1,4 +1,5 @@
 import { exposeSolver } from '../../dist/node/worker.js';
+import { answeringRollCall } from '../support/roll-call.mjs';
 
 /** Records the current time of the machine's monotonic clock, which all threads share. */
 const stamp = (at) => Atomics.store(at, 0, process.hrtime.bigint());
@@ -33,4 +34,4 @@ const behaviours = {
   },
 };
 
-export default exposeSolver(({ fault, at }) => behaviours[fault](at));
+export default exposeSolver(answeringRollCall(({ fault, at }) => behaviours[fault](at)));

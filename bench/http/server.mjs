@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { piscinaLike } from '../jobs/pools/piscina-like.mjs';
 import { report, settle, startClocks } from '../support/measurement.mjs';
+import { rollCall } from '../support/roll-call.mjs';
 import { percentile } from '../support/statistics.mjs';
 
 const SIZE = 2;
@@ -41,6 +42,7 @@ async function openPool() {
 }
 
 const pool = await openPool();
+await rollCall(SIZE, pool.run);
 await pool.run(rows(SIZE), () => {});
 
 const server = createServer({ keepAliveTimeout: 0 }, (_, response) => response.end('ok')).listen(0, '127.0.0.1');

@@ -1,4 +1,8 @@
-export default function parseMovie(line) {
+import { answeringRollCall } from '../support/roll-call.mjs';
+
+export default answeringRollCall(parseMovie);
+
+function parseMovie(line) {
   const movie = JSON.parse(line);
   return { ...movie, year: new Date(movie['Release Date']).getFullYear() };
 }

@@ -2,6 +2,7 @@
 // RxJS counts towards the memory of every pool, as it does in an application that would choose Rearguard.
 import { bufferCount, from, mergeMap } from 'rxjs';
 import { report, settle, startClocks } from '../support/measurement.mjs';
+import { rollCall } from '../support/roll-call.mjs';
 import { JOBS } from './jobs.mjs';
 import { probeBlocks } from './longest-block.mjs';
 import { WEIGHTS } from './weights.mjs';
@@ -33,7 +34,8 @@ const take = jobName === 'generator' && poolName !== 'rearguard' ? (array) => ar
 
 const { open } = await import(`./pools/${poolName}.mjs`);
 const pool = await open(SIZE);
-// A task per worker shows that the pool has started.
+// Without a pool, every run waits for all threads.
+if (poolName !== 'no-pool') await rollCall(SIZE, pool.run);
 const ignore = () => {};
 await pool.run(Array(SIZE).fill(input.taskAt(0)), ignore, ignore);
 await settle();

@@ -1,5 +1,6 @@
 // Tiny tasks through one pool or two, in a child process: `tiny.mjs <pipe> <tasks>`.
 import { from, map } from 'rxjs';
+import { callsOn, rollCall } from '../support/roll-call.mjs';
 
 // `BENCH_BUILD` is the URL of the checkout that `--before` names.
 const { createPool, pullFrom, solveWith } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
@@ -33,4 +34,5 @@ async function measure(total) {
 // The workers start meanwhile.
 await measure(Number(count) / 10);
 console.log(JSON.stringify(await measure(Number(count))));
+for (const pool of pools) await rollCall(2, callsOn(pool));
 await Promise.all(pools.map((pool) => pool.close()));

@@ -2,6 +2,7 @@
 // Every pool starts with RxJS loaded, as it is in an application that would choose Rearguard.
 import 'rxjs';
 import { report, settle, startClocks } from '../support/measurement.mjs';
+import { rollCall } from '../support/roll-call.mjs';
 import { LOADS } from './loads.mjs';
 import { POOLS } from './pools.mjs';
 
@@ -20,7 +21,7 @@ async function measureStart() {
   await settle();
   const readClocks = startClocks();
   const pool = await POOLS[poolName](SIZE);
-  await pool.run(['task'], take);
+  await rollCall(SIZE, pool.run);
   await pool.close();
   return readClocks();
 }
@@ -29,6 +30,7 @@ async function measureJob({ count, taskAt }) {
   const tasks = Array.from({ length: count * scale }, (_, at) => taskAt(Math.floor(at / scale)));
   const pool = await POOLS[poolName](SIZE);
   await pool.waitUntilReady?.();
+  await rollCall(SIZE, pool.run);
   await pool.run(Array(SIZE).fill(taskAt(0)), () => {});
   await settle();
   const readClocks = startClocks();

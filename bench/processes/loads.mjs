@@ -21,5 +21,5 @@ const sourceTexts = () => filesOf([RXJS], /\.(ts|js)$/).map((file) => readFileSy
 export const LOADS = [
   { name: 'text', title: 'Strip comments from source text', input: () => repeated(8, sourceTexts()) },
   { name: 'hash', title: 'Hash small files (SHA-256)', input: () => repeated(6, filesOf([RXJS])) },
-  { name: 'start', title: 'Start a pool, run one task and stop' },
+  { name: 'start', title: 'Start a pool, run a task on each worker and stop' },
 ].map((load) => ({ contestants, ...load }));

@@ -1,1 +1,4 @@
-export { solve as default } from '../solvers.mjs';
+import { answeringRollCall } from '../../support/roll-call.mjs';
+import { solve } from '../solvers.mjs';
+
+export default answeringRollCall(solve);

@@ -1,3 +1,4 @@
+import { answeringRollCall } from '../../support/roll-call.mjs';
 import { options } from '../serializer.mjs';
 import { solve } from '../solvers.mjs';
 
@@ -7,4 +8,4 @@ function* yieldEach(task) {
   yield* solve(task);
 }
 
-export default exposeSolver(process.env.BENCH_LOAD === 'generator' ? yieldEach : solve, options);
+export default exposeSolver(answeringRollCall(process.env.BENCH_LOAD === 'generator' ? yieldEach : solve), options);
