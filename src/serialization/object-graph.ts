@@ -14,6 +14,7 @@ export function scan(value: unknown, countsShared = false, listsAll = false): { 
   const pending: object[] = [];
   let bytes = 0;
   let sampledAt = 0;
+  let repeats = 0;
   const visit = (member: unknown): void => {
     bytes += primitiveBytes(member);
     if (isObject(member)) pending.push(member);
@@ -22,7 +23,8 @@ export function scan(value: unknown, countsShared = false, listsAll = false): { 
   for (let object = pending.pop(); object; object = pending.pop()) {
     const size = Array.isArray(object) ? undefined : binaryBytes(object);
     if (objects.has(object)) {
-      if (listsAll || size !== undefined) continue;
+      // Many repeated samples mean that the objects between them are repeated too.
+      if (listsAll || size !== undefined || ++repeats < objects.size / 16) continue;
       return scan(value, countsShared, true);
     }
     if (size === undefined) forEachMember(object, visit, listsAll);
