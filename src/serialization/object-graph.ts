@@ -63,9 +63,12 @@ export function forEachMember(object: object, visit: (member: unknown) => void, 
     const members = withNamed || Array.prototype.includes.call(object, undefined) ? Object.values(object) : object;
     // An iterator is slower, and `members[index]` makes V8 convert numbers to a form that is slower to clone.
     for (let index = 0; index < members.length; index++) visit(Array.prototype.at.call(members, index));
-  } else if (object instanceof Map || object instanceof Set) {
-    for (const member of object.values()) visit(member);
-    if (object instanceof Map) for (const key of object.keys()) visit(key);
+  } else if (object instanceof Set) for (const member of object) visit(member);
+  else if (object instanceof Map) {
+    for (const entry of object) {
+      visit(entry[0]);
+      visit(entry[1]);
+    }
     // biome-ignore lint/suspicious/noPrototypeBuiltins: in this loop V8 knows the answer, unlike with hasOwn
   } else for (const key in object) if (Object.prototype.hasOwnProperty.call(object, key)) visit(object[key as never]);
 }

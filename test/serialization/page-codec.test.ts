@@ -33,6 +33,17 @@ describe('a page', () => {
     for (const length of [0, 200]) expectClones([0, 1].map(() => [rows(length), options, rows(length)]));
   });
 
+  it('keeps the rows of a matrix on the buffer that a named property holds', () => {
+    const data = new Uint8Array(8);
+    const matrix = Object.assign([data.subarray(0, 3), data.subarray(4, 7)], { data });
+    const [arrived] = sendBatch([matrix]) as [typeof matrix];
+    expect(arrived[1]?.buffer).toBe(arrived.data.buffer);
+  });
+
+  it('sends a Map that has redefined keys and values', () => {
+    expectClones([Object.assign(new Map([[1, 2]]), { keys: [1], values: [2] })]);
+  });
+
   it('keeps each state of a reused value', () => {
     const value = { lines: lines(64, 640), date: new Date(1), digest: bytes(64).subarray(32), counts: dictionary(9) };
     const states = [1, 2, 3].map(() => [snapshot('result', advance(value), {}), structuredClone(value)]);
