@@ -33,6 +33,10 @@ export function estimateBytes(value: unknown, seen?: WeakSet<object>): number {
   }
 }
 
+/** The size of a part of a packed message. An array holds lines, which may take two bytes for each character. */
+export const nativeBytes = (native: unknown): number =>
+  Array.isArray(native) ? native.reduce((sum, line) => sum + WORD + 2 * line.length, 0) : estimateBytes(native);
+
 function objectBytes(value: object, budget: number, seen: WeakSet<object>): number {
   if (seen.has(value)) return WORD;
   seen.add(value);

@@ -2,7 +2,7 @@
 
 import { defineProperty } from '../errors.js';
 import { countSharedOnce } from './byte-size.js';
-import { estimateBytes } from './estimate-bytes.js';
+import { nativeBytes } from './estimate-bytes.js';
 import { objectTagOf } from './object-graph.js';
 import * as format from './value-format.js';
 
@@ -221,7 +221,7 @@ export class ValueReader {
     const native = this.natives[this.nextNative++];
     if (native) countSharedOnce(native);
     const sharedBytes = this.natives[this.nextNative];
-    this.nativeBytes += estimateBytes(native) + (typeof sharedBytes === 'number' ? sharedBytes : 0);
+    this.nativeBytes += nativeBytes(native) + (typeof sharedBytes === 'number' ? sharedBytes : 0);
     return native;
   }
 

@@ -4,8 +4,10 @@ import fc from 'fast-check';
 import { createPool, pullFrom, solveWith } from 'rearguard';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { toText } from '../../src/addons/journal/values.js';
+import { serializedBytes } from '../../src/protocol/binary-codec.js';
 import { CloneWarning } from '../../src/serialization/clone-checks.js';
 import { pack, snapshot } from '../../src/serialization/pack-values.js';
+import { ValueReader } from '../../src/serialization/value-reader.js';
 import { advance } from '../fixtures/values/reusing.mjs';
 import { partsOf } from '../support/parts-of.js';
 import { all, fixture } from '../support/pools.js';
@@ -93,4 +95,11 @@ describe('the stored format', () => {
     expect(packed).toBeInstanceOf(Uint8Array);
     expect(digestOf(packed as Uint8Array)).toMatchInlineSnapshot(`"1f1d8edde5fea624"`);
   });
+});
+
+it.each([100, 65_534])('%i lines count with all the memory that they may take', (length) => {
+  const message = pack(Array.from({ length }, (_, at) => (at % 2 === 0 ? 'я'.repeat(400) : '')));
+  const reader = new ValueReader(message);
+  reader.read();
+  expect(Math.min(serializedBytes(message), reader.bytesRead)).toBeGreaterThan(400 * length);
 });
