@@ -122,6 +122,8 @@ export class WaitingForWorkers {
   private failWaiting({ loss, since }: Outage): void {
     const { engine } = this;
     const error = noWorkersError(loss);
+    // A page may have a fallback for a script that it cannot load, so it is told early.
+    if (!SERVER && loss.atLoad) this.timedOut$.next({ error });
     if (engine.clock.now() - since >= OUTAGE_MS) {
       this.timedOut$.next({ error });
       const { isPaused, streams } = engine.dispatcher;

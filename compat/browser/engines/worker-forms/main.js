@@ -6,9 +6,7 @@ const factory = () => new Worker(new URL('./double.worker.js', import.meta.url),
 
 async function run(worker) {
   const pool = createPool(worker, { size: 1, startTimeout: 3_600_000 });
-  const result = await pool.run(21);
-  await pool.close();
-  return result;
+  return pool.run(21).finally(() => pool.close());
 }
 
 export const forms = {
