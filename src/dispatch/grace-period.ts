@@ -10,7 +10,7 @@ const POLL_MS = 25;
 /** Rounding can leave a remainder so small that the next check would come at the same time. */
 export const EPSILON_MS = 0.001;
 
-/** What is known of an abandoned attempt and its worker. Each duration is the time from an event until `now`. */
+/** What is known of an abandoned attempt and its worker. Except for `startupMs`, durations end at `now`. */
 export interface Situation {
   readonly now: number;
   readonly cause: 'cancel' | 'timeout';
@@ -24,6 +24,7 @@ export interface Situation {
   readonly unansweredPingMs: number;
   /** Since the last result of the worker's other tasks, if all are paused and other work waits for this worker. */
   readonly deadlockedMs: number;
+  readonly startupMs: number;
   readonly canAbort: boolean;
   readonly delaysWork: boolean;
   /** Whether a task of the worker that was not aborted may be running. */
@@ -46,6 +47,7 @@ export function decide(given: Situation, options: Pick<CheckedPoolOptions, 'grac
 
   const graceMs = options.gracePeriod ?? DEFAULT_GRACE_MS;
   const cancelGraceMs = options.gracePeriod ?? CANCEL_GRACE_MS;
+  const replaceAfterMs = options.gracePeriod ?? Math.max(CANCEL_GRACE_MS, given.startupMs);
   // A live task may compute for a moment, however short the grace period is. A longer one is of no use to a function
   // that cannot see the abort.
   const patienceMs = Math.max(worker.ignoresAbort ? 0 : graceMs, DEFAULT_GRACE_MS);
@@ -61,7 +63,7 @@ export function decide(given: Situation, options: Pick<CheckedPoolOptions, 'grac
     isCancelled && progress !== 'not running' && limit(graceMs, given.overdueMs),
     cannotStop && { ...limit(UNABORTABLE_GRACE_MS, abortedMs), reason: 'its task was aborted' },
     mayOutlivePool && limit(Math.max(cancelGraceMs, POLL_MS), unansweredPingMs),
-    isExpendable && isCancelled && given.delaysWork && limit(cancelGraceMs, abortedMs),
+    isExpendable && isCancelled && given.delaysWork && limit(replaceAfterMs, abortedMs),
   ].filter((each) => each !== false);
 
   const missed = limits.find(({ leftMs }) => leftMs < EPSILON_MS);

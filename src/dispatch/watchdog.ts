@@ -162,6 +162,7 @@ export class Watchdog {
       overdueMs: this.elapsedSince(startedAt) - (task.timeout ?? Infinity),
       unansweredPingMs: this.elapsedSince(pingedAt),
       deadlockedMs: isDeadlocked ? this.elapsedSince(emittedAt) : 0,
+      startupMs: worker.port.startupMs,
       canAbort: worker.canAbort(solver),
       delaysWork: limiter.admitsTask || retries.hasParked || inspection.hasUnstarted || holdsKey,
       isPoolStopping: this.hasRealWorkers && this.state.control.isStopping,

@@ -240,6 +240,24 @@ describeOnThreads('an ignored cancellation', () => {
       }));
   });
 
+  it.each<[CreatePoolOptions, number]>([
+    [{}, 2_000],
+    [{ gracePeriod: 300 }, 300],
+    [{ stopTimeout: 1_000 }, 1_000],
+  ])('after a setup of 2 s, with %j, delays a call for %i ms before its worker is replaced', (options, graceMs) =>
+    inVirtualTime(async () => {
+      await wait(500);
+      const slow = inlineWorker((ms: number) => wait(ms).then(() => ms), { setup: () => wait(2_000) });
+      const pool = createPool(slow, { size: 1, ...options });
+      await pool.waitUntilReady();
+      await runAndCancel(pool, FOREVER);
+      const cancelledAt = Date.now();
+      const [lostAt] = await Promise.all([lossTime(pool), pool.run(1)]);
+      expectSoonAfter(lostAt, cancelledAt + graceMs);
+      await pool.terminate();
+    }),
+  );
+
   it.each(['unsubscribing', 'aborting'])('%s starts no queued task of a paused stream', (how) =>
     inVirtualTime(async () => {
       let started = 0;
