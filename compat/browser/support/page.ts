@@ -14,6 +14,8 @@ interface PageOptions {
   readonly isolated?: boolean;
   /** Settings for the bundles, such as `{ conditions: ['development'] }`. */
   readonly esbuild?: BuildOptions;
+  /** The server drops the connection of each request for which this returns true. */
+  readonly drops?: (path: string) => boolean;
 }
 
 type ArgumentsOf<Export> = Export extends (...args: infer Args) => unknown ? Args : never;
@@ -42,9 +44,9 @@ export function usePage<Module>(folder: string): (options?: PageOptions) => Prom
   });
   afterAll(() => engine?.close());
 
-  return async ({ isolated = false, esbuild = {} } = {}) => {
+  return async ({ isolated = false, esbuild = {}, drops } = {}) => {
     const scripts = await bundle(join(ROOT, 'compat/browser/engines', folder), esbuild);
-    const url = await serve(scripts, isolated ? ISOLATION : {});
+    const url = await serve(scripts, isolated ? ISOLATION : {}, drops);
     const tab = await engine.open(url);
     onTestFinished(() => tab.close());
     return {
@@ -77,9 +79,14 @@ async function bundle(folder: string, options: BuildOptions): Promise<Map<string
 }
 
 /** Serves an empty page and the scripts until the current test ends. Returns the URL of the page. */
-async function serve(scripts: Map<string, string>, headers: Record<string, string>): Promise<string> {
+async function serve(
+  scripts: Map<string, string>,
+  headers: Record<string, string>,
+  drops: PageOptions['drops'],
+): Promise<string> {
   const server = createServer(({ url = '' }, response) => {
     const path = url.replace(/\?.*/, '');
+    if (drops?.(path)) return void response.destroy();
     const [type, body] = path === '/' ? ['text/html', HTML] : ['text/javascript', scripts.get(path)];
     response.writeHead(body === undefined ? 404 : 200, { ...headers, 'Content-Type': type }).end(body);
   });

@@ -1,0 +1,3 @@
+import { exposeSolver } from 'rearguard/worker';
+
+exposeSolver((n) => n * 2);
