@@ -6,11 +6,11 @@ const prices: Record<string, number> = { tea: 3, cake: 4, soup: 6 };
 const api = { priceOf: (item: string) => prices[item] ?? 0 };
 export type Api = typeof api;
 
-const channel = new BroadcastChannel('prices');
+const channel = new BroadcastChannel(`prices-${Math.random()}`);
 expose(api, channel);
 
 const worker: WorkerOf<typeof solver> = new URL('./call-main.worker.js', import.meta.url);
-const pool = createPool(worker, { size: 3, timeout: 30_000 });
+const pool = createPool(worker, { size: 3, timeout: 30_000, workerData: channel.name });
 try {
   const orders = [['tea'], ['tea', 'cake'], ['soup', 'cake', 'tea']];
   console.log(await Promise.all(orders.map((order) => pool.run(order))));

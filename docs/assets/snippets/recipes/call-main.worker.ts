@@ -1,13 +1,18 @@
-import { wrap } from 'comlink';
+import { type Remote, wrap } from 'comlink';
 import { exposeSolver } from 'rearguard/worker';
 import type { Api } from './call-main.js';
 
-const channel = new BroadcastChannel('prices');
-const main = wrap<Api>(channel);
+let channel: BroadcastChannel;
+let main: Remote<Api>;
+
+function setup(channelName: string) {
+  channel = new BroadcastChannel(channelName);
+  main = wrap<Api>(channel);
+}
 
 async function total(order: string[]) {
   const prices = await Promise.all(order.map((item) => main.priceOf(item)));
   return prices.reduce((sum, price) => sum + price, 0);
 }
 
-export default exposeSolver(total, { teardown: () => channel.close() });
+export default exposeSolver(total, { setup, teardown: () => channel.close() });
