@@ -1,0 +1,7 @@
+import { createPool, type WorkerOf } from 'rearguard';
+import type solver from './primes.worker.js';
+import PrimesWorker from './primes.worker.ts?worker&inline';
+
+const worker: WorkerOf<typeof solver> = () => new PrimesWorker();
+
+export const openPool = () => createPool(worker, { size: 2 });
