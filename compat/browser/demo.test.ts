@@ -1,8 +1,9 @@
-import { mkdirSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import type { BrowserName } from '../../test/support/browsers.mjs';
+import { runProgram } from '../../test/support/launch.mjs';
 import { ROOT, type Served, serveExample } from './support/app.js';
 import { BROWSER, startBrowser } from './support/browsers.js';
 
@@ -17,6 +18,10 @@ interface Way {
   readonly isolated: boolean;
 }
 const ways: Way[] = [true, false].map((isolated) => ({ browser: BROWSER, isolated }));
+
+interface Device extends BrowserContextOptions {
+  readonly cores?: number;
+}
 
 let browser: Browser;
 let served: Served;
@@ -66,18 +71,30 @@ async function backedUp(): Promise<void> {
   });
 }
 
-async function open(options: BrowserContextOptions): Promise<void> {
+/** Runs in the page during every test, and fails it if the scheduler is shown as busy under backpressure. */
+function reportBusyScheduler(): void {
+  new MutationObserver(() => {
+    const headline = document.querySelector('#pressure')?.textContent;
+    if (headline?.includes('wait') && document.querySelector('.member[data-state=busy] .hint'))
+      console.error(`the scheduler is busy, but the headline is "${headline}"`);
+  }).observe(document, { characterData: true, childList: true, subtree: true });
+}
+
+async function open({ cores, ...options }: Device): Promise<void> {
   page = await (await browser.newContext(options)).newPage();
   complaints = [];
   page.on('console', (message) => complaints.push(message.text()));
   page.on('pageerror', (error) => complaints.push(String(error)));
   await page.addInitScript(reportExceededGauges);
+  await page.addInitScript(reportBusyScheduler);
+  if (cores)
+    await page.addInitScript((value) => Object.defineProperty(navigator, 'hardwareConcurrency', { value }), cores);
   await page.goto(served.url);
   await page.locator('.member').nth(1).waitFor();
 }
 
 /** Starts the browser and serves the demo, and opens the page for each test. */
-function useDemo(way: Way, options: BrowserContextOptions): void {
+function useDemo(way: Way, options: Device): void {
   beforeAll(async () => {
     [browser, served] = await Promise.all([
       startBrowser(way.browser),
@@ -153,7 +170,8 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     expect(await page.locator('#pause').getAttribute('aria-pressed')).toBe('true');
     await expect.poll(() => text('#pressure')).toBe('paused');
     await page.locator('canvas').press('+');
-    await expect.poll(() => page.locator('.bar.credits [role=meter]').getAttribute('aria-valuenow')).toBe('0');
+    await expect.poll(() => count('queued')).toBe(32 + (await workers()));
+    await expect.poll(states).toContain('waiting');
     expect(await text('#pressure')).toBe('paused');
     await page.locator('#pause').click();
     await drawn();
@@ -251,6 +269,44 @@ describe.each(ways.filter(({ browser: name, isolated }) => name === 'chromium' &
     expect(moving).toBe(0);
     await drawn();
   });
+});
+
+describe.each([
+  { width: 1280, height: 720 },
+  { width: 390, height: 664 },
+])('with eight cores at $width × $height', (viewport) => {
+  useDemo({ browser: BROWSER, isolated: true }, { viewport, cores: 8 });
+
+  test('the three gauges are above the buttons without scrolling', async () => {
+    await page.locator('.member').nth(8).waitFor();
+    const edges = (selector: string): Promise<DOMRect> =>
+      page.locator(selector).evaluate((found) => found.getBoundingClientRect().toJSON());
+    const [gauges, buttons] = await Promise.all([edges('#bars'), edges('.controls')]);
+    expect(gauges.bottom).toBeLessThanOrEqual(buttons.top);
+    expect(Math.floor(buttons.bottom)).toBeLessThanOrEqual(viewport.height);
+    expect(await page.locator('.bar .label').allTextContents()).toEqual(['Queue', 'In flight', 'Result buffer']);
+  });
+});
+
+test('the React demo shows the name and the logo', async () => {
+  const site = await serveExample('examples/react', 'build/react');
+  onTestFinished(() => site.close());
+  const visitor = await startBrowser(BROWSER);
+  onTestFinished(() => visitor.close());
+  const tab = await visitor.newPage();
+  await tab.goto(site.url);
+  expect(await tab.textContent('h1')).toContain('Rearguard');
+  expect(await tab.locator('h1 img').evaluate((logo: HTMLImageElement) => logo.naturalWidth)).toBeGreaterThan(0);
+});
+
+test('installing the demos keeps their lock file, although it has an outdated copy of the root manifest', async () => {
+  const clone = join(ROOT, `build/browser/clone-${BROWSER}`);
+  const lock = 'examples/package-lock.json';
+  for (const file of [lock, 'examples/package.json', 'examples/.npmrc']) cpSync(join(ROOT, file), join(clone, file));
+  const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  writeFileSync(join(clone, 'package.json'), JSON.stringify({ ...manifest, version: '99.0.0' }));
+  await runProgram('npm', ['run', 'install:examples', '--', '--package-lock-only', '--offline'], { cwd: clone });
+  expect(readFileSync(join(clone, lock), 'utf8')).toBe(readFileSync(join(ROOT, lock), 'utf8'));
 });
 
 const workers = (): Promise<number> => page.evaluate(() => Math.min(8, Math.max(2, navigator.hardwareConcurrency)));

@@ -1,6 +1,7 @@
 import type { MemberState, PoolStatus, Quorum } from 'rearguard';
 import { element, setText } from '../shared/element.js';
 import { type BusyHistory, sparkline } from './history.js';
+import { bottleneckOf } from './task-counts.js';
 
 const WIDTH = 96;
 const HEIGHT = 22;
@@ -31,12 +32,13 @@ export class MemberList {
     this.summary = summary;
   }
 
-  show({ members, allStopped }: Quorum, status: PoolStatus, history: BusyHistory): void {
+  show({ members, allStopped }: Quorum, status: PoolStatus, capacity: number, history: BusyHistory): void {
+    const isHeldUp = bottleneckOf(status, capacity) !== undefined;
     // Each view has its own scheduler. Only the latest is shown.
     const scheduler = members
       .filter(({ kind }) => kind === 'scheduler')
       .slice(-1)
-      .map((one) => (one.state === 'busy' && status.waitingForConsumer ? { ...one, state: 'waiting' as const } : one));
+      .map((one) => (one.state === 'busy' && isHeldUp ? { ...one, state: 'waiting' as const } : one));
     const shown = [...scheduler, ...members.filter(({ kind }) => kind === 'worker')];
     for (const { id, kind, state } of shown) {
       const key = kind === 'scheduler' ? 'scheduler' : id;

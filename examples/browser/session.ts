@@ -39,20 +39,22 @@ export class Session {
     log.note(`${this.renderer.size} workers start`);
     const beat$ = timer(0, SAMPLE_MS);
     let quorum: Quorum | undefined;
+    let { capacity } = this.renderer;
     this.watching = combineLatest([status$, quorum$]).subscribe(([status, latest]) => {
       this.status = status;
       quorum = latest;
       // The capacity applies to each stream. A poisoned tile is a stream of its own, and adds one until it has failed.
-      backpressure.show(status, this.renderer.capacity + Math.max(0, this.poisoned - status.failed));
+      capacity = this.renderer.capacity + Math.max(0, this.poisoned - status.failed);
+      backpressure.show(status, capacity);
       counts.show(status);
-      members.show(latest, status, this.history);
+      members.show(latest, status, capacity, this.history);
       this.notice(status);
     });
     this.watching.add(
       beat$.subscribe(() => {
         if (!this.status || !quorum) return;
         this.history.sample(this.status.workers);
-        members.show(quorum, this.status, this.history);
+        members.show(quorum, this.status, capacity, this.history);
       }),
     );
   }

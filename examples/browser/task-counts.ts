@@ -7,16 +7,21 @@ interface Bar {
   readonly value: HTMLElement;
 }
 
-/** Shows how many more tasks the scheduler may send, the waiting tasks, those in flight, and the waiting results. */
+/** Returns what the scheduler has to wait for, if anything. */
+export function bottleneckOf(status: PoolStatus, capacity: number): 'consumer' | 'workers' | undefined {
+  if (status.waitingForConsumer) return 'consumer';
+  return status.queued + status.inFlight + status.waitingRetry >= capacity ? 'workers' : undefined;
+}
+
+/** Shows the waiting tasks, those in flight, and the waiting results. */
 export class Backpressure {
-  private readonly bars: Record<'credits' | 'queue' | 'inFlight' | 'buffer', Bar>;
+  private readonly bars: Record<'queue' | 'inFlight' | 'buffer', Bar>;
   private readonly headline: HTMLElement;
 
   constructor(into: HTMLElement, headline: HTMLElement) {
     into.replaceChildren();
     this.headline = headline;
     this.bars = {
-      credits: addBar(into, 'Credits', 'credits'),
       queue: addBar(into, 'Queue', 'queue'),
       inFlight: addBar(into, 'In flight', 'in-flight'),
       buffer: addBar(into, 'Result buffer', 'buffer'),
@@ -24,25 +29,23 @@ export class Backpressure {
   }
 
   show(status: PoolStatus, capacity: number): void {
-    const { queued, inFlight, waitingRetry, buffered } = status;
-    const credits = Math.max(0, capacity - queued - inFlight - waitingRetry);
-    fill(this.bars.credits, credits, capacity);
+    const { queued, inFlight, buffered } = status;
     // The pool does not limit child tasks, but a tile has at most one, which takes its place.
     fill(this.bars.queue, queued, capacity);
     // Workers receive short tasks in batches, so there can be more in flight than there are workers.
     fill(this.bars.inFlight, inFlight, capacity);
     fill(this.bars.buffer, buffered, capacity);
-    setText(this.headline, headlineOf(status, credits));
+    setText(this.headline, headlineOf(status, capacity));
   }
 }
 
-function headlineOf(status: PoolStatus, credits: number): string {
+function headlineOf(status: PoolStatus, capacity: number): string {
   if (status.phase === 'stopped') return 'stopped';
   if (status.closing) return 'draining';
   if (status.paused) return 'paused';
-  if (status.waitingForConsumer) return 'waiting for the consumer';
-  if (credits === 0) return 'the scheduler waits';
-  return status.queued + status.inFlight === 0 ? 'nothing to do' : `capacity for ${credits} more`;
+  const bottleneck = bottleneckOf(status, capacity);
+  if (bottleneck) return `waiting for the ${bottleneck}`;
+  return status.queued + status.inFlight === 0 ? 'nothing to do' : 'room for more tiles';
 }
 
 function addBar(into: HTMLElement, name: string, kind: string): Bar {
