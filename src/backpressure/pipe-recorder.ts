@@ -2,6 +2,7 @@
 // use it too, so it imports no code of RxJS.
 
 import type { Observable, Subscriber } from 'rxjs';
+import { tryOr } from '../errors.js';
 import { isAsyncIterable, isObservableLike } from '../interop.js';
 import { forwardsTo, lastStepOf, observableLike } from './rxjs-internals.js';
 
@@ -66,10 +67,6 @@ function emitsSources<T>(first$: Observable<T>, subscriber: Subscriber<T>): bool
 }
 
 function isSource(value: unknown): boolean {
-  try {
-    return typeof value === 'object' && value !== null && (isObservableLike(value) || isAsyncIterable(value));
-  } catch {
-    // A proxy may reject being inspected.
-    return false;
-  }
+  // A proxy may reject being inspected.
+  return typeof value === 'object' && !!value && tryOr(() => isObservableLike(value) || isAsyncIterable(value), false);
 }

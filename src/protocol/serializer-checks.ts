@@ -2,7 +2,7 @@
 
 import { pack, snapshot, unpack } from '#codec';
 import { DEVELOPMENT } from '#development';
-import { describeThrown, OptionError } from '../errors.js';
+import { describeThrown, OptionError, tryOr } from '../errors.js';
 import { decodeWith, encodeWith, type Serializer } from '../serialization/serializer.js';
 import type { CloneRules } from '../serialization/value-format.js';
 import type { SerializerSample } from './frames.js';
@@ -37,11 +37,9 @@ export function sampleOf(serializer: Serializer | undefined, side: Side): Serial
 /** Whether the serializer can decode the other side's sample. Also true if neither side has a serializer. */
 export function canRead(serializer: Serializer | undefined, sample: SerializerSample | null, side: Side): boolean {
   if (!serializer || !sample) return !serializer && sample === undefined;
-  try {
-    return JSON.stringify(decodeWith(serializer, unpack(sample))) === JSON.stringify(sampleValue(side));
-  } catch {
-    return false;
-  }
+  return (
+    tryOr(() => JSON.stringify(decodeWith(serializer, unpack(sample))), undefined) === JSON.stringify(sampleValue(side))
+  );
 }
 
 /** Returns the error to report if the serializers of the pool and the worker do not match. */

@@ -1,7 +1,7 @@
 // Finds the parts of a value that structured clone would silently change, and warns about the first of them.
 
 import { DEVELOPMENT } from '#development';
-import { describeValue } from '../errors.js';
+import { describeValue, tryOr } from '../errors.js';
 import type { TransferList } from '../task.js';
 import { binaryBytes, isObject } from './byte-size.js';
 import { describeClass, isPlain, kindOf, objectTagOf, ownValue } from './object-graph.js';
@@ -81,12 +81,8 @@ export function findCloneLoss(
   { limit = MAX_VALUES, ignoresClasses = false }: { limit?: number; ignoresClasses?: boolean } = {},
 ): CloneFault | undefined {
   if (!DEVELOPMENT || !isObject(value)) return undefined;
-  try {
-    return new CloneLossSearch(transferred, limit, ignoresClasses).inspect(value, 0);
-  } catch {
-    // This is a proxy or an object that imitates a known type. Cloning it will report the error.
-    return undefined;
-  }
+  // A proxy or an object that imitates a known type may throw. Cloning it will report the error.
+  return tryOr(() => new CloneLossSearch(transferred, limit, ignoresClasses).inspect(value, 0), undefined);
 }
 
 /** Whether cloning would change one of these objects itself, whatever its members are. */

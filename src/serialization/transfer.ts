@@ -1,6 +1,7 @@
 // Transfer lists: the wrappers that attach one to a value, and posting a message with one.
 
 import { SERVER } from '#server';
+import { tryOr } from '../errors.js';
 import type { TransferList } from '../task.js';
 
 // piscina and tinypool use global symbols, so their markers can be recognized without importing them.
@@ -131,11 +132,7 @@ export function detach<M>(message: M, transferred: TransferList = []): M {
 
 /** An empty buffer has the same length, so the test is to create a view, which throws only if it is detached. */
 export function isDetached(buffer: ArrayBuffer): boolean {
-  try {
-    return buffer.byteLength === 0 && !new Uint8Array(buffer);
-  } catch {
-    return true;
-  }
+  return buffer.byteLength === 0 && tryOr(() => !new Uint8Array(buffer), true);
 }
 
 /** The marker symbol of threads.js is private, so it is recognized by its description. */
@@ -191,11 +188,8 @@ let areBuffersKept: boolean | undefined;
 function keepsBuffers(): boolean {
   if (areBuffersKept !== undefined) return areBuffersKept;
   const buffer = new ArrayBuffer(1);
-  try {
-    structuredClone(UNREADABLE, { transfer: [buffer] });
-  } catch {
-    // It always throws.
-  }
+  // It always throws.
+  tryOr(() => structuredClone(UNREADABLE, { transfer: [buffer] }), undefined);
   areBuffersKept = buffer.byteLength === 1;
   return areBuffersKept;
 }
