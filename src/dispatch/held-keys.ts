@@ -6,8 +6,9 @@ import type { TaskQueue } from './types.js';
 
 /** A key is held back in its queue until its backoff has ended, and until its abandoned attempt has. */
 export class HeldKeys {
+  private readonly lockedTasks = new Set<Task>();
   /** Tasks whose key stays locked because an abandoned attempt may still be running. */
-  readonly locked: Set<Task> = new Set();
+  readonly locked: ReadonlySet<Task> = this.lockedTasks;
   /** For each key that backs off after a `RetryAfterError`, when that ends. */
   private readonly until = new Map<unknown, number>();
   private readonly ends = new Heap<{ readonly key: unknown; readonly at: number }>((a, b) => a.at < b.at);
@@ -15,6 +16,14 @@ export class HeldKeys {
   /** When the next backoff may end, if there is one. */
   get backoffEnd(): number | undefined {
     return this.ends.peek()?.at;
+  }
+
+  lock(task: Task): void {
+    this.lockedTasks.add(task);
+  }
+
+  unlock(task: Task): boolean {
+    return this.lockedTasks.delete(task);
   }
 
   /** Starts no task of a key before the time `at`. Returns false if the key was backing off already. */

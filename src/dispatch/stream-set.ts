@@ -11,11 +11,12 @@ import type { TaskCounters } from './types.js';
 export class StreamSet extends Map<StreamId, TaskStream> {
   readonly changed: Set<TaskStream> = new Set();
   readonly ready: FairQueue = new FairQueue();
+  private readonly emittingStreams = new Set<TaskStream>();
   /** The streams with running tasks that have sent results. */
-  readonly emitting: Set<TaskStream> = new Set();
+  readonly emitting: ReadonlySet<TaskStream> = this.emittingStreams;
   readonly calls: TaskStream[] = [];
   /** The counts of the streams that have closed, by the name of their solver. */
-  readonly closedCounters: Map<string | undefined, TaskCounters> = new Map();
+  readonly closedCounters: Map<string | undefined, Readonly<TaskCounters>> = new Map();
   /** Number of queued tasks that do not wait for a key or a backoff. */
   readyTasks = 0;
   /** The estimates of the last stream of each solver that has measured its tasks. */
@@ -59,6 +60,11 @@ export class StreamSet extends Map<StreamId, TaskStream> {
 
   touchOf(task: Task): TaskStream {
     return this.touch(this.of(task));
+  }
+
+  updateEmitting(stream: TaskStream): void {
+    if (stream.results.emitting.size > 0) this.emittingStreams.add(stream);
+    else this.emittingStreams.delete(stream);
   }
 
   /** A round has finished with a changed stream. */

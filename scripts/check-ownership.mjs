@@ -1,0 +1,54 @@
+// Rejects assignments in src/dispatch to a field of a class from another file. docs/architecture.md lists the owners.
+//   node scripts/check-ownership.mjs [PROJECT_FOLDER]
+import { join, relative, resolve, sep } from 'node:path';
+import ts from 'typescript';
+
+const root = resolve(process.argv[2] ?? '.');
+const isChecked = (fileName) => resolve(fileName).startsWith(join(root, 'src', 'dispatch', sep));
+const { fileNames, options } = ts.getParsedCommandLineOfConfigFile(join(root, 'tsconfig.json'), {}, ts.sys);
+const program = ts.createProgram(fileNames.filter(isChecked), options);
+const checker = program.getTypeChecker();
+const { FirstAssignment, LastAssignment, PlusPlusToken, MinusMinusToken } = ts.SyntaxKind;
+
+/** The nodes that may lie between a target and its assignment, as in `[(a.b as number)] = list`. */
+const WRAPPERS = [
+  ts.isParenthesizedExpression,
+  ts.isAsExpression,
+  ts.isNonNullExpression,
+  ts.isArrayLiteralExpression,
+  ts.isObjectLiteralExpression,
+  ts.isPropertyAssignment,
+  ts.isSpreadElement,
+  ts.isSpreadAssignment,
+];
+
+function isAssigned(node) {
+  const { parent } = node;
+  if (WRAPPERS.some((isWrapper) => isWrapper(parent))) return isAssigned(parent);
+  if (ts.isDeleteExpression(parent) || [PlusPlusToken, MinusMinusToken].includes(parent.operator)) return true;
+  const operator = parent.operatorToken?.kind;
+  return parent.left === node && operator >= FirstAssignment && operator <= LastAssignment;
+}
+
+/** Returns the declarations of the properties that `a.b` or `a[key]` may refer to. */
+function declarationsOf(access) {
+  const key = access.argumentExpression && checker.getTypeAtLocation(access.argumentExpression);
+  const names = key ? (key.types ?? [key]).map(({ value }) => String(value)) : [access.name.text];
+  const owner = checker.getTypeAtLocation(access.expression);
+  return names.flatMap((name) => owner.getProperty(name)?.declarations ?? []);
+}
+
+function check(node) {
+  ts.forEachChild(node, check);
+  if (!(ts.isPropertyAccessExpression(node) || ts.isElementAccessExpression(node)) || !isAssigned(node)) return;
+  const file = node.getSourceFile();
+  const field = declarationsOf(node).find((each) => ts.isClassLike(each.parent) && each.getSourceFile() !== file);
+  if (!field) return;
+  const place = `${relative(root, file.fileName)}:${file.getLineAndCharacterOfPosition(node.getStart()).line + 1}`;
+  console.error(
+    `${place}: only ${field.parent.name?.text} may assign to ${node.getText()}. Give it a method for that.`,
+  );
+  process.exitCode = 1;
+}
+
+for (const file of program.getSourceFiles()) if (isChecked(file.fileName)) check(file);
