@@ -48,6 +48,11 @@ describe('a stray error', () => {
     expect(await page.call('runOnce', 'stray', 'unhandled')).toMatch(/^WorkerLostError.*unhandled/);
   });
 
+  test('ends a worker that does not handle it while loading', async () => {
+    const page = await openPage();
+    expect(await page.call('runOnce', 'broken-codec')).toContain('no codec');
+  }, 60_000);
+
   test('is reported if it keeps a file from exposing anything', async () => {
     const page = await openPage();
     expect(await page.call('runOnce', 'rejects')).toContain('no codec');
