@@ -2,7 +2,7 @@ import { type Remote, wrap } from 'comlink';
 import { exposeSolver } from 'rearguard/worker';
 import type { Api } from './call-main.js';
 
-let channel: BroadcastChannel;
+let channel: InstanceType<typeof BroadcastChannel>;
 let main: Remote<Api>;
 
 function setup(channelName: string) {
