@@ -295,6 +295,8 @@ describe('claims on tasks', () => {
     link.add(0, 4);
     const revoked = link.revoke(3);
     expect([[...revoked], revoked.isPart]).toEqual([[3, 2], true]);
-    expect(link.returned([1, 2, 3]).leases).toEqual([1]);
+    // The late answer to an earlier revocation must not let new tasks overtake the contested one.
+    expect(link.returned([0]).isPart).toBe(true);
+    expect(link.returned([1, 2, 3])).toMatchObject({ leases: [1], isPart: false });
   });
 });
