@@ -232,6 +232,8 @@ function stdioOf(name: Output['stream']): number | 'pipe' {
   return hasReplacedWrite(name) ? 'pipe' : (process[name].fd ?? 'pipe');
 }
 
+const inodeOf = (name: Output['stream']) => (stdioOf(name) !== 'pipe' && statOf(process[name].fd)?.ino) || name;
+
 function hasReplacedWrite(name: Output['stream']): boolean {
   if (!isNode()) return false;
   const { write, isTTY } = process[name];
@@ -248,7 +250,8 @@ function needsForwarding(name: Output['stream']): boolean {
 
 /** Writes what a worker has forwarded, and stops reading from that worker while the stream is full. */
 function writeOutput(child: ChildProcess, { stream, chunk }: Output): void {
-  const target = process[stream];
+  // After `2>&1`, two streams would mix their partial writes.
+  const target = stream === 'stderr' && inodeOf('stderr') !== inodeOf('stdout') ? process.stderr : process.stdout;
   const bytes = Buffer.from(chunk as string, 'latin1');
   // As with `console`, a reader that has gone is no reason to crash.
   target.write(bytes, (error) => error && target.listenerCount('error') === 0 && target.once('error', () => undefined));
