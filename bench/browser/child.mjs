@@ -20,6 +20,7 @@ try {
   const measured = await page.evaluate('run()');
   const mainMs = (await page.mainThreadCpuMs()) - cpuBefore;
   console.log(JSON.stringify({ ...measured, mainMs, ...(load === 'start' && site.sizes()) }));
+  await page.evaluate(`(await import('/loads.js')).callRoll(${JSON.stringify(options)})`);
 } finally {
   await chromium.close();
   site.close();

@@ -45,8 +45,9 @@ async function measure({ size, leadingTasks = [], tasks: tasksFor }, contestant,
     Promise.reject(new Error(`a consumer of ${contestant.name} has exited`)),
   );
   const unlessCrashed = (promise) => Promise.race([promise, crashed]);
+  const replies = () => unlessCrashed(Promise.all(consumers.map((consumer) => once(consumer, 'message'))));
   try {
-    await unlessCrashed(Promise.all(consumers.map((consumer) => once(consumer, 'message'))));
+    await replies();
     const caller = await connect(server.port, concurrencyPerWorker);
     const solve = (tasks) => unlessCrashed(Promise.all(Array.from({ length: callers }, () => caller.solve(tasks))));
     const tasks = tasksFor(contestant, scale);
@@ -55,6 +56,8 @@ async function measure({ size, leadingTasks = [], tasks: tasksFor }, contestant,
     const start = performance.now();
     await solve([...leadingTasks, ...tasks]);
     const seconds = (performance.now() - start) / 1_000;
+    for (const consumer of consumers) consumer.send('call the roll');
+    await replies();
     await caller.close();
     return { tasks: callers * tasks.length, seconds, rate: (callers * tasks.length) / seconds };
   } finally {

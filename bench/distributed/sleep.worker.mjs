@@ -1,3 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { answeringRollCall } from '../support/roll-call.mjs';
 
-export default (ms) => (ms > 0 ? sleep(ms, ms) : ms);
+export default answeringRollCall((ms) => (ms > 0 ? sleep(ms, ms) : ms));

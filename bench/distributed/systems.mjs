@@ -1,10 +1,12 @@
-// `consume` runs in each consumer process. `connect` runs in the caller, and its `solve` resolves when all tasks are done.
+// `consume` runs in each consumer process, and returns a `run` for `rollCall`.
+// `connect` runs in the caller, and its `solve` resolves when all tasks are done.
 import { setTimeout as pause } from 'node:timers/promises';
 import { count, lastValueFrom } from 'rxjs';
 import { createPool, pullFrom, solveWith } from '../../dist/node/index.js';
 import { createNatsQueue, remote, serve } from '../../dist/node/nats.js';
 import { startNatsServer } from '../../test/support/nats/nats-server.mjs';
 import { startRedis } from '../../test/support/redis-server.mjs';
+import { callsOn } from '../support/roll-call.mjs';
 
 const name = 'bench';
 const POLL_MS = 20;
@@ -22,7 +24,11 @@ const redisAt = (port) => ({ connection: { host: '127.0.0.1', port } });
 export const SYSTEMS = {
   remote: {
     startServer: startNatsServer,
-    consume: async (port, size) => serve(await startPool(size), natsAt(port)).ready,
+    async consume(port, size) {
+      const pool = await startPool(size);
+      await serve(pool, natsAt(port)).ready;
+      return callsOn(pool);
+    },
     connect: (port, concurrencyPerWorker) => ({
       async solve(tasks) {
         const results = await lastValueFrom(
@@ -40,6 +46,7 @@ export const SYSTEMS = {
       const pool = await startPool(size);
       const { scheduler, worker, onOutcome } = createNatsQueue(natsAt(port)).consume(pool);
       pullFrom(scheduler).pipe(solveWith(worker, { onOutcome })).subscribe();
+      return callsOn(pool);
     },
     connect(port) {
       const queue = createNatsQueue(natsAt(port));
@@ -59,7 +66,17 @@ export const SYSTEMS = {
     async consume(port, size) {
       const { Worker } = await import('bullmq');
       const options = { ...redisAt(port), concurrency: size, useWorkerThreads: true };
-      await new Worker(name, new URL('./bullmq.worker.mjs', import.meta.url), options).waitUntilReady();
+      const worker = new Worker(name, new URL('./bullmq.worker.mjs', import.meta.url), options);
+      await worker.waitUntilReady();
+      // Only the queue leads to the threads. BullMQ runs with one consumer, so this one gets all jobs.
+      return async (tasks, take) => {
+        const caller = await SYSTEMS.bullmq.connect(port);
+        const onCompleted = (_job, result) => take(result);
+        worker.on('completed', onCompleted);
+        await caller.solve(tasks);
+        await caller.close();
+        worker.off('completed', onCompleted);
+      };
     },
     async connect(port) {
       const { Queue } = await import('bullmq');

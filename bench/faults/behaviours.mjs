@@ -1,4 +1,5 @@
 // The code that the workers of all pools run.
+import { answeringRollCall } from '../support/roll-call.mjs';
 
 /** The faults, in the order of the table. @type {Record<string, string>} */
 export const FAULTS = {
@@ -35,9 +36,11 @@ const behaviours = {
  *
  * @param {{ id: number, fault?: keyof typeof deeds, begun?: Int32Array, always?: boolean }} task
  */
-export function solve({ id, fault, begun, always }) {
+function solveTask({ id, fault, begun, always }) {
   if (fault && (Atomics.add(begun, 0, 1) === 0 || always)) return behaviours[fault]();
   const until = performance.now() + BUSY_MS;
   while (performance.now() < until);
   return id;
 }
+
+export const solve = answeringRollCall(solveTask);

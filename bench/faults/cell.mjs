@@ -1,5 +1,6 @@
 // Measures one cell of the table in a child process: `cell.mjs <peer> <fault> <once|always>`. It reports every settled task to its parent.
-import { BYSTANDERS, RESOURCE_LIMITS } from './limits.mjs';
+import { callsOn, rollCall } from '../support/roll-call.mjs';
+import { BYSTANDERS, RESOURCE_LIMITS, WORKERS } from './limits.mjs';
 
 const [peer, fault, how] = process.argv.slice(2);
 const { default: open } = await import(`./peers/${peer}.mjs`);
@@ -33,7 +34,19 @@ function summarize(task, end) {
   return { done: false, name: error?.name ?? '', message: text };
 }
 
-/** Exits without closing the pool, because the table does not show whether a pool can close. */
+function run(task) {
+  return new Promise((resolve, reject) => {
+    pool.submit([task], (_, end) => ('error' in end ? reject(end.error) : resolve(end.value)));
+  });
+}
+
+/**
+ * Exits without closing the pool, because the table does not show whether a pool can close.
+ * The parent has the verdict before the roll call, and kills this process if a worker never answers.
+ */
 function finish() {
-  process.send({ all: true }, () => process.exit(0));
+  process.send({ all: true }, async () => {
+    await rollCall(WORKERS, callsOn({ run }));
+    process.exit(0);
+  });
 }

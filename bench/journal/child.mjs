@@ -2,8 +2,9 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, sep } from 'node:path';
-import { workerPool } from '../../dist/node/index.js';
+import { createPool, pullFrom, solveWith } from '../../dist/node/index.js';
 import { report, startClocks } from '../support/measurement.mjs';
+import { closeAfterRollCall, SIZE } from './close.mjs';
 import { LOADS } from './loads.mjs';
 
 const [loadName, contestant, scale] = process.argv.slice(2);
@@ -25,13 +26,15 @@ async function journalOptions() {
 
 const readClocks = startClocks();
 const options = contestant === 'journal' ? await journalOptions() : {};
-const worker = new URL('./hash.worker.mjs', import.meta.url);
+const pool = createPool(new URL('./hash.worker.mjs', import.meta.url), { size: SIZE });
 let results = 0;
 let sum = 0;
-await workerPool({ scheduler, worker, size: 2, ...options }).forEach((hash) => {
-  results++;
-  sum += hash.charCodeAt(0);
-});
-const clocks = readClocks();
+await pullFrom(scheduler)
+  .pipe(solveWith(pool, options))
+  .forEach((hash) => {
+    results++;
+    sum += hash.charCodeAt(0);
+  });
+const clocks = await closeAfterRollCall(pool, readClocks());
 rmSync(directory, { recursive: true });
 report({ ...clocks, results, sum });

@@ -1,3 +1,4 @@
 import { exposeSolver } from '../../dist/node/worker.js';
+import { answeringRollCall } from '../support/roll-call.mjs';
 
-export default exposeSolver((task) => task);
+export default exposeSolver(answeringRollCall((task) => task));

@@ -7,7 +7,8 @@ import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { bufferCount, filter, from, mergeMap, noop } from 'rxjs';
+import { bufferCount, filter, from, mergeMap, noop, ReplaySubject, takeUntil } from 'rxjs';
+import { callsOn, rollCall } from '../support/roll-call.mjs';
 
 const [pool, load, seconds, mebibytes, capacity] = process.argv.slice(2);
 const SIZE = 2;
@@ -61,17 +62,25 @@ const between = (modules$) =>
     bufferCount(GROUP),
   );
 
+const pools = [];
+const ended$ = new ReplaySubject(1);
+
 const PIPES = {
   async rearguard() {
-    const { mapAsync, namedSolver, pullFrom, solveWith } = await import('../../dist/node/index.js');
+    const { createPool, mapAsync, namedSolver, pullFrom, solveWith } = await import('../../dist/node/index.js');
     const worker = new URL('./rearguard.worker.mjs', import.meta.url);
     const limits = capacity && { queueCapacity: Number(capacity) };
+    pools.push(
+      createPool(namedSolver(worker, parser), { size: SIZE }),
+      createPool(namedSolver(worker, 'compress'), { size: SIZE, ...limits }),
+    );
     await pullFrom(counted())
       .pipe(
-        solveWith(namedSolver(worker, parser), { size: SIZE }),
+        solveWith(pools[0]),
         between,
-        solveWith(namedSolver(worker, 'compress'), { size: SIZE, ...limits }),
+        solveWith(pools[1]),
         mapAsync(write, { concurrency: WRITES }),
+        takeUntil(ended$),
       )
       .forEach(noop);
   },
@@ -80,20 +89,21 @@ const PIPES = {
     const filename = new URL('./piscina.worker.mjs', import.meta.url).href;
     const solveWith = (name) => {
       const threads = new Piscina({ filename, name, minThreads: SIZE, maxThreads: SIZE });
+      pools.push(threads);
       return mergeMap((task) => threads.run(task), 16 * SIZE);
     };
     await from(counted())
-      .pipe(solveWith(parser), between, solveWith('compress'), mergeMap(write, WRITES))
+      .pipe(solveWith(parser), between, solveWith('compress'), mergeMap(write, WRITES), takeUntil(ended$))
       .forEach(noop);
   },
 };
 
 const now = () => ({ ...figures, seconds: process.uptime(), peak: process.resourceUsage().maxRSS / 1024 });
 
+let finalFigures;
 function end(stoppedAt) {
-  // The parent reads it from a pipe, to which Node writes synchronously.
-  console.log(JSON.stringify({ ...now(), stoppedAt }));
-  process.exit();
+  finalFigures ??= { ...now(), stoppedAt };
+  ended$.next();
 }
 
 function check() {
@@ -108,3 +118,7 @@ setInterval(() => {
 }, 250);
 await PIPES[pool]();
 end();
+for (const each of pools) await rollCall(SIZE, callsOn(each));
+// The parent reads it from a pipe, to which Node writes synchronously.
+console.log(JSON.stringify(finalFigures));
+process.exit();

@@ -1,12 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
+import { answeringRollCall } from '../support/roll-call.mjs';
 
 /** The work of both pools. */
 export const SOLVERS = {
-  parseFile(path) {
+  parseFile: answeringRollCall((path) => {
     const text = readFileSync(path, 'utf8');
     return { path, text, exports: text.match(/^export\b/gm)?.length ?? 0 };
-  },
-  parseLine: (line) => JSON.parse(line),
-  compress: (modules) => ({ archive: gzipSync(JSON.stringify(modules), { level: 1 }), count: modules.length }),
+  }),
+  parseLine: answeringRollCall((line) => JSON.parse(line)),
+  compress: answeringRollCall((modules) => ({
+    archive: gzipSync(JSON.stringify(modules), { level: 1 }),
+    count: modules.length,
+  })),
 };

@@ -1,16 +1,21 @@
 // A benchmark stops a pool only after each worker has answered a task, so that none is stopped while it starts.
-import { threadId } from 'node:worker_threads';
+
+/** Each worker loads its own copy of this module. Browsers have no id for a thread. */
+const WORKER_ID = Math.random();
 
 /** The task that a worker answers with its id. */
 export const ROLL_CALL = 'roll call';
 
-export const answeringRollCall = (solve) => (task) => (task === ROLL_CALL ? threadId : solve(task));
+export const answeringRollCall = (solve) => (task, extra) => (task === ROLL_CALL ? WORKER_ID : solve(task, extra));
 
-/** Sends tasks with `run(tasks, take)` until `size` different workers have answered. */
-export async function rollCall(size, run) {
+/**
+ * Sends tasks with `run(tasks, take)` until `size` different workers have answered.
+ * `tasksPerWorker` is for a pool that fills one worker before it uses the next.
+ */
+export async function rollCall(size, run, tasksPerWorker = 1) {
   const ids = new Set();
   for (;;) {
-    await run(Array(size).fill(ROLL_CALL), (id) => ids.add(id));
+    await run(Array(size * tasksPerWorker).fill(ROLL_CALL), (id) => ids.add(id));
     if (ids.size >= size) return;
     // Leaves the cores to the worker that is still starting.
     await new Promise((resolve) => setTimeout(resolve, 1));

@@ -1,11 +1,17 @@
 // Each load prepares the page, and returns the function that is measured.
 import { feature } from 'topojson-client';
 import { probeBlocks } from '../../jobs/longest-block.mjs';
+import { rollCall } from '../../support/roll-call.mjs';
 
 const PHOTO = { width: 4000, height: 3000 };
 
 /** Loads another bundle at run time. */
 const importBundle = (name) => import(`/${name}.js`);
+
+/** The pool that the load has started. */
+let pool;
+
+export const callRoll = ({ concurrency }) => rollCall(2, pool.runAll, concurrency);
 
 export async function start({ concurrency }) {
   // An application that uses RxJS has loaded it already.
@@ -15,7 +21,8 @@ export async function start({ concurrency }) {
     const { startPool } = await importBundle('pool');
     const importedAt = performance.now();
     const measured = {};
-    await startPool(concurrency).runAll([1], (sum) => {
+    pool = startPool(concurrency);
+    await pool.runAll([1], (sum) => {
       const now = performance.now();
       Object.assign(measured, { ms: now - startedAt, afterImportMs: now - importedAt, results: 1, sum });
     });
@@ -55,7 +62,7 @@ export async function series({ scale }) {
 
 export async function features({ scale }) {
   const counties = feature(await fetchData(), 'counties').features.filter(({ geometry }) => geometry);
-  return prepareData(counties, 12_000 * scale, (pool) => pool.runAll);
+  return prepareData(counties, 12_000 * scale, ({ runAll }) => runAll);
 }
 
 export async function counts({ scale }) {
@@ -64,14 +71,17 @@ export async function counts({ scale }) {
 
 const fetchData = async () => (await fetch('/data.json')).json();
 
-const oneAtATime = (pool) => async (tasks, onResult) => {
-  for (const task of tasks) onResult(await pool.run(task));
-};
+const oneAtATime =
+  ({ run }) =>
+  async (tasks, onResult) => {
+    for (const task of tasks) onResult(await run(task));
+  };
 
 /** Repeats the values to make `count` tasks, and warms up with a tenth of them. */
 async function prepareData(values, count, runnerOf) {
   const { startPool } = await importBundle('pool');
-  const runAll = runnerOf(startPool());
+  pool = startPool();
+  const runAll = runnerOf(pool);
   const tasks = Array.from({ length: Math.ceil(count) }, (_, at) => values[at % values.length]);
   await runAll(tasks.slice(0, Math.ceil(count / 10)), () => {});
   return () => measureJob(runAll, tasks, (result) => result.length);
@@ -79,9 +89,9 @@ async function prepareData(values, count, runnerOf) {
 
 async function startWarmPool(concurrency) {
   const { startPool } = await importBundle('pool');
-  const { runAll } = startPool(concurrency);
-  await runAll([1, 2], () => {});
-  return runAll;
+  pool = startPool(concurrency);
+  await pool.runAll([1, 2], () => {});
+  return pool.runAll;
 }
 
 function createPhoto(index) {

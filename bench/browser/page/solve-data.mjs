@@ -1,5 +1,6 @@
 // Takes the place of `solve.mjs` in the loads with real data, so that it does not count in the size of a worker.
 import simplify from 'simplify-js';
+import { answeringRollCall } from '../../support/roll-call.mjs';
 
 function simplifyRings(list) {
   if (typeof list[0]?.[0] !== 'number') return list.map(simplifyRings);
@@ -14,4 +15,4 @@ const SOLVERS = {
   counts: (counts) => [...counts].filter(([, count]) => count > 100),
 };
 
-export const solve = SOLVERS[process.env.BENCH_LOAD];
+export const solve = answeringRollCall(SOLVERS[process.env.BENCH_LOAD]);

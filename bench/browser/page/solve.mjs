@@ -1,5 +1,7 @@
+import { answeringRollCall } from '../../support/roll-call.mjs';
+
 /** Increments a number, or converts an ImageData to shades of grey. `transfer` is the pool's way to transfer a result. */
-export function solve(task, transfer) {
+export const solve = answeringRollCall((task, transfer) => {
   if (typeof task === 'number') return task + 1;
   const { data } = task;
   for (let i = 0; i < data.length; i += 4) {
@@ -7,4 +9,4 @@ export function solve(task, transfer) {
     data[i] = data[i + 1] = data[i + 2] = brightness;
   }
   return transfer(task, [data.buffer]);
-}
+});
