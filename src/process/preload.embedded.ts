@@ -1,16 +1,17 @@
 // The script that a worker process runs before any file of the application. It ends the process when its pool is gone,
 // and reports an error of a file that never gets to call `exposeSolver`.
 
-import { closeSync, readFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { Writable } from 'node:stream';
 import { deserialize } from 'node:v8';
+import { isNonBlocking } from '../platform/node/file-status.js';
 import { PROCESS_MARK, type ProcessMark, WORKER_DATA_FD } from '../platform/node/marks.js';
 import { DEFAULT_STACK_FLAG, killSelf, type PreloadOptions } from './preload.js';
 import { forwarding, writeNotice } from './sync-writes.js';
 
 /** `preloadFlags` defines it in front of this script. */
 declare const OPTIONS: PreloadOptions & { readonly guard: string };
-const { isProgram, ancestors, waitsForDebugger, hasWorkerData, forwarded, guard } = OPTIONS;
+const { isProgram, ancestors, waitsForDebugger, hasWorkerData, forwarded, shared, guard } = OPTIONS;
 
 // Bun fixes the exports of a built-in module when it is first imported, so this one is not imported.
 const threads = process.getBuiltinModule('node:worker_threads');
@@ -23,6 +24,16 @@ function reportAtLoad(thrown: unknown): void {
   const part = { kind: 'error' as const, names: [name], message, stack, fields, links: new Map() };
   writeNotice({ type: 'died', error: [part], isFatal: true });
   process.exit(1);
+}
+
+/** At exit, Node resets an open stream to its initial mode. A subprocess that needs it blocking would then fail. */
+function keepBlockingModes(): void {
+  const nonBlocking = shared.filter((name) => isNonBlocking(process[name].fd));
+  writeNotice({ type: 'exiting', nonBlocking });
+  for (const name of shared.filter((each) => !nonBlocking.includes(each))) {
+    closeSync(process[name].fd);
+    openSync('/dev/null', 'w');
+  }
 }
 
 // The threads of this process run the preload as well.
@@ -50,6 +61,15 @@ if (threads.isMainThread) {
     // Like Node's stream, it remains usable after a `pipeline` has ended or destroyed it.
     stream.on('close', Reflect.get(stream, '_undestroy'));
     Object.defineProperty(process, name, { get: () => stream });
+  }
+  if (shared.length > 0) {
+    // Both run after all exit handlers: the first at a natural end, and the second in `process.exit`.
+    process.on('exit', () => queueMicrotask(keepBlockingModes));
+    const reallyExit = Reflect.get(process, 'reallyExit');
+    Reflect.set(process, 'reallyExit', (code: number) => {
+      keepBlockingModes();
+      reallyExit(code);
+    });
   }
   // A service manager may signal all processes of a service. It is the pool that ends its workers.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined);

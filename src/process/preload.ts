@@ -20,6 +20,8 @@ export interface PreloadOptions extends Pick<ProcessMark, 'isProgram' | 'ancesto
   readonly waitsForDebugger: boolean;
   readonly hasWorkerData: boolean;
   readonly forwarded: readonly ('stdout' | 'stderr')[];
+  /** The forwarded streams whose blocking mode is shared with the pool's process. */
+  readonly shared: readonly ('stdout' | 'stderr')[];
 }
 
 /** The last flags before the file of a worker: they run the preload. */

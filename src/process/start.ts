@@ -10,7 +10,7 @@ import { safeOptions } from '../interop.js';
 import { findLoader, loadRequest, resolveWorkerFile, warnOfMissingSolver } from '../loader/worker-file.js';
 import { type DebugPort, takeDebugPort } from '../platform/node/debugging.js';
 import { environmentOf, type WorkerEnvironment } from '../platform/node/environment.js';
-import { statOf } from '../platform/node/file-status.js';
+import { isNonBlocking, statOf } from '../platform/node/file-status.js';
 import { type ForwardMessage, MessageReader, toBytes } from '../platform/node/framing.js';
 import { type DisplayMessage, liveDisplays } from '../platform/node/live-display.js';
 import { DOWN_FD, LIFELINE_FD, UP_FD, workerProcess } from '../platform/node/marks.js';
@@ -142,6 +142,7 @@ class WorkerProcess implements WorkerCarrier {
     const reader = new MessageReader((message) => {
       const notice = noticeOf(message);
       if (notice?.type === 'no-solver') warnOfMissingSolver(notice.file, notice.reason);
+      else if (notice?.type === 'exiting') child.once('close', () => notice.nonBlocking.forEach(unblock));
       else if (notice?.type !== 'died') events.message(message);
       else if (notice.isFatal) this.fatal = { error: decodeError(notice.error) };
     }, events.unreadable);
@@ -182,14 +183,6 @@ function spawnWorker(
   const waitsForDebugger = debugPort?.waits ?? false;
   const forwarded = (['stdout', 'stderr'] as const).filter(needsForwarding);
   const loader = findLoader(file);
-  const args = [
-    // It comes first, so that a flag of the application or `resourceLimits` overrides it.
-    ...(hasRoomForDefaultStack() ? [DEFAULT_STACK_FLAG] : []),
-    ...[...flags, ...(debugPort?.flags ?? [])].flat(),
-    ...limitFlags(options.resourceLimits),
-    ...preloadFlags({ isProgram, ancestors: startupChain(), waitsForDebugger, hasWorkerData, forwarded }),
-    ...(loader ? [fileURLToPath(loader), loadRequest(file, options)] : [fileURLToPath(file)]),
-  ];
   // The Electron executable behaves as Node only with this variable.
   if (process.versions.electron) env.ELECTRON_RUN_AS_NODE = '1';
   // Loaded only now, because most pools have no processes.
@@ -197,11 +190,16 @@ function spawnWorker(
   const dataFds = hasWorkerData ? [openUnnamedFile(loadV8().serialize(options.workerData))] : [];
   const [stdout, stderr] = [reopenPipe('stdout'), reopenPipe('stderr')];
   const outputs = [stdout ?? stdioOf('stdout'), stderr ?? stdioOf('stderr')];
-  // A process makes the pipes that it shares blocking when it starts, and may do so again when it exits.
-  const shared = forwarded.filter((name) => HAS_GROUP && outputs.includes(process[name].fd));
-  const unblock = (): void => {
-    for (const name of shared) Reflect.get(process[name], '_handle')?.setBlocking?.(false);
-  };
+  const shared = forwarded.filter((name) => process.platform === 'linux' && outputs.includes(process[name].fd));
+  const nonBlocking = shared.filter((name) => isNonBlocking(process[name].fd));
+  const args = [
+    // It comes first, so that a flag of the application or `resourceLimits` overrides it.
+    ...(hasRoomForDefaultStack() ? [DEFAULT_STACK_FLAG] : []),
+    ...[...flags, ...(debugPort?.flags ?? [])].flat(),
+    ...limitFlags(options.resourceLimits),
+    ...preloadFlags({ isProgram, ancestors: startupChain(), waitsForDebugger, hasWorkerData, forwarded, shared }),
+    ...(loader ? [fileURLToPath(loader), loadRequest(file, options)] : [fileURLToPath(file)]),
+  ];
   try {
     return spawn(process.execPath, args, {
       __proto__: null,
@@ -211,12 +209,16 @@ function spawnWorker(
       detached: HAS_GROUP,
       stdio: ['ignore', ...outputs, 'pipe', 'pipe', 'pipe', leaseFd, ...dataFds],
       windowsHide: true,
-    } as SpawnOptions).once('exit', unblock);
+      // Node resets the streams after this signal too, and the worker cannot say so.
+    } as SpawnOptions).once('exit', (_, signal) => signal === 'SIGSEGV' && nonBlocking.forEach(unblock));
   } finally {
-    unblock();
+    // Spawning makes the shared streams blocking.
+    nonBlocking.forEach(unblock);
     for (const fd of [...dataFds, stdout, stderr]) if (fd !== undefined) closeSync(fd);
   }
 }
+
+const unblock = (name: Output['stream']): void => Reflect.get(process[name], '_handle')?.setBlocking?.(false);
 
 /** On Linux, opens a pipe again, so that it can block a worker and its subprocesses without blocking this process. */
 function reopenPipe(name: Output['stream']): number | undefined {

@@ -3,9 +3,8 @@ import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { fixture } from '../support/pools.js';
-import { describeOnPosix } from '../support/posix.js';
 import { USER_ENV } from '../support/programs.js';
 
 /** Reads the output of a shell command only after the program has found it full, and counts the whole records. */
@@ -25,7 +24,9 @@ async function recordsOf(command: string): Promise<number> {
   return `${out}${errors}`.match(/^record\.{1994}$/gm)?.length ?? 0;
 }
 
-describeOnPosix('while nobody reads the log of a worker process', () => {
+const describeOnLinux = describe.runIf(process.platform === 'linux');
+
+describeOnLinux('while nobody reads the log of a worker process', () => {
   it.each(['log', 'error', 'log exit', 'log | cat', 'error 2>&1 | cat'])(
     'the main thread goes on: %s',
     async (args) => {
@@ -33,7 +34,7 @@ describeOnPosix('while nobody reads the log of a worker process', () => {
     },
   );
 
-  it.runIf(process.platform === 'linux')('the main thread goes on after a subprocess has used the pipe', async () => {
+  it('the main thread goes on after a subprocess has used the pipe', async () => {
     expect(await recordsOf('"$0" stalled-log.mjs log subprocess | cat')).toBe(500);
   });
 
@@ -47,5 +48,19 @@ describeOnPosix('while nobody reads the log of a worker process', () => {
     'NODE_OPTIONS="--require ./logger.cjs" "$0" stalled-log.mjs logger | cat',
   ])('a preload that prints costs no lines: %s', async (command) => {
     expect(await recordsOf(command)).toBe(500);
+  });
+});
+
+// A subprocess makes the socket blocking, and its writes would fail with EAGAIN if the pool undid that.
+describeOnLinux('workers that start and end leave a shared socket as it is', () => {
+  it.each([
+    ['return', 'host', 'blocking'],
+    ['exit', 'worker', 'blocking'],
+    ['kill', 'worker', 'blocking'],
+    ['exit', 'nobody', 'non-blocking'],
+  ])('%s, after a subprocess of %s', async (end, subprocessOf, mode) => {
+    const file = fileURLToPath(fixture('processes/shared-socket.mjs'));
+    const program = spawn(process.execPath, [file, end, subprocessOf], { env: USER_ENV });
+    expect(await text(program.stdout)).toBe(`${mode}\n${mode}\n`);
   });
 });

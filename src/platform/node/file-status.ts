@@ -1,6 +1,6 @@
 // The status of files, pipes and sockets.
 
-import { type BigIntStats, fstatSync, statSync } from 'node:fs';
+import { type BigIntStats, constants, fstatSync, readFileSync, statSync } from 'node:fs';
 import { attempt } from './runtime.js';
 
 /**
@@ -13,4 +13,10 @@ export function statOf(file: string | number): BigIntStats | undefined {
   if (typeof file === 'string') return statSync(file, { bigint: true, throwIfNoEntry: false });
   // An inherited handle can be usable without having a status, as under Wine.
   return attempt(() => fstatSync(file, { bigint: true }));
+}
+
+/** All processes that share a pipe or socket also share this mode. Only Linux reveals it; elsewhere, it is false. */
+export function isNonBlocking(fd: number): boolean {
+  const flags = attempt(() => /flags:\s+(\d+)/.exec(readFileSync(`/proc/self/fdinfo/${fd}`, 'utf8'))?.[1]);
+  return (Number.parseInt(flags ?? '0', 8) & constants.O_NONBLOCK) !== 0;
 }
