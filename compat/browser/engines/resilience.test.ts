@@ -53,6 +53,15 @@ describe('a stray error', () => {
     expect(await page.call('runOnce', 'broken-codec')).toContain('no codec');
   }, 60_000);
 
+  test.each(['before', 'after'])(
+    'is not hidden by a handled one, if it comes %s exposeSolver',
+    async (when) => {
+      const page = await openPage();
+      expect(await page.call('runOnce', 'two-errors', when)).toContain('no codec');
+    },
+    60_000,
+  );
+
   test('is reported if it keeps a file from exposing anything', async () => {
     const page = await openPage();
     expect(await page.call('runOnce', 'rejects')).toContain('no codec');
