@@ -162,7 +162,7 @@ export class Watchdog {
       overdueMs: this.elapsedSince(startedAt) - (task.timeout ?? Infinity),
       unansweredPingMs: this.elapsedSince(pingedAt),
       deadlockedMs: isDeadlocked ? this.elapsedSince(emittedAt) : 0,
-      startupMs: worker.port.startupMs,
+      startupMs: Math.round(this.elapsedSince(worker.port.startedAt) - this.elapsedSince(worker.port.readyAt)),
       canAbort: worker.canAbort(solver),
       delaysWork: limiter.admitsTask || retries.hasParked || inspection.hasUnstarted || holdsKey,
       isPoolStopping: this.hasRealWorkers && this.state.control.isStopping,

@@ -125,6 +125,27 @@ describe('a blocked main thread', () => {
     expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
   });
 
+  it('does not count as the time that a worker took to start', async () => {
+    const held = gate();
+    const createdAt = performance.now();
+    const pool = open({ size: 1, stopTimeout: 60_000 });
+    await until(pool.quorum$, ({ members }) => members.length > 0);
+    blockMainThread(3_000);
+    await pool.waitUntilReady();
+    const startMs = performance.now() - createdAt;
+
+    const reason = new Promise<string>((resolve) => pool.observe({ workerLost: (_, loss) => resolve(loss.reason) }));
+    const controller = new AbortController();
+    const call = pool.run({ do: 'gate', gate: held.cells }, { signal: controller.signal }).catch(() => undefined);
+    await held.arrived(1);
+    controller.abort();
+    await Promise.all([call, pool.run({ do: 'echo', value: 1 })]);
+    const graceMs = Number(/(\d+) ms/.exec(await reason)?.[1]);
+    // The pool may miss the first second of a stall.
+    expect(graceMs).toBeLessThan(startMs - 1_500);
+    await pool.terminate();
+  });
+
   it('does not time out a task that finishes in time', async () => {
     const held = gate();
     const pool = open({ size: 1 });
