@@ -3,7 +3,7 @@
 
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { resolveInstalled } from '../platform/node/runtime.js';
+import { attempt, resolveInstalled } from '../platform/node/runtime.js';
 import type { ExposeCall } from '../platform/types.js';
 import type { SolverHooks } from '../protocol/solver-types.js';
 import { isSerializer, type Serializer } from '../serialization/serializer.js';
@@ -142,14 +142,13 @@ export const isThreadsJsImported = (): boolean =>
  */
 export function portInProcess(file: URL): ParentPort {
   const parentPort = { postMessage: () => undefined, on: () => undefined, off: () => undefined };
-  try {
+  // threads.js may not be installed. If the file bundles a copy, `expose` throws, and the pool reports the reason.
+  attempt(() => {
     const require = createRequire(file);
     const dist = dirname(resolveInstalled('threads', file));
     require(join(dist, 'worker_threads.js')).default = () => ({ isMainThread: false, parentPort });
     require(join(dist, 'master/implementation.node.js')).isWorkerRuntime = () => true;
-  } catch {
-    // threads.js is not installed. If the file bundles a copy, `expose` throws, and the pool reports the reason.
-  }
+  });
   return parentPort;
 }
 

@@ -248,12 +248,8 @@ function checkSymbolKeys(value: object): CloneFault | undefined {
 function checkOpaque(value: object, tag: string): CloneFault | undefined {
   // A trial copy of media would be large, and would have to be closed. Node 20 clones a `File` as a `Blob`.
   if (tag in globalThis && tag !== 'File' && binaryBytes(value) !== undefined) return undefined;
-  let copy: object;
-  try {
-    copy = structuredClone(value);
-  } catch {
-    return faultOf(`is ${describeClass(value)}, which cannot be cloned`);
-  }
+  const copy = tryOr(() => structuredClone(value), undefined);
+  if (!copy) return faultOf(`is ${describeClass(value)}, which cannot be cloned`);
   if (isPlain(copy)) return faultOf(`is ${describeClass(value)}, which arrives as an empty object`);
   return objectTagOf(copy) === tag
     ? undefined

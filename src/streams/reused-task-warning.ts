@@ -1,6 +1,7 @@
 // The development warning for a task that is modified while it is queued.
 
 import { warnOnce } from '#platform';
+import { tryOr } from '../errors.js';
 import type { HandoverWatch } from '../scheduler/types.js';
 import { isObject } from '../serialization/byte-size.js';
 import { unwrapForeignTransfer } from '../serialization/transfer.js';
@@ -95,17 +96,15 @@ const differ = (a: readonly unknown[], b: readonly unknown[]): boolean =>
 /** Lists some of the primitives in a value, from the outside in. It calls no getters of fields, and never throws. */
 function fingerprintOf(value: object): unknown[] {
   const values: unknown[] = [value];
-  try {
+  // A proxy or a detached buffer may throw. Cloning it will report the error.
+  return tryOr(() => {
     for (let at = 0; at < values.length; at++) {
       const each = values[at];
       if (!isObject(each)) continue;
       values[at] = values.length < MAX_VALUES && addMembers(each, values);
     }
-  } catch {
-    // A proxy, or a detached buffer. Cloning it will report the error.
-    return [];
-  }
-  return values;
+    return values;
+  }, []);
 }
 
 /** Adds a sample of the members of an object to `values`. Returns its size. */

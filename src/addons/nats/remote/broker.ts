@@ -6,6 +6,7 @@ import type { Msg, Status } from '@nats-io/transport-node';
 import { noop, Subscription } from 'rxjs';
 import { warnOnce } from '#platform';
 import { describeThrown } from '../../../errors.js';
+import { attempt } from '../../../platform/node/runtime.js';
 import { type Clients, JetStreamConnection } from '../connection.js';
 import { ConnectionError } from '../errors.js';
 import { FetchLoop, type MessageLease } from '../fetch-loop.js';
@@ -170,11 +171,8 @@ export class ChunkBroker {
   }
 
   broadcast<To extends keyof Broadcasts>(to: To, message: Broadcasts[To]): void {
-    try {
-      this.clients?.nc.publish(`${this.prefix}.${to}`, encodeEnvelope({ message }));
-    } catch {
-      // Broadcasts are best-effort, and the next request reports a closed connection.
-    }
+    // Broadcasts are best-effort, and the next request reports a closed connection.
+    attempt(() => this.clients?.nc.publish(`${this.prefix}.${to}`, encodeEnvelope({ message })));
   }
 
   listen<To extends keyof Broadcasts>(to: To, receive: (message: Broadcasts[To]) => void): void {
