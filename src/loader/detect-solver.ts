@@ -7,7 +7,7 @@ import { attempt, resolveInstalled } from '../platform/node/runtime.js';
 import type { ExposeCall } from '../platform/types.js';
 import type { SolverHooks } from '../protocol/solver-types.js';
 import { isSerializer, type Serializer } from '../serialization/serializer.js';
-import type { TransferList } from '../task.js';
+import type { TransferPort } from '../serialization/transfer.js';
 import {
   type ForeignCall,
   type ForeignModule,
@@ -94,8 +94,7 @@ export async function plainModule(module: unknown): Promise<ForeignModule | unde
 type PortListener = (message: unknown) => void;
 
 /** What threads.js uses of `parentPort`. */
-export interface ParentPort {
-  postMessage(message: unknown, transfer?: TransferList): void;
+export interface ParentPort extends TransferPort {
   on(event: string, listener: PortListener): unknown;
   off(event: string, listener: PortListener): unknown;
 }

@@ -5,15 +5,10 @@ import { DEVELOPMENT } from '#development';
 import { describeThrown, OptionError, tryOr } from '../errors.js';
 import { decodeWith, encodeWith, type Serializer } from '../serialization/serializer.js';
 import type { CloneRules } from '../serialization/value-format.js';
-import type { SerializerSample } from './frames.js';
+import type { SerializerSample, UpFrame } from './frames.js';
 
 /** What a worker reports about its serializer during the handshake. */
-export interface SerializerInfo {
-  /** Null if it cannot read the sample of the pool. */
-  readonly sample?: SerializerSample | null;
-  /** It has called `expose` of threads.js, and has the serializers that were registered there. */
-  readonly isThreadsJs?: boolean | undefined;
-}
+export type SerializerInfo = Pick<UpFrame & { type: 'ready' }, 'sample' | 'isThreadsJs'>;
 
 type Side = 'pool' | 'worker';
 

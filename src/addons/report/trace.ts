@@ -3,7 +3,6 @@
 import { closeSync, writeSync } from 'node:fs';
 import { describeThrown, originalError } from '../../errors.js';
 import { checkAll, flag, optional } from '../../options/rules.js';
-import type { Phase } from '../../pool-listener.js';
 import type { LostWorker, Reportable, RunEvents, TimedAttempt, TraceOptions } from './attempts.js';
 import { observeInto, openOutput, taskText } from './attempts.js';
 
@@ -88,7 +87,7 @@ export class TraceWriter implements RunEvents {
     this.write({ name: `worker lost: ${reason}`, ph: 'i', s: 't', ts, pid: 1, tid, args: { workerId } });
   }
 
-  over(_phase: Phase): void {
+  over(): void {
     for (const lane of this.summaries.keys()) this.endSummary(lane);
     this.flush('\n]\n');
     closeSync(this.file);

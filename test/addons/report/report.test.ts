@@ -132,7 +132,7 @@ describe('the trace', () => {
     // The durations that the worker reports add up to more than the elapsed time.
     for (const from of [0, 10, 20])
       writer.attempt({ lane: 0, workerId: 7, from, to: from + 10.2001, end: 'done', task });
-    writer.over('stopped');
+    writer.over();
     const events = (JSON.parse(readFileSync(file, 'utf8')) as Event[]).filter(({ ph }) => ph === 'X');
     expect(events.map(({ tid, ts, dur }) => [tid, ts, ts + dur])).toEqual([
       [1, 0, 10_200],
@@ -147,7 +147,7 @@ describe('the trace', () => {
     const [task] = batch(1, 0) as [Task];
     writer.lost({ lane: 0, workerId: 7, from: 0, at: 10, reason: 'exited with code 1' });
     writer.attempt({ lane: 0, workerId: 7, from: 0, to: 10, end: 'retried', task });
-    writer.over('stopped');
+    writer.over();
     expect(JSON.parse(readFileSync(file, 'utf8'))).toMatchObject([
       { name: 'process_name' },
       { name: 'thread_name', tid: 1, args: { name: 'slot 1' } },
