@@ -33,9 +33,11 @@ export function estimateBytes(value: unknown, seen?: WeakSet<object>): number {
   }
 }
 
-/** The size of a part of a packed message. An array holds lines, which may take two bytes for each character. */
+/** The size of a part of a packed message. An array holds lines, unless the message is malformed. */
 export const nativeBytes = (native: unknown): number =>
-  Array.isArray(native) ? native.reduce((sum, line) => sum + WORD + 2 * line.length, 0) : estimateBytes(native);
+  Array.isArray(native) && !native.includes(undefined)
+    ? native.reduce((sum, line) => sum + primitiveBytes(line), 0)
+    : estimateBytes(native);
 
 function objectBytes(value: object, budget: number, seen: WeakSet<object>): number {
   if (seen.has(value)) return WORD;

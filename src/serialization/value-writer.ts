@@ -15,6 +15,7 @@ const MIN_NATIVE_SIZE = 16_384;
 /** From this length, an array is not copied just to find out whether it has holes or named properties. */
 const LONG_ARRAY = 256;
 const MANY_LINES = 64;
+const SAMPLE_RATIO = 127;
 /** The natives that V8 can serialize to bytes. Others are process-local handles, which it would silently omit. */
 const PORTABLE = /^(Error|RegExp|Boolean|Number|String|BigInt|ArrayBuffer)$/;
 const HANDLES = /(KeyObject|X509Certificate|BlockList|SocketAddress)$/;
@@ -430,12 +431,18 @@ function isLongText(array: readonly unknown[], { remote }: format.CloneRules): b
   // Journals and queues keep their format.
   if (array.length < MANY_LINES || (remote && remote !== 'another process')) return false;
   let length = 0;
+  let long = 0;
+  let sample = '';
   for (let at = 0; at < array.length; at++) {
     const text = array[at];
     if (typeof text !== 'string' || text.length >= MIN_NATIVE_SIZE) return false;
     length += text.length;
+    if (text.length > format.SHORT_TEXT) long++;
+    if (length > SAMPLE_RATIO * sample.length) sample += text.slice(0, format.SHORT_TEXT);
   }
-  return length >= MIN_NATIVE_SIZE && length > format.SHORT_TEXT * array.length && format.hasOnlyIndexKeys(array);
+  if (length < MIN_NATIVE_SIZE || 2 * long <= array.length || !format.hasOnlyIndexKeys(array)) return false;
+  // A character counts as one byte. ASCII that was cut from other text can take two, and so would its clone.
+  return globalThis.process.getBuiltinModule('v8').serialize(sample).length < 2 * sample.length;
 }
 
 function areNumbers(array: readonly unknown[]): array is number[] {

@@ -1,5 +1,6 @@
 import { deepStrictEqual } from 'node:assert';
 import { createHash } from 'node:crypto';
+import { serialize } from 'node:v8';
 import fc from 'fast-check';
 import { createPool, pullFrom, solveWith } from 'rearguard';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -102,4 +103,25 @@ it.each([100, 65_534])('%i lines count with all the memory that they may take', 
   const reader = new ValueReader(message);
   reader.read();
   expect(Math.min(serializedBytes(message), reader.bytesRead)).toBeGreaterThan(400 * length);
+});
+
+it.each([
+  ['ASCII lines', lines(1_000, 200_000)],
+  ['ASCII lines that were cut from other text', `—${lines(1_000, 200_000).join('\n')}`.split('\n')],
+  [
+    'lines among repeated labels',
+    lines(1_000, 200_000).flatMap((line) => [line, ...Array(4).fill('a label of the line')]),
+  ],
+])('%s take and count about one byte for each character', (_, texts) => {
+  const message = pack(texts);
+  expect(serialize(message).length).toBeLessThan(220_000);
+  expect(serializedBytes(message)).toBeLessThan(220_000);
+});
+
+it('leaves ASCII lines to structured clone', () => {
+  expect(pack(lines(64, 16_384))).toContainEqual(lines(64, 16_384));
+});
+
+it('measures a malformed message whose array holds no lines', () => {
+  expect(serializedBytes([bytes(1), [1, null]])).toBeLessThan(100);
 });

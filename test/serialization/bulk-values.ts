@@ -34,7 +34,7 @@ const sized = (name: string, sizes: number[], make: (size: number) => unknown): 
 const MAKERS: Record<string, Make> = {
   ...sized('%i long lines', [63, 64], (count) => lines(count, 20_000)),
   ...sized('64 lines of %i characters in all', [16_383, 16_384], (total) => lines(64, total)),
-  ...sized('1000 lines of %i characters in all', [32_000, 32_001], (total) => lines(1_000, total)),
+  ...sized('1000 lines of %i characters in all', [32_500, 32_501], (total) => lines(1_000, total)),
   ...sized('lines, one of %i characters', [16_383, 16_384], (size) => [...lines(64, 640), 'x'.repeat(size)]),
   'lines with lone surrogates': () => lines(64, 20_000, 'Ā\ud800'),
   'lines with a hole': () => withHole(lines(70, 20_000)),
