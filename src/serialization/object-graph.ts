@@ -21,18 +21,18 @@ export function scan(value: unknown, countsShared = false, listsAll = false): { 
   };
   visit(value);
   for (let object = pending.pop(); object; object = pending.pop()) {
+    if (listsAll && objects.size === objects.add(object).size) continue;
     const size = Array.isArray(object) ? undefined : binaryBytes(object);
-    if (objects.has(object)) {
+    if (!listsAll && objects.has(object)) {
       // Many repeated samples mean that the objects between them are repeated too.
-      if (listsAll || size !== undefined || ++repeats < objects.size / 16) continue;
+      if (size !== undefined || ++repeats < objects.size / 16) continue;
       return scan(value, countsShared, true);
     }
     if (size === undefined) forEachMember(object, visit, listsAll);
     else bytes += size;
-    if (listsAll || size !== undefined) objects.add(object);
-    if (size !== undefined || bytes - sampledAt < BYTES_PER_SAMPLE) continue;
+    if (size === undefined && bytes - sampledAt < BYTES_PER_SAMPLE) continue;
     objects.add(object);
-    sampledAt = bytes;
+    if (size === undefined) sampledAt = bytes;
   }
   if (countsShared) for (const object of objects) bytes += countSharedOnce(object);
   return { objects, bytes };
@@ -48,7 +48,7 @@ export function substitute(value: unknown, replacements: Map<unknown, unknown>):
   const inner = (member: unknown): unknown => substitute(member, replacements);
   if (copy instanceof Map) for (const [key, member] of value as typeof copy) copy.set(inner(key), inner(member));
   else if (copy instanceof Set) for (const member of value as typeof copy) copy.add(inner(member));
-  else for (const [key, member] of Object.entries(value)) Reflect.set(copy, key, inner(member));
+  else for (const key of Object.keys(value)) Reflect.set(copy, key, inner(value[key as never]));
   return copy;
 }
 
@@ -69,8 +69,10 @@ export function forEachMember(object: object, visit: (member: unknown) => void, 
       visit(entry[0]);
       visit(entry[1]);
     }
-    // biome-ignore lint/suspicious/noPrototypeBuiltins: in this loop V8 knows the answer, unlike with hasOwn
-  } else for (const key in object) if (Object.prototype.hasOwnProperty.call(object, key)) visit(object[key as never]);
+    // A loop over numeric keys would convert each to a string.
+  } else if (1 in object) forEachMember(Object.values(object), visit, false);
+  // biome-ignore lint/suspicious/noPrototypeBuiltins: in this loop V8 knows the answer, unlike with hasOwn
+  else for (const key in object) if (Object.prototype.hasOwnProperty.call(object, key)) visit(object[key as never]);
 }
 
 /** The value of an own property, without calling a getter. */

@@ -1,7 +1,7 @@
 // The codec of browsers, with `structuredClone` in place of `postMessage`.
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { createFrameReader, createPoolCodec, sizeOf, snapshot } from '../../src/protocol/clone-codec.js';
 import type { TasksFrame } from '../../src/protocol/frames.js';
 import { advance } from '../fixtures/values/reusing.mjs';
@@ -40,6 +40,20 @@ describe('a page', () => {
     expect(arrived[1]?.buffer).toBe(arrived.data.buffer);
   });
 
+  it('reads a value only once before the clone, if its views cover their buffer', () => {
+    const data = bytes(8);
+    const get = vi.fn();
+    sendBatch([
+      Object.defineProperty({ x: data.subarray(0, 4), y: data.subarray(4) }, 'rows', { get, enumerable: true }),
+    ]);
+    expect(get).toHaveBeenCalledTimes(2);
+  });
+
+  it('names the first row that cannot be cloned', () => {
+    const task = rows(3).map((row) => ({ ...row, format: () => row.name }));
+    expect(() => snapshot('task', task, {})).toThrow('task[0].format is a function');
+  });
+
   it('sends a Map that has redefined keys and values', () => {
     expectClones([Object.assign(new Map([[1, 2]]), { keys: [1], values: [2] })]);
   });
@@ -52,6 +66,7 @@ describe('a page', () => {
 
   it.each<[string, (view: Uint8Array) => object, (holder: never) => Uint8Array | undefined]>([
     ['a record', (view) => ({ view }), ({ view }: { view: Uint8Array }) => view],
+    ['a record with numeric keys', (view) => ({ 1: 0, view }), ({ view }: { view: Uint8Array }) => view],
     ['an array of numbers', (view) => [0.5, view, 1.5], (array: Uint8Array[]) => array[1]],
     ['a sparse array', (view) => Object.assign([], { 100000: view }), (array: Uint8Array[]) => array.at(-1)],
     ['the keys of a Map', (view) => new Map([[view, 1]]), (map: Map<Uint8Array, 1>) => [...map.keys()][0]],
