@@ -6,8 +6,9 @@ import { Writable } from 'node:stream';
 import { deserialize } from 'node:v8';
 import { isNonBlocking } from '../platform/node/file-status.js';
 import { PROCESS_MARK, type ProcessMark, WORKER_DATA_FD } from '../platform/node/marks.js';
+import { attempt } from '../platform/node/runtime.js';
 import { DEFAULT_STACK_FLAG, killSelf, type PreloadOptions } from './preload.js';
-import { forwarding, writeNotice } from './sync-writes.js';
+import { fdOf, forwarding, writeNotice } from './sync-writes.js';
 
 /** `preloadFlags` defines it in front of this script. */
 declare const OPTIONS: PreloadOptions & { readonly guard: string };
@@ -28,11 +29,11 @@ function reportAtLoad(thrown: unknown): void {
 
 /** At exit, Node resets an open stream to its initial mode. A subprocess that needs it blocking would then fail. */
 function keepBlockingModes(): void {
-  const nonBlocking = shared.filter((name) => isNonBlocking(process[name].fd));
-  writeNotice({ type: 'exiting', nonBlocking });
+  const nonBlocking = shared.filter((name) => isNonBlocking(fdOf(name)));
+  attempt(() => writeNotice({ type: 'exiting', nonBlocking }));
   for (const name of shared.filter((each) => !nonBlocking.includes(each))) {
-    closeSync(process[name].fd);
-    openSync('/dev/null', 'w');
+    attempt(() => closeSync(fdOf(name)));
+    attempt(() => openSync('/dev/null', 'w'));
   }
 }
 
@@ -64,7 +65,7 @@ if (threads.isMainThread) {
   }
   if (shared.length > 0) {
     // Both run after all exit handlers: the first at a natural end, and the second in `process.exit`.
-    process.on('exit', () => queueMicrotask(keepBlockingModes));
+    process.on('exit', () => Reflect.get(process, '_exiting') && queueMicrotask(keepBlockingModes));
     const reallyExit = Reflect.get(process, 'reallyExit');
     Reflect.set(process, 'reallyExit', (code: number) => {
       keepBlockingModes();

@@ -218,7 +218,10 @@ function spawnWorker(
   }
 }
 
-const unblock = (name: Output['stream']): void => Reflect.get(process[name], '_handle')?.setBlocking?.(false);
+/** The streams of a worker process have no handle. Opening one has the same effect, and Node never closes stdio. */
+const unblock = (name: Output['stream']): unknown =>
+  Reflect.get(process[name], '_handle')?.setBlocking?.(false) ??
+  attempt(() => new (process.getBuiltinModule('node:net').Socket)({ fd: process[name].fd, readable: false }).destroy());
 
 /** On Linux, opens a pipe again, so that it can block a worker and its subprocesses without blocking this process. */
 function reopenPipe(name: Output['stream']): number | undefined {

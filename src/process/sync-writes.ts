@@ -12,6 +12,7 @@ import type { Envelope, Output } from '../protocol/handshake.js';
 const MAX_WRITE = 2 ** 30;
 
 const SLEEP = new Int32Array(new SharedArrayBuffer(4));
+export const fdOf = (stream: Output['stream']): number => (stream === 'stdout' ? 1 : 2);
 
 /** Blocks while the pipe is full. Returns false if its reader has closed it. */
 export function writeAll(fd: number, bytes: Uint8Array): boolean {
@@ -38,14 +39,13 @@ export function writeNotice(notice: Envelope['rearguard']): boolean {
 
 /** Makes a stream send its writes to the pool, and to its file descriptor only once the pool is gone. */
 export function forwarding(stream: Output['stream']): object {
-  const fd = stream === 'stdout' ? 1 : 2;
   const write: Writable['_write'] = (data, encoding, written) => {
     const bytes = Buffer.from(data, encoding);
     // The pool cannot read a Buffer from `serialize`, so each byte travels as one character.
     const chunk = bytes.toString('latin1');
-    if (!writeNotice({ type: 'output', stream, chunk, resume: undefined })) writeAll(fd, bytes);
+    if (!writeNotice({ type: 'output', stream, chunk, resume: undefined })) writeAll(fdOf(stream), bytes);
     (process as NodeJS.EventEmitter).emit(OUTPUT_SENT);
     written();
   };
-  return { fd, _write: write, _writev: undefined };
+  return { fd: fdOf(stream), _write: write, _writev: undefined };
 }

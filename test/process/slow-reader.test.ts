@@ -58,9 +58,34 @@ describeOnLinux('workers that start and end leave a shared socket as it is', () 
     ['exit', 'worker', 'blocking'],
     ['kill', 'worker', 'blocking'],
     ['exit', 'nobody', 'non-blocking'],
+    ['nested', 'nobody', 'non-blocking'],
+    ['nested', 'host', 'blocking'],
   ])('%s, after a subprocess of %s', async (end, subprocessOf, mode) => {
     const file = fileURLToPath(fixture('processes/shared-socket.mjs'));
     const program = spawn(process.execPath, [file, end, subprocessOf], { env: USER_ENV });
     expect(await text(program.stdout)).toBe(`${mode}\n${mode}\n`);
+  });
+});
+
+describeOnLinux('a worker that shares a socket keeps its output and exit code', () => {
+  const isKnown = (flag: string) => process.allowedNodeEnvironmentFlags.has(flag);
+  const permissions = [
+    isKnown('--permission') ? '--permission' : '--experimental-permission',
+    ...['--allow-worker', '--allow-child-process', '--allow-net'].filter(isKnown),
+    '--allow-fs-read=*',
+    '--allow-fs-write=/dev/shm/*',
+  ];
+
+  it.each([
+    ['closing stdout', []],
+    ['replacing stdout', []],
+    ['running its exit handlers', []],
+    ['a task under the permission model', permissions],
+  ])('after %s', async (step, flags) => {
+    const file = fileURLToPath(fixture('processes/exit-on-socket.mjs'));
+    const program = spawn(process.execPath, [...flags, file, step], { env: USER_ENV });
+    const [output, [code]] = await Promise.all([text(program.stdout), once(program, 'exit'), text(program.stderr)]);
+    expect(output).toContain('last line\nworker 1 exited with code 7');
+    expect(code).toBe(0);
   });
 });
