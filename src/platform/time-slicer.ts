@@ -123,6 +123,8 @@ export class TimeSlicer {
   private readonly slice: SharedSlice;
   /** Number of places among the deliveries that are reserved for messages. */
   private overtaking = 0;
+  /** Number of synchronous consumers that wait. Messages would fill their buffers, which an abort delivers at once. */
+  private blocking = 0;
 
   constructor(slice: SharedSlice) {
     this.slice = slice;
@@ -185,13 +187,15 @@ export class TimeSlicer {
   private resumeLater(resume: () => void, stream: SlicedStream, isAsync: boolean): void {
     if (!stream.sharesPool) return this.schedule(resume);
     this.schedule(() => stream.onOvertaken(1));
+    if (!isAsync) this.blocking++;
     for (; isAsync && this.overtaking < this.messages.size; this.overtaking++) {
       this.schedule(() => {
         this.overtaking--;
-        if (this.messages.size > 0) this.messages.take()();
+        if (!this.blocking && this.messages.size > 0) this.messages.take()();
       });
     }
     this.schedule(() => {
+      if (!isAsync) this.blocking--;
       // A loop that is still behind yields again before this message, so its stream remains held back.
       this.messages.push(() => stream.onOvertaken(-1));
       resume();

@@ -158,3 +158,22 @@ it('beside calls, an aborted subscriber receives every result that counts as don
     await expect(callDuring(pool, job)).rejects.toBe(ABORTED);
     expect(pool.status.done).toBe(saved + calls.mock.calls.length);
   }));
+
+it('beside a loop, an abort delivers no more than one batch to a subscriber', () =>
+  withPool(4, async (pool) => {
+    const tasks = Array.from({ length: 2_000 }, (_, row) => ({ row, ms: 0 }));
+    const controller = new AbortController();
+    const rows$ = pullFrom(tasks).pipe(solveWith(pool, { signal: controller.signal }));
+    let largestBatch = 0;
+    pool.observe({ started: (_, { length }) => (largestBatch = Math.max(largestBatch, length)) });
+    let saved = 0;
+    let afterAbort = 0;
+    const save = (): void => {
+      host.results++;
+      if (controller.signal.aborted) afterAbort++;
+      if (++saved === 300) setTimeout(() => controller.abort(ABORTED));
+    };
+    await Promise.allSettled([CONSUMERS.loop(rows$, () => host.results++, wait(0)), rows$.forEach(save)]);
+    expect(controller.signal.aborted).toBe(true);
+    expect(afterAbort).toBeLessThanOrEqual(largestBatch);
+  }));
