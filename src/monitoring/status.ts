@@ -215,7 +215,7 @@ export function statusText(status: PoolStatus): string {
   const settled = done + failed + cancelled + skipped;
   const present = workers.filter(isPresent).length;
   const state = phase === 'running' && closing ? 'draining' : phase;
-  const hasOnlyCounts = (closing && cancelled > 0) || total === undefined || total <= settled;
+  const hasOnlyCounts = (closing && cancelled > 0 && !queued) || total === undefined || total <= settled;
   const pieces = [
     paused ? `${state}, paused` : state,
     hasOnlyCounts ? `${settled} tasks` : `${settled} of ${total} tasks (${percentage(settled, total)})`,

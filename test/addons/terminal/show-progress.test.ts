@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { createPool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { BehaviorSubject, NEVER, startWith } from 'rxjs';
+import { BehaviorSubject, NEVER, Subject, startWith } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type ProgressOptions, type ProgressScreen, showProgress } from '../../../src/addons/terminal/index.js';
 import { INITIAL_STATUS } from '../../../src/monitoring/status.js';
@@ -388,6 +388,30 @@ describe('a shutdown', () => {
     pool$.subscribe({ error() {} });
     await vi.advanceTimersByTimeAsync(2_000);
     expect(to.text()).not.toMatch(/of 5 tasks/);
+  });
+
+  it('keeps the percentage although a call was cancelled earlier', async () => {
+    const to = terminal(120);
+    const pool = createPool(worker, { size: 1 });
+    showProgress(pool, { screen: to });
+    pool.run$(200).subscribe().unsubscribe();
+    await vi.advanceTimersByTimeAsync(500);
+    const closed = Promise.all([pool.run(200), pool.run(200), pool.run(200), pool.close()]);
+    expect.soft(String(pool.status)).toContain('1 of 4 tasks');
+    await Promise.all([closed, vi.advanceTimersByTimeAsync(2_000)]);
+    expect(to.text()).toContain('75 %');
+  });
+
+  it('just after the input has completed shows the percentage', async () => {
+    const to = terminal(120);
+    const pool = createPool(worker, { size: 1 });
+    showProgress(pool, { screen: to });
+    const tasks$ = new Subject<number>();
+    tasks$.pipe(startWith(500, 500), solveWith(pool)).subscribe();
+    await vi.advanceTimersByTimeAsync(250);
+    tasks$.complete();
+    await Promise.all([pool.close(), vi.advanceTimersByTimeAsync(2_000)]);
+    expect(to.text()).toContain('50 %');
   });
 
   it('that finishes all tasks keeps the percentage', async () => {
