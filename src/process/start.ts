@@ -190,7 +190,8 @@ function spawnWorker(
   const dataFds = hasWorkerData ? [openUnnamedFile(loadV8().serialize(options.workerData))] : [];
   const [stdout, stderr] = [reopenPipe('stdout'), reopenPipe('stderr')];
   const outputs = [stdout ?? stdioOf('stdout'), stderr ?? stdioOf('stderr')];
-  const shared = forwarded.filter((name) => process.platform === 'linux' && outputs.includes(process[name].fd));
+  const inherited = forwarded.filter((name) => outputs.includes(process[name].fd));
+  const shared = inherited.filter((name) => isNonBlocking(process[name].fd) !== undefined);
   const nonBlocking = shared.filter((name) => isNonBlocking(process[name].fd));
   const args = [
     // It comes first, so that a flag of the application or `resourceLimits` overrides it.

@@ -15,6 +15,7 @@ const MIN_NATIVE_SIZE = 16_384;
 /** From this length, an array is not copied just to find out whether it has holes or named properties. */
 const LONG_ARRAY = 256;
 const MANY_LINES = 64;
+/** One in this many characters of a batch of lines is checked for its width in memory. */
 const SAMPLE_RATIO = 127;
 /** The natives that V8 can serialize to bytes. Others are process-local handles, which it would silently omit. */
 const PORTABLE = /^(Error|RegExp|Boolean|Number|String|BigInt|ArrayBuffer)$/;

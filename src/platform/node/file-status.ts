@@ -15,8 +15,8 @@ export function statOf(file: string | number): BigIntStats | undefined {
   return attempt(() => fstatSync(file, { bigint: true }));
 }
 
-/** All processes that share a pipe or socket also share this mode. Only Linux reveals it; elsewhere, it is false. */
-export function isNonBlocking(fd: number): boolean {
+/** All processes that share a pipe or socket also share this mode. Undefined unless Linux reveals it. */
+export function isNonBlocking(fd: number): boolean | undefined {
   const flags = attempt(() => /flags:\s+(\d+)/.exec(readFileSync(`/proc/self/fdinfo/${fd}`, 'utf8'))?.[1]);
-  return (Number.parseInt(flags ?? '0', 8) & constants.O_NONBLOCK) !== 0;
+  return flags ? (Number.parseInt(flags, 8) & constants.O_NONBLOCK) !== 0 : undefined;
 }
