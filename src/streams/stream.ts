@@ -126,7 +126,7 @@ export class Stream implements StreamContext {
           if (wasActive && output.cancellation) throw output.cancellation.error;
           return marked;
         }),
-      keepsFailures: (options.journal ?? options.deadLetters ?? options.onOutcome) !== undefined,
+      failureKeeper: (options.deadLetters ?? options.onOutcome) ? 'handler' : options.journal && 'journal',
       onQueued: reuse?.queued.bind(reuse),
       timed: sink.timed,
       check: sink.check?.bind(sink),

@@ -447,3 +447,17 @@ it('an ordered job runs a task that is followed by more than queueCapacity store
   expect(await run(3)).toHaveLength(29);
   expect(await run()).toEqual([...numbered(30)(0)]);
 });
+
+it('sends no task after a failure that ends the run, although there is a journal', async () => {
+  const sent: unknown[] = [];
+  const pool$ = workerPool({
+    scheduler: ['back up', 'delete'],
+    worker: inlineWorker((_: string) => Promise.reject(new Error('the disk is full'))),
+    size: 1,
+    key: () => 'same',
+    journal: fileJournal(join(folder(), 'steps.journal'), { id: (step: string) => step }),
+  });
+  pool$.observe({ started: (_, tasks) => sent.push(...tasks.map(({ value }) => value)) });
+  await expect(lastValueFrom(pool$)).rejects.toThrow('the disk is full');
+  expect(sent).toEqual(['back up']);
+});
