@@ -119,7 +119,9 @@ it('a call waits for a few slices of each job, and the event loop keeps turning'
         };
         const overtaking = await callDuring(pool, Promise.all(drawn.map((job) => runJob(pool, job, onResult))));
         // A call also waits for its worker's batches, and for the messages that have arrived before its own.
-        expect(overtaking).toBeLessThanOrEqual(host.sliceMs * (16 + 8 * drawn.length + 6 * size));
+        // While it waits for the batches of a subscriber, each other job gets as many slices.
+        const sharers = drawn.some((job) => job.consumer === 'subscriber') ? drawn.length : 1;
+        expect(overtaking).toBeLessThanOrEqual(host.sliceMs * (16 + 8 * drawn.length + 6 * size * sharers));
         // An abort delivers at once what a subscriber's workers had finished: up to three batches of 8 ms each.
         const flushed = drawn.filter((job) => job.consumer === 'subscriber' && job.abortsAfterRows).length * 24 * size;
         expect(Math.max(...perTurn.values())).toBeLessThanOrEqual(2 * host.sliceMs + drawn.length + flushed);
