@@ -30,6 +30,14 @@ describe('the transport', () => {
     expect(new Set(received.map(({ type, uid }) => `${type} ${uid}`))).toEqual(new Set([`result ${received[0]?.uid}`]));
   });
 
+  it('releases a frame from its message once the worker has read it', async () => {
+    const pool = createPool(() => new Worker(fixture('threads-js/keeps-message.worker.mjs')), { size: 1 });
+    await pool.run('first');
+    const left = await pool.run('second');
+    await pool.close();
+    expect(left).toEqual([undefined]);
+  });
+
   it('adds no global or signal handler, and ignores the serializers of the application', async () => {
     const { stdout, ...rest } = await start('node', [fileURLToPath(fixture('threads-js/converts-all.mjs'))]).ended;
     expect(rest).toEqual({ code: 0, stderr: '' });
