@@ -4,6 +4,7 @@ import { type Pool, pullFrom, solveWith } from 'rearguard';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Round } from '../../src/dispatch/round.js';
 import { TaskCost } from '../../src/dispatch/task-cost.js';
+import { SharedSlice } from '../../src/platform/time-slicer.js';
 import { gate } from '../support/gate.js';
 import { all, echoes, expectConservation, open, type TestTask } from '../support/pools.js';
 import { waitUntil } from '../support/wait-for.js';
@@ -18,11 +19,11 @@ const watchRounds = () => vi.spyOn(Round.prototype, 'applyInputs');
 
 describe('an asynchronous source', () => {
   /** Runs tiny tasks, so that batches are large. The source continues with `script` when all workers are idle. */
-  async function afterTinyTasks(size: number, script: Script): Promise<unknown[]> {
+  async function afterTinyTasks(size: number, script: Script, taskMs = 0.001): Promise<unknown[]> {
     // On a busy machine, the measured times would keep the batches small.
     const { onFinished } = TaskCost.prototype;
     vi.spyOn(TaskCost.prototype, 'onFinished').mockImplementation(function (this: TaskCost, count, _runTime, batch) {
-      onFinished.call(this, count, count * 0.001, batch);
+      onFinished.call(this, count, count * taskMs, batch);
     });
     const pool = open({ size });
     onTestFinished(() => pool.terminate());
@@ -66,12 +67,19 @@ describe('an asynchronous source', () => {
       expect(rounds).toHaveBeenCalled();
     }));
 
-  it('gets a round at once for a value that is first in line, which a busy worker may prefetch', () =>
-    whileBusy(async function* () {
-      const rounds = watchRounds();
-      yield* echoes(1);
-      expect(rounds).toHaveBeenCalled();
-    }));
+  it('has its values copied as soon as a busy worker can prefetch them, so it may reuse a ring of objects', async () => {
+    const ring = Array.from({ length: 4 }, () => ({ do: 'echo', value: 0 }));
+    async function* script() {
+      // A worker that seems to be late gets no more tasks, so the time stands still.
+      const clock = vi.spyOn(Round.prototype, 'readClock').mockReturnValue();
+      const slice = vi.spyOn(SharedSlice.prototype, 'enter').mockReturnValue(true);
+      for (let value = 0; value < 9; value++) yield Object.assign(ring[value % ring.length] as TestTask, { value });
+      clock.mockRestore();
+      slice.mockRestore();
+    }
+    // Tasks of 2 ms make batches of 8, and half a batch is enough to be prefetched.
+    expect(await afterTinyTasks(1, script, 2)).toEqual([...Array(9).keys()]);
+  });
 
   it('has every pulled task counted in the status', () =>
     whileBusy(async function* (pool) {
