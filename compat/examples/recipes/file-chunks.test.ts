@@ -1,13 +1,13 @@
-import { writeFileSync } from 'node:fs';
+import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { pieces } from '../../../docs/assets/snippets/recipes/pieces.js';
+import { pieces, readPiece } from '../../../docs/assets/snippets/recipes/pieces.js';
 import { temporaryFolder } from '../../../test/support/programs.js';
 
 test.each([
   ['lines of all lengths', Array.from({ length: 300 }, (_, n) => 'ä'.repeat(n % 17)).join('\n')],
   ['a last line with a line break', 'one\ntwo\n'],
-  ['one line longer than a chunk and than the window', 'x'.repeat(10_000)],
+  ['one line longer than a chunk and than the window', 'x'.repeat(40_000)],
   ['Windows line breaks', 'one\r\ntwo\r\nthree'],
 ])('splits %s into chunks of whole lines that add up to the file', async (_, text) => {
   const path = join(temporaryFolder(), 'file');
@@ -25,4 +25,19 @@ test('an empty file has no chunks', async () => {
   const path = join(temporaryFolder(), 'file');
   writeFileSync(path, '');
   expect(await pieces(path, 10).next()).toEqual({ done: true, value: undefined });
+});
+
+test('the source fails if the file is truncated between two pieces', async () => {
+  const path = join(temporaryFolder(), 'file');
+  writeFileSync(path, 'line\n'.repeat(20));
+  const source = pieces(path, 10);
+  await source.next();
+  truncateSync(path, 20);
+  await expect(source.next()).rejects.toThrow(`${path} was truncated during the job: expected at least 100 bytes`);
+});
+
+test.each([0, 7])('reading a piece fails if the file has only %i bytes left', async (size) => {
+  const path = join(temporaryFolder(), 'file');
+  writeFileSync(path, 'x'.repeat(size));
+  await expect(readPiece({ path, from: 5, to: 10 })).rejects.toThrow(`${path} was truncated`);
 });
