@@ -1,3 +1,4 @@
+// This shows child tasks, not a speed-up: adding up sizes is too little work to need a pool.
 import { type WorkerOf, workerPool } from 'rearguard';
 import { reduce } from 'rxjs';
 import type solver from './folder.worker.js';
