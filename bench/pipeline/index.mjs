@@ -17,7 +17,7 @@ const TINY_TASKS = 1_000_000;
 /** A job is stopped above this memory. */
 const MAX_MIB = 1024;
 
-const POOLS = { rearguard: 'rearguard', piscina: 'piscina in mergeMap' };
+const POOLS = { rearguard: 'rearguard', piscina: 'piscina in mergeMap', paused: 'piscina, paused' };
 const PIPES = {
   two: 'pullFrom(tasks), solveWith, map, solveWith',
   one: 'pullFrom(tasks), solveWith, map',
@@ -74,6 +74,7 @@ async function memory(many, maxSeconds, capacity, save) {
   for (const load of ['files', FEW_TASKS, many]) {
     jobs.push(await run('rearguard', load));
     await run('piscina', load);
+    await run('paused', load);
   }
   note('');
   console.log(String(table));

@@ -5,6 +5,7 @@ import { opendirSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { devNull } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { bufferCount, filter, from, mergeMap, noop, ReplaySubject, takeUntil } from 'rxjs';
@@ -13,6 +14,8 @@ import { callsOn, rollCall } from '../support/roll-call.mjs';
 const [pool, load, seconds, mebibytes, capacity] = process.argv.slice(2);
 const SIZE = 2;
 const GROUP = 50;
+/** The paused piscina gets lines in batches, and files one by one. */
+const BATCH = load === 'files' ? 1 : 100;
 /** The writer has four writes in progress, and each takes 1 ms, and 1 ms more for each 2 kB. */
 const WRITES = 4;
 const BYTES_PER_MS = 2000;
@@ -53,17 +56,41 @@ async function write({ archive, count }) {
   figures.written += count;
 }
 
-const between = (modules$) =>
-  modules$.pipe(
-    filter((module) => {
-      if (module.exports === 0) figures.dropped++;
-      return module.exports > 0;
-    }),
-    bufferCount(GROUP),
-  );
+function keepOrDrop(module) {
+  if (module.exports === 0) figures.dropped++;
+  return module.exports > 0;
+}
+
+const between = (modules$) => modules$.pipe(filter(keepOrDrop), bufferCount(GROUP));
+
+function* batchesUntilEnd() {
+  const batch = [];
+  for (const task of counted()) {
+    if (finalFigures) return;
+    batch.push(task);
+    if (batch.length === BATCH) yield batch.splice(0);
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Does the same as `between`, for an async iterable of batches. */
+async function* groupsOf(batches) {
+  const kept = [];
+  for await (const modules of batches) {
+    kept.push(...modules.filter(keepOrDrop));
+    while (kept.length >= GROUP) yield kept.splice(0, GROUP);
+  }
+  if (kept.length > 0) yield kept;
+}
 
 const pools = [];
 const ended$ = new ReplaySubject(1);
+
+async function startPiscinas(...solverNames) {
+  const { Piscina } = await import('piscina');
+  const filename = new URL('./piscina.worker.mjs', import.meta.url).href;
+  for (const name of solverNames) pools.push(new Piscina({ filename, name, minThreads: SIZE, maxThreads: SIZE }));
+}
 
 const PIPES = {
   async rearguard() {
@@ -85,16 +112,19 @@ const PIPES = {
       .forEach(noop);
   },
   async piscina() {
-    const { Piscina } = await import('piscina');
-    const filename = new URL('./piscina.worker.mjs', import.meta.url).href;
-    const solveWith = (name) => {
-      const threads = new Piscina({ filename, name, minThreads: SIZE, maxThreads: SIZE });
-      pools.push(threads);
-      return mergeMap((task) => threads.run(task), 16 * SIZE);
-    };
+    await startPiscinas(parser, 'compress');
+    const solveWith = (threads) => mergeMap((task) => threads.run(task), 16 * SIZE);
     await from(counted())
-      .pipe(solveWith(parser), between, solveWith('compress'), mergeMap(write, WRITES), takeUntil(ended$))
+      .pipe(solveWith(pools[0]), between, solveWith(pools[1]), mergeMap(write, WRITES), takeUntil(ended$))
       .forEach(noop);
+  },
+  async paused() {
+    await startPiscinas(`${parser}s`, 'compress');
+    // `Readable.map` stops reading its source while its results are not consumed.
+    const solve = (threads, source) =>
+      Readable.from(source).map((task) => threads.run(task), { concurrency: 4 * SIZE });
+    const parsed = solve(pools[0], batchesUntilEnd());
+    await solve(pools[1], groupsOf(parsed)).forEach(write, { concurrency: WRITES });
   },
 };
 
