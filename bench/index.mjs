@@ -8,6 +8,7 @@ const BENCHES = {
   http: async () => (await import('./http/index.mjs')).http,
   jobs: async () => (await import('./jobs/index.mjs')).jobs,
   journal: async () => (await import('./journal/index.mjs')).journal,
+  loop: async () => (await import('./loop/index.mjs')).loop,
   pipeline: async () => (await import('./pipeline/index.mjs')).pipeline,
   processes: async () => (await import('./processes/index.mjs')).processes,
   tables: async () => (await import('./tables.mjs')).tables,

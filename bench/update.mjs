@@ -4,6 +4,7 @@ import { browser } from './browser/index.mjs';
 import { calls } from './calls/index.mjs';
 import { http } from './http/index.mjs';
 import { jobs } from './jobs/index.mjs';
+import { loop } from './loop/index.mjs';
 import { processes } from './processes/index.mjs';
 import { nameFilter, parse } from './support/options.mjs';
 import { tables } from './tables.mjs';
@@ -26,6 +27,7 @@ export async function update(args) {
   const { tables: selection, before, ...common } = parse(args, OPTIONS);
   const benchmarks = [
     { name: 'browser', measure: browser },
+    { name: 'loop', measure: loop },
     { name: 'http', measure: http, options: { before } },
     { name: 'processes', measure: processes },
     { name: 'calls', measure: calls, options: { loads: CALLS, only: POOLS } },

@@ -35,7 +35,7 @@ const take = jobName === 'generator' && poolName !== 'rearguard' ? (array) => ar
 const { open } = await import(`./pools/${poolName}.mjs`);
 const pool = await open(SIZE);
 // Without a pool, every run waits for all threads.
-if (poolName !== 'no-pool') await rollCall(SIZE, pool.run);
+if (!['no-pool', 'loop'].includes(poolName)) await rollCall(SIZE, pool.run);
 const ignore = () => {};
 await pool.run(Array(SIZE).fill(input.taskAt(0)), ignore, ignore);
 await settle();

@@ -35,6 +35,7 @@ const WITH_MSGPACKR = {
   env: { BENCH_SERIALIZER: 'msgpackr' },
 };
 const NO_POOL = { name: 'no-pool', label: 'solver only (no pool)', pool: 'no-pool' };
+const LOOP = { name: 'loop', label: 'plain loop', pool: 'loop' };
 
 /** The inputs are repeated so that each job takes several seconds. */
 export const JOBS = [
@@ -47,6 +48,7 @@ export const JOBS = [
   {
     name: 'rows',
     title: 'Split lines into records',
+    contestants: [REARGUARD, ...PEERS, NO_POOL, LOOP],
     input: () => repeated(4, sourceLines()),
   },
   {

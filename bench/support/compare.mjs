@@ -10,11 +10,21 @@ import { measureLoad } from './rounds.mjs';
  * @param {URL} child the script that takes one measurement: `child <load> <pool> <scale>`
  * @param {string} [suite.runtime] what runs the pools, if it is not Node
  * @param {string} [suite.peer] the contestant that ratios refer to, instead of the best peer
+ * @param {string} [suite.poolSize] describes the size of the pools, if they do not have two workers
+ * @returns the measurements, as `--save` writes them
  */
-export async function compare(child, allLoads, args, { runtime, peer } = {}) {
+export async function compare(child, allLoads, args, { runtime, peer, poolSize } = {}) {
   const { loads, save, ...options } = parseOptions(args, allLoads);
   const model = cpus()[0]?.model.trim() ?? 'unknown CPU';
-  const report = { node: process.version, runtime, cores: availableParallelism(), model, ...options, loads: [] };
+  const report = {
+    node: process.version,
+    runtime,
+    cores: availableParallelism(),
+    model,
+    poolSize,
+    ...options,
+    loads: [],
+  };
   console.log(`${conditionsOf(report)} Lower is better in every column.\n`);
   for (const load of loads) {
     const measured = { name: load.name, title: load.title, rows: await measureLoad(child, load, options) };
@@ -23,4 +33,5 @@ export async function compare(child, allLoads, args, { runtime, peer } = {}) {
     if (measured.rows.some(({ error }) => error)) process.exitCode = 1;
   }
   if (save) writeFileSync(save, `${JSON.stringify(report, null, 1)}\n`);
+  return report;
 }

@@ -69,7 +69,7 @@ export function printLoad({ name, title, rows }, peer) {
   console.log();
 }
 
-export const conditionsOf = ({ node, runtime = `Node ${node}`, cores, model, rounds, scale }) =>
-  `${runtime}, ${cores} cores (${model}), 2 workers. ` +
+export const conditionsOf = ({ node, runtime = `Node ${node}`, cores, model, poolSize = '2 workers', rounds, scale }) =>
+  `${runtime}, ${cores} cores (${model}), ${poolSize}. ` +
   `${rounds === 1 ? 'One run' : `Medians of ${rounds} runs`} per pool` +
   `${scale === 1 ? '' : `, with ${scale} × the tasks`}.`;

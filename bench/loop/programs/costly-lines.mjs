@@ -1,0 +1,5 @@
+import { lines, openInput } from '../../../docs/assets/snippets/recipes/chunks.ts';
+import { cleanCostlyOrder } from './costly-solver.mjs';
+import { inputPath, loopOverLines } from './loops.mjs';
+
+await loopOverLines(lines(await openInput(inputPath)), cleanCostlyOrder);

@@ -1,0 +1,4 @@
+import { exposeSolver } from 'rearguard/worker';
+import { cleanCostlyOrder } from './costly-solver.mjs';
+
+exposeSolver(cleanCostlyOrder);
