@@ -10,7 +10,7 @@ import type { Serializer } from '../serialization/serializer.js';
  * awaits. What the source throws once its `signal` is aborted counts as its end, not as a failure.
  *
  * No argument is passed for a parameter with a default value, or for those after it. The exception is `from`, which is
- * always passed in a run that can resume.
+ * always passed in a run that can resume. To keep the defaults of a generator function, pass it as `() => files()`.
  */
 export type Scheduler<T> = TaskSource<T> | ((from: number, signal: AbortSignal) => TaskSource<T>);
 
