@@ -3,10 +3,10 @@ import { ByteBuffer } from 'flatbuffers';
 import { createPool, type Pool, pullFrom, solveWith, TaskError } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { transfer } from 'rearguard/worker';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { probeSupportedValues } from '../../compat/browser/app/supported-values.js';
 import { nativeHandle } from '../fixtures/native-handle.mjs';
-import { describeOnThreads } from '../support/isolation.js';
+import { describeOnThreads, isolation } from '../support/isolation.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, fixture, open, runPool, type TestTask } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';
@@ -287,5 +287,14 @@ describeOnThreads('WebAssembly', () => {
     const pool = createPool(worker, { size: 1 });
     expect((await pool.run(0)).map(({ byteOffset }) => byteOffset)).toEqual([0, 2 ** 16, 2 * 2 ** 16]);
     await pool.close();
+  });
+});
+
+describe('a worker that replaces the global process', () => {
+  it.each([{ env: {}, browser: true }, undefined])('with %j can return many lines', async (standIn) => {
+    const pool = createPool(fixture('replaces-process.worker.mjs'), { size: 1, isolation: isolation() });
+    onTestFinished(() => pool.terminate());
+    const lines = Array.from({ length: 1_000 }, (_, index) => `line ${index}`.padEnd(80));
+    expect(await pool.run({ standIn, lines })).toEqual(lines);
   });
 });
