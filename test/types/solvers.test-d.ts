@@ -2,6 +2,8 @@ import { Worker } from 'node:worker_threads';
 import {
   createPool,
   drainOnSignals,
+  type NamedResult,
+  type NamedTask,
   namedSolver,
   type Pool,
   type PoolObservable,
@@ -98,3 +100,8 @@ workerPool({ scheduler: [1], worker });
 workerPool({ scheduler: [1], worker: namedSolver(worker, 'words') });
 // @ts-expect-error: the tasks of another solver
 of(1).pipe(solveWith(pool.solver('words')));
+
+// The task and the result of a named solver have exported types.
+type Solvers = { words: (text: string) => string[] };
+expectTypeOf<NamedTask<Solvers, 'words'>>().toEqualTypeOf<string>();
+expectTypeOf<NamedResult<Solvers, 'words'>>().toEqualTypeOf<string[]>();
