@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { Module } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { createPool, type PoolOptions } from 'rearguard';
@@ -87,11 +88,11 @@ describe('TypeScript tools', () => {
         writeFileSync(path, text);
       }
       const path = join(home, 'a.ts');
-      expect(findCompiler({ ...runner, from: pathToFileURL(path).href })?.()('', path)).toBe('by esbuild');
+      expect(findCompiler({ ...runner, from: pathToFileURL(path).href })?.load()('', path)).toBe('by esbuild');
     });
 
     it('throw on a syntax error', () => {
-      expect(() => findCompiler(runner)?.()('const = 1', fileURLToPath(worker))).toThrow(SyntaxError);
+      expect(() => findCompiler(runner)?.load()('const = 1', fileURLToPath(worker))).toThrow(SyntaxError);
     });
   });
 });
@@ -129,15 +130,15 @@ describe('TypeScript workers', () => {
 
   describe('in a project with a tsconfig.json, under Vitest', () => {
     /** Runs `worker.ts` of a project that has these files. */
-    async function run(files: Record<string, string>): Promise<unknown> {
+    async function run(files: Record<string, string>, options?: PoolOptions): Promise<unknown> {
       const root = temporaryFolder();
       const paths = { '@app/*': ['./lib/*'] };
       const compilerOptions = { experimentalDecorators: true, emitDecoratorMetadata: true, paths };
-      mkdirSync(join(root, 'lib'));
+      mkdirSync(join(root, 'lib/node_modules'), { recursive: true });
       symlinkSync(new URL('../../node_modules', import.meta.url), join(root, 'node_modules'), 'junction');
       writeFileSync(join(root, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
       for (const [name, text] of Object.entries(files)) writeFileSync(join(root, name), text);
-      const pool = createPool(pathToFileURL(join(root, 'worker.ts')), { size: 1 });
+      const pool = createPool(pathToFileURL(join(root, 'worker.ts')), { size: 1, ...options });
       return pool.run(0).finally(() => pool.terminate().catch(() => undefined));
     }
 
@@ -170,6 +171,31 @@ describe('TypeScript workers', () => {
           export default () => [a, same, b];`,
       });
       expect(result).toEqual([1, 1, 2]);
+    });
+
+    describe.each(['thread', 'process'] as const)('a stack trace in a %s', (isolation) => {
+      const map = { version: 3, sources: ['original.ts'], names: [], mappings: 'AAAA' };
+      const files = {
+        'lib/node_modules/trace.mjs': 'export default () => new Error().stack;\n//# sourceMappingURL=trace.map',
+        'lib/node_modules/trace.map': JSON.stringify(map),
+        'worker.ts': `import trace from './lib/node_modules/trace.mjs';
+          interface Order {
+            id: number;
+          }
+          export default (_order: Order) => trace();`,
+      };
+
+      it('is mapped for the project alone, or not at all if Node cannot leave out packages', async () => {
+        const stack = String(await run(files, { isolation }));
+        expect(stack.includes('worker.ts:5:'), stack).toBe('setSourceMapsSupport' in Module);
+        expect(stack).toContain('trace.mjs:1:');
+      });
+
+      it('is mapped for all files with --enable-source-maps', async () => {
+        const stack = await run(files, { isolation, execArgv: ['--enable-source-maps'] });
+        expect(stack).toContain('worker.ts:5:');
+        expect(stack).toContain('original.ts:1:');
+      });
     });
 
     it('says what to do about any other alias', async () => {
