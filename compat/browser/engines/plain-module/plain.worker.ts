@@ -1,1 +1,0 @@
-export default (task: number): number => 2 * task;
