@@ -34,6 +34,9 @@ const lost = (reason: string, more = {}) =>
 /** Firefox writes an unhandled rejection of a worker into the console even if the worker prevents that. */
 const FIREFOX_REJECTION = /^Odd: rejected$/;
 
+/** The worker of the scenarios has a `teardown`, so any scenario that loses a worker may log this warning. */
+const TEARDOWN_SKIPPED = /REARGUARD_TEARDOWN_SKIPPED/;
+
 /** Matches Node's built-in modules and Vite's stubs for them, but not the page's other script. */
 const LEAKED = /["'`]node:|__vite-browser-external|\brequire\(["'`]|(?<!["'`])from ?["'`](?!\.\/)/;
 
@@ -128,7 +131,8 @@ describe.each(variants)('$browser, from $name', (variant) => {
   ): Promise<Awaited<ReturnType<Scenarios[K]>>> {
     const outcome = outcomes?.get(name);
     if (!outcome || 'error' in outcome) throw outcome?.error ?? new Error(`there is no scenario ${name}`);
-    expect(outcome.complaints.filter((text) => !expected?.test(text))).toEqual([]);
+    const isAllowed = (text: string) => expected?.test(text) || TEARDOWN_SKIPPED.test(text);
+    expect(outcome.complaints.filter((text) => !isAllowed(text))).toEqual([]);
     return outcome.value as Awaited<ReturnType<Scenarios[K]>>;
   }
 
@@ -231,8 +235,9 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(result).toEqual({ done: each, counts: each.map(() => 1), failures: [] });
   });
 
-  test('a lost worker causes one warning if no task fails', () => {
+  test('a lost worker causes one warning if no task fails, and another for its teardown', () => {
     expect(outcomes?.get('closesAmongLargeResults')?.complaints).toEqual([
+      expect.stringMatching(TEARDOWN_SKIPPED),
       expect.stringMatching(/a worker was lost.* exited unexpectedly/),
     ]);
   });
