@@ -126,10 +126,10 @@ describe('an inline link', () => {
       link.send(tasks(0, 'a'));
       link.send(broadcast('1'));
       await over;
-      expect(observed).toEqual(['ready', 'outcomes 0', 'lost: failed in onBroadcast']);
+      expect(observed).toEqual(['ready', 'outcomes 0', 'lost: failed in onBroadcast (RangeError: no such mode)']);
       expect(losses).toEqual([
         {
-          reason: 'failed in onBroadcast',
+          reason: 'failed in onBroadcast (RangeError: no such mode)',
           exitCode: undefined,
           cause: expect.objectContaining({ name: 'RangeError', message: 'no such mode' }),
           atStart: false,
@@ -145,7 +145,7 @@ describe('an inline link', () => {
         hooks: { setup: () => Promise.reject(new Error('no database')) },
       });
       await over;
-      expect(observed).toEqual(['lost: failed in setup']);
+      expect(observed).toEqual(['lost: failed in setup (Error: no database)']);
       expect(losses).toMatchObject([{ cause: { message: 'no database' }, atStart: true, forced: false }]);
     });
 
