@@ -335,7 +335,8 @@ test('an option of a pool that cannot be read is rejected', () => {
     [{ size: throwing('min') }, 'size.min'],
   ];
   for (const [options, option] of unreadable) {
-    expect(refused(() => pool(options))).toMatchObject({ option, message: `${option} cannot be read` });
+    const message = `${option} cannot be read`;
+    expect(refused(() => pool(options))).toMatchObject({ option, message, cause: expect.any(Error) });
   }
 });
 
