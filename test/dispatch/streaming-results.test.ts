@@ -171,7 +171,7 @@ describe('streaming results', () => {
       (thrown) => thrown,
     );
     expect(error).toBeInstanceOf(TaskError);
-    expect(error.message).toContain('use solveWith()');
+    expect(error.message).toContain('use solveWith(pool)');
     expect(await all(outcomesOn(pool, [{ way: 'observable', count: 3 }]).pipe(toArray()))).toMatchObject([
       [{ status: 'failed', attempts: 1 }],
     ]);
