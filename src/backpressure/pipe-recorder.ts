@@ -2,8 +2,8 @@
 // use it too, so it imports no code of RxJS.
 
 import type { Observable, Subscriber } from 'rxjs';
-import { tryOr } from '../errors.js';
 import { isAsyncIterable, isObservableLike } from '../interop.js';
+import { tryOr } from '../try-or.js';
 import { forwardsTo, lastStepOf, observableLike } from './rxjs-internals.js';
 
 /** One Observable of a pipe, while it is subscribed to. */

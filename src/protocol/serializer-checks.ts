@@ -2,9 +2,10 @@
 
 import { pack, snapshot, unpack } from '#codec';
 import { DEVELOPMENT } from '#development';
-import { describeThrown, OptionError, tryOr } from '../errors.js';
+import { describeThrown, OptionError } from '../errors.js';
 import { decodeWith, encodeWith, type Serializer } from '../serialization/serializer.js';
 import type { CloneRules } from '../serialization/value-format.js';
+import { tryOr } from '../try-or.js';
 import type { SerializerSample, UpFrame } from './frames.js';
 
 /** What a worker reports about its serializer during the handshake. */
@@ -32,9 +33,7 @@ export function sampleOf(serializer: Serializer | undefined, side: Side): Serial
 /** Whether the serializer can decode the other side's sample. Also true if neither side has a serializer. */
 export function canRead(serializer: Serializer | undefined, sample: SerializerSample | null, side: Side): boolean {
   if (!serializer || !sample) return !serializer && sample === undefined;
-  return (
-    tryOr(() => JSON.stringify(decodeWith(serializer, unpack(sample))), undefined) === JSON.stringify(sampleValue(side))
-  );
+  return tryOr(() => JSON.stringify(decodeWith(serializer, unpack(sample)))) === JSON.stringify(sampleValue(side));
 }
 
 /** Returns the error to report if the serializers of the pool and the worker do not match. */

@@ -1,8 +1,9 @@
 // Finds the parts of a value that structured clone would silently change, and warns about the first of them.
 
 import { DEVELOPMENT } from '#development';
-import { describeValue, tryOr } from '../errors.js';
+import { describeValue } from '../errors.js';
 import type { TransferList } from '../task.js';
+import { tryOr } from '../try-or.js';
 import { binaryBytes, isObject } from './byte-size.js';
 import { describeClass, isPlain, kindOf, objectTagOf, ownValue } from './object-graph.js';
 
@@ -82,7 +83,7 @@ export function findCloneLoss(
 ): CloneFault | undefined {
   if (!DEVELOPMENT || !isObject(value)) return undefined;
   // A proxy or an object that imitates a known type may throw. Cloning it will report the error.
-  return tryOr(() => new CloneLossSearch(transferred, limit, ignoresClasses).inspect(value, 0), undefined);
+  return tryOr(() => new CloneLossSearch(transferred, limit, ignoresClasses).inspect(value, 0));
 }
 
 /** Whether cloning would change one of these objects itself, whatever its members are. */
@@ -248,7 +249,7 @@ function checkSymbolKeys(value: object): CloneFault | undefined {
 function checkOpaque(value: object, tag: string): CloneFault | undefined {
   // A trial copy of media would be large, and would have to be closed. Node 20 clones a `File` as a `Blob`.
   if (tag in globalThis && tag !== 'File' && binaryBytes(value) !== undefined) return undefined;
-  const copy = tryOr(() => structuredClone(value), undefined);
+  const copy = tryOr(() => structuredClone(value));
   if (!copy) return faultOf(`is ${describeClass(value)}, which cannot be cloned`);
   if (isPlain(copy)) return faultOf(`is ${describeClass(value)}, which arrives as an empty object`);
   return objectTagOf(copy) === tag

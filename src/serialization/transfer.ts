@@ -1,8 +1,8 @@
 // Transfer lists: the wrappers that attach one to a value, and posting a message with one.
 
 import { SERVER } from '#server';
-import { tryOr } from '../errors.js';
 import type { TransferList } from '../task.js';
+import { tryOr } from '../try-or.js';
 
 // piscina and tinypool use global symbols, so their markers can be recognized without importing them.
 const PISCINA = /* @__PURE__ */ Symbol.for('Piscina.transferable');
@@ -189,7 +189,7 @@ function keepsBuffers(): boolean {
   if (areBuffersKept !== undefined) return areBuffersKept;
   const buffer = new ArrayBuffer(1);
   // It always throws.
-  tryOr(() => structuredClone(UNREADABLE, { transfer: [buffer] }), undefined);
+  tryOr(() => structuredClone(UNREADABLE, { transfer: [buffer] }));
   areBuffersKept = buffer.byteLength === 1;
   return areBuffersKept;
 }

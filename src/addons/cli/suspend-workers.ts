@@ -2,20 +2,20 @@
 
 import { lagCompensatedClock } from '../../platform/clocks.js';
 import { ERASE_BELOW, liveDisplays } from '../../platform/node/live-display.js';
-import { attempt } from '../../platform/node/runtime.js';
+import { tryOr } from '../../try-or.js';
 import { isPresent, type PoolStatus } from '../pool-api.js';
 
 /** Stops and continues the workers and their subprocesses together with the command. */
 export function suspendWithWorkers(pool: { readonly status: PoolStatus }, screen: NodeJS.WriteStream): void {
   process.once('SIGTSTP', () => {
     const groups = pool.status.workers.filter(isPresent).flatMap(({ pid }) => (pid ? [-pid] : []));
-    for (const group of groups) attempt(() => process.kill(group, 'SIGSTOP'));
+    for (const group of groups) tryOr(() => process.kill(group, 'SIGSTOP'));
     if (liveDisplays().size > 0) screen.write(ERASE_BELOW);
     // This timer will be late by the whole pause, which the clock then excludes from timeouts.
     lagCompensatedClock.schedule(() => undefined, 1);
     // There is no listener now, so this call returns only when the command is continued.
     process.kill(process.pid, 'SIGTSTP');
     suspendWithWorkers(pool, screen);
-    for (const group of groups) attempt(() => process.kill(group, 'SIGCONT'));
+    for (const group of groups) tryOr(() => process.kill(group, 'SIGCONT'));
   });
 }

@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs';
 import type { CompileRecord, MakeRecord } from '../../serialization/value-reader.js';
 import { clearTimeout, outsideZone, setImmediate, setTimeout } from '../../timers.js';
+import { tryOr } from '../../try-or.js';
 
 export const MIB: number = 2 ** 20;
 
@@ -14,15 +15,6 @@ let v8: typeof import('node:v8') | undefined;
 
 /** Returns `node:v8`. Importing it would slow down every start, and only worker processes and memory limits need it. */
 export const loadV8 = (): typeof import('node:v8') => (v8 ??= process.getBuiltinModule('node:v8'));
-
-/** Returns undefined if `action` throws, for example because a file is missing or may not be read. */
-export function attempt<V>(action: () => V): V | undefined {
-  try {
-    return action();
-  } catch {
-    return undefined;
-  }
-}
 
 /**
  * Runs `work` in the next turn of the event loop, after messages that have arrived. Deno calls back `setImmediate` many
@@ -60,7 +52,7 @@ export const compileRecord: CompileRecord = (keys) => {
   if (keys.some((key) => typeof key !== 'string' || key === '__proto__')) return undefined;
   const fields = keys.map((key, at) => `${JSON.stringify(key)}: stack[from + ${at}]`);
   // Code generation may be disallowed in this process.
-  return attempt(() => new Function('stack', 'from', `return { ${fields} };`) as MakeRecord);
+  return tryOr(() => new Function('stack', 'from', `return { ${fields} };`) as MakeRecord);
 };
 
 /** Whether `process.execPath` is this program, and not a runtime that can run another file. */

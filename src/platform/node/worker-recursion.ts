@@ -3,8 +3,8 @@
 import { realpathSync } from 'node:fs';
 import { getEnvironmentData } from 'node:worker_threads';
 import { OptionError } from '../../errors.js';
+import { tryOr } from '../../try-or.js';
 import { ANCESTORS, currentLoader, HAS_WORK, isPoolWorker, workerProcess } from './marks.js';
-import { attempt } from './runtime.js';
 
 const RECURSION_MESSAGE =
   'a worker starts workers from its own file, directly or through another worker, which would recurse forever: ' +
@@ -50,4 +50,4 @@ function ownEntry(): string | undefined {
   return entry ? identify(entry) : undefined;
 }
 
-const identify = (file: URL | string): string => attempt(() => realpathSync(file)) ?? String(file);
+const identify = (file: URL | string): string => tryOr(() => realpathSync(file)) ?? String(file);

@@ -6,7 +6,7 @@ import type { Msg, Status } from '@nats-io/transport-node';
 import { noop, Subscription } from 'rxjs';
 import { warnOnce } from '#platform';
 import { describeThrown } from '../../../errors.js';
-import { attempt } from '../../../platform/node/runtime.js';
+import { tryOr } from '../../../try-or.js';
 import { type Clients, JetStreamConnection } from '../connection.js';
 import { ConnectionError } from '../errors.js';
 import { FetchLoop, type MessageLease } from '../fetch-loop.js';
@@ -172,7 +172,7 @@ export class ChunkBroker {
 
   broadcast<To extends keyof Broadcasts>(to: To, message: Broadcasts[To]): void {
     // Broadcasts are best-effort, and the next request reports a closed connection.
-    attempt(() => this.clients?.nc.publish(`${this.prefix}.${to}`, encodeEnvelope({ message })));
+    tryOr(() => this.clients?.nc.publish(`${this.prefix}.${to}`, encodeEnvelope({ message })));
   }
 
   listen<To extends keyof Broadcasts>(to: To, receive: (message: Broadcasts[To]) => void): void {
