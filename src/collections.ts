@@ -44,7 +44,10 @@ export class ArrayQueue<V> {
   }
 
   private moveTo(head: number): void {
-    if (head === this.values.length) return this.clear();
+    if (head === this.values.length) {
+      this.clear();
+      return;
+    }
     const shouldCompact = head > COMPACT_THRESHOLD && head * 2 > this.values.length;
     if (shouldCompact) this.values = this.values.slice(head);
     this.head = shouldCompact ? 0 : head;

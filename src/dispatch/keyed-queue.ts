@@ -135,8 +135,13 @@ export class KeyedQueue implements TaskQueue {
   setBackoff(key: unknown, isBackingOff: boolean): void {
     if (isBackingOff) this.backingOff.add(key);
     else this.backingOff.delete(key);
-    if (key !== NO_KEY) return this.update(this.groupOf(key));
-    for (const { group } of this.entries.values()) if (group.key === NO_KEY) this.update(group);
+    if (key !== NO_KEY) {
+      this.update(this.groupOf(key));
+      return;
+    }
+    for (const { group } of this.entries.values()) {
+      if (group.key === NO_KEY) this.update(group);
+    }
   }
 
   /** Begins the period of a reserved start. Without a time, the task has not started, and the start is given back. */
@@ -146,7 +151,8 @@ export class KeyedQueue implements TaskQueue {
     entry.reservesStart = false;
     if (startedAt === undefined) {
       entry.group.starts--;
-      return this.update(entry.group);
+      this.update(entry.group);
+      return;
     }
     this.started.push(entry.group);
     this.startedAt.push(startedAt);

@@ -51,7 +51,9 @@ export class RateLimiter {
   setRate(rate: Rate | undefined): void {
     const { state } = this;
     // Tasks that wait in a worker would start regardless of a new rate.
-    if (rate && !this.rate) for (const worker of state.workers.all) revoke(state, worker, worker.load);
+    if (rate && !this.rate) {
+      for (const worker of state.workers.all) revoke(state, worker, worker.load);
+    }
     if (!rate) this.log = new ArrayQueue();
     this.rate = rate;
   }
@@ -68,8 +70,9 @@ export class RateLimiter {
 
   /** An outcome in shared memory can overtake the report of its start. */
   onOutcomes(worker: WorkerLeases, { leases, values }: OutcomesFrame): void {
-    if (worker.unstarted.size > 0)
+    if (worker.unstarted.size > 0) {
       this.onStarted(worker, typeof leases === 'number' ? leases + values.length - 1 : Math.max(...leases));
+    }
   }
 
   /** Counts the attempts up to the lease `last` against the rates. A worker starts its tasks in order. */

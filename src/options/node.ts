@@ -30,8 +30,9 @@ const stackSize: Rule<number | undefined> = optional(
 
 const environment: Rule<Record<string, string>> = (input, option) => {
   // The value is not shown, because it may hold secrets.
-  if (!isRecord(input))
+  if (!isRecord(input)) {
     throw new OptionError(option, input, `${option} must be an object of strings: got ${describeType(input)}`);
+  }
   // A Map or a promise has no properties, so the workers would have no variables.
   if (Object.prototype.toString.call(input) !== '[object Object]' || Symbol.iterator in input) {
     const { message } = invalidOption(option, input, 'an object of strings (for a Map, use Object.fromEntries)');

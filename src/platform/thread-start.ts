@@ -22,12 +22,14 @@ export function acceptStart(control: Control, transport: Omit<WorkerChannel, 'li
   let receive = (message: unknown): void => {
     const frame = message as StartFrame | { readonly type: 'exit' };
     try {
-      if (frame.type === 'connect')
+      if (frame.type === 'connect') {
         notify({ type: 'started', heapLimitMb: control.connect(channel, frame.workerInit) });
-      else if (frame.type === 'schedule') {
+      } else if (frame.type === 'schedule') {
         control.schedule(channel, frame.data, frame.reportsCloneLoss);
         notify({ type: 'started' });
-      } else if (SERVER && frame.type === 'exit') transport.exit();
+      } else if (SERVER && frame.type === 'exit') {
+        transport.exit();
+      }
     } catch (error) {
       notify({ type: 'start-failed', error: encodeError(error) });
     }
@@ -37,7 +39,10 @@ export function acceptStart(control: Control, transport: Omit<WorkerChannel, 'li
 
 /** Terminates a worker that was created by mistake, or that a promise resolves to. Any other value is ignored. */
 export function terminateStrayWorker(created: unknown): void {
-  if (isThenable(created)) return void Promise.resolve(created).then(terminateStrayWorker, () => undefined);
+  if (isThenable(created)) {
+    Promise.resolve(created).then(terminateStrayWorker, () => undefined);
+    return;
+  }
   if (!isWorkerThread(created)) return;
   // Without a listener, an `error` event of a Node worker would be thrown in this thread.
   created.on?.('error', () => undefined);

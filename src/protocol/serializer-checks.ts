@@ -69,10 +69,12 @@ const sampleValue = (side: Side): object => ({ [side]: [1, 0.5, 'é', true, null
 
 function mismatchReason(serializer: Serializer | undefined, { sample, isThreadsJs }: SerializerInfo): string {
   if (!serializer) return 'is missing: the worker has one, and the pool needs the same';
-  if (isThreadsJs)
+  if (isThreadsJs) {
     return 'must be omitted, because the worker calls expose of threads.js: use registerSerializer, or exposeSolver';
-  if (sample === undefined)
+  }
+  if (sample === undefined) {
     return 'is missing in the worker file: write exposeSolver(solve, { serializer }), or export it from a plain module';
+  }
   return (
     'differs from that of the worker, or keeps state between values, as with structures or sequential of msgpackr: ' +
     'give both the same one, synchronous and without state'

@@ -94,11 +94,12 @@ export const describeLoss = (root: string, { steps, what }: CloneFault): string 
 
 /** The members that cloning would visit, read without calling getters. */
 export function membersWithSteps(value: object): [step: string, member: unknown][] {
-  if (value instanceof Map)
+  if (value instanceof Map) {
     return [...value].flatMap(([key, member], at): [string, unknown][] => [
       [keyStep(at), key],
       [valueStep(key), member],
     ]);
+  }
   if (value instanceof Set) return [...value].map((member, at) => [entryStep(at), member]);
   if (ArrayBuffer.isView(value)) return [];
   if (value instanceof Error) return [['.cause', ownValue(value, 'cause')]];
@@ -166,8 +167,9 @@ class CloneLossSearch {
       const keepsClass = (tag !== 'Object' && tag in globalThis) || Object.hasOwn(value, 'constructor');
       return (!keepsClass && this.checkClass(value)) || this.fields(value, keys, depth);
     }
-    if (keys.length > 0)
+    if (keys.length > 0) {
       return faultOf(`is ${describeClass(value)} that arrives without its property ${quoteNames(keys)}`);
+    }
     const fault = this.checkClass(value);
     if (fault) return fault;
     if (tag === 'Map') return this.entries(Map.prototype.entries.call(value), depth, keyStep);
@@ -198,8 +200,9 @@ class CloneLossSearch {
     const lost = Object.keys(error).filter((key) => !KEPT_FIELDS.includes(key));
     if (Object.hasOwn(error, 'errors') && !lost.includes('errors')) lost.push('errors');
     const without = lost.length > 0 ? `without its ${quoteNames(lost)}` : '';
-    if (!KEPT_NAMES.includes(name))
+    if (!KEPT_NAMES.includes(name)) {
       return faultOf(`is an error named ${quoteNames([name])} that arrives as Error ${without}`);
+    }
     if (without) return faultOf(`is ${describeClass(error)} that arrives ${without}`);
     const cause = ownValue(error, 'cause');
     const fault = isObject(cause) && this.inspect(cause, depth + 1);

@@ -34,7 +34,9 @@ export function scan(value: unknown, countsShared = false, listsAll = false): { 
     objects.add(object);
     if (size === undefined) sampledAt = bytes;
   }
-  if (countsShared) for (const object of objects) bytes += countSharedOnce(object);
+  if (countsShared) {
+    for (const object of objects) bytes += countSharedOnce(object);
+  }
   return { objects, bytes };
 }
 
@@ -46,9 +48,13 @@ export function substitute(value: unknown, replacements: Map<unknown, unknown>):
   if (!copy) return value;
   replacements.set(value, copy);
   const inner = (member: unknown): unknown => substitute(member, replacements);
-  if (copy instanceof Map) for (const [key, member] of value as typeof copy) copy.set(inner(key), inner(member));
-  else if (copy instanceof Set) for (const member of value as typeof copy) copy.add(inner(member));
-  else for (const key of Object.keys(value)) Reflect.set(copy, key, inner(value[key as never]));
+  if (copy instanceof Map) {
+    for (const [key, member] of value as typeof copy) copy.set(inner(key), inner(member));
+  } else if (copy instanceof Set) {
+    for (const member of value as typeof copy) copy.add(inner(member));
+  } else {
+    for (const key of Object.keys(value)) Reflect.set(copy, key, inner(value[key as never]));
+  }
   return copy;
 }
 
@@ -63,16 +69,22 @@ export function forEachMember(object: object, visit: (member: unknown) => void, 
     const members = withNamed || Array.prototype.includes.call(object, undefined) ? Object.values(object) : object;
     // An iterator is slower, and `members[index]` makes V8 convert numbers to a form that is slower to clone.
     for (let index = 0; index < members.length; index++) visit(Array.prototype.at.call(members, index));
-  } else if (object instanceof Set) for (const member of object) visit(member);
-  else if (object instanceof Map) {
+  } else if (object instanceof Set) {
+    for (const member of object) visit(member);
+  } else if (object instanceof Map) {
     for (const entry of object) {
       visit(entry[0]);
       visit(entry[1]);
     }
     // A loop over numeric keys would convert each to a string.
-  } else if (1 in object) forEachMember(Object.values(object), visit, false);
-  // biome-ignore lint/suspicious/noPrototypeBuiltins: in this loop V8 knows the answer, unlike with hasOwn
-  else for (const key in object) if (Object.prototype.hasOwnProperty.call(object, key)) visit(object[key as never]);
+  } else if (1 in object) {
+    forEachMember(Object.values(object), visit, false);
+  } else {
+    for (const key in object) {
+      // biome-ignore lint/suspicious/noPrototypeBuiltins: in this loop V8 knows the answer, unlike with hasOwn
+      if (Object.prototype.hasOwnProperty.call(object, key)) visit(object[key as never]);
+    }
+  }
 }
 
 /** The value of an own property, without calling a getter. */
@@ -138,7 +150,9 @@ export class SeenObjects {
   visit(object: object): number | undefined {
     const { few, count } = this;
     if (count < MAX_LINEAR_SEARCH) {
-      for (let at = 0; at < count; at++) if (few[at] === object) return at;
+      for (let at = 0; at < count; at++) {
+        if (few[at] === object) return at;
+      }
       few[count] = object;
     } else if (this.numbers) {
       const number = this.numbers.get(object);

@@ -102,7 +102,10 @@ export function postWithTransfer(
   transfer: TransferList | undefined,
   warnOnce: WarnOnce,
 ): void {
-  if (!transfer?.length) return port.postMessage(frame);
+  if (!transfer?.length) {
+    port.postMessage(frame);
+    return;
+  }
   assertTransferable(transfer);
   try {
     port.postMessage(frame, transfer);

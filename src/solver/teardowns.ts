@@ -24,10 +24,15 @@ export class Teardowns {
   add(teardown: Teardown | undefined): void {
     const { all } = this;
     if (!teardown) return;
-    if (!all) return this.run(teardown);
+    if (!all) {
+      this.run(teardown);
+      return;
+    }
     all.add(teardown);
     if (all.size < this.sweepAt) return;
-    for (const each of all) if (typeof each === 'object' && each.closed) all.delete(each);
+    for (const each of all) {
+      if (typeof each === 'object' && each.closed) all.delete(each);
+    }
     this.sweepAt = Math.max(SWEEP_AT, 2 * all.size);
   }
 

@@ -24,15 +24,17 @@ export class SolverNames {
  */
 function solverNameError(solver: string | undefined, names: readonly string[]): OptionError | undefined {
   if (names.includes(solver ?? '') || (solver === undefined && names.length === 0)) return undefined;
-  if (names.length === 0)
+  if (names.length === 0) {
     return invalidOption('solver', solver, 'omitted, because the worker does not call exposeSolvers');
+  }
   const all = names.filter(Boolean).join(', ');
-  if (solver === undefined)
+  if (solver === undefined) {
     return new OptionError(
       'solver',
       solver,
       `solver is missing: pass one of ${all} to pool.solver(), namedSolver() or --solver`,
     );
+  }
   const near = closestName(solver, names);
   const suggestion = near === undefined ? '' : `; did you mean "${near}"?`;
   return new OptionError('solver', solver, `solver must be one of ${all}: got ${describeValue(solver)}${suggestion}`);

@@ -94,7 +94,9 @@ function transferables(value: unknown): TransferList | undefined {
     else if (TRANSFERABLE.test(each.constructor?.name)) found.push(each);
     else {
       const members = each instanceof Map || each instanceof Set ? each.values() : Object.values(each);
-      for (const member of members) if (typeof member === 'object') seen.add(member);
+      for (const member of members) {
+        if (typeof member === 'object') seen.add(member);
+      }
     }
   }
   return toTransfer(found);

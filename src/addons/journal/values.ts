@@ -33,8 +33,9 @@ const LONG_ARRAY = 256;
  */
 export function toText(value: unknown, serializer?: Serializer): string {
   if (value === undefined) return `{"${PACKED}":[]}`;
-  if (fitsJson(value, MAX_DEPTH) && !isPacked(value) && !isSerialized(value) && !isEncoded(value))
+  if (fitsJson(value, MAX_DEPTH) && !isPacked(value) && !isSerialized(value) && !isEncoded(value)) {
     return JSON.stringify(value);
+  }
   if (serializer) return `{"${ENCODED}":${packedText(encodeWith(serializer, value))}}`;
   return serializedText(value) ?? packedText(value);
 }

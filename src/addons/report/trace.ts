@@ -68,8 +68,10 @@ export class TraceWriter implements RunEvents {
   }
 
   attempt({ lane, workerId, from, to, end, task, failure }: TimedAttempt): void {
-    if (this.individualEvents >= this.maxIndividualEvents && end === 'done' && to - from < SUMMARY_MS)
-      return this.summarize(lane, from, to);
+    if (this.individualEvents >= this.maxIndividualEvents && end === 'done' && to - from < SUMMARY_MS) {
+      this.summarize(lane, from, to);
+      return;
+    }
     this.individualEvents++;
     const args = {
       task: taskText(task, this.options),

@@ -121,7 +121,10 @@ class TerminalSurface implements Surface {
   }
 
   private makeRoomFor(write: () => void, isLineComplete: boolean): void {
-    if (this.isWriting) return write();
+    if (this.isWriting) {
+      write();
+      return;
+    }
     this.erase();
     write();
     // Within a line, the next write may continue a character or an escape sequence.

@@ -50,12 +50,14 @@ export function openChannels(pool: string, inContext: (work: () => void) => void
       });
     },
     failed(task, { workerId, attempt, runTime, error }) {
-      if (failed.hasSubscribers)
+      if (failed.hasSubscribers) {
         inContext(() => failed.publish({ ...describeTask(task), workerId, attempt, runTime, error }));
+      }
     },
     retried(task, { workerId, attempt, runTime, error }, delay) {
-      if (retry.hasSubscribers)
+      if (retry.hasSubscribers) {
         inContext(() => retry.publish({ ...describeTask(task), workerId, attempt, runTime, error, delay }));
+      }
     },
     cancelled(tasks, reason) {
       if (!cancelled.hasSubscribers) return;

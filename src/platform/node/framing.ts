@@ -78,7 +78,8 @@ export class MessageReader {
     try {
       message = fromBytes(bytes);
     } catch (error) {
-      return this.unreadable(error);
+      this.unreadable(error);
+      return;
     }
     this.receive(message);
   }

@@ -98,7 +98,10 @@ export class LingeringThreads {
         // Any other thread has been terminated already, and gets the warning `REARGUARD_STUCK` if it still runs.
         if (isInNativeCall) own.add(clock.schedule(warn, WARN_MS));
         const release = (): void => {
-          if (!this.canRelease(worker)) return void own.add(clock.schedule(release, FORCE_MS));
+          if (!this.canRelease(worker)) {
+            own.add(clock.schedule(release, FORCE_MS));
+            return;
+          }
           this.lingering.add(worker);
           // If the process exited now, it would terminate the thread during its native call.
           thread.keepProcessAlive(true);

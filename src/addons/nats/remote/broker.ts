@@ -205,8 +205,9 @@ export class ChunkBroker {
     for await (const event of events) {
       if (event.type !== 'error') continue;
       const { subject = '' } = event.error as { subject?: string };
-      if (subject.startsWith(`${this.prefix}.`) || subject === this.lastReplySubject)
+      if (subject.startsWith(`${this.prefix}.`) || subject === this.lastReplySubject) {
         this.onError(this.permissionError(event.error));
+      }
     }
   }
 
