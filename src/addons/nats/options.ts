@@ -41,7 +41,8 @@ export function withoutSecrets(error: OptionError): OptionError {
   const isShown = message.endsWith(got);
   const isHarmless = typeof given === 'string' ? isShown && !given.includes('@') : Object(given) !== given;
   if (isHarmless) return error;
-  const type = typeof given === 'string' ? 'a string with "@"' : Array.isArray(given) ? 'an array' : 'an object';
+  const objectType = Array.isArray(given) ? 'an array' : 'an object';
+  const type = typeof given === 'string' ? 'a string with "@"' : objectType;
   return new OptionError(option, undefined, isShown ? `${message.slice(0, -got.length)}: got ${type}` : message);
 }
 

@@ -125,7 +125,7 @@ export class TraceWriter implements RunEvents {
     this.rows[lane] ??= [];
     const rows = this.rows[lane] as number[];
     const startedAt = Math.round(from * 1_000);
-    let row = rows.findIndex((end) => end <= startedAt + OVERLAP_US);
+    let row = rows.findIndex((rowEnd) => rowEnd <= startedAt + OVERLAP_US);
     if (row < 0) {
       row = Math.min(rows.length, MAX_ROWS - 1);
       const name = `slot ${lane + 1}${row > 0 ? ` (${row + 1})` : ''}`;

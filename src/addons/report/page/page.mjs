@@ -56,8 +56,13 @@ function valueAxis(drawing, max, unit) {
   return y;
 }
 
+function rowHeight(lanes) {
+  if (lanes > 24) return 14;
+  return lanes > 8 ? 22 : 30;
+}
+
 function timeline(width) {
-  const row = run.lanes > 24 ? 14 : run.lanes > 8 ? 22 : 30;
+  const row = rowHeight(run.lanes);
   // Failed tasks have a row of their own, above the workers.
   const first = run.failed > 0 ? 1 : 0;
   const drawing = new Drawing(width, (first + run.lanes) * row);
