@@ -1,7 +1,8 @@
 import { exposeScheduler, exposeSolvers, type TaskContext, transfer } from 'rearguard/worker';
 import { copies, create, instancesIn, type Kind, openBitmaps, transferListOf } from './media.js';
 
-self.addEventListener('message', ({ data }) => copies.push(data));
+// The worker takes each frame out of the call that has brought it, so the call's argument is copied first.
+self.addEventListener('message', ({ data }) => copies.push(data.args ? { ...data.args[0] } : data));
 
 const heap = new Uint8Array(new WebAssembly.Memory({ initial: 16 }).buffer);
 let cancelledStreams = 0;
