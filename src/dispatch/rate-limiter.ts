@@ -16,6 +16,7 @@ import type { WorkerLeases } from './worker-leases.js';
 export class RateLimiter {
   isPaused = false;
   private rate: Rate | undefined;
+  /** The times at which recent attempts have started, the oldest first. */
   private log = new ArrayQueue<number>();
   private readonly state: DispatchState;
 
@@ -29,6 +30,7 @@ export class RateLimiter {
     const { rate, log, state } = this;
     if (this.isPaused) return 0;
     if (!rate) return Infinity;
+    // Forget the starts that have left the window. Attempts that were sent but have not started count as well.
     while (this.nextExpiry <= state.round.now) log.take();
     const reserved = state.workers.all.reduce((sum, { unstarted }) => sum + unstarted.size, 0);
     return Math.max(0, rate.limit - log.size - reserved);
@@ -50,7 +52,8 @@ export class RateLimiter {
 
   setRate(rate: Rate | undefined): void {
     const { state } = this;
-    // Tasks that wait in a worker would start regardless of a new rate.
+    // Without a rate, tasks may have been sent ahead to wait in the workers. They would start regardless of the new
+    // rate, so they are taken back.
     if (rate && !this.rate) {
       for (const worker of state.workers.all) revoke(state, worker, worker.load);
     }
@@ -63,14 +66,15 @@ export class RateLimiter {
     return (this.rate ?? config.queue.keyRules?.rate) !== undefined;
   }
 
-  /** The report of a start may have been lost with the worker. */
+  /** Counts all attempts of a worker that is gone as started, because their reports may have been lost with it. */
   onWorkerGone(worker: WorkerLeases): void {
     for (const lease of worker.unstarted.keys()) this.onStarted(worker, lease);
   }
 
-  /** An outcome in shared memory can overtake the report of its start. */
+  /** Counts finished attempts as started, because an outcome in shared memory can overtake the report of its start. */
   onOutcomes(worker: WorkerLeases, { leases, values }: OutcomesFrame): void {
     if (worker.unstarted.size > 0) {
+      // Find the highest lease of the frame. A single number is the first of consecutive leases.
       this.onStarted(worker, typeof leases === 'number' ? leases + values.length - 1 : Math.max(...leases));
     }
   }
@@ -82,6 +86,7 @@ export class RateLimiter {
       if (lease > last) return;
       worker.onStarted(lease);
       if (this.rate) this.log.push(state.round.now);
+      // The queue keeps the rate of the task's key. If the task was cancelled, its stream may have closed already.
       const stream = state.streams.get(task.streamId);
       if (stream) state.streams.touch(stream).queue.resolveStart?.(task, state.round.now);
     }

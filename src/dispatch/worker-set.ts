@@ -7,7 +7,7 @@ import type { WorkerLeases } from './worker-leases.js';
 export class WorkerSet {
   /** By ascending id. */
   all: readonly WorkerLeases[] = [];
-  /** `size.max`, which spare workers may exceed. */
+  /** `size.max`. Spare workers exceed it: they stand in for workers that are stuck or wait for a consumer. */
   maxSize: number;
   /** Number of tasks that each worker runs at a time. */
   concurrency: number;
