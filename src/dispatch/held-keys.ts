@@ -41,7 +41,9 @@ export class HeldKeys {
     queue.advance?.(now);
     for (let end = ends.peek(); end && end.at <= now; end = ends.peek()) {
       ends.pop();
-      if (until.get(end.key) === end.at && until.delete(end.key)) queue.setBackoff(end.key, false);
+      if (until.get(end.key) !== end.at) continue;
+      until.delete(end.key);
+      queue.setBackoff(end.key, false);
     }
   }
 }

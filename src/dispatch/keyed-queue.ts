@@ -66,11 +66,11 @@ export class KeyedQueue implements TaskQueue {
   private readonly started = new ArrayQueue<KeyGroup>();
   private readonly startedAt = new ArrayQueue<number>();
   private readonly rules: KeyRules;
-  private readonly resultSlots: ResultSlots | undefined;
+  private readonly places: OrderedPlaces | undefined;
 
   constructor(rules: KeyRules, ordered: boolean) {
     this.rules = rules;
-    this.resultSlots = ordered ? new ResultSlots() : undefined;
+    this.places = ordered ? new OrderedPlaces() : undefined;
   }
 
   /** When a task that waits for its rate may be able to start; undefined if none waits. */
@@ -112,7 +112,7 @@ export class KeyedQueue implements TaskQueue {
     for (const task of tasks) {
       const entry = this.entries.get(task.id) as QueueEntry;
       this.resolveStart(task);
-      entry.isReturned = !this.resultSlots;
+      entry.isReturned = !this.places;
       this.size++;
       this.returned++;
       this.add(entry);
@@ -170,7 +170,7 @@ export class KeyedQueue implements TaskQueue {
   }
 
   skip({ seq }: Task): void {
-    this.resultSlots?.remove(seq);
+    this.places?.remove(seq);
   }
 
   remove(task: Task): boolean {
@@ -178,7 +178,7 @@ export class KeyedQueue implements TaskQueue {
     if (!entry?.isWaiting) return false;
     this.size--;
     if (this.cost(entry) === 0) this.returned--;
-    this.resultSlots?.remove(task.seq);
+    this.places?.remove(task.seq);
     this.forget(entry);
     return true;
   }
@@ -189,13 +189,14 @@ export class KeyedQueue implements TaskQueue {
 
   private next(fresh: number): QueueEntry | undefined {
     const first = this.candidates.peek();
-    const again = this.returnedCandidates.peek();
-    return !first || this.cost(first) > fresh || (again && byRank(again, first)) ? again : first;
+    const returned = this.returnedCandidates.peek();
+    if (!first || this.cost(first) > fresh) return returned;
+    return returned && byRank(returned, first) ? returned : first;
   }
 
   /** Returns how many additional slots in the result buffer a task needs. */
   private cost({ task, isReturned }: QueueEntry): number {
-    return this.resultSlots ? this.resultSlots.cost(task.seq) : Number(!isReturned);
+    return this.places ? this.places.cost(task.seq) : Number(!isReturned);
   }
 
   /** Returns the group for a new task. A task without a key has one to itself. */
@@ -239,7 +240,7 @@ export class KeyedQueue implements TaskQueue {
     this.size--;
     // The task takes one slot with it. The others are reserved for the tasks that it overtakes.
     this.returned += this.cost(entry) - 1;
-    this.resultSlots?.take(entry.task.seq);
+    this.places?.take(entry.task.seq);
     this.leave(entry);
     if (!entry.holdsKey) group.holders++;
     entry.holdsKey = true;
@@ -263,13 +264,11 @@ export class KeyedQueue implements TaskQueue {
   private update(group: KeyGroup): void {
     const { concurrency, rate } = this.rules;
     const waiting = group.first ? 1 + (group.rest?.size ?? 0) : 0;
-    const allowed = rate ? rate.limit - group.starts : waiting;
+    const allowedByRate = rate ? rate.limit - group.starts : waiting;
+    const allowedByConcurrency = concurrency - group.holders + group.waitingHolders;
     const isBackingOff = this.backingOff.size > 0 && this.backingOff.has(group.key);
-    this.setReady(
-      group,
-      isBackingOff ? 0 : Math.min(waiting, allowed, concurrency - group.holders + group.waitingHolders),
-    );
-    const isThrottled = waiting > 0 && allowed === 0;
+    this.setReady(group, isBackingOff ? 0 : Math.min(waiting, allowedByRate, allowedByConcurrency));
+    const isThrottled = waiting > 0 && allowedByRate === 0;
     this.throttled += Number(isThrottled) - Number(group.isThrottled);
     group.isThrottled = isThrottled;
     if (waiting + group.holders + group.starts === 0) this.groups.delete(group.key);
@@ -309,7 +308,7 @@ export class KeyedQueue implements TaskQueue {
  * An overtaken task also keeps a slot. Otherwise, later results could fill the buffer while they wait for it, and the
  * stream would deadlock.
  */
-class ResultSlots {
+class OrderedPlaces {
   /** The highest `seq` that was taken from the queue. */
   private highest = -1;
   /** Removed tasks beyond `highest`, in order. They need no slot. */
