@@ -4,7 +4,11 @@ import { Heap } from '../collections.js';
 import type { Task } from '../task.js';
 import type { TaskQueue } from './types.js';
 
-/** A key is held back in its queue until its backoff has ended, and until its abandoned attempt has. */
+/**
+ * The next task of a `key` may have to wait for two reasons:
+ * - The key _backs off_: a solver has thrown a `RetryAfterError`, whose delay is not over.
+ * - The key is _locked_: a task of it was cancelled or has timed out, but its solver may still be running.
+ */
 export class HeldKeys {
   private readonly lockedTasks = new Set<Task>();
   /** Tasks whose key stays locked because an abandoned attempt may still be running. */
@@ -41,6 +45,7 @@ export class HeldKeys {
     queue.advance?.(now);
     for (let end = ends.peek(); end && end.at <= now; end = ends.peek()) {
       ends.pop();
+      // A key has an entry in `ends` for each `RetryAfterError`. Only the one that ends last releases it.
       if (until.get(end.key) !== end.at) continue;
       until.delete(end.key);
       queue.setBackoff(end.key, false);

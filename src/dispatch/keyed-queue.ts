@@ -1,4 +1,18 @@
 // The queue of a stream whose tasks have keys: per-key order, concurrency, rate and fairness.
+//
+// The next task has to be found without scanning those whose key is at a limit. So the tasks of each key wait in a
+// _group_, and only the first of a group is _offered_: put in a heap of candidates, from which tasks are taken.
+//
+//   key A   a1 a2 a3   may start                 candidates: a1, c1
+//   key B   b2 b3      b1 still holds the key
+//   key C   c1         may start
+//
+// The first task of a group is a candidate exactly while `group.ready > 0`. Every change to a group ends with `update`,
+// which restores that. A task _holds_ its key from when it is first taken until it settles, even between retries.
+//
+// A task also needs a _place_ in the result buffer to start, and the parameter `fresh` is the number of free places. A
+// task that was put back, for a retry or from a worker that had not started it, still has its place. `returned` counts
+// the waiting tasks that have one.
 
 import { ArrayQueue, Heap } from '../collections.js';
 import type { KeyRules } from '../options/types.js';
@@ -16,7 +30,7 @@ interface QueueEntry {
   holdsKey: boolean;
   /** Whether the task counts against the rate of its key, although it has not started yet. */
   reservesStart: boolean;
-  /** Whether the task was requeued, and so still has a slot reserved in an unordered result buffer. */
+  /** Whether the task was requeued, and so still has a place reserved in an unordered result buffer. */
   isReturned: boolean;
   /** Of tasks that could start, the highest priority goes first, then the lowest turn. */
   turn: number;
@@ -61,11 +75,13 @@ export class KeyedQueue implements TaskQueue {
   private turns = 0;
   /** Keys whose tasks may not start. After changing this set, call `update` for the affected groups. */
   private readonly backingOff = new Set<unknown>();
+  /** Number of groups whose tasks wait for their rate. */
   private throttled = 0;
   /** The attempts that count against a rate, oldest first: their keys, and their times. */
   private readonly started = new ArrayQueue<KeyGroup>();
   private readonly startedAt = new ArrayQueue<number>();
   private readonly rules: KeyRules;
+  /** Present only if the stream is `ordered`. */
   private readonly places: OrderedPlaces | undefined;
 
   constructor(rules: KeyRules, ordered: boolean) {
@@ -78,7 +94,7 @@ export class KeyedQueue implements TaskQueue {
     return this.throttled > 0 ? this.nextExpiry() : undefined;
   }
 
-  /** Forgets the attempts whose period is over. */
+  /** Forgets the starts that are older than the interval of the rate, so that their keys may start more tasks. */
   advance(now: number): void {
     while (this.nextExpiry() <= now) {
       this.startedAt.take();
@@ -108,10 +124,13 @@ export class KeyedQueue implements TaskQueue {
     this.add(entry);
   }
 
+  /** Requeues tasks that were taken. They still hold their keys and their places. */
   putBack(tasks: readonly Task[]): void {
     for (const task of tasks) {
       const entry = this.entries.get(task.id) as QueueEntry;
+      // If the task never started, it does not count against its key's rate.
       this.resolveStart(task);
+      // An ordered stream needs no such flag, because `places` knows which tasks have a place.
       entry.isReturned = !this.places;
       this.size++;
       this.returned++;
@@ -119,6 +138,7 @@ export class KeyedQueue implements TaskQueue {
     }
   }
 
+  /** Takes up to `count` tasks that need at most `fresh` new places. A task suspected of a crash is taken alone. */
   take(count: number, fresh: number): Task[] {
     const taken: Task[] = [];
     let capacity = fresh;
@@ -132,6 +152,7 @@ export class KeyedQueue implements TaskQueue {
     return taken;
   }
 
+  /** Holds back the tasks of a key after a `RetryAfterError`, or releases them. */
   setBackoff(key: unknown, isBackingOff: boolean): void {
     if (isBackingOff) this.backingOff.add(key);
     else this.backingOff.delete(key);
@@ -139,12 +160,16 @@ export class KeyedQueue implements TaskQueue {
       this.update(this.groupOf(key));
       return;
     }
+    // Tasks without a key back off together, but each has a group of its own, which is not in `groups`.
     for (const { group } of this.entries.values()) {
       if (group.key === NO_KEY) this.update(group);
     }
   }
 
-  /** Begins the period of a reserved start. Without a time, the task has not started, and the start is given back. */
+  /**
+   * With a per-key `rate`, taking a task reserves one of its key's starts. Once the worker reports `startedAt`, that
+   * start counts for one interval from then. Without a time, the task has not started, and the start is given back.
+   */
   resolveStart({ id }: Task, startedAt?: number): void {
     const entry = this.entries.get(id);
     if (!entry?.reservesStart) return;
@@ -173,10 +198,12 @@ export class KeyedQueue implements TaskQueue {
     this.places?.remove(seq);
   }
 
+  /** Removes a task for good, as when it is cancelled. Returns false if it does not wait here. */
   remove(task: Task): boolean {
     const entry = this.entries.get(task.id);
     if (!entry?.isWaiting) return false;
     this.size--;
+    // A task that needs no new place has one already, and so was counted in `returned`.
     if (this.cost(entry) === 0) this.returned--;
     this.places?.remove(task.seq);
     this.forget(entry);
@@ -187,6 +214,7 @@ export class KeyedQueue implements TaskQueue {
     return [...this.entries.values()].map(({ task }) => task).filter((task) => this.remove(task));
   }
 
+  /** Returns the best candidate. If that needs more than `fresh` places, only a task that was put back can go. */
   private next(fresh: number): QueueEntry | undefined {
     const first = this.candidates.peek();
     const returned = this.returnedCandidates.peek();
@@ -194,7 +222,7 @@ export class KeyedQueue implements TaskQueue {
     return returned && byRank(returned, first) ? returned : first;
   }
 
-  /** Returns how many additional slots in the result buffer a task needs. */
+  /** Returns how many additional places in the result buffer a task needs. */
   private cost({ task, isReturned }: QueueEntry): number {
     return this.places ? this.places.cost(task.seq) : Number(!isReturned);
   }
@@ -217,12 +245,14 @@ export class KeyedQueue implements TaskQueue {
     return group;
   }
 
+  /** Inserts a task into its group. One that was put back may displace the first task, which then moves to `rest`. */
   private add(entry: QueueEntry): void {
     const { group } = entry;
     let behind: QueueEntry | undefined = entry;
     entry.isWaiting = true;
     if (entry.holdsKey) group.waitingHolders++;
     if (!group.first || byArrival(entry, group.first)) {
+      // The old first task is withdrawn from the candidates before it is replaced.
       this.setReady(group, 0);
       behind = group.first;
       group.first = entry;
@@ -238,13 +268,15 @@ export class KeyedQueue implements TaskQueue {
   private start(entry: QueueEntry): Task {
     const { group } = entry;
     this.size--;
-    // The task takes one slot with it. The others are reserved for the tasks that it overtakes.
+    // `cost` new places are reserved, and the task leaves with one. In an ordered stream, the others stay with the
+    // waiting tasks that it overtakes. If the cost is 0, it leaves with the place that it had.
     this.returned += this.cost(entry) - 1;
     this.places?.take(entry.task.seq);
     this.leave(entry);
     if (!entry.holdsKey) group.holders++;
     entry.holdsKey = true;
     entry.isWaiting = false;
+    // The start counts against the key's rate from now, so that no other task takes it. See `resolveStart`.
     entry.reservesStart = this.rules.rate !== undefined && group.key !== NO_KEY;
     if (entry.reservesStart) group.starts++;
     this.update(group);
@@ -260,11 +292,12 @@ export class KeyedQueue implements TaskQueue {
     this.entries.delete(entry.task.id);
   }
 
-  /** Offers or withdraws the first task of a group, and forgets a key that is not in use. */
+  /** Recomputes how many tasks of a group the key's limits let start, and forgets a key that is not in use. */
   private update(group: KeyGroup): void {
     const { concurrency, rate } = this.rules;
     const waiting = group.first ? 1 + (group.rest?.size ?? 0) : 0;
     const allowedByRate = rate ? rate.limit - group.starts : waiting;
+    // A task that was put back is among the holders already, so it can start again even if the key is at its limit.
     const allowedByConcurrency = concurrency - group.holders + group.waitingHolders;
     const isBackingOff = this.backingOff.size > 0 && this.backingOff.has(group.key);
     this.setReady(group, isBackingOff ? 0 : Math.min(waiting, allowedByRate, allowedByConcurrency));
@@ -274,10 +307,12 @@ export class KeyedQueue implements TaskQueue {
     if (waiting + group.holders + group.starts === 0) this.groups.delete(group.key);
   }
 
+  /** Returns when the oldest start stops counting against its rate; Infinity if there is none. */
   private nextExpiry(): number {
     return (this.startedAt.peek() ?? Number.POSITIVE_INFINITY) + (this.rules.rate?.interval ?? 0);
   }
 
+  /** Removes a waiting task from its group. If it was the first, it is withdrawn, and `update` must offer the next. */
   private leave(entry: QueueEntry): void {
     const { group } = entry;
     if (entry.holdsKey) group.waitingHolders--;
@@ -287,13 +322,14 @@ export class KeyedQueue implements TaskQueue {
     } else group.rest?.removeAt(entry.queueIndex);
   }
 
+  /** Sets `group.ready`. The first task joins the candidates when that rises from 0, and leaves when it falls to 0. */
   private setReady(group: KeyGroup, ready: number): void {
     const { first } = group;
     if (!first) return;
     const candidates = first.isReturned ? this.returnedCandidates : this.candidates;
     if (group.ready === 0 && ready > 0) {
-      // With `fair`, a task joins the back of the queue when its key becomes available, which serves the keys
-      // round-robin.
+      // With `fair`, a task joins the back of the line when its key becomes available, which serves the keys
+      // round-robin. A task that was put back keeps its turn.
       if (this.rules.fair && !first.holdsKey) first.turn = this.turns++;
       candidates.push(first);
     } else if (group.ready > 0 && ready === 0) candidates.removeAt(first.queueIndex);
@@ -303,21 +339,18 @@ export class KeyedQueue implements TaskQueue {
 }
 
 /**
- * Tracks the slots reserved in an ordered result buffer: one for every task up to the highest `seq` that was dequeued.
+ * Tracks the places reserved in an ordered result buffer: one for every task up to the highest `seq` that was dequeued.
  *
- * An overtaken task also keeps a slot. Otherwise, later results could fill the buffer while they wait for it, and the
+ * An overtaken task also keeps a place. Otherwise, later results could fill the buffer while they wait for it, and the
  * stream would deadlock.
  */
 class OrderedPlaces {
   /** The highest `seq` that was taken from the queue. */
   private highest = -1;
-  /** Removed tasks beyond `highest`, in order. They need no slot. */
+  /** Removed tasks beyond `highest`, in order. They need no place. */
   private readonly removed: number[] = [];
 
-  /**
-   * Returns how many more slots are reserved once `seq` is taken: one for the task itself and one for each task that it
-   * overtakes.
-   */
+  /** Returns how many new places taking `seq` reserves: one for the task itself, and one for each that it overtakes. */
   cost(seq: number): number {
     return seq <= this.highest ? 0 : seq - this.highest - this.removedBefore(seq);
   }
@@ -334,6 +367,7 @@ class OrderedPlaces {
     else if (seq > this.highest) this.removed.splice(this.removedBefore(seq), 0, seq);
   }
 
+  /** Counts the removed tasks below `seq`, by binary search. */
   private removedBefore(seq: number): number {
     let low = 0;
     let high = this.removed.length;
@@ -350,8 +384,8 @@ const byRank = (a: QueueEntry, b: QueueEntry): boolean =>
   a.task.priority === b.task.priority ? a.turn < b.turn : a.task.priority > b.task.priority;
 
 /**
- * A requeued task goes first, because it may hold the last slot in the result buffer, without which no other task can
- * start.
+ * The order within a key. A requeued task goes first, because it may hold the last place in the result buffer, without
+ * which no other task can start.
  */
 const byArrival = (a: QueueEntry, b: QueueEntry): boolean =>
   a.isReturned === b.isReturned ? a.task.id < b.task.id : a.isReturned;

@@ -27,12 +27,13 @@ export class ListenerHub {
     for (const each of this.all) each.opened?.(id, isCallStream);
   }
 
+  /** Returns the trace headers to send with each task, from the first listener that provides some (OpenTelemetry). */
   carried(tasks: readonly Task[]): readonly (TraceHeaders | undefined)[] | undefined {
     for (const each of this.all) {
       const carried = each.carried?.(tasks);
       if (carried) return carried;
     }
-    // A pool that creates no spans still passes a trace on to its solvers.
+    // Without such a listener, a trace that came with a task from another process is still passed on to the solver.
     return SERVER && tasks.some((task) => task.traceHeaders) ? tasks.map((task) => task.traceHeaders) : undefined;
   }
 

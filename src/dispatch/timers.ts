@@ -6,6 +6,7 @@ import { Heap } from '../collections.js';
 export interface Timer {
   readonly at: number;
   readonly work: () => void;
+  /** Its index in the heap; negative once it has run or was cancelled. */
   position: number;
 }
 
@@ -52,6 +53,7 @@ export class TimerQueue {
     const { armed, clock, heap } = this;
     const at = heap.size > 0 ? Math.min(latest, (heap.peek() as Timer).at) : latest;
     if (at === Infinity) {
+      // There is no deadline. A busy pool keeps its timer for the next one, and an idle pool clears it.
       if (!armed || !isIdle) return;
       armed.subscription.unsubscribe();
       this.armed = undefined;
