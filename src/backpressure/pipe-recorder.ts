@@ -22,7 +22,8 @@ export class PipeRecorder {
   /** Returns an Observable that behaves like `pipe$`, an Observable of RxJS 7. Subscribe to it once. */
   record<T>(pipe$: Observable<T>, output: Step = this.consumer): Observable<T> {
     return observableLike(pipe$, (subscriber) => {
-      if (output !== this.consumer) {
+      const feedsOperator = output !== this.consumer;
+      if (feedsOperator) {
         // What lies before `share` or `connect` may have other consumers.
         if (!output.subscriber || !forwardsTo(subscriber, output.subscriber)) return pipe$.subscribe(subscriber);
         if (this.end) return this.end(output.subscriber);
@@ -34,9 +35,10 @@ export class PipeRecorder {
       });
       const last = lastStepOf(pipe$);
       if (last) return last.operator.call(subscriber, this.record(last.source, step));
-      if (output === this.consumer) return pipe$.subscribe(subscriber);
+      if (!feedsOperator) return pipe$.subscribe(subscriber);
       // `merge(a$, b$)` is built as `of(a$, b$).pipe(mergeAll())`, and counts as one source.
-      if (emitsSources(pipe$, subscriber) && subscriber.closed) output.source = undefined;
+      const hasEmittedSource = subscribeAndDetectSources(pipe$, subscriber);
+      if (hasEmittedSource && subscriber.closed) output.source = undefined;
     });
   }
 
@@ -53,7 +55,7 @@ export class PipeRecorder {
 }
 
 /** Subscribes, and tells whether the Observable has emitted a source before that call returned. */
-function emitsSources<T>(first$: Observable<T>, subscriber: Subscriber<T>): boolean {
+function subscribeAndDetectSources<T>(first$: Observable<T>, subscriber: Subscriber<T>): boolean {
   const { next } = subscriber;
   let hasEmittedSource = false;
   const inspect = (value: T): void => {
