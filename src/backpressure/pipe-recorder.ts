@@ -1,5 +1,15 @@
-// Finds the start of a pipe, so that a graceful shutdown can end the input there as `takeUntil` would. Scheduler threads
-// use it too, so it imports no code of RxJS.
+// Finds the start of a pipe, so that a graceful shutdown can end the input there as `takeUntil` would. Scheduler
+// threads use it too, so it imports no code of RxJS.
+//
+// Subscribers alone do not tell the source of an operator from its other inputs, but Observables do: in RxJS 7,
+// `a$.pipe(map(f))` is `{ source: a$, operator }`, and subscribing to it runs `operator.call(subscriber, source)`.
+// `record` makes that call itself, with a recording wrapper in place of `source`. When the operator subscribes to the
+// wrapper, the same happens one step further upstream. For `a$.pipe(map(f), filter(g))`, that builds this list:
+//
+//   consumer ─source─► step of filter ─source─► step of map ─source─► step of a$
+//
+// An unbroken chain of subscribers leads from every step in the list to the consumer. So completing the subscriber of
+// the furthest step flushes the operators after it, and completes no other consumer.
 
 import type { Observable, Subscriber } from 'rxjs';
 import { isAsyncIterable, isObservableLike } from '../interop.js';
@@ -8,7 +18,7 @@ import { forwardsTo, lastStepOf, observableLike } from './rxjs-internals.js';
 
 /** One Observable of a pipe, while it is subscribed to. */
 interface Step {
-  /** Removed when it has ended, so that the state of its operator can be collected. */
+  /** The subscriber that it emits to. Removed when that has ended, so that the operator's state can be collected. */
   subscriber?: Subscriber<unknown> | undefined;
   /** The step that its operator has last subscribed to. Absent at the start of the pipe. */
   source?: Step | undefined;
@@ -16,16 +26,24 @@ interface Step {
 
 /** Records the subscribers of one subscription to `first$.pipe(…)`. It adds none, so values cost nothing extra. */
 export class PipeRecorder {
+  /** A placeholder for whoever subscribes to the whole pipe. Its `source` is the last step. */
   private readonly consumer: Step = {};
+  /** The callback of `endAtStart`. Set once a shutdown has begun. */
   private end: ((subscriber: Subscriber<unknown>) => void) | undefined;
 
-  /** Returns an Observable that behaves like `pipe$`, an Observable of RxJS 7. Subscribe to it once. */
+  /**
+   * Returns an Observable that behaves like `pipe$`, an Observable of RxJS 7. Subscribe to it once.
+   *
+   * @param output - in recursive calls, the step whose operator has `pipe$` as its source
+   */
   record<T>(pipe$: Observable<T>, output: Step = this.consumer): Observable<T> {
     return observableLike(pipe$, (subscriber) => {
       const feedsOperator = output !== this.consumer;
       if (feedsOperator) {
-        // What lies before `share` or `connect` may have other consumers.
+        // Recording stops if no chain leads from here to the operator's output. That is so with `share` or `connect`,
+        // which emit through a Subject: what lies before them may have other consumers, and must not be completed.
         if (!output.subscriber || !forwardsTo(subscriber, output.subscriber)) return pipe$.subscribe(subscriber);
+        // An operator such as `retry` or `repeat` subscribes again during a shutdown. End its output instead.
         if (this.end) return this.end(output.subscriber);
       }
       const step: Step = { subscriber };
@@ -33,10 +51,13 @@ export class PipeRecorder {
       subscriber.add(() => {
         step.subscriber = undefined;
       });
+      // If `pipe$` ends in an operator, apply that as RxJS would, and record its source in turn.
       const last = lastStepOf(pipe$);
       if (last) return last.operator.call(subscriber, this.record(last.source, step));
+      // Otherwise, `pipe$` is the first Observable. If no operator follows it, it is certainly the start.
       if (!feedsOperator) return pipe$.subscribe(subscriber);
-      // `merge(a$, b$)` is built as `of(a$, b$).pipe(mergeAll())`, and counts as one source.
+      // RxJS builds `merge(a$, b$)` like `of(a$, b$).pipe(mergeAll())`. That `of` completes at once, so a shutdown
+      // would find nothing to end. Such a step is taken off the list, which makes the next operator the start.
       const hasEmittedSource = subscribeAndDetectSources(pipe$, subscriber);
       if (hasEmittedSource && subscriber.closed) output.source = undefined;
     });
@@ -54,7 +75,7 @@ export class PipeRecorder {
   }
 }
 
-/** Subscribes, and tells whether the Observable has emitted a source before that call returned. */
+/** Subscribes, and returns whether `first$` has emitted an Observable or an async iterable during that call. */
 function subscribeAndDetectSources<T>(first$: Observable<T>, subscriber: Subscriber<T>): boolean {
   const { next } = subscriber;
   let hasEmittedSource = false;
@@ -64,6 +85,7 @@ function subscribeAndDetectSources<T>(first$: Observable<T>, subscriber: Subscri
   };
   subscriber.next = inspect;
   first$.subscribe(subscriber);
+  // If other code, such as `observeInners`, has wrapped `next` in the meantime, its wrapper has to stay.
   if (subscriber.next === inspect) subscriber.next = next;
   return hasEmittedSource;
 }
