@@ -410,7 +410,7 @@ describe('recycleWorkers', () => {
   });
 
   it.each([
-    ['gives index 0 back in the next roll', false],
+    ['gives index 0 back in the next rolling restart', false],
     ['rejects if that cannot start', true],
   ])('lets a spare worker succeed a waiting generator, and %s', (_, isBroken) =>
     inVirtualTime(async () => {
@@ -431,8 +431,8 @@ describe('recycleWorkers', () => {
       await pool.waitUntilReady();
       const slow = all(solveOn(pool, [5_000]).pipe(mapAsync(save)));
       await wait(100);
-      const [roll] = await Promise.allSettled([pool.recycleWorkers(), all(solveOn(pool, [1])), slow]);
-      expect(roll.status).toBe(isBroken ? 'rejected' : 'fulfilled');
+      const [restart] = await Promise.allSettled([pool.recycleWorkers(), all(solveOn(pool, [1])), slow]);
+      expect(restart.status).toBe(isBroken ? 'rejected' : 'fulfilled');
       await pool.recycleWorkers().catch(() => undefined);
       expect(indexes.slice(0, 3)).toEqual([0, 1, 0]);
       await pool.close();

@@ -249,9 +249,9 @@ describe('the warning about a shortage', () => {
       const warn = vi.fn<(message: string) => void>();
       const clock = asyncScheduler;
       const breaker = new CircuitBreaker({ clock, backgroundClock: clock, seed: 0, isOneOff: false, warn });
-      const slot = { failures: 3, downSince: 0, isSpare: false };
+      const position = { failures: 3, downSince: 0, isSpare: false };
       const loss = { reason, cause: new Error('no database'), exitCode: 1, atStart: true, forced: false };
-      breaker.recordFailure(slot, loss, false);
+      breaker.recordFailure(position, loss, false);
       breaker.report(false);
       expect(warn.mock.calls.join().match(/no database/g)).toHaveLength(1);
     },

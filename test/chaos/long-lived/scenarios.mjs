@@ -95,13 +95,13 @@ const SCENARIOS = {
     const old = await runTasks(harness, SLOW_CALLS);
     const [exitAt, resizeAt, ...deployAt] = random.shuffled(spread(random, job.count, 5));
     const size = random.pick(2, 5);
-    const rolls = [];
+    const rollingRestarts = [];
     const onSettled = (settled) => {
       if (settled - 1 === resizeAt) harness.resize(size);
-      if (deployAt.includes(settled - 1)) rolls.push(harness.pool.recycleWorkers().catch(textOf));
+      if (deployAt.includes(settled - 1)) rollingRestarts.push(harness.pool.recycleWorkers().catch(textOf));
     };
     expectFailures(await runTasks(harness, { ...job, onSettled, taskAt: (n) => ({ exits: n === exitAt }) }));
-    for (const error of await Promise.all(rolls)) check(!error, `a good deployment failed: ${error}`);
+    for (const error of await Promise.all(rollingRestarts)) check(!error, `a good deployment failed: ${error}`);
     const { workers } = await runTasks(harness, SLOW_CALLS);
     check(![...workers].some((name) => old.workers.has(name)), 'an old worker still answers');
     harness.resize(SIZE);
