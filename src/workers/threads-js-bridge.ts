@@ -65,7 +65,10 @@ export function openBridge(
     },
     handleMessage: (message: ThreadsJsMessage) => void calls.handleMessage(message, transferables(message.payload)),
     close(then) {
-      if (!runtime) return then([]);
+      if (!runtime) {
+        then([]);
+        return;
+      }
       const finish = runtime.close();
       afterPendingEvents(() => {
         const running = finish();
