@@ -8,7 +8,7 @@ export type KeptBroadcasts = Map<BroadcastKey, unknown>;
 
 /** Appends a message, and drops the previous one with the same key. */
 export function keepBroadcast(kept: KeptBroadcasts, message: unknown, key: BroadcastKey): void {
-  // `set` alone would put the new message at the position of the old one.
+  // `set` alone would put the new message in the place of the old one.
   kept.delete(key);
   kept.set(key, message);
 }

@@ -1,4 +1,9 @@
 // Lets a plain threads.js worker serve a pool where no loader can adapt it: in a page, or with a worker factory.
+//
+// Such a worker understands only the calls of threads.js. So the runtime that normally runs inside a worker runs on the
+// main thread, and its solver forwards each task as a call:
+//
+//   ThreadLink ◄── frames ──► SolverRuntime (main thread) ◄── messages of threads.js ──► worker thread
 
 import { createFrameReader, discard } from '#codec';
 import { afterPendingEvents, now, warnOnce } from '#platform';
@@ -22,8 +27,9 @@ export interface Bridge extends ThreadConnection {
 /**
  * Runs the worker runtime on this thread, with solvers that call the functions of a thread of threads.js.
  *
+ * @param init - the message in which the thread has listed the functions that it exposes
  * @param receive - takes the frames for the pool
- * @param end - see `ThreadsJsWorker.end`
+ * @param end - terminates the worker if a cancelled Observable keeps emitting
  */
 export function openBridge(
   thread: RawThread,
@@ -37,7 +43,7 @@ export function openBridge(
   let runtime: SolverRuntime | undefined;
   const start = (workerInit: WorkerInit): void => {
     runtime = new SolverRuntime(foreignSolver(calls), workerInit, {
-      // The results are copies already.
+      // Results were cloned on their way from the thread, so frames for the pool need no further copy.
       post: (frame) => queueMicrotask(() => receive(frame)),
       clockOrigin: workerInit.clockOrigin,
       now,
@@ -48,7 +54,7 @@ export function openBridge(
     });
     runtime.start();
   };
-  // Like a real port, it copies or transfers at once, and delivers later.
+  // The port from the pool to the runtime. Like a real one, it copies or transfers at once, and delivers later.
   const port: TransferPort = {
     postMessage(frame, transfer = []) {
       const copy = structuredClone(frame, { transfer: transfer as never });
@@ -58,20 +64,24 @@ export function openBridge(
   return {
     post(message, transfer) {
       const frame = message as StartFrame | DownFrame;
-      // threads.js has no ping. An answer from this thread would make a blocked worker look responsive for ever.
+      // The pool pings a worker to find out whether its thread is blocked. threads.js 1.x has no ping, and an answer
+      // from the runtime on this thread would make a blocked worker look responsive for ever.
       if (frame.type === 'ping') return;
       if (frame.type === 'connect') start(frame.workerInit);
       else postWithTransfer(port, message, transfer, warnOnce);
     },
     handleMessage: (message: ThreadsJsMessage) => void calls.handleMessage(message, transferables(message.payload)),
     close(then) {
+      // The thread has ended before the `connect` frame, so it has had no tasks.
       if (!runtime) {
         then([]);
         return;
       }
+      // No task starts from now on, but those whose answers have already arrived get time to settle.
       const finish = runtime.close();
       afterPendingEvents(() => {
         const running = finish();
+        // The last outcomes reach the pool in a microtask, and must do so before the exit.
         queueMicrotask(() => then(running));
       });
     },
@@ -89,7 +99,7 @@ const TRANSFERABLE =
  */
 function transferables(value: unknown): TransferList | undefined {
   const found: object[] = [];
-  // The set grows during the loop.
+  // A breadth-first search: the loop also visits what is added to the set, and visits each object only once.
   const seen = new Set([value]);
   for (const each of seen) {
     if (typeof each !== 'object' || each === null) continue;
