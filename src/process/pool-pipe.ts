@@ -22,11 +22,15 @@ export function readFromPool(receive: (frame: unknown) => void, unreadable: (err
   let stopErasing: (() => void) | undefined;
   const reader = new MessageReader((message) => {
     const stream = (message as Partial<ForwardMessage> | undefined)?.rearguardForward;
-    if (stream) return void Object.assign(process[stream], forwarding(stream));
     const hasDisplay = (message as Partial<DisplayMessage> | undefined)?.rearguardDisplay;
-    if (hasDisplay === undefined) return receive(message);
-    stopErasing?.();
-    stopErasing = hasDisplay ? eraseBeforeWrites() : undefined;
+    if (stream) {
+      Object.assign(process[stream], forwarding(stream));
+    } else if (hasDisplay !== undefined) {
+      stopErasing?.();
+      stopErasing = hasDisplay ? eraseBeforeWrites() : undefined;
+    } else {
+      receive(message);
+    }
   }, unreadable);
   const socket = new Socket({
     fd: DOWN_FD,
