@@ -17,6 +17,7 @@ export function createSink(
   events: SinkEvents,
   slicer?: YieldPoints,
 ): ResultSink {
+  // Without one of these callbacks, the first failed task ends the stream at once, even if the stream is ordered.
   const handlesFailures = (options.deadLetters ?? options.onOutcome) !== undefined;
   const sink = handlesFailures || options.processResult ? new ProcessingSink(options, buffer, events, slicer) : buffer;
   return options.ordered ? new OrderedSink(sink, events, handlesFailures) : sink;
