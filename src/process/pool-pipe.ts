@@ -17,15 +17,20 @@ const READ_BYTES = 262_144;
 /** When the parent process exits, the worker handles this frame, which aborts its tasks and runs its teardown. */
 const STOP: DownFrame = { type: 'stop', abort: encodeError(new Error('the parent process has exited')) };
 
-/** Reads the frames that the pool sends to this worker process. */
+/**
+ * Passes the pool's frames to `receive`, and a `stop` frame when the pipe closes, which means that the pool is gone.
+ * The two messages that concern the output of this process are handled here instead.
+ */
 export function readFromPool(receive: (frame: unknown) => void, unreadable: (error: unknown) => void): Socket {
   let stopErasing: (() => void) | undefined;
   const reader = new MessageReader((message) => {
     const stream = (message as Partial<ForwardMessage> | undefined)?.rearguardForward;
     const hasDisplay = (message as Partial<DisplayMessage> | undefined)?.rearguardDisplay;
     if (stream) {
+      // The application has replaced `write` on this stream in the pool's process, so the output must go there.
       Object.assign(process[stream], forwarding(stream));
     } else if (hasDisplay !== undefined) {
+      // `showProgress` has started or stopped drawing on the terminal that this process shares with the pool.
       stopErasing?.();
       stopErasing = hasDisplay ? eraseBeforeWrites() : undefined;
     } else {
@@ -53,12 +58,15 @@ export function readFromPool(receive: (frame: unknown) => void, unreadable: (err
   return socket.on('error', closed).on('end', closed);
 }
 
-/** Keeps what this process prints from mixing with the progress display of its parent. */
+/**
+ * Erases the parent's `showProgress` display, which lies below the cursor, before this process prints to the terminal.
+ * Returns a function that ends this.
+ */
 function eraseBeforeWrites(): () => void {
   let isAtLineStart = true;
   return interceptTerminalWrites((bytes, write) => {
-    // Within a line, the bytes may continue a character or an escape sequence. Joining them leaves the parent no time
-    // to draw in between.
+    // Erase only at the start of a line, because elsewhere the bytes may continue a character or an escape sequence.
+    // The erasure and the text go in one write, so that the parent cannot draw again between them.
     write(isAtLineStart ? Buffer.concat([Buffer.from(ERASE_BELOW), bytes]) : bytes);
     isAtLineStart = endsLine(bytes);
   });
