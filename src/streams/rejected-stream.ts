@@ -29,7 +29,10 @@ export function rejectStream(
   return new Observable<never>((subscriber) => {
     const error$ = throwError(() => error);
     let isSubscribing = true;
-    const fail = () => (isSubscribing && !mayFailAtOnce() ? error$.pipe(subscribeOn(rxjsClock)) : error$);
+    const fail = () => {
+      if (!isSubscribing) return error$;
+      return mayFailAtOnce() ? error$ : error$.pipe(subscribeOn(rxjsClock));
+    };
     task$.pipe(concatMap(fail)).subscribe(subscriber);
     isSubscribing = false;
   });
