@@ -8,8 +8,8 @@ import type { SourceDefinition } from '../scheduler/source-definition.js';
 import { queueMicrotask } from '../timers.js';
 
 /**
- * A handler that subscribes again, as `retry` does, recurses if the error comes during the subscription. After this many
- * such errors in a row, the next one waits for a timer, so that the stack unwinds and the event loop runs.
+ * A handler that subscribes again, as `retry` does, recurses if the error comes during the subscription. After this
+ * many such errors in a row, the next one waits for a timer, so that the stack unwinds and the event loop runs.
  */
 const MAX_SYNCHRONOUS_ERRORS = 64;
 
@@ -29,6 +29,7 @@ export function rejectStream(
   return new Observable<never>((subscriber) => {
     const error$ = throwError(() => error);
     let isSubscribing = true;
+    // Only an error during the subscription can recurse: see `MAX_SYNCHRONOUS_ERRORS`.
     const fail = () => {
       if (!isSubscribing) return error$;
       return mayFailAtOnce() ? error$ : error$.pipe(subscribeOn(rxjsClock));
@@ -48,6 +49,7 @@ const unlessPulled = (values$: Observable<unknown>): Observable<unknown> =>
       error: (error: unknown) => subscriber.error(error),
       complete: () => subscriber.complete(),
     };
+    // The first callback is called for each stage, such as a `pullFrom`, that the subscription starts.
     subscribeAs(
       (connection) => {
         hasPulledSource ||= originOf(connection.subscriber)?.isPulled === true;
@@ -59,6 +61,7 @@ const unlessPulled = (values$: Observable<unknown>): Observable<unknown> =>
     subscriber.complete();
   });
 
+/** Counts a synchronous error, and returns whether it is within the limit. A microtask resets the count. */
 function mayFailAtOnce(): boolean {
   if (synchronousErrors === 0) {
     queueMicrotask(() => {

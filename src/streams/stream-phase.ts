@@ -14,6 +14,7 @@ type Name = 'opening' | 'reading' | 'draining' | 'finishing' | 'releasing' | 'en
 
 /** A pool may have a hundred thousand streams, so each subscribes to its phase only while it waits for a change. */
 export class StreamPhase extends BehaviorSubject<Name> {
+  /** Emits once and completes when the stream is in `phase`. */
   entered(phase: Name): Observable<Name> {
     return this.pipe(
       filter((each) => each === phase),
@@ -21,10 +22,12 @@ export class StreamPhase extends BehaviorSubject<Name> {
     );
   }
 
+  /** Emits whenever the stream is in another phase, which may be at once. */
   left(phase: Name): Observable<Name> {
     return this.pipe(filter(() => this.value !== phase));
   }
 
+  /** Runs `work` as soon as the dispatcher knows the stream, which is at once unless it is still `opening`. */
   whenOpen(work: () => void): void {
     if (this.value === 'opening') this.entered('reading').subscribe(work);
     else work();
