@@ -45,7 +45,10 @@ export class MessageReader {
       if (size > 0 && size <= rest.length) {
         this.read(rest.subarray(0, size));
         rest = rest.subarray(size);
-      } else rest = rest.subarray(this.fill(rest, size || this.size));
+      } else {
+        const consumed = this.fill(rest, size || this.size);
+        rest = rest.subarray(consumed);
+      }
     }
   }
 

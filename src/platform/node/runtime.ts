@@ -67,15 +67,15 @@ export function isSingleExecutable(): boolean {
 
 type RuntimeOption = 'resourceLimits' | 'execArgv' | 'env' | 'isolation';
 
-const REPLACE_INSTEAD = 'use recycle: { maxHeapMb }, which replaces a worker whose heap grows';
+const ADVICE = 'use recycle: { maxHeapMb }, which replaces a worker whose heap grows';
 
 const UNSUPPORTED_IN_BUN: Partial<Record<RuntimeOption, string>> = {
-  resourceLimits: `resourceLimits have no effect in Bun: ${REPLACE_INSTEAD}`,
+  resourceLimits: `resourceLimits have no effect in Bun: ${ADVICE}`,
   execArgv: 'execArgv has no effect in Bun',
 };
 
 const UNSUPPORTED_IN_DENO: Partial<Record<RuntimeOption, string>> = {
-  resourceLimits: `resourceLimits do not work in Deno, which does not say when a worker runs out of memory: ${REPLACE_INSTEAD}`,
+  resourceLimits: `resourceLimits do not work in Deno, which does not say when a worker runs out of memory: ${ADVICE}`,
   execArgv: 'execArgv does not work in Deno',
 };
 

@@ -23,7 +23,8 @@ const RECURSION_MESSAGE =
 export function checkRecursion(file: URL | undefined): void {
   const chain = [...startupChain(), file && identify(file)];
   const repeated = chain.find((each, at) => chain.indexOf(each) < at);
-  if (!repeated && !(file && workerProcess()?.isProgram && isOwnEntry(file))) return;
+  const isRecursive = repeated || (file && workerProcess()?.isProgram && isOwnEntry(file));
+  if (!isRecursive) return;
   const error = new OptionError('worker', file?.href ?? repeated, RECURSION_MESSAGE);
   process.nextTick(() => {
     throw error;
