@@ -28,6 +28,7 @@ export function acceptStart(control: Control, transport: Omit<WorkerChannel, 'li
         control.schedule(channel, frame.data, frame.reportsCloneLoss);
         notify({ type: 'started' });
       } else if (SERVER && frame.type === 'exit') {
+        // The pool has asked the thread to end before giving it a role.
         transport.exit();
       }
     } catch (error) {
@@ -37,7 +38,10 @@ export function acceptStart(control: Control, transport: Omit<WorkerChannel, 'li
   return (frame) => receive(frame);
 }
 
-/** Terminates a worker that was created by mistake, or that a promise resolves to. Any other value is ignored. */
+/**
+ * Cleans up after a worker factory whose result the pool rejects, such as a promise or another library's worker. If the
+ * result is or resolves to a worker, that is terminated, so that it does not run on unused.
+ */
 export function terminateStrayWorker(created: unknown): void {
   if (isThenable(created)) {
     Promise.resolve(created).then(terminateStrayWorker, () => undefined);
@@ -46,6 +50,7 @@ export function terminateStrayWorker(created: unknown): void {
   if (!isWorkerThread(created)) return;
   // Without a listener, an `error` event of a Node worker would be thrown in this thread.
   created.on?.('error', () => undefined);
+  // Ignore a failure of `terminate`, whether it throws or rejects.
   new Promise((resolve) => resolve(created.terminate())).catch(() => undefined);
 }
 

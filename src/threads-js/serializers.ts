@@ -16,6 +16,7 @@ export interface Serializers {
  * @param ownOfThreadsJs - returns the serializers that were registered with threads.js itself, which come last
  */
 export function registeredSerializers(ownOfThreadsJs?: () => Serializers | undefined): Serializers {
+  /** Applies the last of the first `count` serializers, with those before it as its fallback. */
   const convert = (method: keyof Serializers, value: unknown, count: number): unknown => {
     const serializer = count > 0 ? registered[count - 1] : undefined;
     if (!serializer) return (ownOfThreadsJs?.() ?? defaultSerializers)[method](value);
@@ -63,6 +64,7 @@ const defaultSerializers: Serializers = {
   deserialize: restoreError,
 };
 
+/** Unwraps a value that `Transfer` of threads.js has wrapped, which is recognized by its two keys. */
 function withoutTransfer(value: unknown): unknown {
   const { send, transferables } = (value ?? {}) as { send?: unknown; transferables?: unknown };
   return Array.isArray(transferables) && Object.keys(value as object).join() === 'send,transferables' ? send : value;

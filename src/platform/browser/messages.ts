@@ -11,7 +11,8 @@ export function postMessage(port: TransferPort, frame: unknown, transfer?: Trans
   try {
     port.postMessage(frame, transfer);
   } catch (error) {
-    // A detached buffer stays on the list, because that is a mistake which must be reported.
+    // The error does not say which item is at fault, so try again with all buffers off the list. A detached buffer,
+    // whose length is 0, stays on it, because that is a mistake which must be reported.
     const rest = transfer?.filter((item) => !(item instanceof ArrayBuffer && item.byteLength > 0));
     if (rest?.length === transfer?.length) throw error;
     port.postMessage(frame, rest);

@@ -35,6 +35,7 @@ export function openChannels(pool: string, inContext: (work: () => void) => void
       if (!start.hasSubscribers) return;
       inContext(() => {
         for (const task of tasks) {
+          // A task that was taken back from another worker is still in the same attempt, whose start was published.
           if (isResent(task)) continue;
           start.publish({ ...describeTask(task), workerId, attempt: task.attempts + 1, waitTime: at - task.queuedAt });
         }
@@ -44,6 +45,7 @@ export function openChannels(pool: string, inContext: (work: () => void) => void
       if (!end.hasSubscribers) return;
       inContext(() => {
         for (const [i, task] of tasks.entries()) {
+          // A single number applies to every task of the batch.
           const runTime = typeof times === 'number' ? times : (times[i] as number);
           end.publish({ ...describeTask(task), workerId, attempt: task.attempts + 1, runTime });
         }

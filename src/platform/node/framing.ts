@@ -41,6 +41,8 @@ export class MessageReader {
   push(chunk: Buffer): void {
     let rest = chunk;
     while (rest.length > 0) {
+      // If a message starts here with a complete header, its size is known; otherwise this is 0. A message that lies
+      // wholly within the chunk is read in place, and any other is collected in the buffer.
       const size = this.filled === 0 && rest.length >= HEADER_BYTES ? sizeOf(rest) : 0;
       if (size > 0 && size <= rest.length) {
         this.read(rest.subarray(0, size));
@@ -52,13 +54,14 @@ export class MessageReader {
     }
   }
 
-  /** Appends bytes to the incomplete message, and returns how many were consumed. */
+  /** Appends bytes until the buffer holds `size`, and reads the message if it is complete. Returns the number taken. */
   private fill(bytes: Buffer, size: number): number {
     this.ensureCapacity(size);
     const count = bytes.copy(this.buffer, this.filled, 0, size - this.filled);
     this.filled += count;
     if (this.filled < size) return count;
     this.size = sizeOf(this.buffer);
+    // Only the header is complete so far, and it announces a body.
     if (this.size > size) return count;
     const message = this.buffer.subarray(0, size);
     this.filled = 0;
@@ -100,6 +103,7 @@ function cloneBytes(message: unknown): Buffer {
   const { Serializer, serialize } = loadV8();
   if (isBun) return withHeader(AS_CLONE, serialize(message));
   const serializer = new Serializer();
+  // Leave room for our header and fill in the length afterwards, so that the body need not be copied.
   serializer.writeRawBytes(EMPTY_HEADER);
   serializer.writeHeader();
   serializer.writeValue(message);

@@ -80,6 +80,11 @@ export class LingeringThreads {
     this.canRelease = (worker) => workers.isStopping || (this.count < this.max && !holdsKeys(worker));
   }
 
+  /**
+   * Returns the steps that end the thread of one worker. The thread is terminated at once, or after `timeout` if it has
+   * reported a native call. If it stays alive meanwhile, it is _released_: it counts as lingering, and the pool stops
+   * waiting for it.
+   */
   endingOf(worker: WorkerId): ThreadEnding {
     let timers: Subscription | undefined;
     let isInNativeCall = false;
@@ -91,6 +96,7 @@ export class LingeringThreads {
         const { timeout, clock } = this;
         const force = (): void => void thread.terminate();
         if (!isInNativeCall) force();
+        // `begin` may be called again, but the timers start only once.
         if (timers) return;
         const own = clock.schedule(force, timeout);
         timers = own;
@@ -98,6 +104,7 @@ export class LingeringThreads {
         // Any other thread has been terminated already, and gets the warning `REARGUARD_STUCK` if it still runs.
         if (isInNativeCall) own.add(clock.schedule(warn, WARN_MS));
         const release = (): void => {
+          // Too many threads linger, or the tasks of this one still hold keys, so try again later.
           if (!this.canRelease(worker)) {
             own.add(clock.schedule(release, FORCE_MS));
             return;
@@ -107,6 +114,7 @@ export class LingeringThreads {
           thread.keepProcessAlive(true);
           onReleased();
         };
+        // A terminated thread normally exits within `FORCE_MS`, and `over` then cancels its release.
         if (isInNativeCall) release();
         else own.add(clock.schedule(release, FORCE_MS));
       },

@@ -41,6 +41,7 @@ export function interceptTerminalWrites(
         if (!isActive || !chunk?.length) return writeUnchanged();
         const encoding = typeof rest[0] === 'string' ? (rest[0] as BufferEncoding) : undefined;
         const given = typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk;
+        // `around` may write other bytes than it was given. The caller still gets the stream's backpressure signal.
         let hasRoom = true;
         around(given, (bytes) => {
           hasRoom = bytes === given ? writeUnchanged() : Reflect.apply(original, stream, [bytes, ...rest]);

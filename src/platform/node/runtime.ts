@@ -17,8 +17,9 @@ let v8: typeof import('node:v8') | undefined;
 export const loadV8 = (): typeof import('node:v8') => (v8 ??= process.getBuiltinModule('node:v8'));
 
 /**
- * Runs `work` in the next turn of the event loop, after messages that have arrived. Deno calls back `setImmediate` many
- * times before it receives a message, but a timer only once.
+ * Runs `work` in the next turn of the event loop, after messages that have arrived. Deno 2.9.6 calls back
+ * `setImmediate` many times before it receives a message, but a timer only once. See
+ * findings/deno-immediates-before-messages.sh.
  */
 export const afterMessages: (work: () => void) => void = /* @__PURE__ */ (() =>
   process.versions.deno ? (work) => void setTimeout(work, 0) : (work) => void setImmediate(work))();
@@ -96,7 +97,7 @@ export function unsupportedReason(option: RuntimeOption, value: unknown): string
   const { bun, deno } = process.versions;
   if (bun) return UNSUPPORTED_IN_BUN[option];
   if (deno) return UNSUPPORTED_IN_DENO[option];
-  // Only Node has this property, and only with `--permission`.
+  // Under Node's permission model, which adds `process.permission`, `execArgv` must not free workers from it.
   if (option !== 'execArgv' || !('permission' in process)) return undefined;
   return PERMISSION_FLAGS.some((flag) => (value as string[]).includes(flag)) ? undefined : WITHOUT_PERMISSIONS;
 }
