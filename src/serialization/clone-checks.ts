@@ -120,7 +120,8 @@ class CloneLossSearch {
   }
 
   inspect(value: object, depth: number): CloneFault | undefined {
-    if (this.remaining-- <= 0 || depth > MAX_DEPTH || this.transferred?.includes(value)) return undefined;
+    if (this.remaining-- <= 0) return undefined;
+    if (depth > MAX_DEPTH || this.transferred?.includes(value)) return undefined;
     if (depth >= RECORD_FROM) {
       this.visited ??= new Set();
       if (this.visited.has(value)) return undefined;

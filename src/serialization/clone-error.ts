@@ -35,8 +35,8 @@ export function notCloneable(part: unknown, reason = 'cannot be cloned', cause?:
 export function cloneError(root: CloneRoot, value: unknown, thrown: unknown): unknown {
   const { [DESCRIBE]: describe, name, message, cause } = Object(thrown) as Error & { [DESCRIBE]?: Describe };
   if (describe) return dataCloneError(describe(root, value), cause);
-  const isPlatformObject = name === 'DataCloneError' && !Object.hasOwn(thrown as object, 'cause');
-  return isPlatformObject ? dataCloneError(`${root} cannot be cloned: ${message}`, thrown) : thrown;
+  const isFromPlatform = name === 'DataCloneError' && !Object.hasOwn(thrown as object, 'cause');
+  return isFromPlatform ? dataCloneError(`${root} cannot be cloned: ${message}`, thrown) : thrown;
 }
 
 function dataCloneError(message: string, cause: unknown, describe?: Describe): DOMException {
@@ -47,8 +47,10 @@ function dataCloneError(message: string, cause: unknown, describe?: Describe): D
   });
 }
 
-const describeObject = (part: object): string =>
-  SERVER && isExternal(part) ? 'a native handle' : isProxy?.(part) ? 'a Proxy' : describeClass(part);
+function describeObject(part: object): string {
+  if (SERVER && isExternal(part)) return 'a native handle';
+  return isProxy?.(part) ? 'a Proxy' : describeClass(part);
+}
 
 interface Path {
   readonly step: string;

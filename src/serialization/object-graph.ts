@@ -21,22 +21,28 @@ export function scan(value: unknown, countsShared = false, listsAll = false): { 
   };
   visit(value);
   for (let object = pending.pop(); object; object = pending.pop()) {
-    if (listsAll && objects.size === objects.add(object).size) continue;
+    if (listsAll) {
+      const countBefore = objects.size;
+      objects.add(object);
+      if (objects.size === countBefore) continue;
+    }
     const size = Array.isArray(object) ? undefined : binaryBytes(object);
+    const isContainer = size === undefined;
     if (!listsAll && objects.has(object)) {
       // Many repeated samples mean that the objects between them are repeated too.
-      if (size !== undefined || ++repeats < objects.size / 16) continue;
+      if (!isContainer) continue;
+      repeats++;
+      if (repeats < objects.size / 16) continue;
       return scan(value, countsShared, true);
     }
-    if (size === undefined) forEachMember(object, visit, listsAll);
+    if (isContainer) forEachMember(object, visit, listsAll);
     else bytes += size;
-    if (size === undefined && bytes - sampledAt < BYTES_PER_SAMPLE) continue;
+    if (isContainer && bytes - sampledAt < BYTES_PER_SAMPLE) continue;
     objects.add(object);
-    if (size === undefined) sampledAt = bytes;
+    if (isContainer) sampledAt = bytes;
   }
-  if (countsShared) {
-    for (const object of objects) bytes += countSharedOnce(object);
-  }
+  if (!countsShared) return { objects, bytes };
+  for (const object of objects) bytes += countSharedOnce(object);
   return { objects, bytes };
 }
 
@@ -160,7 +166,8 @@ export class SeenObjects {
       this.numbers.set(object, count);
     } else {
       this.many ??= new Set(few as object[]);
-      if (this.many.add(object).size === count) return this.numberAll(this.many).get(object);
+      this.many.add(object);
+      if (this.many.size === count) return this.numberAll(this.many).get(object);
     }
     this.count++;
     return undefined;
@@ -169,7 +176,8 @@ export class SeenObjects {
   clear(): void {
     for (let at = Math.min(this.count, MAX_LINEAR_SEARCH) - 1; at >= 0; at--) this.few[at] = undefined;
     this.count = 0;
-    this.many = this.numbers = undefined;
+    this.many = undefined;
+    this.numbers = undefined;
   }
 
   private numberAll(objects: Set<object>): Map<object, number> {
