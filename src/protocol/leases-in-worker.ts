@@ -29,6 +29,8 @@ export function markStarted(block: LeaseBlock | undefined, slot: number, lease: 
   const isSameTime = block[slot * CELLS + SINCE] === since;
   block[slot * CELLS + SINCE] = since;
   block[slot * CELLS + WAITS] = 0;
+  // An atomic store keeps the tag after the time, but is slow. Tiny tasks mostly find the time unchanged, and can do
+  // without.
   if (isSameTime) block[slot * CELLS] = tagOf(lease);
   else Atomics.store(block, slot * CELLS, tagOf(lease));
 }
@@ -66,6 +68,7 @@ export function creditOf(block: LeaseBlock | undefined, slot: number, lease: Lea
  * conflict. That needs no compare-and-exchange, which is unavailable where a file emulates shared memory.
  */
 export class TaskClaims {
+  /** The number of revocations that have been read. Like its cell, it wraps around at 32 bits. */
   private read = 0;
   private revoked: LeaseRange[] = [];
   private readonly shared: SharedCells;
@@ -79,12 +82,14 @@ export class TaskClaims {
     const { shared } = this;
     shared.store(CLAIMED, lease + 1);
     const count = shared.load(REVOCATIONS);
+    // Usually there is no new revocation, and no earlier one is left to check.
     if (count === this.read && this.revoked.length === 0) return true;
     for (; this.read !== count; this.read = (this.read + 1) | 0) {
       const cell = revocationCell(this.read);
       this.revoked.push({ from: leaseOf(shared.load(cell), lease), to: leaseOf(shared.load(cell + 1), lease) });
     }
     shared.store(REVOCATIONS_READ, count);
+    // Forget the ranges that lie behind this lease. It is free if all the others begin after it.
     this.revoked = this.revoked.filter(({ to }) => to > lease);
     return this.revoked.every(({ from }) => from > lease);
   }

@@ -1,4 +1,7 @@
 // Detects serializers that do not match, and options that cannot be cloned, before any task is sent.
+//
+// When a worker starts, each side sends a _sample_: a known value, encoded with its `serializer`. The other side must
+// be able to decode it.
 
 import { pack, snapshot, unpack } from '#codec';
 import { DEVELOPMENT } from '#development';
@@ -24,6 +27,7 @@ export function sampleOf(serializer: Serializer | undefined, side: Side): Serial
     encodeWith(serializer, sampleValue(side));
     return serializer && pack(encodeWith(serializer, sampleValue(side)));
   } catch (thrown) {
+    // Production builds for browsers leave out the explanation.
     if (!DEVELOPMENT) throw thrown;
     const expected = 'serializer must synchronously encode any plain data to a cloneable value';
     throw new OptionError('serializer', serializer, `${expected}: ${describeThrown(thrown)}`);
@@ -41,6 +45,7 @@ export function serializerMismatch(serializer: Serializer | undefined, info: Ser
   if (canRead(serializer, info.sample, 'worker')) return undefined;
   let reason = mismatchReason(serializer, info);
   try {
+    // If the pool's serializer cannot even decode its own sample, that error belongs in the message.
     if (serializer) decodeWith(serializer, unpack(sampleOf(serializer, 'pool')));
   } catch (thrown) {
     reason += `. Its decode throws ${describeThrown(thrown)}`;

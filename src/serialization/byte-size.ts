@@ -19,7 +19,8 @@ type Binary = Record<'byteLength' | 'size' | Dimension, number> & { readonly dat
  * pixel or an audio sample counts as four bytes.
  */
 export function binaryBytes(value: object): number | undefined {
-  // Views of one buffer usually follow each other, so each counts with its part. For shared memory, see below.
+  // A view counts only with its own bytes, because views of one buffer usually lie side by side. Shared memory and its
+  // views count as 0 here; see `countSharedOnce`.
   if (ArrayBuffer.isView(value)) return binaryBytes(value.buffer) ? value.byteLength : 0;
   const binary = value as Binary;
   switch (platformClassOf(value)) {

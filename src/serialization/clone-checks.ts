@@ -1,4 +1,8 @@
 // Finds the parts of a value that structured clone would silently change, and warns about the first of them.
+//
+// For example, an instance loses the getters of its class, and an error loses its `code`. The search is depth-first,
+// and gives up after a fixed number of values. It returns a _fault_, to whose path each level adds its _step_, such as
+// `.headers` or `[0]`, on the way back.
 
 import { DEVELOPMENT } from '#development';
 import { describeValue } from '../errors.js';
@@ -119,6 +123,7 @@ class CloneLossSearch {
     this.remaining = limit;
   }
 
+  /** Returns the first fault in an object or its members. A transferred object is not cloned, so it has none. */
   inspect(value: object, depth: number): CloneFault | undefined {
     if (this.remaining-- <= 0) return undefined;
     if (depth > MAX_DEPTH || this.transferred?.includes(value)) return undefined;
@@ -158,16 +163,20 @@ class CloneLossSearch {
     return undefined;
   }
 
+  /** Checks an object that is not plain, an array or a view. `tag` is its built-in class, as `kindOf` names it. */
   private special(value: object, tag: string, depth: number): CloneFault | undefined {
+    // The keys of a boxed string are its characters, which are not lost.
     if (tag === 'String') return undefined;
     if (tag === 'Error') return this.error(value as Error, depth) ?? this.checkClass(value);
     const keys = Object.keys(value);
+    // An instance of a user's class, or a platform object such as a `URL`.
     if (!CLONEABLE.includes(tag)) {
       if (keys.length === 0) return checkOpaque(value, tag);
       // Platform objects keep their class, and so do Node's histograms, which have `constructor` as a field.
       const keepsClass = (tag !== 'Object' && tag in globalThis) || Object.hasOwn(value, 'constructor');
       return (!keepsClass && this.checkClass(value)) || this.fields(value, keys, depth);
     }
+    // A `Map`, a `Date` and the like keep their content, but lose added properties and what a subclass provides.
     if (keys.length > 0) {
       return faultOf(`is ${describeClass(value)} that arrives without its property ${quoteNames(keys)}`);
     }
@@ -177,6 +186,7 @@ class CloneLossSearch {
     return tag === 'Set' ? this.entries(Set.prototype.entries.call(value), depth, entryStep) : undefined;
   }
 
+  /** Reports the getters and the iterator that an object loses with its class, unless own properties shadow them. */
   private checkClass(value: object): CloneFault | undefined {
     const lost = this.ignoresClasses ? undefined : lostMembers(value)?.filter((key) => !Object.hasOwn(value, key));
     if (!lost?.length) return undefined;
@@ -189,6 +199,7 @@ class CloneLossSearch {
       if (this.remaining-- <= 0) return undefined;
       const inKey = isObject(key) && this.inspect(key, depth + 1);
       if (inKey) return prependStep(step(at), inKey);
+      // In the entries of a set, the member is the key, which has just been checked.
       const fault = member !== key && isObject(member) && this.inspect(member, depth + 1);
       if (fault) return prependStep(valueStep(key), fault);
       at++;
@@ -196,9 +207,11 @@ class CloneLossSearch {
     return undefined;
   }
 
+  /** Checks an error. Cloning keeps only a built-in name and the `KEPT_FIELDS`. */
   private error(error: Error, depth: number): CloneFault | undefined {
     const { name } = error;
     const lost = Object.keys(error).filter((key) => !KEPT_FIELDS.includes(key));
+    // The `errors` of an `AggregateError` are lost too, but are not enumerable.
     if (Object.hasOwn(error, 'errors') && !lost.includes('errors')) lost.push('errors');
     const without = lost.length > 0 ? `without its ${quoteNames(lost)}` : '';
     if (!KEPT_NAMES.includes(name)) {
@@ -251,8 +264,11 @@ function checkSymbolKeys(value: object): CloneFault | undefined {
  * and would be lost.
  */
 function checkOpaque(value: object, tag: string): CloneFault | undefined {
-  // A trial copy of media would be large, and would have to be closed. Node 20 clones a `File` as a `Blob`.
+  // A trial clone tells which. Binary data and media are exempt, because their copy would be large and might have to be
+  // closed. A `File` is tried nevertheless, because Node 20 clones it as a `Blob`.
   if (tag in globalThis && tag !== 'File' && binaryBytes(value) !== undefined) return undefined;
+  // Deno 2.9.6 refuses a `Headers` or a `URL` only if it is cloned by itself, as here. Inside another value, it arrives
+  // empty. See findings/deno-clones-inner-headers-empty.sh.
   const copy = tryOr(() => structuredClone(value));
   if (!copy) return faultOf(`is ${describeClass(value)}, which cannot be cloned`);
   if (isPlain(copy)) return faultOf(`is ${describeClass(value)}, which arrives as an empty object`);

@@ -35,6 +35,7 @@ export function notCloneable(part: unknown, reason = 'cannot be cloned', cause?:
 export function cloneError(root: CloneRoot, value: unknown, thrown: unknown): unknown {
   const { [DESCRIBE]: describe, name, message, cause } = Object(thrown) as Error & { [DESCRIBE]?: Describe };
   if (describe) return dataCloneError(describe(root, value), cause);
+  // The platform's own error does not say which value it is about. One with a `cause` was made here, and already does.
   const isFromPlatform = name === 'DataCloneError' && !Object.hasOwn(thrown as object, 'cause');
   return isFromPlatform ? dataCloneError(`${root} cannot be cloned: ${message}`, thrown) : thrown;
 }

@@ -10,6 +10,8 @@ const BYTES_PER_SAMPLE = 512;
  * `listsAll` objects, which is slower, it may count a small one twice, and may skip the named properties of an array.
  */
 export function scan(value: unknown, countsShared = false, listsAll = false): { objects: Set<object>; bytes: number } {
+  // Remembering every container (object, array, map or set) can cost more than the clone itself. So the quick scan
+  // remembers only _samples_: one container for every `BYTES_PER_SAMPLE`. A cycle soon leads back to one of them.
   const objects = new Set<object>();
   const pending: object[] = [];
   let bytes = 0;
@@ -29,7 +31,8 @@ export function scan(value: unknown, countsShared = false, listsAll = false): { 
     const size = Array.isArray(object) ? undefined : binaryBytes(object);
     const isContainer = size === undefined;
     if (!listsAll && objects.has(object)) {
-      // Many repeated samples mean that the objects between them are repeated too.
+      // This object has been counted, so skip it. But if many samples recur, the containers between them are being
+      // counted repeatedly too. Then start again, and list all objects.
       if (!isContainer) continue;
       repeats++;
       if (repeats < objects.size / 16) continue;
@@ -37,6 +40,7 @@ export function scan(value: unknown, countsShared = false, listsAll = false): { 
     }
     if (isContainer) forEachMember(object, visit, listsAll);
     else bytes += size;
+    // Binary data and media are always listed, and a container only if the next sample is due.
     if (isContainer && bytes - sampledAt < BYTES_PER_SAMPLE) continue;
     objects.add(object);
     if (isContainer) sampledAt = bytes;
@@ -70,8 +74,10 @@ export const mediaIn = (value: unknown): { close(): void }[] =>
     ['VideoFrame', 'AudioData', 'ImageBitmap'].includes(platformClassOf(object) as string),
   );
 
+/** Visits the values in a container, and the keys of a map. `withNamed` includes the named properties of an array. */
 export function forEachMember(object: object, visit: (member: unknown) => void, withNamed = true): void {
   if (Array.isArray(object)) {
+    // An array that seems to contain `undefined` may be sparse and huge. `Object.values` skips its holes.
     const members = withNamed || Array.prototype.includes.call(object, undefined) ? Object.values(object) : object;
     // An iterator is slower, and `members[index]` makes V8 convert numbers to a form that is slower to clone.
     for (let index = 0; index < members.length; index++) visit(Array.prototype.at.call(members, index));
@@ -82,8 +88,8 @@ export function forEachMember(object: object, visit: (member: unknown) => void, 
       visit(entry[0]);
       visit(entry[1]);
     }
-    // A loop over numeric keys would convert each to a string.
   } else if (1 in object) {
+    // The object seems to have numeric keys, each of which `for … in` would convert to a string.
     forEachMember(Object.values(object), visit, false);
   } else {
     for (const key in object) {
@@ -115,7 +121,9 @@ const BRAND_CHECKS: readonly (readonly [new (...args: never[]) => object, (objec
 export function kindOf(object: object): string {
   if (isUntagged(object)) return 'Object';
   const tag = objectTagOf(object);
+  // An error with a custom tag is still an error. One with the tag of a global class, such as `DOMException`, keeps it.
   if (object instanceof Error && (tag === 'Object' || !(tag in globalThis))) return 'Error';
+  // If the tag or the prototype suggests a built-in class, verify that. An imitation is an ordinary object.
   for (const [Class, checkBrand] of BRAND_CHECKS) {
     if (tag !== Class.name && !(object instanceof Class)) continue;
     try {
@@ -167,6 +175,7 @@ export class SeenObjects {
     } else {
       this.many ??= new Set(few as object[]);
       this.many.add(object);
+      // If the set has not grown, the object is a repetition. Its number is needed, so a map takes over from here on.
       if (this.many.size === count) return this.numberAll(this.many).get(object);
     }
     this.count++;
@@ -188,6 +197,7 @@ export class SeenObjects {
   }
 }
 
+/** Creates a container of the same kind for `substitute` to fill. Undefined for other objects, such as a `Date`. */
 function containerLike(object: object): object | undefined {
   if (Array.isArray(object)) return new Array(object.length);
   if (object instanceof Map) return new Map();

@@ -31,6 +31,7 @@ export function unpackAll(message: PackedMessage): unknown[] {
  */
 export function snapshot(root: CloneRoot, given: unknown, rules: CloneRules, serializer?: Serializer): unknown {
   const value = encodeWith(serializer, given);
+  // A primitive needs no copy. A symbol goes on, so that it fails like any value that cannot be cloned.
   if (Object(value) !== value && typeof value !== 'symbol') return value;
   try {
     return unpack(detach(pack(value, rules, undefined, root)));
@@ -51,7 +52,8 @@ export function snapshotWithTransfer(
 ): Wrapped {
   if (!transferred) return { value: snapshot(root, value, rules), list: [] };
   const packed = pack(value, rules, transferred, root);
-  // A buffer that cannot be transferred would be copied, even if the value does not need it.
+  // Keep only the objects that the packed value refers to. A buffer that cannot be transferred, such as WebAssembly
+  // memory, would otherwise be copied whole just for being in the returned list.
   const needed = transferred.filter((item) => (packed as unknown[]).includes(item));
   const [message, list] = structuredClone([packed, needed] as const, { transfer: transferred as never });
   return { value: unpack(message), list };

@@ -76,6 +76,7 @@ export function transferredArguments(task: unknown): TransferList | undefined {
 export function toTransfer(list: TransferList | undefined): TransferList | undefined {
   const transferred = list?.filter((item) => {
     const tag = (item as ArrayBufferLike | undefined)?.[Symbol.toStringTag];
+    // A small buffer is cheaper to copy, and shared memory cannot be transferred. Anything else, such as a port, stays.
     if (tag === 'ArrayBuffer') return (item as ArrayBuffer).byteLength >= MIN_TRANSFER_BYTES;
     return tag !== 'SharedArrayBuffer';
   });
@@ -110,11 +111,13 @@ export function postWithTransfer(
   try {
     port.postMessage(frame, transfer);
   } catch (error) {
+    // Try again without the buffers that cannot be transferred. That is futile if there are none, because the error
+    // then has another cause, or if the failed call has detached one of the others.
     const transferables = transfer.filter(canTransfer);
     if (transferables.length === transfer.length || transferables.some(isDetachedBuffer)) throw error;
     port.postMessage(frame, transferables);
   }
-  // Node 20 copies such buffers by itself.
+  // A transferred buffer is empty now. Any other was copied: by the second call, or by Node 20, which does not throw.
   const copied = transfer.find((item) => item instanceof ArrayBuffer && item.byteLength > 0) as ArrayBuffer | undefined;
   if (copied) {
     warnOnce(
@@ -176,6 +179,7 @@ const UNREADABLE = {
  */
 function canTransfer(item: object): boolean {
   if (!(item instanceof ArrayBuffer)) return true;
+  // Where a failed clone detaches its buffers, the test itself would destroy this one.
   if (!keepsBuffers()) return false;
   try {
     structuredClone(UNREADABLE, { transfer: [item] });
@@ -187,11 +191,14 @@ function canTransfer(item: object): boolean {
 
 let areBuffersKept: boolean | undefined;
 
-/** Whether buffers survive a message that cannot be sent. In Deno they are lost. */
+/**
+ * Whether buffers survive a message that cannot be sent. In Deno 2.9.6 they are lost. See
+ * findings/deno-failed-clone-empties-buffers.sh.
+ */
 function keepsBuffers(): boolean {
   if (areBuffersKept !== undefined) return areBuffersKept;
   const buffer = new ArrayBuffer(1);
-  // It always throws.
+  // Make a clone fail, and see whether the buffer still has its byte.
   tryOr(() => structuredClone(UNREADABLE, { transfer: [buffer] }));
   areBuffersKept = buffer.byteLength === 1;
   return areBuffersKept;
