@@ -9,6 +9,7 @@
 //
 // The first task of a group is a candidate exactly while `group.ready > 0`. Every change to a group ends with `update`,
 // which restores that. A task _holds_ its key from when it is first taken until it settles, even between retries.
+// If its solver may still be running then, as after a timeout, it holds the key until that has ended.
 //
 // A task also needs a _place_ in the result buffer to start, and the parameter `fresh` is the number of free places. A
 // task that was put back, for a retry or from a worker that had not started it, still has its place. `returned` counts
@@ -301,6 +302,7 @@ export class KeyedQueue implements TaskQueue {
     const allowedByConcurrency = concurrency - group.holders + group.waitingHolders;
     const isBackingOff = this.backingOff.size > 0 && this.backingOff.has(group.key);
     this.setReady(group, isBackingOff ? 0 : Math.min(waiting, allowedByRate, allowedByConcurrency));
+    // `throttled` changes by 1 when this group begins or ceases to wait for its rate. `wakeAt` depends on it.
     const isThrottled = waiting > 0 && allowedByRate === 0;
     this.throttled += Number(isThrottled) - Number(group.isThrottled);
     group.isThrottled = isThrottled;
@@ -326,10 +328,11 @@ export class KeyedQueue implements TaskQueue {
   private setReady(group: KeyGroup, ready: number): void {
     const { first } = group;
     if (!first) return;
+    // Tasks that still have a place are in a heap of their own, so that they are found when no place is free.
     const candidates = first.isReturned ? this.returnedCandidates : this.candidates;
     if (group.ready === 0 && ready > 0) {
       // With `fair`, a task joins the back of the line when its key becomes available, which serves the keys
-      // round-robin. A task that was put back keeps its turn.
+      // round-robin. A task that already holds its key was put back, and keeps its turn.
       if (this.rules.fair && !first.holdsKey) first.turn = this.turns++;
       candidates.push(first);
     } else if (group.ready > 0 && ready === 0) candidates.removeAt(first.queueIndex);
