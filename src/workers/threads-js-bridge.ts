@@ -37,6 +37,7 @@ export function openBridge(
   receive: (frame: unknown) => void,
   end: () => void,
 ): Bridge {
+  // `discard` closes objects such as a `VideoFrame` in answers that no task waits for.
   const calls = threadsJsCalls(init, { post: (message) => thread.post(message, transferables(message)), end, discard });
   const { terminate } = thread;
   const readFrame = createFrameReader();
@@ -45,10 +46,12 @@ export function openBridge(
     runtime = new SolverRuntime(foreignSolver(calls), workerInit, {
       // Results were cloned on their way from the thread, so frames for the pool need no further copy.
       post: (frame) => queueMicrotask(() => receive(frame)),
+      // The runtime is on the pool's thread, so it has the pool's clock, and cannot measure the worker's memory.
       clockOrigin: workerInit.clockOrigin,
       now,
       memory: () => undefined,
       later: afterPendingEvents,
+      // A plain worker cannot be asked to exit, so a normal end (`leave`) terminates it, like a forced one (`exit`).
       leave: terminate,
       exit: terminate,
     });
