@@ -46,11 +46,13 @@ export function readFromPool(receive: (frame: unknown) => void, unreadable: (err
       buffer: Buffer.allocUnsafeSlow(READ_BYTES),
       callback: (size: number, buffer: Uint8Array) => {
         reader.push((buffer as Buffer).subarray(0, size));
+        // Returning false would pause the socket.
         return true;
       },
     },
   } as SocketConstructorOpts);
   const closed = (): void => {
+    // The pool can no longer kill the subprocesses of this worker, so tell the preload to do that at exit.
     workerProcess()?.orphaned();
     receive(STOP);
   };
