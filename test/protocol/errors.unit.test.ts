@@ -55,7 +55,7 @@ describe('encoding an error', () => {
     test('its stack', () => {
       const thrown = new Error('broken');
       expect(errorAcross(thrown).stack).toBe(thrown.stack);
-      expect(thrown.stack).toContain('errors.test');
+      expect(thrown.stack).toContain('errors.unit.test');
     });
 
     test('no properties it did not have', () => {
