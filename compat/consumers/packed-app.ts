@@ -28,7 +28,7 @@ export function copyExample(home: string, example: string): string {
 /** Creates a project that depends on the package, without installing it. Returns its folder. */
 export function makeProject(home: string, folder: string): string {
   const tarball = readdirSync(home).find((file) => file.endsWith('.tgz')) as string;
-  const dependencies = { rearguard: `file:${join(home, tarball)}`, rxjs: '^7.8.1' };
+  const dependencies = { rearguard: `file:${join(home, tarball)}`, rxjs: '~7.8.1' };
   mkdirSync(folder);
   cpSync(join(ROOT, 'compat/integrations/bundlers/node'), folder, { recursive: true });
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ private: true, type: 'module', dependencies }));

@@ -13,7 +13,7 @@ export async function installPackage(name: string, ...more: readonly string[]): 
   const tarball = await npm('pack', ROOT, '--ignore-scripts', '--silent');
   writeFileSync(join(home, 'package.json'), '{ "private": true, "type": "module" }');
   const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts', '--no-package-lock'];
-  await npm('install', ...quiet, `./${tarball.trim()}`, 'rxjs@^7.8.1', ...more);
+  await npm('install', ...quiet, `./${tarball.trim()}`, 'rxjs@~7.8.1', ...more);
   return home;
 }
 

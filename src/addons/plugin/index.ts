@@ -2,6 +2,9 @@
  * A bundler plugin that includes worker files in the build. Install its peer dependency first:
  * `npm install --save-dev unplugin`.
  *
+ * **Experimental:** this entry point may change in any minor version, without a period of deprecation.
+ *
+ * @experimental
  * @module rearguard/plugin
  * @group Reference
  */
