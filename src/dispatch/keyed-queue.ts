@@ -277,7 +277,7 @@ export class KeyedQueue implements TaskQueue {
     if (!entry.holdsKey) group.holders++;
     entry.holdsKey = true;
     entry.isWaiting = false;
-    // The start counts against the key's rate from now, so that no other task takes it. See `resolveStart`.
+    // The start counts against the key's rate from now, so that no other task takes it.
     entry.reservesStart = this.rules.rate !== undefined && group.key !== NO_KEY;
     if (entry.reservesStart) group.starts++;
     this.update(group);
@@ -302,7 +302,8 @@ export class KeyedQueue implements TaskQueue {
     const allowedByConcurrency = concurrency - group.holders + group.waitingHolders;
     const isBackingOff = this.backingOff.size > 0 && this.backingOff.has(group.key);
     this.setReady(group, isBackingOff ? 0 : Math.min(waiting, allowedByRate, allowedByConcurrency));
-    // `throttled` changes by 1 when this group begins or ceases to wait for its rate. `wakeAt` depends on it.
+    // `throttled` changes by 1 when this group begins or ceases to wait for its rate. While any group waits, the queue
+    // asks for a round at the time when the oldest start expires.
     const isThrottled = waiting > 0 && allowedByRate === 0;
     this.throttled += Number(isThrottled) - Number(group.isThrottled);
     group.isThrottled = isThrottled;
