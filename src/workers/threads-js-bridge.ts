@@ -20,7 +20,7 @@ import { queueMicrotask } from '../timers.js';
 
 /** The worker runtime for a thread of threads.js, which has none of its own. */
 export interface Bridge extends ThreadConnection {
-  /** Called when the thread has ended. It sends the last outcomes, then calls back with the leases that have none. */
+  /** Called when the thread has ended. Sends the last outcomes, then calls back with the unanswered leases. */
   close(then: (running: readonly LeaseId[]) => void): void;
 }
 
@@ -84,7 +84,7 @@ export function openBridge(
       const finish = runtime.close();
       afterPendingEvents(() => {
         const running = finish();
-        // The last outcomes reach the pool in a microtask, and must do so before the exit.
+        // The last outcomes reach the pool in a microtask, and must arrive before the exit is reported.
         queueMicrotask(() => then(running));
       });
     },
