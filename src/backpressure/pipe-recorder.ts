@@ -43,7 +43,7 @@ export class PipeRecorder {
         // Recording stops if no chain leads from here to the operator's output. That is so with `share` or `connect`,
         // which emit through a Subject: what lies before them may have other consumers, and must not be completed.
         if (!output.subscriber || !forwardsTo(subscriber, output.subscriber)) return pipe$.subscribe(subscriber);
-        // An operator such as `retry` or `repeat` subscribes again during a shutdown. End its output instead.
+        // If an operator such as `retry` resubscribes during a shutdown, its output is ended and nothing more is read.
         if (this.end) return this.end(output.subscriber);
       }
       const step: Step = { subscriber };
