@@ -57,7 +57,9 @@ export class PipeRecorder {
       // Otherwise, `pipe$` is the first Observable. If no operator follows it, it is certainly the start.
       if (!feedsOperator) return pipe$.subscribe(subscriber);
       // RxJS builds `merge(a$, b$)` like `of(a$, b$).pipe(mergeAll())`. That `of` completes at once, so a shutdown
-      // would find nothing to end. Such a step is taken off the list, which makes the next operator the start.
+      // would find nothing to end while `a$` and `b$` run on. Such a step is taken off the list, which makes the next
+      // operator the start. A step that is still open stays, because it can be ended. So does `of(1, 2)`: its plain
+      // values are the whole input, and the operators after it must be left to finish them.
       const hasEmittedSource = subscribeAndDetectSources(pipe$, subscriber);
       if (hasEmittedSource && subscriber.closed) output.source = undefined;
     });
