@@ -73,6 +73,8 @@ export function openBridge(
       if (frame.type === 'connect') start(frame.workerInit);
       else postWithTransfer(port, message, transfer, warnOnce);
     },
+    // An answer may hold objects that cannot be cloned, such as a port. Listing them lets `calls` mark them for
+    // transfer when it passes the result to the runtime, or discard them if no task waits for the answer.
     handleMessage: (message: ThreadsJsMessage) => void calls.handleMessage(message, transferables(message.payload)),
     close(then) {
       // The thread has ended before the `connect` frame, so it has had no tasks.
