@@ -81,7 +81,7 @@ describe('the report of a pool', () => {
       done: 1,
       reused: 2,
       bars: [{ task: 'c' }],
-      failures: [{ task: 'bad', location: expect.stringMatching(/report\.test\.ts:\d+:\d+$/) }],
+      failures: [{ task: 'bad', location: expect.stringMatching(/report\.unit\.test\.ts:\d+:\d+$/) }],
     });
     expect(readFileSync(events, 'utf8').match(/"ph":"X"/g)).toHaveLength(1);
   });
