@@ -25,8 +25,13 @@ const RESOLUTIONS = {
 };
 /** The declarations of these packages need TypeScript 5.7. Under 5.4, users of `rearguard/nats` need `skipLibCheck`. */
 const NEWER_PACKAGES = /^\S+node_modules\/@nats-io\/.*\n/gm;
-/** These use types of TypeScript itself that version 5.4 does not have, such as `Uint8Array<ArrayBuffer>`. */
-const NEED_NEWER_TYPESCRIPT = ['inference.test-d.ts', 'processing.test-d.ts', 'streaming.test-d.ts'];
+/** These use features of TypeScript that version 5.4 does not have, such as `Uint8Array<ArrayBuffer>`. */
+const NEED_NEWER_TYPESCRIPT = [
+  'inference.test-d.ts',
+  'predicates.test-d.ts',
+  'processing.test-d.ts',
+  'streaming.test-d.ts',
+];
 
 const program = ['main.ts', 'solve.worker.ts', 'commonjs.cts', 'commonjs.worker.cts'];
 /** Needs the types of Vite and esbuild, which the project of a user may not have. */
