@@ -7,6 +7,7 @@ it.each([
   ['processResult', { children: true, byId: false }],
   ['iterate', { count: 50, kills: 1 }],
   ['mapAsync', { isolation: 'process', ordered: true }],
+  ['batches', { saves: 1 }],
   ['output', {}],
 ])('a repeatedly killed job has no lost or incorrect results: %s %j', async (scenario, changes) => {
   const random = randomFrom(`1 ${scenario}`);

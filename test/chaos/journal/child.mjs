@@ -1,6 +1,7 @@
 // One run of a job that will be killed. The environment variable CRASH_JOB describes the job as JSON.
 import { openSync, readFileSync, writeSync } from 'node:fs';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
+import { bufferCount, concatMap } from 'rxjs';
 import { createPool, mapAsync, pullFrom, solveWith, workerPool } from '../../../dist/node/index.js';
 import { fileJournal } from '../../../dist/node/journal.js';
 import { nameIn, numberOf, streamOf } from './job.mjs';
@@ -33,6 +34,13 @@ async function save(result) {
   writeSync(taken, `${name}\n`);
 }
 
+/** Splits a result into three rows. It counts as saved with the last, so an acknowledgement before that loses it. */
+const rowsOf = (result) => [{}, {}, { result }];
+
+async function saveBatch(rows) {
+  for (const { result } of rows) if (result) await save(result);
+}
+
 const CONSUMERS = {
   processResult: () => results({ processResult: save, processConcurrency: job.saves }).forEach(() => {}),
   async iterate() {
@@ -43,6 +51,10 @@ const CONSUMERS = {
   mapAsync: () =>
     (job.byId ? pullFrom(scheduler).pipe(solveWith(worker, { ...poolOptions, ...options })) : results())
       .pipe(mapAsync(save, { concurrency: job.saves }))
+      .forEach(() => {}),
+  batches: () =>
+    results()
+      .pipe(concatMap(rowsOf), bufferCount(4), mapAsync(saveBatch, { concurrency: job.saves }))
       .forEach(() => {}),
 };
 

@@ -14,6 +14,7 @@ const CHANGES = {
   processResult: (random) => ({ consumer: 'processResult', saves: pick(random, 1, 8), ...perhapsShort(random) }),
   iterate: (random) => ({ consumer: 'iterate', ...perhapsShort(random) }),
   mapAsync: (random) => ({ consumer: 'mapAsync', saves: pick(random, 1, 8), ...perhapsShort(random) }),
+  batches: (random) => ({ consumer: 'batches', saves: pick(random, 1, 8), ...perhapsShort(random) }),
   output: () => ({ consumer: 'output', byId: true, syncInterval: 1000 }),
   large(random) {
     const consumer = pick(random, 'processResult', 'iterate', 'mapAsync', 'output');
