@@ -1,6 +1,7 @@
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { splitLines } from '../../../docs/assets/snippets/recipes/chunks.js';
 import { pieces, readPiece } from '../../../docs/assets/snippets/recipes/pieces.js';
 import { temporaryFolder } from '../../../test/support/programs.js';
 
@@ -40,4 +41,14 @@ test.each([0, 7])('reading a piece fails if the file has only %i bytes left', as
   const path = join(temporaryFolder(), 'file');
   writeFileSync(path, 'x'.repeat(size));
   await expect(readPiece({ path, from: 5, to: 10 })).rejects.toThrow(`${path} was truncated`);
+});
+
+test('drops byte order marks and carriage returns only at the edges of a line', () => {
+  expect(splitLines(Buffer.from('\uFEFFa\r\n\r\n\uFEFFb\r\uFEFFc\r'))).toEqual(['a', '', 'b\r\uFEFFc']);
+});
+
+test('keeps the bytes of a line that is not UTF-8, and decodes its neighbours', () => {
+  const invalid = Buffer.from('bär', 'latin1');
+  const chunk = Buffer.concat([Buffer.from('\uFEFFä\r\n'), invalid, Buffer.from('\n\uFFFD\r\n')]);
+  expect(splitLines(chunk)).toEqual(['ä', invalid, '\uFFFD']);
 });
