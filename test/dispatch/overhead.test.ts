@@ -162,3 +162,30 @@ it('the slow tasks of an earlier stream do not hold up new streams beside a long
     await long;
     await pool.close();
   }));
+
+describe('child tasks after the end of the input', () => {
+  it('are sent in batches as large as those of an open stream', () =>
+    inVirtualTime(async () => {
+      const worker = inlineWorker((children: number, { enqueue }) => {
+        for (let count = 0; count < children; count++) enqueue(0);
+        return children;
+      });
+      const sent = recordFrames();
+      async function framesFor(tasks: number[]): Promise<number> {
+        const earlier = sent.batchSizes().length;
+        const pool = createPool(worker, { size: 2 });
+        await solve(pool, tasks);
+        await pool.close();
+        return sent.batchSizes().length - earlier;
+      }
+      expect(await framesFor([20_000])).toBeLessThan(1.5 * (await framesFor(Array(20_000).fill(0))));
+    }));
+
+  it('spread over eight workers if slow ones follow tiny ones', async () => {
+    const pool = createPool(typedFixture<object, number | undefined>('dispatch/slow-children.worker.mjs'), { size: 8 });
+    onTestFinished(() => pool.terminate());
+    const parent = { tiny: 20_000, slow: 8, begun: new Int32Array(new SharedArrayBuffer(4)) };
+    const threadIds = await all(pullFrom([parent]).pipe(solveWith(pool)));
+    expect(new Set(threadIds.filter(Boolean)).size).toBe(8);
+  });
+});
