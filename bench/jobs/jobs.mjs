@@ -7,6 +7,8 @@ import { join } from 'node:path';
 export const RXJS = 'node_modules/rxjs';
 const ACORN = 'bench/node_modules/acorn';
 const DATA = 'bench/node_modules/vega-datasets/data';
+/** A wide table: 237 rows of 72 columns, most of which are named after a year. */
+const BUDGET = join(DATA, 'budget.json');
 
 export const filesOf = (folders, pattern = /./) =>
   folders.flatMap((folder) =>
@@ -89,6 +91,17 @@ export const JOBS = [
     name: 'csv',
     title: 'Parse CSV (csv-parse)',
     input: () => repeated(2, filesOf([DATA], /\.csv$/)),
+  },
+  {
+    name: 'wide-results',
+    title: 'Wide tables as results (72 columns)',
+    input: () => repeated(400, [BUDGET]),
+  },
+  {
+    name: 'wide-tasks',
+    title: 'Wide tables as tasks (72 columns)',
+    contestants: [REARGUARD, ...PEERS],
+    input: () => repeated(400, [JSON.parse(readFileSync(BUDGET, 'utf8'))]),
   },
   {
     name: 'buffers',

@@ -38,6 +38,8 @@ const SOLVERS = {
     const { parse } = await import('csv-parse/sync');
     return (file) => parse(readFileSync(file), { columns: true, cast: true });
   },
+  'wide-results': () => (file) => JSON.parse(textOf(file)),
+  'wide-tasks': () => (rows) => rows.filter((row) => Object.values(row).includes('0')).length,
   buffers: () => (bytes) => {
     for (let at = 0; at < bytes.length; at += 4) bytes[at] ^= 255;
     return bytes;

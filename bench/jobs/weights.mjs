@@ -9,5 +9,7 @@ export const WEIGHTS = {
   gzip: (bytes) => bytes.length,
   minify: ({ code, map }) => code.length + map.length,
   csv: (records) => records.length * Object.keys(records.at(-1)).length,
+  'wide-results': (rows) => rows.length * Object.keys(rows.at(-1)).length,
+  'wide-tasks': (count) => count,
   buffers: (bytes) => bytes[0] + bytes.length,
 };
