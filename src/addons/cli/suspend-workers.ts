@@ -8,13 +8,17 @@ import { isPresent, type PoolStatus } from '../pool-api.js';
 /** Stops and continues the workers and their subprocesses together with the command. */
 export function suspendWithWorkers(pool: { readonly status: PoolStatus }, screen: NodeJS.WriteStream): void {
   process.once('SIGTSTP', () => {
+    // A negative pid addresses a process group. Threads have no pid, and stop with the command.
     const groups = pool.status.workers.filter(isPresent).flatMap(({ pid }) => (pid ? [-pid] : []));
+    // A worker may have just exited, which makes `kill` throw.
     for (const group of groups) tryOr(() => process.kill(group, 'SIGSTOP'));
+    // Remove the progress display, because the shell is about to print its prompt there.
     if (liveDisplays().size > 0) screen.write(ERASE_BELOW);
     // This timer will be late by the whole pause, which the clock then excludes from timeouts.
     lagCompensatedClock.schedule(() => undefined, 1);
     // There is no listener now, so this call returns only when the command is continued.
     process.kill(process.pid, 'SIGTSTP');
+    // Listen for the next Ctrl-Z.
     suspendWithWorkers(pool, screen);
     for (const group of groups) tryOr(() => process.kill(group, 'SIGCONT'));
   });

@@ -21,8 +21,9 @@ export function lineWithTsx(
 ): string | undefined {
   if (!NEEDS_COMPILER.includes((cause as NodeJS.ErrnoException | undefined)?.code)) return undefined;
   const file = resolveWorkerFile(worker);
+  // The advice is only for a TypeScript file for which no tool, such as tsx or ts-node, is in use yet.
   if (!isTypeScript(file.pathname) || detectTool(file)) return undefined;
-  // The failed run may have created the journal.
+  // If the failed run has created the journal, the same command line would be refused without `--resume`.
   const resume = journal && !journal.resume && hasContent(journal.file) ? ['--resume'] : [];
   return ['node', '--import', 'tsx', process.argv[1] as string, 'run', ...resume, ...args].map(quoteForShell).join(' ');
 }
