@@ -13,12 +13,15 @@ export type SendRules = CloneRules & { readonly serializer?: Serializer | undefi
 const ENTRY_BYTES = 32;
 
 /**
- * Like `snapshot`, for a value that may be wrapped by `transfer`. Its transfer list is transferred immediately, so its
- * producer may reuse what it has emitted.
+ * Encodes and copies a value that has to wait, so that its producer may reuse what it has emitted. If it is wrapped by
+ * `transfer`, the listed objects move into the copy at once.
+ *
+ * @param root - what a clone error calls the value
  */
 export function snapshotForQueue(root: CloneRoot, emitted: unknown, rules: SendRules): unknown {
   const { value: given, list } = unwrapTransfer(emitted) ?? { value: emitted };
   const value = encodeWith(rules.serializer, given);
+  // Nothing can be transferred to another process or machine.
   const transferred = rules.remote ? undefined : toTransfer(list);
   try {
     if (transferred) return markEncoded(snapshotWithTransfer(root, value, rules, transferred));

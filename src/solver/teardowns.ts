@@ -29,6 +29,8 @@ export class Teardowns {
       return;
     }
     all.add(teardown);
+    // Subscriptions that have ended by themselves would pile up, so remove them. The next sweep waits until the set has
+    // doubled, which keeps the average cost of `add` constant.
     if (all.size < this.sweepAt) return;
     for (const each of all) {
       if (typeof each === 'object' && each.closed) all.delete(each);

@@ -46,6 +46,7 @@ export function threadsJsSerializer(
   return {
     isThreadsJs: true,
     encode(task) {
+      // With `spreadArgs`, each element is an argument. The worker reports a task that is not an array.
       if (!spread || !Array.isArray(task)) return argument(task);
       const created = task.map(argument);
       // Return the original array if nothing has changed, because a new one would be copied again.
