@@ -9,7 +9,7 @@ import { describeThrown } from '../../../errors.js';
 import { tryOr } from '../../../try-or.js';
 import { type Clients, JetStreamConnection } from '../connection.js';
 import { ConnectionError } from '../errors.js';
-import { FetchLoop, type MessageLease } from '../fetch-loop.js';
+import { type FetchedMessage, FetchLoop } from '../fetch-loop.js';
 import type { NatsOptions } from '../options.js';
 import { paced, timeoutFor } from '../send-backlog.js';
 import { ensureConsumer, ManagedStream, maxBodyBytes, NANOS_PER_MS, publish } from '../streams.js';
@@ -33,7 +33,7 @@ const DUPLICATE_WINDOW_MS = 10_000;
 
 /** A chunk that the server has delivered to this machine. */
 export interface ChunkDelivery extends ChunkAddress {
-  readonly lease: Pick<MessageLease, 'deliveries' | 'ack' | 'nak'>;
+  readonly lease: Pick<FetchedMessage, 'deliveries' | 'ack' | 'nak'>;
   /** Returns undefined if the tasks are no longer available. */
   read(): Promise<readonly WireTask[] | undefined>;
   /** Deletes the tasks if they are in the object store. If they are needed again, their caller resends them. */
