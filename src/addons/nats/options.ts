@@ -39,10 +39,13 @@ export function withoutSecrets(error: OptionError): OptionError {
   const { option, given, message } = error;
   const got = `: got ${describeValue(given)}`;
   const isShown = message.endsWith(got);
+  // A string with "@" may be an address with a login, and any object may contain one. A string that the message does
+  // not show, such as the value of an unknown option, may be the password itself. Other primitives are harmless.
   const isHarmless = typeof given === 'string' ? isShown && !given.includes('@') : Object(given) !== given;
   if (isHarmless) return error;
   const objectType = Array.isArray(given) ? 'an array' : 'an object';
   const type = typeof given === 'string' ? 'a string with "@"' : objectType;
+  // The value is removed from the error's `given`, and from the message if it is there.
   return new OptionError(option, undefined, isShown ? `${message.slice(0, -got.length)}: got ${type}` : message);
 }
 
@@ -67,6 +70,7 @@ const connectionRule: Rule<NatsOptions['connection']> = (value, option) => {
   if (isConnection(value)) return value;
   const what = 'an address such as "nats://127.0.0.1:4222", connection options, or a NatsConnection';
   if (value === undefined) throw new OptionError(option, value, `${option} is missing: give ${what}`);
+  // A `connect()` without `await` would otherwise pass for an object of options.
   if (value instanceof Promise) throw new OptionError(option, value, `${option} must be ${what}: got a promise`);
   if ((typeof value === 'string' && value !== '') || isRecord(value)) return clientOptions(value);
   throw invalidOption(option, value, what);
