@@ -8,6 +8,7 @@
  * @param rolldown - the path of a file in that package
  */
 export function inlineHelpers(code: string, specifiers: readonly string[], rolldown: string): string {
+  // Bundling starts a process, so it is done only for helpers that no earlier file has needed.
   const missing = specifiers.filter((specifier) => !urls.has(specifier));
   for (const [specifier, source] of missing.length > 0 ? bundle(missing, rolldown) : []) {
     urls.set(specifier, `data:text/javascript,${encodeURIComponent(`${source}\n//# sourceURL=${specifier}`)}`);
@@ -15,6 +16,7 @@ export function inlineHelpers(code: string, specifiers: readonly string[], rolld
   return specifiers.reduce((text, name) => text.replaceAll(`from "${name}"`, `from "${urls.get(name)}"`), code);
 }
 
+/** The `data:` URL of each helper that has been bundled, by its specifier. */
 const urls = new Map<string, string>();
 
 /** It is not an embedded source file, because it only calls the project's Rolldown, for which `src` has no types. */

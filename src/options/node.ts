@@ -28,6 +28,7 @@ const stackSize: Rule<number | undefined> = optional(
   satisfying('a number of at least 0.5', (input) => Number.isFinite(input) && input >= 0.5),
 );
 
+/** Checks `env`, and returns a copy of its variables. */
 const environment: Rule<Record<string, string>> = (input, option) => {
   // The value is not shown, because it may hold secrets.
   if (!isRecord(input)) {
@@ -41,6 +42,7 @@ const environment: Rule<Record<string, string>> = (input, option) => {
   }
   const variables: [string, string][] = [];
   for (const name in input) {
+    // Inherited variables count, except those from a polluted `Object.prototype`.
     const value: unknown = isPolluted(input, name) ? undefined : Reflect.get(input, name);
     // A variable whose value is `undefined` would reach a Node worker as the text "undefined".
     if (value !== undefined) variables.push([name, text(value, `${option}.${name}`)]);
