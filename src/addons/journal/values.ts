@@ -1,4 +1,6 @@
 // Stores any cloneable value as JSON text, which stays readable in SQL wherever JSON can represent the value.
+//
+// Any other value becomes a _wrapper_: an object whose only key is `$packed`, `$serialized` or `$encoded`.
 
 import { deserialize, serialize } from 'node:v8';
 import { loadedSerializers } from '#platform';
@@ -12,6 +14,7 @@ import type { Serializers } from '../pool-api.js';
 
 /** The key of a wrapper object for a value that JSON cannot represent. */
 const PACKED = '$packed';
+/** Both are base64. _Natives_ are the parts that `pack` leaves to V8's serializer. An empty list is `undefined`. */
 type PackedText = readonly [bytes?: string, natives?: string];
 
 /** The key of a wrapper for the output of threads.js serializers, for a whole value or for some arguments of a task. */
@@ -33,6 +36,7 @@ const LONG_ARRAY = 256;
  */
 export function toText(value: unknown, serializer?: Serializer): string {
   if (value === undefined) return `{"${PACKED}":[]}`;
+  // A user's object that looks like a wrapper would be unwrapped on reading, so it has to be wrapped itself.
   if (fitsJson(value, MAX_DEPTH) && !isPacked(value) && !isSerialized(value) && !isEncoded(value)) {
     return JSON.stringify(value);
   }
@@ -54,11 +58,13 @@ export function fromText(parsed: unknown, serializer?: Serializer): unknown {
   if (isSerialized(parsed)) {
     const [text, positions] = parsed[SERIALIZED];
     const encoded = fromText(text) as unknown[];
+    // With `positions`, the value is an array in which only those members were serialized. Otherwise the whole was.
     for (const at of positions ?? []) encoded[at] = threadsJs().deserialize(encoded[at]);
     return positions ? encoded : threadsJs().deserialize(encoded);
   }
   if (!isPacked(parsed)) return parsed;
   const [bytes, natives] = parsed[PACKED].map((text) => Buffer.from(text as string, 'base64'));
+  // A wrapper without bytes stands for `undefined`.
   return bytes && unpack(natives ? [bytes, ...(deserialize(natives) as unknown[])] : bytes);
 }
 
@@ -81,10 +87,11 @@ function serialized(value: unknown): unknown {
   return Object(encoded).__error_marker ? value : encoded;
 }
 
-/** Undefined if no serializer changes anything. */
+/** Applies the serializers that are registered with threads.js. Returns undefined if they change nothing. */
 function serializedText(value: unknown): string | undefined {
   const whole = serialized(value);
   if (!Object.is(whole, value)) return `{"${SERIALIZED}":[${packedText(whole)}]}`;
+  // A short array may be the arguments of a threads.js function, which are serialized one by one.
   if (!Array.isArray(value) || value.length > MAX_ARGUMENTS) return undefined;
   const encoded = value.map(serialized);
   const positions = [...encoded.keys()].filter((at) => !Object.is(encoded[at], value[at]));
@@ -101,13 +108,19 @@ const isPacked = (value: unknown): value is { readonly [PACKED]: PackedText } =>
 const isSerialized = (value: unknown): value is { readonly [SERIALIZED]: SerializedText } => hasOnly(SERIALIZED, value);
 const isEncoded = (value: unknown): value is { readonly [ENCODED]: unknown } => hasOnly(ENCODED, value);
 
-/** Whether the value survives a JSON round trip. */
+/**
+ * Whether the value survives a JSON round trip.
+ *
+ * @param depth - how many more levels of objects are allowed
+ * @param seen - the objects visited so far. It is created at the first nested object, so that flat values need none.
+ */
 function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {
   if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0);
   if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean';
   if (value === null) return true;
   if (depth === 0 || typeof (value as { toJSON?: unknown }).toJSON === 'function') return false;
-  // The root need not be recorded, because a cycle through it also visits another object twice.
+  // JSON cannot represent a shared reference or a cycle. The root need not be recorded, because a cycle through it also
+  // visits another object twice.
   if (seen?.visit(value) !== undefined) return false;
   let visited = seen;
   if (Array.isArray(value)) {
@@ -119,6 +132,7 @@ function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {
     // An array can have named properties, as a regular expression match does.
     return value.length < LONG_ARRAY ? Object.keys(value).length === value.length : hasOnlyIndexKeys(value);
   }
+  // JSON would not restore the type of anything but a plain object, such as a `Map`.
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
   for (const key in value) {
     const member: unknown = value[key as never];
