@@ -1,4 +1,4 @@
-// The worker's side of `leases.ts`: it records what runs, reads aborts and credit, and claims tasks.
+// The worker's side of `leases.ts`: it records what runs, reads aborts and credit, and reserves tasks.
 
 import type { LeaseId } from '../task.js';
 import {
@@ -14,7 +14,7 @@ import {
   tagOf,
   WAITS,
 } from './leases.js';
-import { CLAIMED, REVOCATIONS, REVOCATIONS_READ, type SharedCells } from './shared-memory.js';
+import { RESERVED, REVOCATIONS, REVOCATIONS_READ, type SharedCells } from './shared-memory.js';
 
 /**
  * Records in shared memory that a lease (a dispatched task) is running in a concurrency slot of the worker.
@@ -67,7 +67,7 @@ export function creditOf(block: LeaseBlock | undefined, slot: number, lease: Lea
  * algorithm, each side first writes what it wants and then reads what the other wants, so at least one of them sees a
  * conflict. That needs no compare-and-exchange, which is unavailable where a file emulates shared memory.
  */
-export class TaskClaims {
+export class TaskReservations {
   /** The number of revocations that have been read. Like its cell, it wraps around at 32 bits. */
   private read = 0;
   private revoked: LeaseRange[] = [];
@@ -77,10 +77,10 @@ export class TaskClaims {
     this.shared = shared;
   }
 
-  /** Claims a lease, which must be higher than all earlier ones. Returns false if the main thread has revoked it. */
-  claim(lease: LeaseId): boolean {
+  /** Reserves a lease, which must be higher than all earlier ones. Returns false if the main thread has revoked it. */
+  reserve(lease: LeaseId): boolean {
     const { shared } = this;
-    shared.store(CLAIMED, lease + 1);
+    shared.store(RESERVED, lease + 1);
     const count = shared.load(REVOCATIONS);
     // Usually there is no new revocation, and no earlier one is left to check.
     if (count === this.read && this.revoked.length === 0) return true;

@@ -25,8 +25,8 @@ export interface SharedMemory extends SharedCells {
   writeProgress(version: number, bytes: Uint8Array): void;
 }
 
-/** Written by the worker: the lease after the one that it has claimed last. */
-export const CLAIMED = 0;
+/** Written by the worker: the lease after the one that it has reserved last. */
+export const RESERVED = 0;
 /** Written by the worker: the number of revocations that it has read. */
 export const REVOCATIONS_READ = 1;
 /** Written by the worker: see `outboxState`. */

@@ -89,7 +89,7 @@ describe('work stealing', () => {
     const ready = new Int32Array(new SharedArrayBuffer(8));
     const begun = new Int32Array(new SharedArrayBuffer(4 * rounds * size));
     const taken = new Int32Array(rounds * size);
-    const worker = new Worker(fixture('dispatch/claims.worker.mjs'));
+    const worker = new Worker(fixture('dispatch/reservations.worker.mjs'));
     worker.postMessage({ shared, ready, begun, rounds, size });
     await once(worker, 'message');
     const count = (leases: readonly number[]): void => {

@@ -14,12 +14,12 @@ import {
   markStarted,
   pauseTimer,
   resumeTimer,
-  TaskClaims,
+  TaskReservations,
 } from '../../src/protocol/leases-in-worker.js';
 import {
-  CLAIMED,
   createSharedBuffer,
   MAX_REVOCATIONS,
+  RESERVED,
   REVOCATIONS,
   type SharedMemory,
   ThreadMemory,
@@ -162,27 +162,27 @@ describe('the shared state of leases', () => {
   });
 });
 
-describe('claims on tasks', () => {
-  function bothSides(): { link: RevocableTasks; worker: TaskClaims } {
+describe('reservations of tasks', () => {
+  function bothSides(): { link: RevocableTasks; worker: TaskReservations } {
     const shared = new ThreadMemory(createSharedBuffer() as SharedArrayBuffer);
-    return { link: new RevocableTasks(shared), worker: new TaskClaims(shared) };
+    return { link: new RevocableTasks(shared), worker: new TaskReservations(shared) };
   }
 
   test('the last tasks are reclaimed first, across batches, and none that was started', () => {
     const { link, worker } = bothSides();
     link.add(0, 3);
     link.add(3, 2);
-    expect(worker.claim(0)).toBe(true);
+    expect(worker.reserve(0)).toBe(true);
     expect(link.revoke(3)).toEqual([4, 3, 2]);
-    expect(worker.claim(1)).toBe(true);
+    expect(worker.reserve(1)).toBe(true);
     expect(link.revoke(9)).toEqual([]);
-    expect([worker.claim(2), worker.claim(3)]).toEqual([false, false]);
+    expect([worker.reserve(2), worker.reserve(3)]).toEqual([false, false]);
   });
 
   test('any number of batches can be reclaimed', () => {
     const { link, worker } = bothSides();
     for (let lease = 0; lease < 500; lease++) link.add(lease, 1);
-    worker.claim(0);
+    worker.reserve(0);
     expect(link.revoke(Number.POSITIVE_INFINITY)).toHaveLength(499);
   });
 
@@ -193,7 +193,7 @@ describe('claims on tasks', () => {
       for (let count = 0; count < MAX_REVOCATIONS; count++) link.revoke(1);
       expect(link.revoke(1)).toEqual([]);
       const end = first + 1_000 - MAX_REVOCATIONS;
-      expect([worker.claim(end - 1), worker.claim(end)]).toEqual([true, false]);
+      expect([worker.reserve(end - 1), worker.reserve(end)]).toEqual([true, false]);
     }
   });
 
@@ -253,11 +253,11 @@ describe('claims on tasks', () => {
         return { revocable, back };
       };
       const worker = (memory: SharedMemory) => {
-        const claims = new TaskClaims(memory);
-        memory.store(CLAIMED, start);
+        const reservations = new TaskReservations(memory);
+        memory.store(RESERVED, start);
         return batches.map(({ leases }, at) => {
           if (memory.load(SENT) <= at) throw PAUSE;
-          const begun = leases.findIndex((lease) => !claims.claim(lease));
+          const begun = leases.findIndex((lease) => !reservations.reserve(lease));
           return begun < 0
             ? { begun: leases, named: [] }
             : { begun: leases.slice(0, begun), named: leases.slice(begun) };
@@ -277,19 +277,19 @@ describe('claims on tasks', () => {
         expect(all.sort((a, b) => a - b)).toEqual(batches.flatMap(({ leases }) => leases));
         ends++;
       };
-      explore([], [[CLAIMED, start | 0, true]]);
+      explore([], [[RESERVED, start | 0, true]]);
       expect(ends).toBeGreaterThan(0);
     },
   );
 
   test('a revocation that the worker encounters immediately indicates that more may follow', () => {
     const shared = new ThreadMemory(createSharedBuffer() as SharedArrayBuffer);
-    const worker = new TaskClaims(shared);
+    const worker = new TaskReservations(shared);
     const link = new RevocableTasks({
       load: (cell) => shared.load(cell),
       store(cell, value) {
         shared.store(cell, value);
-        if (cell === REVOCATIONS) worker.claim(1);
+        if (cell === REVOCATIONS) worker.reserve(1);
       },
     } as SharedMemory);
     link.add(0, 4);
