@@ -9,7 +9,7 @@ import type { TaskQueue } from './types.js';
  * - The key _backs off_: a solver has thrown a `RetryAfterError`, whose delay is not over.
  * - The key is _locked_: a task of it was cancelled or has timed out, but its solver may still be running.
  */
-export class HeldKeys {
+export class BlockedKeys {
   private readonly lockedTasks = new Set<Task>();
   /** Tasks whose key stays locked because an abandoned attempt may still be running. */
   readonly locked: ReadonlySet<Task> = this.lockedTasks;
