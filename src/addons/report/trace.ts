@@ -84,7 +84,7 @@ export class TraceWriter implements RunEvents {
 
   lost({ lane, workerId, at, reason }: LostWorker): void {
     // The marker must not occupy its row, because the attempt that crashed is reported after it.
-    const tid = this.rows[lane] ? threadIdOf(lane, 0) : this.placeOf(lane, 0, 0).tid;
+    const tid = this.rows[lane] ? threadIdOf(lane, 0) : this.assignRow(lane, 0, 0).tid;
     const ts = Math.round(at * 1_000);
     this.write({ name: `worker lost: ${reason}`, ph: 'i', s: 't', ts, pid: 1, tid, args: { workerId } });
   }
@@ -114,14 +114,14 @@ export class TraceWriter implements RunEvents {
   }
 
   private event(lane: number, from: number, to: number, name: string, args: object, cat: string): void {
-    this.write({ name, cat, ph: 'X', ...this.placeOf(lane, from, to), pid: 1, args });
+    this.write({ name, cat, ph: 'X', ...this.assignRow(lane, from, to), pid: 1, args });
   }
 
   /**
    * Returns the row of an event, and its times in whole microseconds. Events of one row may not overlap, so tasks that
    * run at the same time get rows of their own.
    */
-  private placeOf(lane: number, from: number, to: number): { ts: number; dur: number; tid: number } {
+  private assignRow(lane: number, from: number, to: number): { ts: number; dur: number; tid: number } {
     this.rows[lane] ??= [];
     const rows = this.rows[lane] as number[];
     const startedAt = Math.round(from * 1_000);

@@ -111,7 +111,8 @@ class TerminalSurface implements Surface {
   }
 
   print(text: string): void {
-    this.makeRoomFor(() => this.write(`${text}\n`), true);
+    const isLineComplete = true;
+    this.makeRoomFor(() => this.write(`${text}\n`), isLineComplete);
   }
 
   close(): void {

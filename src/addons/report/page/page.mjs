@@ -68,9 +68,9 @@ function timeline(width) {
   const drawing = new Drawing(width, (first + run.lanes) * row);
   const x = timeAxis(drawing);
   const middle = (lane) => (first + lane + 0.5) * row;
-  const box = (lane, from, to, min = 0) => {
-    const left = Math.min(x(from), drawing.width - min);
-    return { x: left, y: middle(lane) - 0.4 * row, width: Math.max(x(to) - left, min), height: 0.8 * row };
+  const box = (lane, from, to, minWidth = 0) => {
+    const left = Math.min(x(from), drawing.width - minWidth);
+    return { x: left, y: middle(lane) - 0.4 * row, width: Math.max(x(to) - left, minWidth), height: 0.8 * row };
   };
   const bucket = (i) => [i * run.bucketMs, Math.min((i + 1) * run.bucketMs, LENGTH)];
 
