@@ -41,8 +41,10 @@ function observePools(meter: Meter): Set<NamedPool> {
     }),
   };
   const pools = new Set<NamedPool>();
+  /** A _series_ is a metric with one set of attributes. Pools with the same name share their series. */
   const series = new Map<string, { instrument: Instrument; attributes: Attributes; value: number }>();
 
+  /** Adds a pool's amount to a series. Ages do not add up, so the greatest is kept. */
   function include(metric: keyof typeof instruments, attributes: Attributes, amount: number): void {
     const key = JSON.stringify([metric, attributes]);
     const before = series.get(key)?.value ?? 0;
@@ -55,6 +57,8 @@ function observePools(meter: Meter): Set<NamedPool> {
       const count = (of: SolverStatus) => (metric === 'active' ? of.inFlight : of.queued + of.waitingRetry);
       const named = Object.entries(status.solvers ?? {});
       for (const [solver, share] of named) include(metric, attributesFor(name, solver), count(share));
+      // The tasks that no named solver accounts for belong to the default solver. A pool with named solvers may have no
+      // default one, so there the series begins only once it has tasks.
       const unnamed = named.reduce((rest, [, share]) => rest - count(share), count(status));
       if (unnamed > 0 || !status.solvers) include(metric, attributesFor(name), unnamed);
     }

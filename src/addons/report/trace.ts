@@ -1,4 +1,8 @@
 // `trace`: streams the attempts of a run into a file that Perfetto and Chrome can show.
+//
+// In the Trace Event Format, `ph` is the kind of an event: `X` has a duration, `i` is an instant, and `M` names a
+// process or a thread. `ts` and `dur` are in µs. Viewers draw a _row_ for each thread id, `tid`. A lane (see
+// `attempts.ts`) has one row, or several if its worker runs tasks concurrently.
 
 import { closeSync, writeSync } from 'node:fs';
 import { describeThrown, originalError } from '../../errors.js';
@@ -44,6 +48,7 @@ const OVERLAP_US = 500;
 /** Maximum number of rows for a worker that runs tasks concurrently. */
 const MAX_ROWS = 1_000;
 
+/** Short attempts of one lane that will be written as a single event. */
 interface Summary {
   readonly from: number;
   to: number;
@@ -68,6 +73,7 @@ export class TraceWriter implements RunEvents {
   }
 
   attempt({ lane, workerId, from, to, end, task, failure }: TimedAttempt): void {
+    // Beyond the limit, only failed and long attempts still get events of their own.
     if (this.individualEvents >= this.maxIndividualEvents && end === 'done' && to - from < SUMMARY_MS) {
       this.summarize(lane, from, to);
       return;
@@ -84,6 +90,7 @@ export class TraceWriter implements RunEvents {
 
   lost({ lane, workerId, at, reason }: LostWorker): void {
     // The marker must not occupy its row, because the attempt that crashed is reported after it.
+    // If the lane has no row yet, an empty interval creates one.
     const tid = this.rows[lane] ? threadIdOf(lane, 0) : this.assignRow(lane, 0, 0).tid;
     const ts = Math.round(at * 1_000);
     this.write({ name: `worker lost: ${reason}`, ph: 'i', s: 't', ts, pid: 1, tid, args: { workerId } });
@@ -95,7 +102,7 @@ export class TraceWriter implements RunEvents {
     closeSync(this.file);
   }
 
-  /** Merges a short attempt into the event of the preceding ones. */
+  /** Merges a short attempt into the lane's summary, or begins another if that would span `SUMMARY_MS` or more. */
   private summarize(lane: number, from: number, to: number): void {
     const summary = this.summaries[lane];
     if (summary && to - summary.from < SUMMARY_MS) {
@@ -127,10 +134,12 @@ export class TraceWriter implements RunEvents {
     const startedAt = Math.round(from * 1_000);
     let row = rows.findIndex((rowEnd) => rowEnd <= startedAt + OVERLAP_US);
     if (row < 0) {
+      // All rows are occupied, so another is added and named. At the limit, the last row is used again.
       row = Math.min(rows.length, MAX_ROWS - 1);
       const name = `slot ${lane + 1}${row > 0 ? ` (${row + 1})` : ''}`;
       this.write({ name: 'thread_name', ph: 'M', pid: 1, tid: threadIdOf(lane, row), args: { name } });
     }
+    // If the event still overlaps the previous one in its row, its start is moved behind that one.
     const ts = Math.max(startedAt, rows[row] ?? 0);
     const end = Math.max(ts, Math.round(to * 1_000));
     rows[row] = end;

@@ -85,6 +85,7 @@ class TerminalSurface implements Surface {
     return Math.max((this.screen.columns ?? 80) - 1, 1);
   }
 
+  /** Arranges for the display to make room for other output, and to be erased when the process ends. */
   open(): void {
     // Node prints an uncaught error after the `exit` event, and bypasses `process.stderr`.
     const close = (): void => this.close();
@@ -121,7 +122,9 @@ class TerminalSurface implements Surface {
     for (const cleanup of this.cleanups.splice(0)) cleanup();
   }
 
+  /** Erases the display, lets `write` print its text, and draws the display again below that. */
   private makeRoomFor(write: () => void, isLineComplete: boolean): void {
+    // The display's own writes are intercepted too. They pass unchanged, or each drawing would cause another.
     if (this.isWriting) {
       write();
       return;

@@ -91,6 +91,7 @@ export class Drawing {
       const [x, y] = [clientX - left, clientY - top];
       tip.textContent = this.#tipAt(x - MARGIN.left, y - MARGIN.top);
       tip.hidden = tip.textContent === '';
+      // The tooltip opens towards the middle of the chart, where there is more room.
       tip.style.cssText = `top:${y + 12}px;${x < width / 2 ? `left:${x + 12}` : `right:${width - x + 12}`}px`;
     };
     picture.setAttribute('aria-label', name);
@@ -100,6 +101,7 @@ export class Drawing {
     figure.replaceChildren(picture, tip);
   }
 
+  /** Returns the text of the nearest tooltip within range, or '' if there is none. */
   #tipAt(x, y) {
     const outside = (at, from, length) => Math.max(from - at, 0, at - from - length);
     let nearest = { distance: TOOLTIP_RANGE, text: '' };

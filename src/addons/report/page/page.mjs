@@ -61,6 +61,7 @@ function rowHeight(lanes) {
   return lanes > 8 ? 22 : 30;
 }
 
+/** Draws a row for each lane, in three layers: shading for busy time, bars for attempts, and lost workers. */
 function timeline(width) {
   const row = rowHeight(run.lanes);
   // Failed tasks have a row of their own, above the workers.
@@ -87,7 +88,9 @@ function timeline(width) {
     ...kept.filter(({ end }) => end === 'failed'),
   ];
   for (const [lane, busy] of run.busyByTime.entries()) {
+    // With many lanes, only every fifth has a label.
     if (run.lanes <= 40 || lane % 5 === 0) drawing.yLabel(middle(lane), `slot ${lane + 1}`);
+    // If every attempt has a bar, no shading is needed.
     for (const [i, ms] of bars.length < ATTEMPT_COUNT ? busy.entries() : []) {
       // A minimum opacity keeps workers with low utilization visible.
       const strength = 0.35 + 0.4 * Math.min(1, ms / run.bucketMs);
@@ -108,6 +111,7 @@ function timeline(width) {
   return drawing;
 }
 
+/** Draws the successful and failed attempts per second, in steps of `size` buckets. */
 function throughput(width) {
   const drawing = new Drawing(width, HEIGHT);
   // A step for every six pixels, and for every five tasks if there are few.
@@ -133,11 +137,13 @@ function throughput(width) {
   return drawing;
 }
 
+/** Draws the number of attempts by run time. `run.durations` has four steps for each doubling of the time. */
 function histogram(width) {
   const drawing = new Drawing(width, HEIGHT);
   const bars = run.durations.map(([step, many]) => ({ from: 2 ** (step / 4), to: 2 ** ((step + 1) / 4), many }));
   const { ticks, min, max } = logTicks(bars[0].from, bars.at(-1).to, drawing.width / 64);
   const x = (ms) => (Math.log(ms / min) / Math.log(max / min)) * drawing.width;
+  // A label such as `2 min 0 s` is shortened to `2 min`.
   for (const ms of ticks) drawing.xTick(x(ms), duration(ms).replace(/ 0 \w+$/, ''));
   const y = valueAxis(drawing, Math.max(...bars.map(({ many }) => many)), '');
   for (const { from, to, many } of bars) {
@@ -188,6 +194,7 @@ function failure({ task, error, location, attempts, ms }) {
   );
 }
 
+/** Lists the failed tasks that were recorded. All but the first few are folded away. */
 function failures() {
   const all = run.failures.map(failure);
   const rest = all.splice(FIRST_FAILURES);
