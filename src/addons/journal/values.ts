@@ -14,7 +14,7 @@ import type { Serializers } from '../pool-api.js';
 
 /** The key of a wrapper object for a value that JSON cannot represent. */
 const PACKED = '$packed';
-/** Both are base64. _Natives_ are the parts that `pack` leaves to V8's serializer. An empty list is `undefined`. */
+/** Both are base64. _Natives_ are the parts that `pack` leaves to V8's serializer. `[]` stands for `undefined`. */
 type PackedText = readonly [bytes?: string, natives?: string];
 
 /** The key of a wrapper for the output of threads.js serializers, for a whole value or for some arguments of a task. */
@@ -132,7 +132,7 @@ function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {
     // An array can have named properties, as a regular expression match does.
     return value.length < LONG_ARRAY ? Object.keys(value).length === value.length : hasOnlyIndexKeys(value);
   }
-  // JSON would not restore the type of anything but a plain object, such as a `Map`.
+  // If the object is not plain, as with a `Map`, JSON would not restore its type.
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
   for (const key in value) {
     const member: unknown = value[key as never];
