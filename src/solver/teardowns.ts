@@ -21,6 +21,7 @@ export class Teardowns {
     return !this.all;
   }
 
+  /** Keeps a teardown until `unsubscribe`, or runs it at once if `unsubscribe` was already called. */
   add(teardown: Teardown | undefined): void {
     const { all } = this;
     if (!teardown) return;

@@ -46,7 +46,8 @@ export function threadsJsSerializer(
   return {
     isThreadsJs: true,
     encode(task) {
-      // With `spreadArgs`, each element is an argument. The worker reports a task that is not an array.
+      // Without `spreadArgs`, the task is the only argument. With it, each element is an argument, and a task that is
+      // not an array is passed on for the worker to reject.
       if (!spread || !Array.isArray(task)) return argument(task);
       const created = task.map(argument);
       // Return the original array if nothing has changed, because a new one would be copied again.
