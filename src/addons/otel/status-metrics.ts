@@ -23,7 +23,11 @@ export function reportStatus(meter: Meter, pool: NamedPool): () => void {
   return () => poolsByMeter.get(meter)?.deref()?.delete(pool);
 }
 
-/** One callback observes all pools in the returned set, because the SDK keeps only the last observation of a series. */
+/**
+ * Creates the status metrics of a meter, and returns an empty set for the pools that they cover. At each collection,
+ * one callback resets `series`, adds every pool to it, and reports the totals. A callback for each pool would not do,
+ * because the SDK keeps only the last observation of a series.
+ */
 function observePools(meter: Meter): Set<NamedPool> {
   const counter = (name: string, unit: string, description: string) =>
     meter.createObservableUpDownCounter(name, { unit, description });
@@ -52,6 +56,7 @@ function observePools(meter: Meter): Set<NamedPool> {
     series.set(key, { instrument: instruments[metric], attributes, value });
   }
 
+  /** Adds a pool's task counts, worker counts, buffered results and oldest running task to `series`. */
   function includePool({ name, pool: { status } }: NamedPool): void {
     for (const metric of ['queued', 'active'] as const) {
       const count = (of: SolverStatus) => (metric === 'active' ? of.inFlight : of.queued + of.waitingRetry);
@@ -72,7 +77,7 @@ function observePools(meter: Meter): Set<NamedPool> {
   }
 
   meter.addBatchObservableCallback((result) => {
-    // The SDK would repeat the last value of a series that is no longer observed.
+    // Old series are set to 0 instead of being deleted, because the SDK would keep repeating their last value.
     for (const each of series.values()) each.value = 0;
     pools.forEach(includePool);
     for (const { instrument, value, attributes } of series.values()) result.observe(instrument, value, attributes);

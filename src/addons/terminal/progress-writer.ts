@@ -37,6 +37,7 @@ interface Surface {
   close(): void;
 }
 
+/** Returns a surface that only appends lines. It never erases anything, so `open` and `close` have nothing to do. */
 function logSurface(screen: ProgressScreen): Surface {
   const print = (text: string): void => void screen.write(`${text}\n`);
   return {
@@ -87,18 +88,20 @@ class TerminalSurface implements Surface {
 
   /** Arranges for the display to make room for other output, and to be erased when the process ends. */
   open(): void {
-    // Node prints an uncaught error after the `exit` event, and bypasses `process.stderr`.
+    // Erase the display on `exit`: Node prints an uncaught error after that event, in a way that cannot be intercepted.
     const close = (): void => this.close();
     process.prependListener('exit', close);
     liveDisplays().add(this);
     this.cleanups = [
       () => process.off('exit', close),
       () => liveDisplays().delete(this),
+      // These two calls take effect now, and each returns the function that undoes it.
       interceptTerminalWrites((bytes, write) => this.makeRoomFor(() => write(bytes), endsLine(bytes))),
       eraseIfKilled(this.screen),
     ];
   }
 
+  /** Replaces the display with as many of `lines` as fit the screen, and puts the cursor back where it was. */
   draw(lines: readonly string[]): void {
     // The cursor needs a row above the lines, and the last line feed one below them.
     const height = Math.max((this.screen.rows || 24) - 2, 1);
@@ -131,7 +134,7 @@ class TerminalSurface implements Surface {
     }
     this.erase();
     write();
-    // Within a line, the next write may continue a character or an escape sequence.
+    // Redraw only after a complete line. Within a line, the next write may continue a character or an escape sequence.
     if (isLineComplete && this.lines.length > 0) this.draw(this.lines);
   }
 
@@ -158,10 +161,12 @@ class TerminalSurface implements Surface {
  */
 function eraseIfKilled(screen: ProgressScreen): () => void {
   const { fd } = screen as { readonly fd?: number };
+  // The helper needs a file descriptor to write to, and `/bin/sh`. Without a helper, there is nothing to send.
   if (fd === undefined || process.platform === 'win32') return () => undefined;
   try {
     const script = String.raw`read -r _ || printf '\033[J'`;
     const helper = spawn('/bin/sh', ['-c', script], { stdio: ['pipe', fd, 'ignore'], detached: true });
+    // The helper is only cosmetic, so a failure to start it or to write to it is ignored.
     helper.on('error', () => undefined).unref();
     helper.stdin?.on('error', () => undefined);
     return () => void helper.stdin?.end('\n');
