@@ -78,12 +78,15 @@ function packedText(value: unknown): string {
   return `{"${PACKED}":["${base64(bytes as Uint8Array)}","${base64(serialize(natives))}"]}`;
 }
 
-/** Only instances of user classes go through the serializers, because packing would turn them into plain objects. */
+/**
+ * Applies the serializers of threads.js to an instance of a user's class, which packing would turn into a plain object.
+ * Any other value is returned as it is. A class with the name of a global counts as built in.
+ */
 function serialized(value: unknown): unknown {
   const type = typeof value === 'object' ? value?.constructor : undefined;
   if (typeof type !== 'function' || type.name in globalThis) return value;
   const encoded = threadsJs().serialize(value);
-  // Packing keeps more of an error than threads.js does.
+  // The marker shows that threads.js has serialized an error. Packing keeps more of an error, so the original is used.
   return Object(encoded).__error_marker ? value : encoded;
 }
 
@@ -115,9 +118,11 @@ const isEncoded = (value: unknown): value is { readonly [ENCODED]: unknown } => 
  * @param seen - the objects visited so far. It is created at the first nested object, so that flat values need none.
  */
 function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {
+  // JSON turns `NaN` and the infinities into `null`, and -0 into 0.
   if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0);
   if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean';
   if (value === null) return true;
+  // The object is nested too deeply, or JSON would store what its `toJSON` returns in its place.
   if (depth === 0 || typeof (value as { toJSON?: unknown }).toJSON === 'function') return false;
   // JSON cannot represent a shared reference or a cycle. The root need not be recorded, because a cycle through it also
   // visits another object twice.
@@ -129,7 +134,8 @@ function fitsJson(value: unknown, depth: number, seen?: SeenObjects): boolean {
       if (typeof member === 'object') visited ??= new SeenObjects();
       if (!fitsJson(member, depth - 1, visited)) return false;
     }
-    // An array can have named properties, as a regular expression match does.
+    // JSON drops the named properties of an array, such as those of a regular expression match. Both tests rule them
+    // out, and the second is faster for a long array.
     return value.length < LONG_ARRAY ? Object.keys(value).length === value.length : hasOnlyIndexKeys(value);
   }
   // If the object is not plain, as with a `Map`, JSON would not restore its type.
