@@ -14,9 +14,10 @@ export function suspendWithWorkers(pool: { readonly status: PoolStatus }, screen
     for (const group of groups) tryOr(() => process.kill(group, 'SIGSTOP'));
     // Remove the progress display, because the shell is about to print its prompt there.
     if (liveDisplays().size > 0) screen.write(ERASE_BELOW);
-    // This timer will be late by the whole pause, which the clock then excludes from timeouts.
+    // The clock detects a pause by how late its timers fire. This 1 ms timer has no work to do: it only makes the clock
+    // measure the coming pause, and exclude it from timeouts.
     lagCompensatedClock.schedule(() => undefined, 1);
-    // There is no listener now, so this call returns only when the command is continued.
+    // `once` has removed this listener, so the signal now suspends the command. The call returns when it is continued.
     process.kill(process.pid, 'SIGTSTP');
     // Listen for the next Ctrl-Z.
     suspendWithWorkers(pool, screen);

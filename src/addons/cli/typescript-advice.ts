@@ -21,7 +21,7 @@ export function lineWithTsx(
 ): string | undefined {
   if (!NEEDS_COMPILER.includes((cause as NodeJS.ErrnoException | undefined)?.code)) return undefined;
   const file = resolveWorkerFile(worker);
-  // The advice is only for a TypeScript file for which no tool, such as tsx or ts-node, is in use yet.
+  // Give no advice if the file is not TypeScript, or if a tool such as tsx or ts-node is already in use.
   if (!isTypeScript(file.pathname) || detectTool(file)) return undefined;
   // If the failed run has created the journal, the same command line would be refused without `--resume`.
   const resume = journal && !journal.resume && hasContent(journal.file) ? ['--resume'] : [];
