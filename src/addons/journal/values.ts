@@ -35,17 +35,21 @@ const LONG_ARRAY = 256;
  * @throws DOMException: `DataCloneError`, if a part of it exists only in this process. Or what a getter throws.
  */
 export function toText(value: unknown, serializer?: Serializer): string {
+  // JSON has no `undefined`, so an empty wrapper stands for it.
   if (value === undefined) return `{"${PACKED}":[]}`;
   // A user's object that looks like a wrapper would be unwrapped on reading, so it has to be wrapped itself.
   if (fitsJson(value, MAX_DEPTH) && !isPacked(value) && !isSerialized(value) && !isEncoded(value)) {
     return JSON.stringify(value);
   }
   if (serializer) return `{"${ENCODED}":${packedText(encodeWith(serializer, value))}}`;
+  // `serializedText` returns a text only if a serializer that is registered with threads.js handles the value.
   return serializedText(value) ?? packedText(value);
 }
 
 /** Restores a value from the parsed text of `toText`. */
 export function fromText(parsed: unknown, serializer?: Serializer): unknown {
+  // `toText` writes plain JSON or one of three wrappers: _encoded_ by the option `serializer`, _serialized_ by the
+  // serializers of threads.js, or _packed_ as bytes. The first two contain a packed value, hence the recursion.
   if (isEncoded(parsed)) {
     try {
       if (serializer) return decodeWith(serializer, fromText(parsed[ENCODED]));
@@ -64,7 +68,7 @@ export function fromText(parsed: unknown, serializer?: Serializer): unknown {
   }
   if (!isPacked(parsed)) return parsed;
   const [bytes, natives] = parsed[PACKED].map((text) => Buffer.from(text as string, 'base64'));
-  // A wrapper without bytes stands for `undefined`.
+  // A wrapper without bytes stands for `undefined`. `natives` are any parts that `pack` left to V8's serializer.
   return bytes && unpack(natives ? [bytes, ...(deserialize(natives) as unknown[])] : bytes);
 }
 
