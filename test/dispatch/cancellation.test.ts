@@ -258,6 +258,34 @@ describeOnThreads('an ignored cancellation', () => {
     }),
   );
 
+  it('of a prefetched task does not interrupt the task that blocks its worker', () =>
+    inVirtualTime(
+      async () => {
+        useBatchesOf(4);
+        const started: number[] = [];
+        const blocked = inlineWorker(
+          (ms: number) => {
+            started.push(ms);
+            return wait(ms);
+          },
+          {},
+          // Like a blocked thread, the worker reads no further message once it has the two tasks.
+          { faults: [{ worker: 1, direction: 'to-worker', frame: 3, do: 'delay', duration: 4_900 }] },
+        );
+        const pool = createPool(blocked, { size: 1, stopTimeout: 1_000 });
+        const ahead = all(solveOn(pool, [5_000]));
+        const behind = solveOn(pool, [1]).subscribe();
+        // After a longer wait, or with shared memory, the pool would first try to take the task back.
+        await wait(1);
+        behind.unsubscribe();
+        await ahead;
+        await pool.close();
+        expect(started).toEqual([5_000]);
+        expect(latest(pool.status$)).toMatchObject({ done: 1, cancelled: 1, lostWorkers: 0 });
+      },
+      { hasSharedMemory: false },
+    ));
+
   it.each(['unsubscribing', 'aborting'])('%s starts no queued task of a paused stream', (how) =>
     inVirtualTime(async () => {
       let started = 0;
