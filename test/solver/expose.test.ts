@@ -83,6 +83,11 @@ describe('imported solvers', () => {
       await pool.close();
     });
 
+    it('prefers the call of a worker from a factory that formats its own stacks, and keeps that format', async () => {
+      await using pool = createPool(() => new Worker(fixture('imports/formats-stacks.worker.mjs')), { size: 1 });
+      expect(await pool.run(20)).toBe('formatted: task 20');
+    });
+
     it('behaves the same for a scheduler', async () => {
       const pool = createPool(typedFixture<number, number>('imports/plus-one.worker.mjs'), { size: 1 });
       const tasks = fromThread<number>(fixture('imports/half.worker.mjs'));
