@@ -570,7 +570,8 @@ describe('a pipeline that is never closed', () => {
     const strict = new Proxy({}, { get: (_, name) => expect.unreachable(`${String(name)} was read`) });
     const run = collect(
       rx.from([strict]).pipe(
-        rx.map(() => 1),
+        rx.map((value) => value),
+        mapAsync(async (value) => Number(value === strict)),
         solveWith(worker, SMALL),
       ),
     );

@@ -182,10 +182,15 @@ describe('credit', () => {
     worker.receive(task(0, 'a', 2));
     await play(worker);
     expect(log.lines).toEqual(['0', '1']);
-    worker.receive(credit(0, 5), credit(0, 3), credit(0, 5));
+    worker.receive(credit(0, 5), credit(0, 5), credit(0, 3));
     await play(worker);
     expect(log.lines).toEqual(['0', '1', '2', '3', '4']);
-    expect(worker.words).not.toContain('0.');
+    // One more result uses up this credit's bytes.
+    worker.receive({ type: 'credit', lease: 0, until: 9, bytes: 1 });
+    await play(worker);
+    expect(log.lines).toEqual(['0', '1', '2', '3', '4', '5']);
+    expect(worker.words.at(-1)).toBe('full');
+    expect(worker.outcomes).toEqual([]);
   });
 
   it('is not needed for the values of an Observable, but for its end', async () => {
