@@ -36,6 +36,17 @@ test('media that never reach the application are closed', async () => {
   expect(await page.call('leaks')).toEqual({ page: 1, worker: 0 });
 });
 
+test('a result that waits behind a dead letter is closed when the consumer leaves', async () => {
+  const page = await openPage();
+  await page.call('leaveDuringDeadLetter');
+  expect(await page.call('leaks')).toEqual({ page: 0, worker: 0 });
+});
+
+test('a result that onOutcome has received stays open, even if that throws', async () => {
+  const page = await openPage();
+  expect(await page.call('throwInOnOutcome')).toBe(true);
+});
+
 test.each([false, true])('batching is transparent (isolated: %s)', async (isolated) => {
   const page = await openPage({ isolated });
   expect(await page.call('incrementShared')).toEqual(Array(8).fill(1));

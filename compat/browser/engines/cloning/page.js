@@ -92,6 +92,33 @@ export async function cancel() {
   return isOpen(bitmap);
 }
 
+/** Unsubscribes while a result waits for `deadLetters` to handle the task before it. */
+export async function leaveDuringDeadLetter() {
+  const saving = Promise.withResolvers();
+  const options = { ordered: true, processConcurrency: 2, deadLetters: () => saving.promise };
+  const subscription = pullFrom(['unknown', 'ImageBitmap'])
+    .pipe(solveWith(pool.solver('make'), options))
+    .subscribe();
+  while (openBitmaps() === 0) await run('echo');
+  await run('echo');
+  subscription.unsubscribe();
+  saving.resolve();
+  await run('echo');
+}
+
+/** Returns whether a result is still open after `onOutcome` has received it and thrown. */
+export async function throwInOnOutcome() {
+  let received;
+  const onOutcome = ({ value }) => {
+    received = value;
+    throw new Error('not saved');
+  };
+  await Promise.allSettled([
+    lastValueFrom(pullFrom(['ImageBitmap']).pipe(solveWith(pool.solver('make'), { onOutcome }))),
+  ]);
+  return isOpen(received);
+}
+
 /** Solves the tasks repeatedly, so that batches grow. Returns the results of the last round. */
 async function inBatches(tasks, solver) {
   const tasks$ = pullFrom(Array(50).fill(tasks).flat());
