@@ -157,9 +157,10 @@ describe.each(Object.keys(PAGES))('the report of a run with %s tasks', (name) =>
     const text = await page.locator('main').innerText();
     expect(text).toMatch(new RegExp(`^${PAGES[name as keyof typeof PAGES].toLocaleString('en')}\\s+tasks done`, 'm'));
     expect(text).toContain('Error: </script><i>no');
-    expect(text).toContain('</script><i>no');
+    expect(text).toContain("{ do: 'throw', message: '</script><i>no' }");
+    expect(text).toMatch(/\{ do: 'echo', value: '<b>\d+<\/b><\/script>' \}/);
     expect(text).toContain('exited with code 3');
-    expect(await page.locator('main b b, main i').count()).toBe(0);
+    expect(await page.locator('main code b, main i').count()).toBe(0);
     const file = readFileSync(join(HOME, `${name}.html`), 'utf8');
     expect(file.length).toBeLessThan(300_000);
   });
