@@ -14,7 +14,7 @@ test('the program with Comlink and the one with rearguard print the same', async
     rmSync(home, { recursive: true, force: true });
     cpSync(join(ROOT, 'docs/assets/snippets/migration/comlink', side), home, { recursive: true });
     writeFileSync(join(home, 'index.html'), PAGE);
-    expect(await buildApp(home)).toEqual([]);
+    expect(await buildApp(home, side === 'before' ? 'none' : 'production')).toEqual([]);
     const served = await servePreview(home, { isolated: false });
     onTestFinished(() => served.close());
     const page = await browser.newPage();

@@ -34,7 +34,7 @@ const lost = (reason: string, more = {}) =>
 /** Firefox writes an unhandled rejection of a worker into the console even if the worker prevents that. */
 const FIREFOX_REJECTION = /^Odd: rejected$/;
 
-/** The worker of the scenarios has a `teardown`, so any scenario that loses a worker may log this warning. */
+/** The worker of the scenarios has a `teardown`, so in development, any scenario that loses a worker may log this. */
 const TEARDOWN_SKIPPED = /REARGUARD_TEARDOWN_SKIPPED/;
 
 /** Matches Node's built-in modules and Vite's stubs for them, but not the page's other script. */
@@ -115,6 +115,7 @@ test('the bundles contain no Node modules', () => {
 
 describe.each(variants)('$browser, from $name', (variant) => {
   const isSecure = variant.host === undefined;
+  const isDevelopment = variant.from === 'dev';
 
   let outcomes: Map<string, Outcome> | undefined;
   // The page may have to wait for its turn.
@@ -131,7 +132,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
   ): Promise<Awaited<ReturnType<Scenarios[K]>>> {
     const outcome = outcomes?.get(name);
     if (!outcome || 'error' in outcome) throw outcome?.error ?? new Error(`there is no scenario ${name}`);
-    const isAllowed = (text: string) => expected?.test(text) || TEARDOWN_SKIPPED.test(text);
+    const isAllowed = (text: string) => expected?.test(text) || (isDevelopment && TEARDOWN_SKIPPED.test(text));
     expect(outcome.complaints.filter((text) => !isAllowed(text))).toEqual([]);
     return outcome.value as Awaited<ReturnType<Scenarios[K]>>;
   }
@@ -235,9 +236,9 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(result).toEqual({ done: each, counts: each.map(() => 1), failures: [] });
   });
 
-  test('a lost worker causes one warning if no task fails, and another for its teardown', () => {
+  test('a lost worker causes one warning if no task fails, and in development another for its teardown', () => {
     expect(outcomes?.get('closesAmongLargeResults')?.complaints).toEqual([
-      expect.stringMatching(TEARDOWN_SKIPPED),
+      ...(isDevelopment ? [expect.stringMatching(TEARDOWN_SKIPPED)] : []),
       expect.stringMatching(/a worker was lost.* exited unexpectedly/),
     ]);
   });

@@ -3,10 +3,14 @@ import { join } from 'node:path';
 import { preview } from 'vite';
 import { expect, onTestFinished, test } from 'vitest';
 import { startBrowser } from '../browser/support/browsers.js';
+import { browserBuildIn } from '../browser/support/builds.js';
+import { codeIn } from '../consumers/build-app.js';
 import { buildApp } from './build-app.js';
 
 async function openApp(...buildArgs: string[]) {
   const folder = await buildApp('angular', 'ng', 'build', ...buildArgs);
+  const output = join(folder, 'dist/app/browser');
+  expect(browserBuildIn(codeIn(output))).toBe('production');
   const server = await preview({
     root: join(folder, 'dist/app'),
     configFile: false,
@@ -21,7 +25,7 @@ async function openApp(...buildArgs: string[]) {
   const errors: Error[] = [];
   page.on('pageerror', (error) => errors.push(error));
   await page.goto(`http://127.0.0.1:${(server.httpServer.address() as { port: number }).port}/`);
-  return { page, errors, output: join(folder, 'dist/app/browser') };
+  return { page, errors, output };
 }
 
 test('an Angular app shows results as they arrive, and cancels its tasks when the component is destroyed', async () => {

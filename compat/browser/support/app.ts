@@ -1,7 +1,8 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build, createLogger, createServer, type InlineConfig, type Logger, preview } from 'vite';
+import { createLogger, createServer, type InlineConfig, type Logger, preview } from 'vite';
+import { type BrowserBuild, buildForProduction } from './builds.js';
 
 export const ROOT: string = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -72,10 +73,10 @@ export async function serveDev(home: string, serving: Serving): Promise<Served> 
   return { url: urlOf(server.httpServer?.address(), serving), warnings, close: () => server.close() };
 }
 
-/** Builds the page and returns Vite's warnings. */
-export async function buildApp(home: string): Promise<string[]> {
+/** Builds the page for production and returns Vite's warnings. */
+export async function buildApp(home: string, expected?: BrowserBuild): Promise<string[]> {
   const warnings: string[] = [];
-  await build(configOf(home, { isolated: false }, warnings));
+  await buildForProduction(configOf(home, { isolated: false }, warnings), expected);
   return warnings;
 }
 
@@ -94,7 +95,7 @@ export async function serveExample(name: string, outDir: string, { isolated } = 
     ...exampleConfig(root, warnings),
     build: { outDir: join(ROOT, outDir), emptyOutDir: true },
   };
-  await build(example);
+  await buildForProduction(example);
   const server = isolated ? await preview(example) : await preview({ ...example, configFile: false });
   return { url: urlOf(server.httpServer.address(), { isolated }), warnings, close: () => server.close() };
 }

@@ -5,8 +5,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { basename, join } from 'node:path';
 import { type BuildOptions, build } from 'esbuild';
-import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { ISOLATION, ROOT } from './app.js';
+import { browserBuildIn } from './builds.js';
 import { type Engine, evaluateAsJson, startEngine } from './engine.js';
 
 interface PageOptions {
@@ -46,6 +47,8 @@ export function usePage<Module>(folder: string): (options?: PageOptions) => Prom
 
   return async ({ isolated = false, esbuild = {}, drops } = {}) => {
     const scripts = await bundle(join(ROOT, 'compat/browser/engines', folder), esbuild);
+    const expected = esbuild.conditions?.includes('development') ? 'development' : 'production';
+    expect(browserBuildIn([...scripts.values()].join('\n'))).toBe(expected);
     const url = await serve(scripts, isolated ? ISOLATION : {}, drops);
     const tab = await engine.open(url);
     onTestFinished(() => tab.close());

@@ -3,9 +3,10 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type OutgoingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { build, type InlineConfig } from 'vite';
+import type { InlineConfig } from 'vite';
 import { onTestFinished } from 'vitest';
 import { installApp } from './app.js';
+import { buildForProduction } from './builds.js';
 
 /** Copies a folder of snippets to a new project, and adds or replaces `files`. */
 export function copySnippets(name: string, folder: string, files: Record<string, string>): string {
@@ -18,7 +19,7 @@ export function copySnippets(name: string, folder: string, files: Record<string,
 }
 
 export async function buildSite(root: string, config: InlineConfig = {}): Promise<void> {
-  await build({ root, configFile: false, logLevel: 'error', ...config });
+  await buildForProduction({ root, configFile: false, logLevel: 'error', ...config });
 }
 
 /** Serves a project's build until the current test ends, and returns the new origin. */

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT, start, temporaryFolder } from '../../../test/support/programs.js';
+import { browserBuildIn } from '../../browser/support/builds.js';
 
 const APP = join(ROOT, 'docs/assets/snippets/vite');
 
@@ -14,6 +15,7 @@ test('Vite bundles the app and its worker, and nothing of Node with them', async
   const scripts = readdirSync(join(outDir, 'assets')).filter((name) => name.endsWith('.js'));
   const names = scripts.map((name) => name.replace(/-[\w-]{8}\.js$/, '')).sort();
   expect(names).toEqual(['eager-inline', 'index', 'primes', 'primes.worker']);
-  for (const name of scripts)
-    expect(readFileSync(join(outDir, 'assets', name), 'utf8')).not.toMatch(/["']node:|__vite-browser-external/);
+  const bundled = scripts.map((name) => readFileSync(join(outDir, 'assets', name), 'utf8')).join('\n');
+  expect(browserBuildIn(bundled)).toBe('production');
+  expect(bundled).not.toMatch(/["']node:|__vite-browser-external/);
 });
