@@ -124,7 +124,7 @@ describe('named solvers', () => {
     ]);
   });
 
-  it('a shared pool is replaced when one of its solvers has changed', async () => {
+  it('a shared pool is not reused when one of its solvers has changed', async () => {
     const shared = (solve: (n: number) => number) => sharedPool('named', () => createPool(inlineWorker({ solve })));
     const [first, same, other] = [shared(solvers.double), shared(solvers.double), shared((n) => n)];
     await Promise.all([first.close(), other.close()]);
