@@ -58,6 +58,25 @@ describe('the environment of a worker', () => {
     ]);
   });
 
+  describe('with an execArgv that repeats the flags of the process', () => {
+    const program = fixture('environment/adds-flag.mjs');
+    const outputOf = async (args: string[], FLAG: string): Promise<string> =>
+      (await start('node', args, temporaryFolder(), { FLAG }).ended).stdout;
+
+    it.each([
+      ['a process-wide flag', ['--max-old-space-size=500', fileURLToPath(program)]],
+      ['one with a relative path', ['--report-directory', './reports', fileURLToPath(program)]],
+      ['the program itself', ['--input-type=module', '-e', `await import('${program}')`]],
+    ])('has the added flag, if the others are %s', async (_, args) => {
+      expect(await outputOf(args, '--enable-source-maps')).toBe('thread: true\nprocess: true\n');
+    });
+
+    it('is an error if a thread asks for another value of a process-wide flag', async () => {
+      const output = await outputOf(['--max-old-space-size=500', fileURLToPath(program)], '--max-old-space-size=400');
+      expect(output).toMatch(/^thread: .*invalid execArgv flags.*--max-old-space-size=400.*\nprocess: true\n$/);
+    });
+  });
+
   it.each([
     ['thread', 'in the main thread', 'solved'],
     ['thread', 'always', 'SpawnError OptionError'],
