@@ -6,6 +6,7 @@ import * as rx from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fakeTimeForEach, settle, wait } from '../support/fake-time.js';
 import { collect, counted, stuck } from '../support/pipes.js';
+import { emitSignal } from '../support/signals.js';
 import { iterateOn, solveOn } from '../support/solve-on.js';
 import { waitUntil } from '../support/wait-for.js';
 
@@ -177,7 +178,7 @@ describe('a graceful shutdown', () => {
     drainOnSignals(pool$, { signals: ['SIGUSR2'] });
     const run = collect(pool$.pipe(mapAsync(taking(1000))));
     await vi.advanceTimersByTimeAsync(900);
-    process.emit('SIGUSR2');
+    emitSignal('SIGUSR2');
     await waitUntil(() => settle().then(() => run.ending !== undefined));
     expect(run).toEqual({ values: numbers(200), ending: 'complete' });
   });
@@ -244,7 +245,7 @@ describe('a graceful shutdown', () => {
       const run = collect(pool$.pipe(batches, save(end.pass)));
       await vi.advanceTimersByTimeAsync(500);
       expect(process.listenerCount('SIGUSR2')).toBe(listeners + 1);
-      process.emit('SIGUSR2');
+      emitSignal('SIGUSR2');
       if (finishes) end.release();
       await waitUntil(() => settle().then(() => run.ending !== undefined));
       expect(run).toMatchObject(expected);

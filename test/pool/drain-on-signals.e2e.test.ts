@@ -155,3 +155,14 @@ describe('unhandled errors of a pool that a signal has stopped', () => {
     expect(stderr).toContain('Error: of its own\n    at ');
   });
 });
+
+it('warns once if a server outlives the drain of its pools', async () => {
+  const server = start('node', [fileURLToPath(fixture('pool/outlives-drain.mjs'))]);
+  await server.until('stdout', /^listening$/m);
+  server.signal('SIGTERM');
+  const { code, stderr } = await server.ended;
+  expect(code).toBe(143);
+  expect(stderr.match(/\[REARGUARD_.*/g)).toEqual([
+    expect.stringMatching(/^\[REARGUARD_STILL_RUNNING\].* after SIGTERM, .*close your servers/),
+  ]);
+});

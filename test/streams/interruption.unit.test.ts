@@ -15,6 +15,7 @@ import { asyncScheduler, concat, NEVER, type Observable, of, range, Subject } fr
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withFrozenClock } from '../support/fake-time.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';
+import { emitSignal } from '../support/signals.js';
 import { iterateOn, outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 
 describe('incomplete streams', () => {
@@ -264,7 +265,7 @@ describe('incomplete streams', () => {
       await isBegun;
       look.unsubscribe();
       const call = own.run(9).catch((error: unknown) => error);
-      process.emit('SIGUSR2');
+      emitSignal('SIGUSR2');
       open();
       const { results, error } = await outcomes;
       expect(error).toMatchObject({
