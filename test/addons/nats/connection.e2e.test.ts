@@ -120,6 +120,14 @@ describe('connecting', () => {
     it.each([
       ['a URL', (url: string) => new URL(url)],
       ['a URL among the servers', (url: string) => ({ servers: [new URL(url)] }) as never],
+      [
+        'an address beside an unset user and pass',
+        (url: string) => ({ servers: url, user: undefined, pass: undefined }) as never,
+      ],
+      [
+        'an address whose password an option overrides',
+        (url: string) => ({ servers: url.replace('cret', ''), pass: 'secret' }),
+      ],
     ])('accepts the login in %s', async (_, form) => {
       const connection = form(server().url.replace('//', '//somebody:s%65cret@'));
       expect(await echoThroughQueue({ connection, name: 'accepted' }, [1])).toEqual([1]);
@@ -132,6 +140,11 @@ describe('connecting', () => {
       echoThroughQueue({ connection: server().url.replace('//', `//${token}@`), name: 'token' }, [1]);
 
     it('gets the one in the address', async () => expect(await run('hunter2')).toEqual([1]));
+
+    it('gets it beside an unset option', async () => {
+      const connection = { servers: server().url.replace('//', '//hunter2@'), token: undefined } as never;
+      expect(await echoThroughQueue({ connection, name: 'unset' }, [1])).toEqual([1]);
+    });
 
     it('rejects a wrong one, which the error does not show', async () => {
       const printed = inspect(await run('hunter3').catch((error: unknown) => error), { showHidden: true, depth: 9 });
