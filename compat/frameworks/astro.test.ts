@@ -7,8 +7,8 @@ const app: ServerApp = {
   output: 'dist',
   start: ['dist/server/entry.mjs'],
   develop: ['node_modules/astro/bin/astro.mjs', 'dev'],
-  server: 'src/pages/primes/[limit].ts',
-  worker: 'src/primes.worker.ts',
+  sources: 'src',
+  entryPoints: ['page', 'route', 'action'],
 };
 
 test('a pool runs in the server that Astro builds', () => runInProduction(app));

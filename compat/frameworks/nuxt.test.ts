@@ -8,8 +8,9 @@ const app: ServerApp = {
   isComplete: true,
   start: ['.output/server/index.mjs'],
   develop: ['node_modules/nuxt/bin/nuxt.mjs', 'dev'],
-  server: 'server/routes/primes/[limit].ts',
-  worker: 'server/primes.worker.ts',
+  sources: 'server',
+  // Nuxt has no actions.
+  entryPoints: ['page', 'route'],
 };
 
 test('a pool runs in the server that Nuxt builds', () => runInProduction(app));

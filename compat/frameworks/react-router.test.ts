@@ -7,8 +7,8 @@ const app: ServerApp = {
   output: 'build',
   start: ['node_modules/@react-router/serve/bin.cjs', 'build/server/index.js'],
   develop: ['node_modules/@react-router/dev/bin.cjs', 'dev'],
-  server: 'app/routes/primes.ts',
-  worker: 'app/primes.worker.ts',
+  sources: 'app',
+  entryPoints: ['page', 'route', 'action'],
 };
 
 test('a pool runs in the server that React Router builds', () => runInProduction(app));

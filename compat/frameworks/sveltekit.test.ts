@@ -7,8 +7,8 @@ const app: ServerApp = {
   output: 'build',
   start: ['build/index.js'],
   develop: ['node_modules/vite/bin/vite.js', 'dev'],
-  server: 'src/routes/primes/[limit]/+server.ts',
-  worker: 'src/routes/primes/[limit]/primes.worker.ts',
+  sources: 'src/lib/server',
+  entryPoints: ['page', 'route', 'action'],
 };
 
 test('a pool runs in the server that SvelteKit builds', () => runInProduction(app));

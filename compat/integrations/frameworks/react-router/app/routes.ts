@@ -1,3 +1,7 @@
-import { type RouteConfig, route } from '@react-router/dev/routes';
+import { index, type RouteConfig, route } from '@react-router/dev/routes';
 
-export default [route('primes/:limit', 'routes/primes.ts')] satisfies RouteConfig;
+export default [
+  index('routes/home.tsx'),
+  route('count', 'routes/count.tsx'),
+  route('primes/:limit', 'routes/primes.ts'),
+] satisfies RouteConfig;

@@ -1,8 +1,7 @@
-import { pool } from '../pool';
+import { describePrimes } from '../describe-primes';
 
 export async function GET(request: Request, { params }: RouteContext<'/primes/[limit]'>) {
   const { limit } = await params;
-  // The signal aborts when the client disconnects, which cancels the task.
-  const primes = await pool.run(Number(limit), { signal: request.signal });
-  return Response.json({ primes });
+  // The signal aborts when the client disconnects, which cancels the tasks.
+  return new Response(await describePrimes(Number(limit), request.signal));
 }

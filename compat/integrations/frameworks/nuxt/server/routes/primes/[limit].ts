@@ -1,11 +1,5 @@
-import { createPool, sharedPool, type WorkerOf } from 'rearguard';
+import { describePrimes } from '../../describe-primes';
 
-const worker: WorkerOf<typeof import('../../primes.worker')> = new URL(
-  '../../primes.worker.ts',
-  import.meta.url,
+export default defineEventHandler((event) =>
+  describePrimes(Number(getRouterParam(event, 'limit'))),
 );
-const pool = sharedPool('primes', () => createPool(worker));
-
-export default defineEventHandler(async (event) => ({
-  primes: await pool.run(Number(getRouterParam(event, 'limit'))),
-}));
