@@ -17,6 +17,13 @@ const FRAMEWORKS = [
     development: 'yes; restart after editing the worker',
   },
   { name: 'NestJS', folder: 'nestjs', from: '@nestjs/core', setting: 'none' },
+  {
+    name: 'NestJS',
+    folder: 'nestjs-webpack',
+    from: '@nestjs/core',
+    setting: 'with webpack, a second entry',
+    development: 'not tested',
+  },
   { name: 'Angular', folder: 'angular', from: '@angular/core', setting: 'none, with `() => new Worker(…)`' },
 ];
 
