@@ -288,4 +288,41 @@ describe('the estimated size of a value', () => {
   ])('finds a large buffer %s', (_where, value) => {
     expect(estimateBytes(value) / large.length).toBeCloseTo(1, 1);
   });
+
+  describe('of a table', () => {
+    const row = (width: number): Record<string, unknown> =>
+      Object.fromEntries(Array.from({ length: width }, (_, at) => [`field${at}`, at]));
+    const rows = (length: number, width: number) => Array.from({ length }, () => row(width));
+
+    function measure(table: object[]): { bytes: number; fieldsRead: number } {
+      const read = new Set<string>();
+      const watched = table.map(
+        (each, index) =>
+          new Proxy(each, {
+            getOwnPropertyDescriptor(target, key) {
+              read.add(`${index} ${String(key)}`);
+              return Reflect.getOwnPropertyDescriptor(target, key);
+            },
+          }),
+      );
+      return { bytes: estimateBytes(watched), fieldsRead: read.size };
+    }
+
+    it.each<[string, object[]]>([
+      ['no header', []],
+      ['a header', [{ title: 'survey' }]],
+      ['a list of names', [['field0', 'field1']]],
+    ])('reads about 4,096 fields of wide rows after %s', (_, header) => {
+      const { bytes, fieldsRead } = measure([...header, ...rows(300, 200)]);
+      expect(fieldsRead).toBeLessThan(4_500);
+      expect(bytes / (300 * estimateBytes(row(200)))).toBeCloseTo(1, 1);
+    });
+
+    it('finds an image in any narrow row after a wide first one', () => {
+      for (let at = 0; at < 200; at++) {
+        const table = [row(1_000), ...rows(200, 3).with(at, { large })];
+        expect(estimateBytes(table) / large.length).toBeCloseTo(1, 1);
+      }
+    });
+  });
 });
