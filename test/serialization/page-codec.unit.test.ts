@@ -1,7 +1,7 @@
 // The codec of browsers, with `structuredClone` in place of `postMessage`.
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createFrameReader, createPoolCodec, sizeOf, snapshot } from '../../src/protocol/clone-codec.js';
 import type { TasksFrame } from '../../src/protocol/frames.js';
 import { advance } from '../fixtures/values/reusing.mjs';
@@ -31,6 +31,17 @@ describe('a page', () => {
   it('gives each task of a batch its own copy of one small shared object', () => {
     const options = {};
     for (const length of [0, 200]) expectClones([0, 1].map(() => [rows(length), options, rows(length)]));
+  });
+
+  it('clones a task of a batch again only if it shares an object, or has more than arrays and records', () => {
+    const shared = [0];
+    const tasks = [{ rows: [[1]] }, { shared }, { nested: [shared] }, { at: new Date(0) }, 5, [{ last: true }]];
+    const frame = { type: 'tasks', values: tasks } as unknown as TasksFrame;
+    const message = structuredClone(createPoolCodec({}).pack(frame, undefined));
+    const clone = vi.spyOn(globalThis, 'structuredClone');
+    onTestFinished(() => clone.mockRestore());
+    expect((createFrameReader()(message) as TasksFrame).values).toEqual(tasks);
+    expect(clone.mock.calls).toEqual([[tasks[2]], [tasks[3]]]);
   });
 
   it('keeps the rows of a matrix on the buffer that a named property holds', () => {

@@ -55,6 +55,14 @@ test.each([false, true])('batching is transparent (isolated: %s)', async (isolat
   expect(await page.call('resultBeforeEndlessTask')).toBe('finished');
 });
 
+test.each(['array', 'namedProperty', 'map', 'mapValue', 'view', 'cause'])(
+  'the tasks of a batch share nothing that a solver can change: %s',
+  async (kind) => {
+    const page = await openPage();
+    expect(await page.call('incrementInBatches', kind)).toEqual({ counts: [1], wasBatched: true });
+  },
+);
+
 test('in development, a clone error has the path', async () => {
   const page = await openPage(DEVELOPMENT);
   expect(await page.call('cloneErrorMessage')).toBe('task.list[0] is a function, which cannot be cloned');

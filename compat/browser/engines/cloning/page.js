@@ -131,6 +131,41 @@ export function incrementShared() {
   return inBatches(Array(8).fill({ shared }), pool.solver('increment'));
 }
 
+/** For each kind of task, a function that creates tasks which all refer to the same counter. */
+const SHARING = {
+  array:
+    (counter = [0]) =>
+    () => ({ rows: [[counter]] }),
+  namedProperty:
+    (counter = [0]) =>
+    () =>
+      Object.assign([], { counter }),
+  map:
+    (counter = new Map([[0, 0]])) =>
+    () => ({ counter }),
+  mapValue:
+    (counter = [0]) =>
+    () =>
+      new Map([['counter', counter]]),
+  view:
+    (buffer = new ArrayBuffer(4)) =>
+    () => ({ counter: new Uint8Array(buffer) }),
+  cause:
+    (cause = [0]) =>
+    () => ({ error: new Error('failed', { cause }) }),
+};
+
+/**
+ * Increments the counter in each task of a kind, between tasks that share nothing. Returns the distinct results, and
+ * whether the worker has received a message with several of the tasks.
+ */
+export async function incrementInBatches(kind) {
+  const createTask = SHARING[kind]();
+  const tasks = Array.from({ length: 400 }, (_, at) => (at % 3 ? [kind, createTask()] : ['array', SHARING.array()()]));
+  const results = await lastValueFrom(pullFrom(tasks).pipe(solveWith(pool.solver('incrementIn')), toArray()));
+  return { counts: [...new Set(results)], wasBatched: (await run('largestBatch')) >= 3 };
+}
+
 export async function reusedHeap() {
   const calls = [1, 2, () => 3, 4].map((task) => run('fromHeap', task));
   const outcomes = await Promise.allSettled(calls);

@@ -4,6 +4,16 @@ import { copies, create, instancesIn, type Kind, openBitmaps, transferListOf } f
 // The worker takes each frame out of the call that has brought it, so the call's argument is copied first.
 self.addEventListener('message', ({ data }) => copies.push(data.args ? { ...data.args[0] } : data));
 
+/** Finds the counter in each kind of task of `incrementInBatches`. */
+const COUNTER_OF: Record<string, (task: never) => number[] | Uint8Array | Map<number, number>> = {
+  array: ({ rows }: { rows: [[number[]]] }) => rows[0][0],
+  namedProperty: ({ counter }) => counter,
+  map: ({ counter }) => counter,
+  mapValue: (task: Map<string, number[]>) => task.get('counter') as number[],
+  view: ({ counter }) => counter,
+  cause: ({ error }: { error: Error }) => error.cause as number[],
+};
+
 const heap = new Uint8Array(new WebAssembly.Memory({ initial: 16 }).buffer);
 let cancelledStreams = 0;
 
@@ -32,6 +42,13 @@ exposeSolvers({
   echo: (value: unknown) => value,
   sendBack: ({ media }: { media: object }) => transfer({ media }, transferListOf(media)),
   increment: ({ shared }: { shared: { count: number } }) => ++shared.count,
+  incrementIn([kind, task]: [string, never]) {
+    const counter = COUNTER_OF[kind]?.(task) ?? [];
+    if (counter instanceof Map) return counter.set(0, Number(counter.get(0)) + 1).get(0);
+    counter[0] = Number(counter[0]) + 1;
+    return counter[0];
+  },
+  largestBatch: () => Math.max(...copies.map((copy) => Object(copy).rearguardFrame?.values?.length ?? 0)),
   fromHeap: (n: number) => (n === 2 ? () => n : transfer(heap.fill(n).subarray(8, 10), [heap.buffer])),
   nest: (depth: number) => Array.from({ length: depth }).reduce((next) => ({ next }), null),
   block(isEndless: boolean) {
