@@ -15,6 +15,9 @@ const BENCHES = {
   update: async () => (await import('./update.mjs')).update,
 };
 
+// Node reads this file at every start, which can add 50 ms to each process of every pool, and so hide their difference.
+delete process.env.NODE_EXTRA_CA_CERTS;
+
 const [name = 'jobs', ...args] = process.argv.slice(2);
 if (Object.hasOwn(BENCHES, name)) await (await BENCHES[name]())(args);
 else {

@@ -52,6 +52,8 @@ export async function tiny({ scale, concurrency }) {
   return () => measureJob(runAll, numbers, (number) => number);
 }
 
+export const many = ({ scale, concurrency }) => tiny({ scale: 10 * scale, concurrency });
+
 export async function table({ scale }) {
   return prepareData([{ rows: await fetchData(), query: 'The' }], 60 * scale, oneAtATime);
 }
