@@ -318,6 +318,15 @@ describe('the estimated size of a value', () => {
       expect(bytes / (300 * estimateBytes(row(200)))).toBeCloseTo(1, 1);
     });
 
+    it.each<[string, number, (index: number) => object]>([
+      ['a buffer that all rows share', 1, () => ({ image: bytes })],
+      ['a buffer in only the first row', 1, (index) => (index === 0 ? { image: bytes } : {})],
+      ['a buffer in each row', 200, () => ({ image: new Uint8Array(MB) })],
+    ])('counts %s of a wide table as %d MB', (_, megabytes, fieldsAt) => {
+      const table = [{ title: 'survey' }, ...rows(200, 150).map((each, index) => ({ ...each, ...fieldsAt(index) }))];
+      expect((estimateBytes(table) - 200 * estimateBytes(row(150))) / MB).toBeCloseTo(megabytes, 0);
+    });
+
     it('finds an image in any narrow row after a wide first one', () => {
       for (let at = 0; at < 200; at++) {
         const table = [row(1_000), ...rows(200, 3).with(at, { large })];
