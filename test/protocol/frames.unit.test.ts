@@ -146,7 +146,7 @@ describe('the clone codec', () => {
         results.push(...(frame as OutcomesFrame).values);
     };
     const outbox = createOutbox({} as never, { post, now: () => 0 } as never, undefined);
-    return { results, answer: (result: unknown) => outbox.result({ lease: 1, startedAt: 0 } as never, result, true) };
+    return { results, answer: (result: unknown) => outbox.result({ lease: 1, startedAt: 0 } as never, result, false) };
   }
 
   it('delivers tasks, results and the tasks of a scheduler thread as structuredClone does', () => {
@@ -217,7 +217,7 @@ describe('the outbox', () => {
     }
 
     result(lease: number, value: unknown, isLast = false): void {
-      this.outbox.result(this.attempt(lease), value, true, isLast);
+      this.outbox.result(this.attempt(lease), value, isLast);
     }
 
     receive(count = Number.POSITIVE_INFINITY, isTogether = false): void {
@@ -251,7 +251,7 @@ describe('the outbox', () => {
     for (const [lease, [runTime, timed]] of results.entries()) {
       const task = line.attempt(lease, timed);
       line.now += runTime;
-      line.outbox.result(task, 'result', true);
+      line.outbox.result(task, 'result', false);
     }
     line.outbox.flush();
     line.receive();
@@ -265,10 +265,6 @@ describe('the outbox', () => {
   it('times each result once any stream requests it, regardless of stream order', () => {
     expect(sent([3, true], [5, false], [7, true])).toMatchObject({ runTime: 15, times: [3, 5, 7] });
     expect(sent([3, false], [5, false], [7, true], [1, false])).toMatchObject({ runTime: 16, times: [4, 4, 7, 1] });
-  });
-
-  it('counts the time of a long task that follows tiny ones, which are timed in groups', () => {
-    expect(sent([0, false], [0, false], [0, false], [9, false])).toMatchObject({ runTime: 9 });
   });
 
   it('results that are sent separately but arrive together form one frame', () => {
