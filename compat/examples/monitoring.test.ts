@@ -10,12 +10,10 @@ test('the progress example logs every result', async () => {
   expect(stdout.match(/^\d+ words$/gm)?.sort()).toEqual(['2 words', '3 words', '6 words']);
 });
 
-test('the report example writes an HTML report and a trace of every task', async () => {
+test('the report example writes an HTML report of every task', async () => {
   const folder = temporaryFolder();
   const example = start('node', [join(ROOT, 'build/docs/assets/snippets/guides/report.js')], folder);
   expect(await example.ended).toEqual({ code: 0, stdout: '', stderr: '' });
 
   expect(readFileSync(join(folder, 'run.html'), 'utf8')).toContain('"done":200');
-  const events: { cat?: string }[] = JSON.parse(readFileSync(join(folder, 'run.json'), 'utf8'));
-  expect(events.filter(({ cat }) => cat === 'done')).toHaveLength(200);
 });

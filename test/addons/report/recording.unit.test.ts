@@ -25,6 +25,8 @@ describe('the timeline of attempts', () => {
       return {
         attempt: ({ lane, from, to, end }) => void run.attempts.push({ lane, from, to, end }),
         lost: ({ lane, from, at, reason }) => void run.losses.push([lane, from, at, reason]),
+        reused: () => undefined,
+        failed: () => undefined,
         cancelled: () => undefined,
         over: (phase) => {
           run.phase = phase;
@@ -141,7 +143,7 @@ describe('the recorder', () => {
 
   function recordOf(attempts: Iterable<TimedAttempt>, ms: number): RunRecord {
     const records: RunRecord[] = [];
-    const recorder = new RunRecorder((record) => records.push(record), { includeTasks: true });
+    const recorder = new RunRecorder((record) => records.push(record), true);
     for (const each of attempts) recorder.attempt(each);
     recorder.over('stopped', ms);
     expect(records).toHaveLength(1);

@@ -1,5 +1,5 @@
 import { type WorkerOf, workerPool } from 'rearguard';
-import { report, trace } from 'rearguard/report';
+import { report } from 'rearguard/report';
 import type solver from './divisors.worker.js';
 
 const worker: WorkerOf<typeof solver> = new URL('./divisors.worker.js', import.meta.url);
@@ -8,6 +8,5 @@ const results$ = workerPool({
   worker,
 });
 report(results$, 'run.html');
-trace(results$, 'run.json');
 
 await results$.forEach(() => {});
