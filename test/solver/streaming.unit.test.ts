@@ -115,7 +115,7 @@ describe('a source of streaming results', () => {
     await play(worker);
     expect(transcript(worker)).toEqual(['0!']);
     expect(failure(worker).message).toBe(
-      'the solver returned a Generator, which streams results, but this task can have only one: return an array instead. Streaming results are not supported with remote(), with a journal of redelivered messages, or with onOutcome but no processResult. In place of run() or run$(), use solveWith(pool)',
+      'use solveWith(pool) in place of run() or run$(), or return an array: the solver returned a Generator, which streams results, but this task can have only one. That also applies with remote(), with a journal of redelivered messages, and with onOutcome but no processResult',
     );
     expect(log.lines).toEqual([]);
   });
