@@ -4,13 +4,22 @@ import type { InteropObservable, Observable } from 'rxjs';
 import type { Serializer } from '../serialization/serializer.js';
 
 /**
- * The source of a pool's tasks, not an RxJS scheduler. It is a `TaskSource`, or a function that returns a new
- * one for each run. `from` is the index of the first task to produce, which is 0 unless the run resumes from a
- * `journal`. `signal` is aborted if the run stops before the source has ended; pass it to any I/O that the source
- * awaits. What the source throws once its `signal` is aborted counts as its end, not as a failure.
+ * The source of a pool's tasks, not an RxJS scheduler. It is a `TaskSource`, such as an array, a generator, a stream or
+ * an Observable, or a function that returns a new one for each run.
  *
+ * The function receives `from` and `signal`. `from` is the index of the first task to produce, which is 0 unless the
+ * run resumes from a `journal`. `signal` is aborted if the run stops before the source has ended; pass it to any I/O
+ * that the source awaits.
+ *
+ * To keep the defaults of a generator function, pass it as `() => files()`.
+ *
+ * @remarks
  * No argument is passed for a parameter with a default value, or for those after it. The exception is `from`, which is
- * always passed in a run that can resume. To keep the defaults of a generator function, pass it as `() => files()`.
+ * always passed in a run that can resume.
+ *
+ * What the source throws once its `signal` is aborted counts as its end, not as a failure.
+ *
+ * See [the guide on schedulers](../../docs/guides/schedulers.md).
  */
 export type Scheduler<T> = TaskSource<T> | ((from: number, signal: AbortSignal) => TaskSource<T>);
 
