@@ -24,9 +24,20 @@ function split(parts = []) {
   ];
 }
 
+/** What opens the description of a comment, and its details. A diagram at the start of `@remarks` joins the opening. */
+function leadAndDetails(comment) {
+  const [lead, details] = split(comment?.summary);
+  const remarks = comment?.getTag('@remarks')?.content ?? [];
+  const diagrams = remarks[0]?.text.startsWith('```marbles') ? 1 : 0;
+  return [paragraphs(lead, remarks.slice(0, diagrams)), paragraphs(details, remarks.slice(diagrams))];
+}
+
+const paragraphs = (first, second) =>
+  second.length > 0 ? [...first, { kind: 'text', text: '\n\n' }, ...second] : first;
+
 /** A reflection as it is, but without what the opening of its page has shown. */
 function withoutOpening(reflection) {
-  const tags = reflection.comment?.blockTags.filter(({ tag }) => tag !== '@example');
+  const tags = reflection.comment?.blockTags.filter(({ tag }) => tag !== '@example' && tag !== '@remarks');
   return Object.create(reflection, { comment: { value: new Comment([], tags) }, typeParameters: { value: undefined } });
 }
 
@@ -96,7 +107,7 @@ export class ReferenceContext extends DefaultThemeRenderContext {
 
   /** `tables` makes what stands between the example and the details. */
   #opening(comment, level, tables = () => undefined) {
-    const [lead, details] = split(comment?.summary);
+    const [lead, details] = leadAndDetails(comment);
     const examples = comment?.getTags('@example').map(({ content }) => this.displayParts(content)) ?? [];
     return all(
       this.displayParts(lead),
