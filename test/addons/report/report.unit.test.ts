@@ -14,6 +14,8 @@ describe('report', () => {
     const observe = vi.fn();
     const pool = { status$: NEVER, observe };
     expect(() => report(pool, join(temporaryFolder(), 'missing', 'run'))).toThrow('file cannot be written: ENOENT');
+    // A number must not be taken for the descriptor of an open file.
+    expect(() => report(pool, 1 as never)).toThrow('file cannot be written');
     expect(observe).not.toHaveBeenCalled();
   });
 
