@@ -24,6 +24,10 @@ export function openChannels(pool: string, inContext: (work: () => void) => void
     const solver = solvers?.get(streamId);
     return { pool, taskId: id, index, task: value, ...(solver && { solver }) };
   };
+  /** For the rare events of workers and the pool. The message of a task is built only if there are subscribers. */
+  const publish = (target: Channel, message: object): void => {
+    if (target.hasSubscribers) inContext(() => target.publish(message));
+  };
   return {
     attached(byStream) {
       solvers = byStream;
@@ -68,16 +72,16 @@ export function openChannels(pool: string, inContext: (work: () => void) => void
       });
     },
     workerReady(workerId) {
-      if (ready.hasSubscribers) inContext(() => ready.publish({ pool, workerId }));
+      publish(ready, { pool, workerId });
     },
     workerLost(workerId, { reason, exitCode, cause }) {
-      if (lost.hasSubscribers) inContext(() => lost.publish({ pool, workerId, reason, exitCode, error: cause }));
+      publish(lost, { pool, workerId, reason, exitCode, error: cause });
     },
     workerStopped(workerId) {
-      if (stopped.hasSubscribers) inContext(() => stopped.publish({ pool, workerId }));
+      publish(stopped, { pool, workerId });
     },
     phase(phase) {
-      if (phases.hasSubscribers) inContext(() => phases.publish({ pool, phase }));
+      publish(phases, { pool, phase });
     },
   };
 }
