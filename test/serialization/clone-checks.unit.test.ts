@@ -1,9 +1,11 @@
 import { createHistogram } from 'node:perf_hooks';
 import vm from 'node:vm';
 import fc from 'fast-check';
+import { mapAsync, pullFrom } from 'rearguard';
+import { count, lastValueFrom, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { CloneWarning, findCloneLoss } from '../../src/serialization/clone-checks.js';
-import { estimateBytes } from '../../src/serialization/estimate-bytes.js';
+import { estimateBytes, estimateTaskBytes } from '../../src/serialization/estimate-bytes.js';
 import { snapshot } from '../../src/serialization/pack-values.js';
 import { plainBytes } from '../../src/serialization/plain-values.js';
 
@@ -305,7 +307,7 @@ describe('the estimated size of a value', () => {
             },
           }),
       );
-      return { bytes: estimateBytes(watched), fieldsRead: read.size };
+      return { bytes: estimateTaskBytes(watched), fieldsRead: read.size };
     }
 
     it.each<[string, object[]]>([
@@ -318,19 +320,28 @@ describe('the estimated size of a value', () => {
       expect(bytes / (300 * estimateBytes(row(200)))).toBeCloseTo(1, 1);
     });
 
-    it.each<[string, number, (index: number) => object]>([
-      ['a buffer that all rows share', 1, () => ({ image: bytes })],
-      ['a buffer in only the first row', 1, (index) => (index === 0 ? { image: bytes } : {})],
-      ['a buffer in each row', 200, () => ({ image: new Uint8Array(MB) })],
-    ])('counts %s of a wide table as %d MB', (_, megabytes, fieldsAt) => {
+    it.each<[string, (index: number) => object]>([
+      ['a buffer that all rows share', () => ({ image: bytes })],
+      ['two buffers', (index) => (index === 0 || index === 7 ? { image: new Uint8Array(MB) } : {})],
+    ])('does not make wide tables with %s exceed overflow.bytes', async (_, fieldsAt) => {
       const table = [{ title: 'survey' }, ...rows(200, 150).map((each, index) => ({ ...each, ...fieldsAt(index) }))];
-      expect((estimateBytes(table) - 200 * estimateBytes(row(150))) / MB).toBeCloseTo(megabytes, 0);
+      const pushed$ = new Subject<object>();
+      const tables$ = pullFrom(pushed$, { overflow: { bytes: 32 * MB } });
+      const received = lastValueFrom(
+        tables$.pipe(
+          mapAsync(async () => 1),
+          count(),
+        ),
+      );
+      for (let sent = 0; sent < 10; sent++) pushed$.next(table);
+      pushed$.complete();
+      expect(await received).toBe(10);
     });
 
     it('finds an image in any narrow row after a wide first one', () => {
       for (let at = 0; at < 200; at++) {
         const table = [row(1_000), ...rows(200, 3).with(at, { large })];
-        expect(estimateBytes(table) / large.length).toBeCloseTo(1, 1);
+        expect(estimateTaskBytes(table) / large.length).toBeCloseTo(1, 1);
       }
     });
   });
