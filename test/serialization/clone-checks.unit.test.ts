@@ -1,8 +1,10 @@
 import { createHistogram } from 'node:perf_hooks';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import vm from 'node:vm';
 import fc from 'fast-check';
-import { mapAsync, pullFrom } from 'rearguard';
-import { count, lastValueFrom, Subject } from 'rxjs';
+import { mapAsync, pullFrom, withPayload, workerPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { count, firstValueFrom, lastValueFrom, ReplaySubject, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { CloneWarning, findCloneLoss } from '../../src/serialization/clone-checks.js';
 import { estimateBytes, estimateTaskBytes } from '../../src/serialization/estimate-bytes.js';
@@ -336,6 +338,29 @@ describe('the estimated size of a value', () => {
       for (let sent = 0; sent < 10; sent++) pushed$.next(table);
       pushed$.complete();
       expect(await received).toBe(10);
+    });
+
+    it('does not make pushed messages with one image in a wide table exceed overflow.bytes', async () => {
+      const table = rows(200, 72).with(1, { ...row(72), image: new Uint8Array(MB) });
+      const release$ = new ReplaySubject<number>();
+      const messages$ = new Subject<{ table: object[] }>();
+      const solved = lastValueFrom(
+        workerPool({
+          scheduler: pullFrom(messages$, { overflow: { strategy: 'drop-newest', bytes: 32 * MB } }),
+          worker: withPayload(
+            inlineWorker((_: object[]) => firstValueFrom(release$)),
+            (message: { table: object[] }) => message.table,
+          ),
+          size: 2,
+        }).pipe(count()),
+      );
+      for (let sent = 0; sent < 20; sent++) {
+        messages$.next({ table: structuredClone(table) });
+        await nextTurn();
+      }
+      messages$.complete();
+      release$.next(1);
+      expect(await solved).toBe(20);
     });
 
     it('finds an image in any narrow row after a wide first one', () => {
