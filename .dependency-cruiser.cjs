@@ -110,10 +110,7 @@ module.exports = {
     // These keep Node out of browser bundles.
     forbid(
       'no-node-builtins',
-      outside(
-        folders('platform/node', 'loader', 'process', 'addons/(cli|journal|nats|plugin|report|terminal)'),
-        '^src/addons/require-package\\.ts$',
-      ),
+      outside(folders('platform/node', 'loader', 'process', 'addons/(cli|journal|nats|plugin|report|terminal)')),
       { dependencyTypes: ['core'] },
     ),
     forbid('use-platform-alias', outside(folders('platform')), {
