@@ -20,7 +20,7 @@ const phases: Channel = channel('rearguard:pool:phase');
  */
 export function openChannels(pool: string, inContext: (work: () => void) => void): PoolListener {
   let solvers: ReadonlyMap<StreamId, string> | undefined;
-  const describeTask = ({ id, index, value, streamId }: Task) => {
+  const describeTask = ({ id, position: index, value, streamId }: Task) => {
     const solver = solvers?.get(streamId);
     return { pool, taskId: id, index, task: value, ...(solver && { solver }) };
   };
