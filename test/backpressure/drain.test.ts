@@ -7,6 +7,7 @@ import * as rx from 'rxjs';
 import { beforeEach, describe, expect, it, type MockInstance, vi } from 'vitest';
 import { fakeTimeForEach, settle, wait } from '../support/fake-time.js';
 import { collect, counted } from '../support/pipes.js';
+import { waitFor } from '../support/wait-for.js';
 import { spyOnWarnings } from '../support/warnings.js';
 
 type Numbers = rx.Observable<number>;
@@ -616,7 +617,7 @@ describe('a pipeline that is never closed', () => {
       )
       .subscribe();
     await pool.waitUntilReady();
-    await vi.waitFor(() => {
+    await waitFor(() => {
       gc();
       // A failed assertion on the row itself would retain it.
       expect(row?.deref() === undefined).toBe(true);

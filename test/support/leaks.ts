@@ -29,7 +29,7 @@ function surplus(before: Record<string, number>): Record<string, number> {
 }
 
 /** A joined thread stays visible in `/proc` until the kernel removes it, which takes a while on a busy machine. */
-const TIMEOUT_MS = 5_000;
+const TIMEOUT_MS = 30_000;
 
 /** A clock that a test has replaced is still in place in `afterEach`: `onTestFinished` comes later. */
 const realNow = performance.now.bind(performance);
