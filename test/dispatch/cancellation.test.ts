@@ -9,6 +9,7 @@ import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, expectEnd, latest, open, type TestTask, until, workersIn } from '../support/pools.js';
 import { outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
+import { holdTimeLimitsWhile } from '../support/time-limits.js';
 import { waitUntil } from '../support/wait-for.js';
 
 describe('cancellation', () => {
@@ -18,7 +19,7 @@ describe('cancellation', () => {
     ['cancels cooperatively', 'untilAborted'],
     ['polls context.aborted in a synchronous loop', 'spinUntilAborted'],
   ])('rejects run() with the reason of its signal, and keeps the worker where the solver %s', async (_, action) => {
-    const pool = open({ size: 1 });
+    const pool = open({ size: 1, gracePeriod: 60_000 });
     const held = gate();
     const controller = new AbortController();
     const call = expect(pool.run({ do: action, gate: held.cells }, { signal: controller.signal })).rejects.toBe(
@@ -50,6 +51,8 @@ describe('cancellation', () => {
       expect(await others).toHaveLength(60);
       await until(pool.status$, ({ lostWorkers }) => lostWorkers === 1);
       await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').includes(3));
+      // The other workers may take their time to stop.
+      holdTimeLimitsWhile(() => true);
       expect(await closed(pool)).toMatchObject({ done: 60, cancelled: 1, retried: 0, lostWorkers: 1 });
     },
   );

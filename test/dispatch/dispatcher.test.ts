@@ -9,6 +9,7 @@ import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, latest, open, runPool, workerCount } from '../support/pools.js';
 import { outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
+import { holdTimeLimitsWhile } from '../support/time-limits.js';
 
 describeOnThreads('the dispatcher', () => {
   /** A task is its duration, and its result is the time at which it ended. */
@@ -332,7 +333,9 @@ describe('child tasks', () => {
     });
 
     it('are discarded if their parent times out', async () => {
-      const pool = open({ gracePeriod: 300 });
+      const pool = open({ gracePeriod: 1_000 });
+      // Only the first attempt can time out.
+      holdTimeLimitsWhile(() => pool.status.retried > 0 && pool.status.done < 6);
       const turns = [{ do: 'parentThen', children, next: { do: 'never' } }, parent];
       const outcomes = await all(outcomesOn(pool, [{ do: 'inTurn', turns }], { timeout: 400, retry: 1 }));
       expect(outcomes).toHaveLength(6);

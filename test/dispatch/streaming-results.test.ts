@@ -16,6 +16,7 @@ import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, latest } from '../support/pools.js';
 import { iterateOn, outcomesOn, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
+import { holdTimeLimitsWhile } from '../support/time-limits.js';
 import { waitUntil } from '../support/wait-for.js';
 
 interface Way {
@@ -115,13 +116,14 @@ describe('streaming results', () => {
     });
 
     it.each(['signal', 'terminate', 'timeout'])('is closed by %s', async (by) => {
-      pool = open(by === 'terminate' ? { gracePeriod: 5_000 } : {});
+      pool = open({ gracePeriod: 60_000, stopTimeout: 60_000 });
       const log = newLog();
+      const isUnderWay = () => (log[0] as number) > 100;
+      holdTimeLimitsWhile(() => !isUnderWay());
       const controller = new AbortController();
       const options: SolveOptions<Way, unknown> = by === 'timeout' ? { timeout: 100 } : { signal: controller.signal };
       const failed = all(solveOn(pool, [{ way, log }], options)).catch((error: Error) => error.name);
-      // On a busy machine, the timeout may expire after the first result.
-      await waitUntil(() => (log[0] as number) > (by === 'timeout' ? 0 : 100));
+      await waitUntil(isUnderWay);
       if (by === 'signal') controller.abort();
       if (by === 'terminate') await pool.terminate();
       expect(await failed).toBe(by === 'timeout' ? 'TaskTimeoutError' : 'AbortError');

@@ -147,7 +147,7 @@ describe('unsubscribing', () => {
     });
 
     it('unsubscribes from one stream of a pool without affecting the others', async () => {
-      const pool = open();
+      const pool = open({ gracePeriod: 60_000 });
       const held = gate();
       const calls = Array.from({ length: 30 }, (_, value) => pool.run({ do: 'later', value }));
       const subscription = solveOn(

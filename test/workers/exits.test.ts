@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { BroadcastChannel } from 'node:worker_threads';
 import { createPool, SpawnError, TeardownError, WorkerLostError, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { read } from '../fixtures/shared-cells.mjs';
 import { type Gate, gate, sharedCells, valuesOf } from '../support/gate.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
@@ -24,6 +24,7 @@ import { scaled } from '../support/property-runs.js';
 import { outcomesOn } from '../support/solve-on.js';
 import { normalizeStartTimeout } from '../support/start-timeout.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
+import { allowSlowExits, holdTimeLimitsWhile } from '../support/time-limits.js';
 
 expectNothingLeftBehind();
 
@@ -148,6 +149,7 @@ describe('an exit while responding', () => {
 
 describe('an exit on request', () => {
   it('asks a worker to exit before it is terminated because of a task: its exit handlers run in the thread', async () => {
+    allowSlowExits();
     const onExit = gate();
     const pool = open({ size: 1, gracePeriod: 800, workerData: { onExit: onExit.cells } });
     await expect(pool.run({ do: 'never' }, { timeout: 20 })).rejects.toMatchObject({ name: 'TaskTimeoutError' });
@@ -158,6 +160,7 @@ describe('an exit on request', () => {
   });
 
   it('asks a worker to exit if it ignores a cancellation by terminate()', async () => {
+    allowSlowExits();
     const onExit = gate();
     const held = gate();
     const pool = open({ size: 1, stopTimeout: 30, workerData: { onExit: onExit.cells } });
@@ -171,6 +174,7 @@ describe('an exit on request', () => {
   });
 
   it('asks a worker to exit whose teardown does not end', async () => {
+    allowSlowExits();
     const onExit = gate();
     const workerData = { onExit: onExit.cells, teardown: { do: 'never' } };
     const pool = open({ size: 1, stopTimeout: 30, workerData });
@@ -241,6 +245,7 @@ describe('an exit during shutdown', () => {
 
 describe('exit handlers', () => {
   const exits = ({ cells }: Gate): number => read(cells, 1);
+  beforeEach(allowSlowExits);
 
   it.each([true, false])(
     'exit handlers run at close() and terminate(); something keeps the thread alive: %s',
@@ -294,13 +299,20 @@ describe('exit handlers', () => {
 
   it('exit handlers run when a worker times out during startup', async () => {
     const onExit = gate();
-    const setups = { 1: { do: 'never' } };
+    const inSetup = gate();
+    const setups = { 1: { do: 'never', gate: inSetup.cells } };
     const workerData = { onExit: onExit.cells, holdsThread: true, counter: sharedCells(1), setups };
-    const pool = open({ size: 1, startTimeout: 4_000, workerData });
+    const startTimeout = 70;
+    // Only the first worker can time out, and only once it is in its setup.
+    let isStuck = false;
+    holdTimeLimitsWhile((ms) => ms !== startTimeout || !isStuck || exits(onExit) > 0);
+    const pool = open({ size: 1, startTimeout, workerData });
     const reasons: string[] = [];
     pool.observe({ workerLost: (_, { reason }) => void reasons.push(normalizeStartTimeout(reason)) });
+    await inSetup.arrived(1);
+    isStuck = true;
     expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
-    expect(reasons).toEqual(['was not ready within 4000 ms (startTimeout): its setup has not finished']);
+    expect(reasons).toEqual(['was not ready within 70 ms (startTimeout): its setup has not finished']);
     expect(exits(onExit)).toBe(1);
     await closed(pool);
   });

@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads';
 import { type CreatePoolOptions, createPool, fromThread, PoolClosedError, SpawnError, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { Subject } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pass, passUntil, settled, wait } from '../support/fake-time.js';
 import { gate, sharedCells } from '../support/gate.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
@@ -24,6 +24,7 @@ import {
 } from '../support/pools.js';
 import { outcomesOn, solveAll, solveOn } from '../support/solve-on.js';
 import { normalizeStartTimeout } from '../support/start-timeout.js';
+import { holdTimeLimitsWhile } from '../support/time-limits.js';
 import { waitFor } from '../support/wait-for.js';
 import { warnings } from '../support/warnings.js';
 
@@ -146,19 +147,17 @@ describe('a partial startup', () => {
   });
 
   it('continues with one worker when the setup of the other never ends', async () => {
-    // The clock stands still until one worker is ready, so only the other can miss the limit.
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] });
-    onTestFinished(() => void vi.useRealTimers());
     const held = gate();
     const never = { do: 'gate', gate: held.cells };
     const setups = { 2: never, 3: never, 4: never };
-    const pool = open({ startTimeout: 2_000, workerData: { counter: sharedCells(1), setups } });
+    // The limit applies only after one worker is ready, so only the other can miss it.
+    let canExpire = false;
+    holdTimeLimitsWhile(() => !canExpire);
+    const pool = open({ startTimeout: 100, workerData: { counter: sharedCells(1), setups } });
     await pool.run({ do: 'echo', value: 1 });
-    while (pool.status.lostWorkers === 0) await pass(10);
-    const results = all(solveOn(pool, echoes(20)));
-    while (pool.status.done < 21) await pass(1);
-    expect(await results).toHaveLength(20);
-    vi.useRealTimers();
+    canExpire = true;
+    await until(pool.status$, ({ lostWorkers }) => lostWorkers > 0);
+    expect(await all(solveOn(pool, echoes(20)))).toHaveLength(20);
     held.open();
     expect(await closed(pool)).toMatchObject({ done: 21 });
   });

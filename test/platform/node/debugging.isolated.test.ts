@@ -4,7 +4,10 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { debugging, hasClient, takeDebugPort } from '../../../src/platform/node/debugging.js';
 import { toFlags } from '../../../src/platform/node/flags.js';
+import { read } from '../../fixtures/shared-cells.mjs';
+import { gate } from '../../support/gate.js';
 import { closed, open } from '../../support/pools.js';
+import { holdTimeLimitsWhile } from '../../support/time-limits.js';
 
 afterEach(() => {
   vi.unstubAllEnvs();
@@ -83,8 +86,13 @@ it('keeps timeouts enabled in production, and mentions the debugger as a possibl
   vi.stubEnv('NODE_ENV', 'production');
   await (await openPort())();
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  // Otherwise, a slow worker would be terminated for not starting the task.
+  const started = gate();
+  holdTimeLimitsWhile(() => read(started.cells, 1) === 0);
   const pool = open({ size: 1, gracePeriod: 0 });
-  await expect(pool.run({ do: 'spin' }, { timeout: 20 })).rejects.toMatchObject({ name: 'TaskTimeoutError' });
+  await expect(pool.run({ do: 'spin', gate: started.cells }, { timeout: 20 })).rejects.toMatchObject({
+    name: 'TaskTimeoutError',
+  });
   await closed(pool);
   expect(warn.mock.calls.map(([text]) => text)).toEqual([
     'A worker has exceeded its timeout, perhaps at a breakpoint. NODE_ENV is production, so it fails.',

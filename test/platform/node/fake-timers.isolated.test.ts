@@ -18,7 +18,7 @@ describe.each(['thread', 'process'] as const)('a pool with isolation %s', (isola
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const { createPool } = await import('rearguard');
-    const pool = createPool(worker, { size: 1, isolation, gracePeriod: 10 });
+    const pool = createPool(worker, { size: 1, isolation, gracePeriod: 1_000 });
     const started = pool.run('start', { timeout: 60_000 });
     await vi.runAllTimersAsync();
     expect(await started).toBe('start in attempt 1');

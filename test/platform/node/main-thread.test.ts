@@ -5,21 +5,22 @@ import { closeSync, openSync } from 'node:fs';
 import { open as openFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import process, { getActiveResourcesInfo } from 'node:process';
-import { setTimeout as after } from 'node:timers/promises';
+import { setTimeout as after, setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { createPool } from 'rearguard';
 import { afterEach, describe, expect, it } from 'vitest';
 import { background, clockOrigin, isDevelopment, now } from '#platform';
 import { cpuQuota } from '../../../src/platform/node/main.js';
 import * as workerClock from '../../../src/platform/node/worker.js';
-import { read } from '../../fixtures/shared-cells.mjs';
-import { gate, sharedCells } from '../../support/gate.js';
+import { blockWhile, read } from '../../fixtures/shared-cells.mjs';
+import { gate } from '../../support/gate.js';
 import { openInline } from '../../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, closed, echoes, fixture, open, runPool, until, workersIn } from '../../support/pools.js';
 import { itOnPosix } from '../../support/posix.js';
 import { temporaryFolder } from '../../support/programs.js';
 import { solveOn } from '../../support/solve-on.js';
+import { holdTimeLimitsWhile } from '../../support/time-limits.js';
 
 describe('the platform', () => {
   const timers = (): number => getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
@@ -179,25 +180,42 @@ describe('a blocked main thread', () => {
     expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 0 });
   });
 
+  /** Options for workers whose teardown ends, and whose `stopTimeout` passes, while the main thread is blocked. */
+  function slowTeardown() {
+    const [teardown, onExit] = [gate(), gate()];
+    const stopTimeout = 100;
+    const exits = (): number => read(onExit.cells, 1);
+    holdTimeLimitsWhile(() => exits() === 0);
+    async function blockDuringTeardown(workers: number): Promise<void> {
+      await teardown.arrived(workers);
+      // After an immediate, Node runs the timers that are due before it reads any message.
+      await nextTurn();
+      teardown.open();
+      for (let count = 0; count < workers; count++) blockWhile(onExit.cells, 1, count);
+      blockMainThread(2 * stopTimeout);
+    }
+    const workerData = { onExit: onExit.cells, teardown: { do: 'gate', gate: teardown.cells } };
+    return { options: { stopTimeout, workerData }, exits, blockDuringTeardown };
+  }
+
   it('does not forcibly terminate workers during teardown', async () => {
-    const torn = sharedCells(2);
-    const pool = open({ size: 2, stopTimeout: 100, workerData: { log: torn, teardown: { do: 'busy', ms: 60 } } });
+    const { options, exits, blockDuringTeardown } = slowTeardown();
+    const pool = open({ size: 2, ...options });
     await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === 2);
     const end = pool.close();
-    blockMainThread(1_600);
-    await end;
-    expect(read(torn, 1)).toBe(2);
+    await Promise.all([end, blockDuringTeardown(2)]);
+    expect(exits()).toBe(2);
   });
 
   it('does not forcibly terminate a worker that is being recycled', async () => {
-    const onExit = gate();
-    const workerData = { onExit: onExit.cells, teardown: { do: 'busy', ms: 60 } };
-    const pool = open({ size: 1, stopTimeout: 100, recycle: { maxTasks: 1 }, workerData });
+    const { options, exits, blockDuringTeardown } = slowTeardown();
+    const pool = open({ size: 1, recycle: { maxTasks: 1 }, ...options });
     expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
-    await until(pool.quorum$, (quorum) => workersIn(quorum, 'stopping').includes(1));
-    blockMainThread(1_600);
+    await blockDuringTeardown(1);
     await until(pool.quorum$, ({ members }) => !members.some(({ id }) => id === 'worker-1'));
-    expect(read(onExit.cells, 1)).toBe(1);
+    expect(exits()).toBe(1);
+    // The replacement may take its time to stop.
+    holdTimeLimitsWhile(() => true);
     expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
   });
 });
@@ -214,6 +232,8 @@ describe('a busy thread pool', () => {
     const pool = createPool(fixture('startup/reads-at-start.worker.mjs'), { size: 1, startTimeout });
     const result = pool.run(1);
     const early = await Promise.race([result.catch((error: unknown) => error), after(2 * startTimeout, 'waits')]);
+    // From here on, the worker may take its time to load.
+    holdTimeLimitsWhile(() => true);
     const writer = openSync(pipe, 'r+');
     for (const reader of await Promise.all(readers)) await reader.close();
     closeSync(writer);
