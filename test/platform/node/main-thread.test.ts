@@ -12,8 +12,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { background, clockOrigin, isDevelopment, now } from '#platform';
 import { cpuQuota } from '../../../src/platform/node/main.js';
 import * as workerClock from '../../../src/platform/node/worker.js';
-import { blockWhile, read } from '../../fixtures/shared-cells.mjs';
-import { gate } from '../../support/gate.js';
+import { read } from '../../fixtures/shared-cells.mjs';
+import { gate, sharedCells } from '../../support/gate.js';
 import { openInline } from '../../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, closed, echoes, fixture, open, runPool, until, workersIn } from '../../support/pools.js';
@@ -180,42 +180,43 @@ describe('a blocked main thread', () => {
     expect(await closed(pool)).toMatchObject({ done: 1, failed: 1, lostWorkers: 0 });
   });
 
-  /** Options for workers whose teardown ends, and whose `stopTimeout` passes, while the main thread is blocked. */
+  /** Options for workers whose teardown outlasts a stall of the main thread that is longer than `stopTimeout`. */
   function slowTeardown() {
-    const [teardown, onExit] = [gate(), gate()];
-    const stopTimeout = 100;
-    const exits = (): number => read(onExit.cells, 1);
-    holdTimeLimitsWhile(() => exits() === 0);
-    async function blockDuringTeardown(workers: number): Promise<void> {
-      await teardown.arrived(workers);
-      // After an immediate, Node runs the timers that are due before it reads any message.
-      await nextTurn();
+    const teardown = gate();
+    const stopTimeout = 1_000;
+    let isStallOver = false;
+    holdTimeLimitsWhile(() => isStallOver);
+    async function stall(): Promise<void> {
+      blockMainThread(stopTimeout + 100);
+      // A timer that became due in the stall fires before this one, and acts two turns later.
+      await after(1);
+      for (let turns = 0; turns < 4; turns++) await nextTurn();
+      isStallOver = true;
       teardown.open();
-      for (let count = 0; count < workers; count++) blockWhile(onExit.cells, 1, count);
-      blockMainThread(2 * stopTimeout);
     }
-    const workerData = { onExit: onExit.cells, teardown: { do: 'gate', gate: teardown.cells } };
-    return { options: { stopTimeout, workerData }, exits, blockDuringTeardown };
+    const log = sharedCells(2);
+    const workerData = { log, teardown: { do: 'waitThen', gate: teardown.cells, next: { do: 'later' } } };
+    return { options: { stopTimeout, workerData }, stall, teardowns: () => read(log, 1) };
   }
 
   it('does not forcibly terminate workers during teardown', async () => {
-    const { options, exits, blockDuringTeardown } = slowTeardown();
+    const { options, stall, teardowns } = slowTeardown();
     const pool = open({ size: 2, ...options });
     await until(pool.quorum$, (quorum) => workersIn(quorum, 'idle').length === 2);
-    const end = pool.close();
-    await Promise.all([end, blockDuringTeardown(2)]);
-    expect(exits()).toBe(2);
+    const stopping = until(pool.quorum$, (quorum) => workersIn(quorum, 'stopping').length === 2);
+    // `close()` rejects if a teardown is cut short.
+    await Promise.all([pool.close(), stopping.then(stall)]);
+    expect(teardowns()).toBe(2);
   });
 
   it('does not forcibly terminate a worker that is being recycled', async () => {
-    const { options, exits, blockDuringTeardown } = slowTeardown();
+    const { options, stall, teardowns } = slowTeardown();
     const pool = open({ size: 1, recycle: { maxTasks: 1 }, ...options });
     expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
-    await blockDuringTeardown(1);
+    await until(pool.quorum$, (quorum) => workersIn(quorum, 'stopping').includes(1));
+    await stall();
     await until(pool.quorum$, ({ members }) => !members.some(({ id }) => id === 'worker-1'));
-    expect(exits()).toBe(1);
-    // The replacement may take its time to stop.
-    holdTimeLimitsWhile(() => true);
+    expect(teardowns()).toBe(1);
     expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
   });
 });
