@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BroadcastChannel } from 'node:worker_threads';
 import { createPool, SpawnError, TeardownError, WorkerLostError, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
@@ -299,8 +300,10 @@ describe('exit handlers', () => {
 
   it('exit handlers run when a worker times out during startup', async () => {
     const onExit = gate();
-    const inSetup = gate();
-    const setups = { 1: { do: 'never', gate: inSetup.cells } };
+    const [opened, inSetup] = [gate(), gate()];
+    opened.open();
+    // A worker tells the pool of its setup only after the first `await` in it.
+    const setups = { 1: { do: 'waitThen', gate: opened.cells, next: { do: 'never', gate: inSetup.cells } } };
     const workerData = { onExit: onExit.cells, holdsThread: true, counter: sharedCells(1), setups };
     const startTimeout = 70;
     // Only the first worker can time out, and only once it is in its setup.
@@ -310,6 +313,9 @@ describe('exit handlers', () => {
     const reasons: string[] = [];
     pool.observe({ workerLost: (_, { reason }) => void reasons.push(normalizeStartTimeout(reason)) });
     await inSetup.arrived(1);
+    // The gate is quicker than that message.
+    await nextTurn();
+    await nextTurn();
     isStuck = true;
     expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
     expect(reasons).toEqual(['was not ready within 70 ms (startTimeout): its setup has not finished']);
