@@ -36,6 +36,16 @@ describeOnThreads('the dispatcher', () => {
     }),
   );
 
+  it('a stream of short tasks gets as much time as each stream of long ones', () =>
+    inVirtualTime(async () => {
+      const pool = createPool(inlineWorker(sleep), { size: 3 });
+      const long = [1, 2, 3].map(() => solveAll(pool, Array(12).fill(1_000)));
+      const [shortEnds, ...longEnds] = await Promise.all([solveAll(pool, Array(120).fill(100)), ...long]);
+      // All streams have the same amount of work, so they end less than one long task apart.
+      for (const ends of longEnds) expect(Math.abs(Math.max(...ends) - Math.max(...shortEnds))).toBeLessThan(1_000);
+      await pool.close();
+    }));
+
   it('a succession of short streams does not starve a long one', () =>
     inVirtualTime(async () => {
       const pool = createPool(inlineWorker(sleep), { size: 1 });
@@ -58,6 +68,18 @@ describeOnThreads('the dispatcher', () => {
       expect(latest(pool.status$).lostWorkers).toBe(1);
       await pool.close();
     }));
+
+  it('without shared memory, all tasks of a crashed worker run alone afterwards', () =>
+    inVirtualTime(
+      async () => {
+        const faults = [{ worker: 1, direction: 'from-worker', frame: 2, do: 'crash' }] as const;
+        const pool = createPool(inlineWorker(sleep, {}, { faults }), { size: 1, concurrencyPerWorker: 3 });
+        const [first, ...others] = await Promise.all([pool.run(5), pool.run(100), pool.run(100)]);
+        expect(others).toEqual([first + 100, first + 200]);
+        await pool.close();
+      },
+      { hasSharedMemory: false },
+    ));
 
   it('a new call does not take a free slot while an earlier one waits to run alone', () =>
     inVirtualTime(async () => {
