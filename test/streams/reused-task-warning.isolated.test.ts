@@ -111,6 +111,15 @@ it.each<[string, () => Scheduler<unknown>]>([
   expect(codes()).toEqual([]);
 });
 
+it('there is no warning in production', async () => {
+  vi.stubEnv('NODE_ENV', 'production');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const pool = open();
+  await all(solveOn(pool, rows()));
+  await Promise.all(Array.from(rows(), (row) => pool.run(row)));
+  expect(codes()).toEqual([]);
+});
+
 it('there is no warning if the earlier task was sent', async () => {
   const pool = open();
   const tasks$ = new Subject<unknown>();
