@@ -14,6 +14,7 @@ import {
   type WorkerSource,
 } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
+import { NEVER } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Recycle } from '../../src/options/types.js';
 import { read } from '../fixtures/shared-cells.mjs';
@@ -21,6 +22,7 @@ import { inVirtualTime, wait } from '../support/fake-time.js';
 import { gate, sharedCells } from '../support/gate.js';
 import { openInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
+import { collect } from '../support/pipes.js';
 import {
   all,
   closed,
@@ -270,6 +272,7 @@ describe('recycleWorkers', () => {
     const { port } = server.address() as AddressInfo;
     const running = pool.solver('old').run(port).catch(String);
     const [socket] = await once(server, 'connection');
+    const idle = collect(solveOn(pool.solver('old'), NEVER));
     deploy(next);
     const recycled = pool.recycleWorkers();
     const later = await pool.solver('old').run(port).catch(String);
@@ -278,6 +281,8 @@ describe('recycleWorkers', () => {
     expect(await running).toBe(1);
     expect(later).toContain('this worker has no solver "old"');
     await recycled;
+    // An open stream is not checked again, so it would outlast a deployment that is rolled back.
+    expect(idle.ending).toBeUndefined();
   });
 
   it('replaces a worker that is starting, and gives it no task', async () => {
@@ -522,6 +527,38 @@ describe('recycleWorkers', () => {
       await pool.close();
       expect(started).toEqual([1, 60_000]);
     }));
+});
+
+describe('a thread in a native call', () => {
+  afterEach(terminatePools);
+
+  it('keeps the key of its aborted task until the call returns', async () => {
+    spyOnWarnings();
+    const server = createServer().listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    // The call returns when the test closes the connection.
+    const connect = `net.connect(${(server.address() as AddressInfo).port}, '127.0.0.1').resume()`;
+    const { url } = deployed(`import { execFileSync } from 'node:child_process';
+      export default (code) => (code ? execFileSync(process.execPath, ['-e', code]) : 'done');`);
+    const pool = poolOf(url, { size: 2, gracePeriod: 0 });
+    const block = async (key?: string) => {
+      const controller = new AbortController();
+      pool.run(connect, { key, signal: controller.signal }).catch(() => undefined);
+      const [socket] = await once(server, 'connection');
+      return { controller, socket };
+    };
+    // The thread without a key serves as the clock: it is aborted last, and the pool replaces it without waiting.
+    const blocked = [await block('a'), await block()];
+    for (const { controller } of blocked) controller.abort();
+    const sameKey = pool.run('', { key: 'a' });
+    await pool.run('');
+    const meanwhile = [latest(pool.status$).lingering, await Promise.race([sameKey, 'waiting'])];
+    for (const { socket } of blocked) socket.end();
+    expect(meanwhile).toEqual([1, 'waiting']);
+    expect(await sameKey).toBe('done');
+    await until(pool.status$, ({ lingering }) => lingering === 0);
+  });
 });
 
 describe('workerIndex', () => {
