@@ -296,7 +296,11 @@ describe('a journal', () => {
       return cents.sort();
     };
     expect(await read({ serializer })).toEqual([10, 11, 12, 13, 13]);
-    await expect(read()).rejects.toThrow('use readJournal(path, { serializer })');
+    await expect(read()).rejects.toMatchObject({
+      name: 'RearguardError',
+      code: 'REARGUARD_ERROR',
+      message: expect.stringContaining('use readJournal(path, { serializer })'),
+    });
     await expect(read({ serializer: json })).rejects.toThrow('a different serializer');
     for (const other of [json, undefined]) {
       const worker = inlineWorker((task: Echo) => task, { serializer: other });

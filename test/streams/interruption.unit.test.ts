@@ -105,7 +105,7 @@ describe('incomplete streams', () => {
         { size: 1, queueCapacity: 4 },
       );
       let count = 0;
-      const { error } = await taken(
+      const { error, results } = await taken(
         solveOn(own, numbers(50), {
           ...FAIL_IF_INTERRUPTED,
           deadLetters: {
@@ -118,6 +118,12 @@ describe('incomplete streams', () => {
       const { pulled, enqueued, done, failed, message } = error as PoolClosedError;
       expect(done + failed).toBe(pulled + enqueued);
       expect(failed).toBeGreaterThanOrEqual(5);
+      // Each odd task has one child, and each even task fails.
+      expect({ enqueued, done, failed }).toEqual({
+        enqueued: Math.ceil(pulled / 2),
+        done: results.length,
+        failed: count,
+      });
       expect(message).toContain(
         `of ${pulled} tasks pulled and ${enqueued} tasks enqueued, ${done} done, ${failed} failed`,
       );

@@ -26,6 +26,8 @@ describe('a worker that exits', () => {
       attempts: 1,
       reason: `exited with code ${code}`,
       exitCode: code,
+      signal: undefined,
+      pid: isolation() === 'process' ? expect.any(Number) : undefined,
     });
     expect(status.lostWorkers).toBe(1);
   });

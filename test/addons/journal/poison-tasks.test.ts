@@ -24,6 +24,9 @@ itOnPosix(
     expect(failed).toMatchObject([{ number: 7, task: { n: 7, kills: true }, attempts: 3 }]);
     expect(failed[0]?.history.at(-1)?.error).toMatchObject({
       name: 'WorkerLostError',
+      attempts: 3,
+      reason: expect.stringContaining('was killed by SIGKILL'),
+      exitCode: undefined,
       signal: 'SIGKILL',
       pid: expect.any(Number),
     });

@@ -115,6 +115,7 @@ describe('connecting', () => {
       const error = await job.catch((error: unknown) => error);
       expect(error).toBeInstanceOf(ConnectionError);
       expect((error as Error).message).toMatch(/^no connection to NATS at nats:\/\/127\.0\.0\.1:\d+: .*Authorization/);
+      expect((error as Error).cause).toMatchObject({ name: 'AuthorizationError' });
     });
 
     it.each([

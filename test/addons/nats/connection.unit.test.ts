@@ -17,6 +17,9 @@ describe('the server version', () => {
     expect(() => checkServerVersion(version, '10.0.0.1:4222')).toThrow(
       `nats-server ${version} at 10.0.0.1:4222 is too old`,
     );
+    expect(() => checkServerVersion(version, 'here')).toThrow(
+      expect.objectContaining({ name: 'ServerVersionError', code: 'REARGUARD_SERVER_VERSION_ERROR', version }),
+    );
   });
 });
 

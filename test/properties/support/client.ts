@@ -1,4 +1,4 @@
-import { type Outcome, type Pool, type SolveOptions, TaskError } from 'rearguard';
+import { type DeadLetter, type Outcome, type Pool, type SolveOptions, TaskError } from 'rearguard';
 import { wait } from '../../support/fake-time.js';
 import { iterateOn, solveOn } from '../../support/solve-on.js';
 import type { Client, Job } from './scenario.js';
@@ -11,6 +11,8 @@ export interface ClientTrace {
   readonly failed: { id: string; error: TaskError; at: number }[];
   /** Only `run` and `onOutcome` report cancelled tasks. */
   readonly cancelled: string[];
+  readonly outcomes: Outcome<Job, string>[];
+  readonly letters: DeadLetter<Job>[];
   isSourceOpen: boolean;
   abortedAt?: number;
   error?: unknown;
@@ -21,7 +23,16 @@ export const ABORTED = new Error('aborted by the client');
 /** Submits the jobs of a client and consumes their results. Never rejects. */
 export async function runClient(pool: Pool<Job, string>, client: Client): Promise<ClientTrace> {
   const { api, jobs, startAt, produceMs, consumeMs, abortAfter, order, perKey, timeout, maxCrashes } = client;
-  const trace: ClientTrace = { client, pulled: [], results: [], failed: [], cancelled: [], isSourceOpen: false };
+  const trace: ClientTrace = {
+    client,
+    pulled: [],
+    results: [],
+    failed: [],
+    cancelled: [],
+    outcomes: [],
+    letters: [],
+    isSourceOpen: false,
+  };
   const controller = new AbortController();
   const retry = { count: client.retries ?? 0, delay: client.retryDelay };
 
@@ -39,6 +50,7 @@ export async function runClient(pool: Pool<Job, string>, client: Client): Promis
   }
 
   function onOutcome(outcome: Outcome<Job, string>): void {
+    trace.outcomes.push(outcome);
     if (outcome.status === 'done') onResult(outcome.value);
     else if (outcome.status === 'failed') onFailure(outcome);
     else trace.cancelled.push(outcome.task.id);
@@ -101,7 +113,10 @@ export async function runClient(pool: Pool<Job, string>, client: Client): Promis
       ...(perKey && { perKey, key: (job: Job) => job.key }),
     } satisfies SolveOptions<Job, string>;
     const ignore = () => undefined;
-    const deadLetters = onFailure;
+    const deadLetters = (letter: DeadLetter<Job>) => {
+      trace.letters.push(letter);
+      onFailure(letter);
+    };
     switch (api) {
       case 'solve':
         return solveOn(pool, tasks, { ...options, deadLetters }).forEach(onResult);
