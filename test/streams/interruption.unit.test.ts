@@ -129,6 +129,14 @@ describe('incomplete streams', () => {
       );
     });
 
+    it('counts and lists the tasks that it cancels', async () => {
+      const own = pool();
+      own.pause();
+      const ended = taken(solveOn(own, of(1, 2, 3), FAIL_IF_INTERRUPTED));
+      await own.close({ waiting: 'cancel' });
+      expect((await ended).error).toMatchObject({ pulled: 3, done: 0, cancelled: 3, cancelledTasks: [1, 2, 3] });
+    });
+
     it('errors with the reason if it is terminated', async () => {
       const own = pool();
       const { error } = await taken(solveOn(own, numbers(5_000)), () => own.terminate(new Error('enough')));
