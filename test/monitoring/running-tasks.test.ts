@@ -27,6 +27,7 @@ it.each(['thread', 'process'] as const)(
     await results;
     expect(runningIn(status)).toEqual([{ index: 1, solver: undefined, attempt: 1, runTime: expect.any(Number) }]);
     expect(runningIn(status)[0]?.task).toBe(task);
+    expect(status.workers.map((each) => 'pid' in each)).toEqual([isolation === 'process']);
     expect(JSON.stringify(status) + inspect(status, { depth: null })).not.toContain('secret');
     expect(runningIn(pool.status)).toEqual([]);
   },
@@ -59,12 +60,13 @@ describe('in virtual time', () => {
 
   it('has the status of a workerPool before, during and after its run', async () => {
     const pool$ = workerPool({ worker, size: 1, concurrencyPerWorker: 2, scheduler: [500, 100, 500, 500] });
-    expect(pool$.status).toMatchObject({ phase: 'new', workers: [] });
+    expect(pool$.status).toMatchObject({ phase: 'new', closing: false, concurrency: 0, workers: [] });
     const results = all(pool$);
     await pass(300);
     expect(runningIn(pool$.status)).toMatchObject([{ index: 0 }, { index: 2 }]);
+    expect(pool$.status).toMatchObject({ closing: false, concurrency: 2, waitTime: undefined, runTime: undefined });
     await settled(results);
-    expect(pool$.status).toMatchObject({ phase: 'stopped', done: 4, workers: [{ running: [] }] });
+    expect(pool$.status).toMatchObject({ phase: 'stopped', closing: false, done: 4, workers: [{ running: [] }] });
   });
 
   it('counts a running task towards the utilization of its worker', async () => {

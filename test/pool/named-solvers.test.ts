@@ -95,7 +95,7 @@ describe('named solvers', () => {
       solvers: {
         double: { pulled: 3, done: 3, failed: 0, runTime: { max: expect.any(Number) } },
         parse: { pulled: 1, done: 0, failed: 1, retried: 1 },
-        countDown: { pulled: 0, runTime: undefined },
+        countDown: { pulled: 0, waitTime: undefined, runTime: undefined },
       },
     });
   });

@@ -613,9 +613,11 @@ describe('workerIndex', () => {
     controller.abort();
     await blocked;
     const index = await pool.run('');
+    const { status } = pool;
     socket.end();
     server.close();
     expect(index).toBe(1);
+    expect(status.lingering).toBe(1);
     await until(pool.status$, ({ lingering }) => lingering === 0);
     await pool.recycleWorkers();
     expect(await pool.run('')).toBe(0);

@@ -8,13 +8,15 @@ import process, { getActiveResourcesInfo } from 'node:process';
 import { setTimeout as after, setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { createPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
 import { afterEach, describe, expect, it } from 'vitest';
 import { background, clockOrigin, isDevelopment, now } from '#platform';
 import { cpuQuota } from '../../../src/platform/node/main.js';
 import * as workerClock from '../../../src/platform/node/worker.js';
 import { read } from '../../fixtures/shared-cells.mjs';
+import { inVirtualTime, wait } from '../../support/fake-time.js';
 import { gate, sharedCells } from '../../support/gate.js';
-import { openInline } from '../../support/inline-pool.js';
+import { runInline } from '../../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { all, closed, echoes, fixture, open, runPool, until, workersIn } from '../../support/pools.js';
 import { itOnPosix } from '../../support/posix.js';
@@ -273,42 +275,79 @@ describe('diagnostics channels', () => {
     for (const message of [...starts, ...ends]) {
       expect(message).toMatchObject({ pool: 'any.worker.mjs', attempt: 1, task: { do: 'echo', value: message.index } });
       expect(message.workerId).toBeGreaterThan(0);
+      expect(message).not.toHaveProperty('solver');
     }
     for (const { waitTime } of starts) expect(waitTime).toBeGreaterThanOrEqual(0);
     for (const { runTime } of ends) expect(runTime).toBeGreaterThanOrEqual(0);
   });
 
-  it('report failed attempts and failed tasks', async () => {
-    const [retries, failures, ends] = [messagesOn('task:retry'), messagesOn('task:failed'), messagesOn('task:end')];
-    const pool = openInline({ size: 1 });
-    await expect(pool.run({ do: 'no such action' }, { retry: 2 })).rejects.toThrow();
-    await closed(pool);
-    expect(retries.map(({ attempt, delay }) => [attempt, delay])).toEqual([
-      [1, 0],
-      [2, 0],
-    ]);
-    expect(failures).toMatchObject([{ attempt: 3, error: { name: 'TaskError' } }]);
-    expect(ends).toEqual([]);
-  });
+  it('report each attempt of a named solver, with its times and its error', () =>
+    inVirtualTime(async () => {
+      const [starts, ends] = [messagesOn('task:start'), messagesOn('task:end')];
+      const [retries, failures] = [messagesOn('task:retry'), messagesOn('task:failed')];
+      const worker = inlineWorker({
+        async load(name: string, { attempt }) {
+          await wait(100 * attempt);
+          if (name === 'bad' || attempt === 1) throw new RangeError(`attempt ${attempt}`);
+        },
+      });
+      await using pool = createPool(worker, { size: 1, retry: { count: 1, delay: 30 } });
+      await pool.waitUntilReady();
+      for (const name of ['flaky', 'bad']) {
+        pool.pause();
+        const call = pool.solver('load').run(name);
+        await wait(50);
+        pool.resume();
+        await Promise.allSettled([call]);
+      }
+      const [flaky, bad] = ['flaky', 'bad'].map((task, index) => {
+        const taskId = starts.find((message) => message.task === task)?.taskId;
+        return { pool: 'rearguard', solver: 'load', taskId, index, task, workerId: 1 };
+      });
+      const error = (message: string) =>
+        expect.objectContaining({ name: 'TaskError', cause: expect.objectContaining({ message }) });
+      expect(flaky?.taskId).not.toBe(bad?.taskId);
+      expect(starts).toEqual([
+        { ...flaky, attempt: 1, waitTime: 50 },
+        { ...flaky, attempt: 2, waitTime: 50 + 100 + 30 },
+        { ...bad, attempt: 1, waitTime: 50 },
+        { ...bad, attempt: 2, waitTime: 50 + 100 + 30 },
+      ]);
+      expect(retries).toEqual([
+        { ...flaky, attempt: 1, runTime: 100, delay: 30, error: error('attempt 1') },
+        { ...bad, attempt: 1, runTime: 100, delay: 30, error: error('attempt 1') },
+      ]);
+      expect(ends).toEqual([{ ...flaky, attempt: 2, runTime: 200 }]);
+      expect(failures).toEqual([{ ...bad, attempt: 2, runTime: 200, error: error('attempt 2') }]);
+    }));
 
   it('report a rerun after a worker crash as a retry', async () => {
-    const retries = messagesOn('task:retry');
+    const [retries, failures, lost] = [messagesOn('task:retry'), messagesOn('task:failed'), messagesOn('worker:lost')];
     const pool = open({ size: 1 });
-    await expect(pool.run({ do: 'exit', code: 3 }, { maxCrashes: 2 })).rejects.toThrow();
+    await expect(pool.run({ do: 'uncaught', message: 'boom' }, { maxCrashes: 2 })).rejects.toThrow();
     await closed(pool);
     expect(retries).toMatchObject([{ workerId: 1, attempt: 1, delay: 0, error: { name: 'WorkerLostError' } }]);
+    expect(failures).toMatchObject([{ workerId: 2, attempt: 2, error: { name: 'WorkerLostError' } }]);
+    expect(lost).toMatchObject([1, 2].map((workerId) => ({ workerId, error: { message: 'boom' } })));
   });
 
   it('report tasks that are cancelled', async () => {
-    const cancelled = messagesOn('task:cancelled');
-    const pool = openInline({ size: 1 });
-    pool.pause();
+    const [starts, cancelled] = [messagesOn('task:start'), messagesOn('task:cancelled')];
     const controller = new AbortController();
-    const call = pool.run({ do: 'echo', value: 1 }, { signal: controller.signal });
-    controller.abort('not wanted');
-    await expect(call).rejects.toBe('not wanted');
-    await closed(pool);
-    expect(cancelled).toMatchObject([{ index: 0, reason: 'not wanted' }]);
+    const worker = inlineWorker({ load: (name: string) => name === 'first' || controller.abort('not wanted') });
+    await using pool = createPool(worker, { size: 1 });
+    const load = (name: string) => pool.solver('load').run(name, { signal: controller.signal });
+    await load('first');
+    await expect(load('second')).rejects.toBe('not wanted');
+    expect(cancelled).toEqual([
+      { pool: 'rearguard', solver: 'load', taskId: starts[1]?.taskId, index: 1, task: 'second', reason: 'not wanted' },
+    ]);
+  });
+
+  it('report a run that fails', async () => {
+    const phases = messagesOn('pool:phase');
+    await runInline([{ do: 'throw' }], { size: 1 });
+    expect(phases.at(-1)).toEqual({ pool: 'rearguard', phase: 'failed' });
   });
 
   it('report worker starts, crashes and stops, and the phases of the pool', async () => {
@@ -322,9 +361,9 @@ describe('diagnostics channels', () => {
     await expect(all(solveOn(pool, [{ do: 'exit', code: 3 }], { maxCrashes: 1 }))).rejects.toThrow();
     expect(await pool.run({ do: 'echo', value: 1 })).toBe(1);
     await closed(pool);
-    expect(ready.map(({ workerId }) => workerId)).toEqual([1, 2]);
+    expect(ready).toEqual([1, 2].map((workerId) => ({ pool: 'any.worker.mjs', workerId })));
     expect(lost).toMatchObject([{ pool: 'any.worker.mjs', workerId: 1, reason: 'exited with code 3', exitCode: 3 }]);
-    expect(stopped.map(({ workerId }) => workerId)).toEqual([2]);
-    expect(phases.map(({ phase }) => phase)).toEqual(['running', 'draining', 'stopped']);
+    expect(stopped).toEqual([{ pool: 'any.worker.mjs', workerId: 2 }]);
+    expect(phases).toEqual(['running', 'draining', 'stopped'].map((phase) => ({ pool: 'any.worker.mjs', phase })));
   });
 });
