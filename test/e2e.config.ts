@@ -12,6 +12,8 @@ export default defineConfig({
     projects: [
       compatProject('chromium', {
         include: ['compat/browser/*.test.ts', 'compat/browser/engines/*.test.ts'],
+        // All of their tests start a dev server. `npm run test:release` runs them.
+        exclude: ['compat/browser/hot-reload.test.ts', 'compat/browser/engines/worker-forms.test.ts'],
       }),
       compatProject('package'),
       sourceProject('nats', { include: ['test/{addons,support}/nats/*.e2e.test.ts'] }),

@@ -4,6 +4,9 @@ import { alias } from '../vitest.config.js';
 import { CACHED_NEWEST } from './support/nats/nats-server.mjs';
 import { compatProject, fullSize, ISOLATED_FILES, ROOT, SHARED_FILES, sourceProject, tier } from './support/tiers.js';
 
+// For `compat/release.ts`. The processes that run the tests inherit it.
+process.env.TEST_RELEASE = '1';
+
 export default defineConfig({
   root: ROOT,
   resolve: { alias },
@@ -19,6 +22,14 @@ export default defineConfig({
       compatProject('loaders', { include: ['compat/loaders/*.test.ts'] }),
       compatProject('addons'),
       compatProject('frameworks'),
+      // The files of which `npm run test:e2e` leaves out some tests, or all.
+      compatProject('chromium', {
+        include: [
+          'compat/browser/{demo,example,hot-reload,lazy-loading,scenarios,site}.test.ts',
+          'compat/browser/engines/worker-forms.test.ts',
+        ],
+      }),
+      compatProject('package', { include: ['compat/package/readme.test.ts'] }),
       compatProject('firefox', {
         include: ['compat/browser/{demo,example,scenarios}.test.ts', 'compat/browser/engines/*.test.ts'],
         env: { TEST_BROWSER: 'firefox' },

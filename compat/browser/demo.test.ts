@@ -4,6 +4,7 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import type { BrowserName } from '../../test/support/browsers.mjs';
 import { runProgram } from '../../test/support/launch.mjs';
+import { IS_RELEASE } from '../release.js';
 import { ROOT, type Served, serveExample } from './support/app.js';
 import { BROWSER, startBrowser } from './support/browsers.js';
 
@@ -17,7 +18,7 @@ interface Way {
   readonly browser: BrowserName;
   readonly isolated: boolean;
 }
-const ways: Way[] = [true, false].map((isolated) => ({ browser: BROWSER, isolated }));
+const ways: Way[] = (IS_RELEASE ? [true, false] : [true]).map((isolated) => ({ browser: BROWSER, isolated }));
 
 interface Device extends BrowserContextOptions {
   readonly cores?: number;
@@ -243,7 +244,9 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
 });
 
 /** Playwright can imitate a phone only in Chromium. */
-describe.each(ways.filter(({ browser: name, isolated }) => name === 'chromium' && isolated))('on a phone', (way) => {
+const phones = ways.filter(({ browser: name, isolated }) => IS_RELEASE && name === 'chromium' && isolated);
+
+describe.each(phones)('on a phone', (way) => {
   const phone = { viewport: { width: 390, height: 844 }, deviceScaleFactor: 2, hasTouch: true, isMobile: true };
   useDemo(way, { ...phone, colorScheme: 'light', reducedMotion: 'reduce' });
 
@@ -271,10 +274,12 @@ describe.each(ways.filter(({ browser: name, isolated }) => name === 'chromium' &
   });
 });
 
-describe.each([
+const SMALL_SCREENS = [
   { width: 1280, height: 720 },
   { width: 390, height: 664 },
-])('with eight cores at $width × $height', (viewport) => {
+];
+
+describe.each(IS_RELEASE ? SMALL_SCREENS : [])('with eight cores at $width × $height', (viewport) => {
   useDemo({ browser: BROWSER, isolated: true }, { viewport, cores: 8 });
 
   test('the three gauges are above the buttons without scrolling', async () => {

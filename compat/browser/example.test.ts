@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest';
 import type { BrowserName } from '../../test/support/browsers.mjs';
+import { IS_RELEASE } from '../release.js';
 import { type Served, serveExample, serveExampleDev } from './support/app.js';
 import { BROWSER, startBrowser } from './support/browsers.js';
 
 const ways: [string, () => Promise<Served>][] = [
   ['from a build', () => serveExample('docs/assets/snippets/vite', 'build/vite')],
-  ['from a dev server', () => serveExampleDev('docs/assets/snippets/vite')],
 ];
+if (IS_RELEASE) ways.push(['from a dev server', () => serveExampleDev('docs/assets/snippets/vite')]);
 
 test.each(ways)('the example in the guide counts the primes below a million, %s', async (_, serve) => {
   const served = await serve();

@@ -2,6 +2,7 @@ import pLimit from 'p-limit';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { BrowserName } from '../../test/support/browsers.mjs';
 import { supportedValuesColumn } from '../../test/support/supported-values-table.js';
+import { IS_RELEASE } from '../release.js';
 import type { Scenarios } from './app/main.js';
 import { buildApp, bundlesOf, installApp, type Serving, serveDev, servePreview } from './support/app.js';
 import { BROWSER, INSECURE_HOST } from './support/browsers.js';
@@ -17,10 +18,12 @@ const builds = [
   { name: 'a build, not isolated', from: 'build', isolated: false },
   { name: 'a build, on plain http', from: 'build', isolated: false, host: INSECURE_HOST },
 ] as const;
-const devServers = [
-  { name: 'a dev server, isolated', from: 'dev', isolated: true },
-  { name: 'a dev server, not isolated', from: 'dev', isolated: false },
-] as const;
+const devServers = (
+  [
+    { name: 'a dev server, isolated', from: 'dev', isolated: true },
+    { name: 'a dev server, not isolated', from: 'dev', isolated: false },
+  ] as const
+).filter(({ isolated }) => isolated || IS_RELEASE);
 /** A dev server sends the same code to every browser, so one browser is enough for it. */
 const variants: Variant[] = [...builds, ...(BROWSER === 'chromium' ? devServers : [])].map((way) => ({
   ...way,
