@@ -2,6 +2,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createLogger, createServer, type InlineConfig, type Logger, preview } from 'vite';
+import { BROWSER } from './browsers.js';
 import { type BrowserBuild, buildForProduction } from './builds.js';
 
 export const ROOT: string = fileURLToPath(new URL('../../..', import.meta.url));
@@ -12,9 +13,12 @@ export const ISOLATION = {
   'Cross-Origin-Embedder-Policy': 'require-corp',
 };
 
+/** The projects of several browsers run the same files at the same time, so each needs its own folders. */
+const ownFolder = (path: string): string => join(ROOT, `${path}-${BROWSER}`);
+
 /** Copies the test app and installs the built package in its `node_modules`, as in a user's project. */
 export function installApp(name: string, folder = 'app'): string {
-  const home = join(ROOT, 'build/browser', name);
+  const home = ownFolder(`build/browser/${name}`);
   rmSync(home, { recursive: true, force: true });
   mkdirSync(join(home, 'node_modules/rearguard'), { recursive: true });
   cpSync(join(ROOT, 'compat/browser', folder), home, { recursive: true });
@@ -93,7 +97,7 @@ export async function serveExample(name: string, outDir: string, { isolated } = 
   const root = join(ROOT, name);
   const example: InlineConfig = {
     ...exampleConfig(root, warnings),
-    build: { outDir: join(ROOT, outDir), emptyOutDir: true },
+    build: { outDir: ownFolder(outDir), emptyOutDir: true },
   };
   await buildForProduction(example);
   const server = isolated ? await preview(example) : await preview({ ...example, configFile: false });
@@ -103,7 +107,7 @@ export async function serveExample(name: string, outDir: string, { isolated } = 
 /** Serves an example page from a dev server that reloads it when necessary, as `vite` does. */
 export async function serveExampleDev(name: string): Promise<Served> {
   const warnings: string[] = [];
-  const cacheDir = join(ROOT, 'build/browser/cache', name);
+  const cacheDir = ownFolder(`build/browser/cache/${name}`);
   // Simulates a first start.
   rmSync(cacheDir, { recursive: true, force: true });
   const config = exampleConfig(join(ROOT, name), warnings);
