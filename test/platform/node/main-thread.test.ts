@@ -339,8 +339,14 @@ describe('diagnostics channels', () => {
     const load = (name: string) => pool.solver('load').run(name, { signal: controller.signal });
     await load('first');
     await expect(load('second')).rejects.toBe('not wanted');
+    pool.pause();
+    const waiting = new AbortController();
+    const third = pool.solver('load').run('third', { signal: waiting.signal });
+    waiting.abort('never started');
+    await expect(third).rejects.toBe('never started');
     expect(cancelled).toEqual([
       { pool: 'rearguard', solver: 'load', taskId: starts[1]?.taskId, index: 1, task: 'second', reason: 'not wanted' },
+      expect.objectContaining({ index: 2, task: 'third', reason: 'never started' }),
     ]);
   });
 
