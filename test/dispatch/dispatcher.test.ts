@@ -46,6 +46,30 @@ describeOnThreads('the dispatcher', () => {
       await pool.close();
     }));
 
+  it('a stream is charged for the time that its last task really took', () =>
+    inVirtualTime(async () => {
+      const pool = createPool(inlineWorker(sleep), { size: 1 });
+      const [uneven, even] = await Promise.all([solveAll(pool, [1_000, 10]), solveAll(pool, Array(150).fill(10))]);
+      // The long task is worth 100 short ones.
+      expect(even.filter((end) => end < Math.max(...uneven)).length).toBeGreaterThan(90);
+      await pool.close();
+    }));
+
+  it('a task that streams its results starts no spare worker while nothing waits', () =>
+    inVirtualTime(async () => {
+      const worker = inlineWorker(async function* (count: number) {
+        for (let part = 0; part < count; part++) yield await sleep(10);
+      });
+      const pool = createPool(worker, { size: 1 });
+      const workers = new Set<string>();
+      pool.quorum$.subscribe(({ members }) => {
+        for (const { kind, id } of members) if (kind === 'worker') workers.add(id);
+      });
+      expect(await solveAll(pool, [5])).toHaveLength(5);
+      await pool.close();
+      expect([...workers]).toEqual(['worker-1']);
+    }));
+
   it('a succession of short streams does not starve a long one', () =>
     inVirtualTime(async () => {
       const pool = createPool(inlineWorker(sleep), { size: 1 });
@@ -119,6 +143,26 @@ describeOnThreads('the dispatcher', () => {
       expect(Math.max(...ends.slice(0, 3))).toBeLessThan(1_000);
       await pool.close();
     }));
+
+  it('later tasks do not overtake those that are being taken back from a worker', () =>
+    inVirtualTime(
+      async () => {
+        useBatchesOf(4);
+        const started: number[] = [];
+        const solve = (task: number) => {
+          started.push(task);
+          return wait(task < 8 ? 40 : 1);
+        };
+        // The worker sends results before it learns that it has to return tasks.
+        const faults = [{ worker: 1, direction: 'to-worker', frame: 2, do: 'delay', duration: 50 }] as const;
+        const pool = createPool(inlineWorker(solve, {}, { faults }), { size: 1, concurrencyPerWorker: 2 });
+        const tasks = [...Array(16).keys()];
+        await solveAll(pool, tasks);
+        expect(started).toEqual(tasks);
+        await pool.close();
+      },
+      { hasSharedMemory: false },
+    ));
 
   it('a worker that is being recycled gets no further tasks', () =>
     inVirtualTime(async () => {

@@ -7,7 +7,7 @@ import { RevocableTasks } from '../../src/protocol/leases.js';
 import { createSharedBuffer, ThreadMemory } from '../../src/protocol/shared-memory.js';
 import { type Gate, gate } from '../support/gate.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
-import { all, closed, fixture, open, type TestTask } from '../support/pools.js';
+import { all, closed, fixture, latest, open, type TestTask } from '../support/pools.js';
 import { outcomesOn, solveOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
 
@@ -149,6 +149,28 @@ describe('work stealing', () => {
     if (how.ordered) expect(await results).toEqual(expected);
     else expect(new Set(await results)).toEqual(new Set(expected));
     expect(await closed(pool)).toMatchObject({ done: 61, retried: 0, failed: 0 });
+  });
+
+  it('a result arrives while the next task blocks its worker, also after another worker has stopped', async () => {
+    useBatchesOf(3);
+    const [first, last] = [gate(), gate()];
+    const pool = open({ size: 1, concurrencyPerWorker: 3 });
+    const results: unknown[] = [];
+    const tasks: TestTask[] = [
+      { do: 'gate', gate: first.cells, value: 0 },
+      { do: 'echo', value: 1 },
+      { do: 'gate', gate: last.cells, value: 2 },
+    ];
+    const solved = solveOn(pool, tasks).forEach((result) => void results.push(result));
+    await first.arrived(1);
+    pool.resize(2);
+    pool.resize(1);
+    await expect.poll(() => latest(pool.quorum$).members.filter(({ kind }) => kind === 'worker')).toHaveLength(1);
+    first.open();
+    await expect.poll(() => results).toEqual([0, 1]);
+    last.open();
+    await solved;
+    await closed(pool);
   });
 
   it('tasks queued behind two blocked slots are solved by another worker', async () => {

@@ -258,6 +258,16 @@ describe('the async context', () => {
       expect([...seen]).toEqual(['mine']);
     });
 
+    it('of the second subscriber of a workerPool, after the first has left', async () => {
+      const pool$ = workerPool({ scheduler: [1, 2, 3], worker: inlineWorker((n: number) => n), size: 1 });
+      const seen: unknown[] = [];
+      await Promise.all([
+        context.run('first', () => pool$.pipe(take(1)).forEach(() => {})),
+        context.run('second', () => pool$.forEach(() => void seen.push(context.getStore()))),
+      ]);
+      expect(seen).toEqual(['second', 'second', 'second']);
+    });
+
     it('with two subscribers of a workerPool: values in the context of each, callbacks in that of the first', async () => {
       const seen = new Set<unknown>();
       const pool$ = workerPool({
@@ -458,6 +468,23 @@ describe('the stack of the caller', () => {
     const [first, second] = await Promise.all([errorOf(checkout()), errorOf(refund())]);
     expect(first.stack?.split('\n')[2]).toContain('at checkout ');
     expect(second.stack?.split('\n')[2]).toContain('at refund ');
+  });
+
+  it('names the first of thousands of callers in an error that their calls share', async () => {
+    afterCalls(1_000);
+    const pool = open();
+    pool.pause();
+    async function checkout(): Promise<void> {
+      await pool.run('wait');
+    }
+    async function refund(): Promise<void> {
+      await pool.run('wait');
+    }
+    const errors = Promise.all([errorOf(checkout()), errorOf(refund())]);
+    await pool.close({ waiting: 'cancel' });
+    const [first, second] = await errors;
+    expect(second).toBe(first);
+    expect(first.stack).toMatch(/at (async )?checkout /);
   });
 
   it('keeps the first caller in an error that is passed on to another call', async () => {
