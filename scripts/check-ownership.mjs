@@ -1,12 +1,14 @@
-// Rejects assignments in src/dispatch to a field of a class from another file. docs/architecture.md lists the owners.
+// Rejects assignments in src/dispatch and src/workers to a field of a class from another file, and assignments from
+// anywhere else to the fields of their classes. docs/architecture.md lists the owners.
 //   node scripts/check-ownership.mjs [PROJECT_FOLDER]
 import { join, relative, resolve, sep } from 'node:path';
 import ts from 'typescript';
 
 const root = resolve(process.argv[2] ?? '.');
-const isChecked = (fileName) => resolve(fileName).startsWith(join(root, 'src', 'dispatch', sep));
+const isIn = (fileName, ...folder) => resolve(fileName).startsWith(join(root, 'src', ...folder, sep));
+const isChecked = ({ fileName }) => isIn(fileName, 'dispatch') || isIn(fileName, 'workers');
 const { fileNames, options } = ts.getParsedCommandLineOfConfigFile(join(root, 'tsconfig.json'), {}, ts.sys);
-const program = ts.createProgram(fileNames.filter(isChecked), options);
+const program = ts.createProgram(fileNames, options);
 const checker = program.getTypeChecker();
 const { FirstAssignment, LastAssignment, PlusPlusToken, MinusMinusToken } = ts.SyntaxKind;
 
@@ -43,7 +45,7 @@ function check(node) {
   if (!(ts.isPropertyAccessExpression(node) || ts.isElementAccessExpression(node)) || !isAssigned(node)) return;
   const file = node.getSourceFile();
   const field = declarationsOf(node).find((each) => ts.isClassLike(each.parent) && each.getSourceFile() !== file);
-  if (!field) return;
+  if (!field || !(isChecked(file) || isChecked(field.getSourceFile()))) return;
   const place = `${relative(root, file.fileName)}:${file.getLineAndCharacterOfPosition(node.getStart()).line + 1}`;
   console.error(
     `${place}: only ${field.parent.name?.text} may assign to ${node.getText()}. Give it a method for that.`,
@@ -51,4 +53,4 @@ function check(node) {
   process.exitCode = 1;
 }
 
-for (const file of program.getSourceFiles()) if (isChecked(file.fileName)) check(file);
+for (const file of program.getSourceFiles()) if (isIn(file.fileName)) check(file);

@@ -23,13 +23,22 @@ const OWNER = `export class Round { now = 0; tick() { this.now++; } }
   export const state = { round: new Round() };
   export const task = { at: 0 };`;
 
-it('the check of ownership rejects each assignment to a field of a class from another file', () => {
+/** Runs the check on a project in which a step in one folder uses a class in another. */
+function check(stepFolder: string, ownerFolder: string) {
   const project = temporaryFolder();
-  mkdirSync(join(project, 'src/dispatch'), { recursive: true });
+  for (const folder of [stepFolder, ownerFolder]) mkdirSync(join(project, 'src', folder), { recursive: true });
   writeFileSync(join(project, 'tsconfig.json'), '{ "compilerOptions": { "lib": ["es5"], "types": [] } }');
-  writeFileSync(join(project, 'src/dispatch/round.ts'), OWNER);
-  writeFileSync(join(project, 'src/dispatch/step.ts'), [...REJECTED, ...ALLOWED].join('\n'));
+  writeFileSync(join(project, 'src', ownerFolder, 'round.ts'), OWNER);
+  const step = [...REJECTED, ...ALLOWED].join('\n').replace('./round', `../${ownerFolder}/round`);
+  writeFileSync(join(project, 'src', stepFolder, 'step.ts'), step);
   const { status, stderr } = spawnSync(process.execPath, [join(ROOT, 'scripts/check-ownership.mjs'), project]);
-  expect(String(stderr).match(/\w+\.ts:\d+/g)).toEqual(REJECTED.map((_, at) => `step.ts:${at + 1}`));
-  expect(status).toBe(1);
+  return { status, places: String(stderr).match(/\w+\.ts:\d+/g) };
+}
+
+it.each([
+  ['dispatch', 'dispatch'],
+  ['workers', 'workers'],
+  ['pool', 'workers'],
+])('the check of ownership rejects each assignment in %s to a field of a class in %s', (step, owner) => {
+  expect(check(step, owner)).toEqual({ status: 1, places: REJECTED.map((_, at) => `step.ts:${at + 1}`) });
 });
