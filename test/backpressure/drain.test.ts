@@ -397,7 +397,9 @@ describe("the pool's own streams are stopped wherever they are", () => {
     const source = counted(300);
     const run = await closing((_, solve) => around(pullFrom(source).pipe(solve, rx.count())));
     expect(run).toMatchObject({ values: [source.pulled], ending: 'complete' });
-    expect(warned()).toEqual([expect.stringMatching(/total .* is partial.* throw from the onInterrupted/)]);
+    expect(warned()).toEqual([
+      expect.stringMatching(/total .* is partial.* An onInterrupted callback can accept that, or throw/),
+    ]);
   });
 
   it('two streams of the pool in one pipe finish what the first has read', async () => {
