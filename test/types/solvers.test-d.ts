@@ -15,7 +15,7 @@ import {
   workerPool,
 } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { exposeSolvers } from 'rearguard/worker';
+import { exposeSolver, exposeSolvers } from 'rearguard/worker';
 import { type Observable, of } from 'rxjs';
 import { expectTypeOf } from 'vitest';
 
@@ -105,3 +105,8 @@ of(1).pipe(solveWith(pool.solver('words')));
 type Solvers = { words: (text: string) => string[] };
 expectTypeOf<NamedTask<Solvers, 'words'>>().toEqualTypeOf<string>();
 expectTypeOf<NamedResult<Solvers, 'words'>>().toEqualTypeOf<string[]>();
+
+// A worker file can pass a task on to the solver of another.
+const other = exposeSolver((n: number) => n * 2);
+const delegating = exposeSolver((task: number, context) => other.solve(task, context));
+expectTypeOf(createPool(delegating).run(1)).toEqualTypeOf<Promise<number>>();

@@ -1,0 +1,9 @@
+import { createPool } from 'rearguard';
+import { expect, it } from 'vitest';
+import solver from './words.worker.js';
+
+it('counts words', async () => {
+  const pool = createPool(solver);
+  expect(await pool.run('two words')).toBe(2);
+  await pool.close();
+});
