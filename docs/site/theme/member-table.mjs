@@ -9,17 +9,23 @@ const h = JSX.createElement;
 const FIRST_SENTENCE = /^(?:`[^`]*`|[^`])*?(?=\.(?:\s|$)|:\n- |$)/;
 const DEFAULT = /(?:^|\s)Default(?: and [\w ]+)?:?\s((?:`[^`]*`|[^`])*?)(?=[.:](?:\s|$))/;
 
-const textOf = (member) =>
-  (commentOf(member)?.summary ?? []).map(({ kind, text }) => (kind === 'inline-tag' ? `\`${text}\`` : text)).join('');
+/** The summary of a member as Markdown. */
+function textOf(context, member) {
+  const markdownOf = ({ kind, text, target }) => {
+    if (kind !== 'inline-tag') return text;
+    return target instanceof DeclarationReflection ? `[\`${text}\`](${context.urlTo(target)})` : `\`${text}\``;
+  };
+  return (commentOf(member)?.summary ?? []).map(markdownOf).join('');
+}
 
-function meaningOf(member) {
-  const [sentence] = FIRST_SENTENCE.exec(textOf(member));
+function meaningOf(context, member) {
+  const [sentence] = FIRST_SENTENCE.exec(textOf(context, member));
   return sentence && `${sentence}.`;
 }
 
-function defaultOf(member) {
+function defaultOf(context, member) {
   if (!member.flags.isOptional) return '**required**';
-  return DEFAULT.exec(textOf(member).replace(FIRST_SENTENCE, ''))?.[1];
+  return DEFAULT.exec(textOf(context, member).replace(FIRST_SENTENCE, ''))?.[1];
 }
 
 function functionType({ signatures, parent }) {
@@ -44,8 +50,8 @@ const name = (context, member) => h('a', { href: context.urlTo(member) }, h('cod
 
 const COLUMNS = {
   Type: (context, member) => context.type(typeOf(member)),
-  Default: (context, member) => markdown(context, defaultOf(member)),
-  Meaning: (context, member) => markdown(context, meaningOf(member)),
+  Default: (context, member) => markdown(context, defaultOf(context, member)),
+  Meaning: (context, member) => markdown(context, meaningOf(context, member)),
   'Entry point': (context, { parent }) => h('a', { href: context.urlTo(parent) }, parent.name),
 };
 
@@ -79,7 +85,7 @@ export function memberTable(context, page) {
 }
 
 /** The interfaces of options that a type is made of, through aliases, intersections and wrappers such as `NoInfer`. */
-function interfacesIn(type, seen = new Set()) {
+export function interfacesIn(type, seen = new Set()) {
   if (!type || seen.has(type)) return [];
   seen.add(type);
   const target = type.reflection;

@@ -7,6 +7,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Application, Converter, DefaultTheme, JSX, MarkdownEvent, PageEvent, RendererEvent } from 'typedoc';
 import { drawMarbles } from '../draw-marbles.mjs';
 import { hideOpaqueDefinitions } from './opaque-types.mjs';
+import { linkOptions } from './option-links.mjs';
 import { GROUPS, PAGES } from './page-order.mjs';
 import { documented, pagesByUse, regroup } from './reference-groups.mjs';
 import { ReferenceContext } from './reference-pages.mjs';
@@ -35,7 +36,7 @@ function linked(project, name) {
   return found;
 }
 
-/** A link, or a name with a capital in it, such as `createPool` or `PoolOptions.gracePeriod`. Others, such as `report`, are options too. */
+/** A link, or a name with a capital in it, such as `createPool` or `PoolOptions.gracePeriod`. Options are linked by `option-links.mjs`. */
 const NAME_IN_COMMENT = /<a\b.*?<\/a>|<code>([a-z]*[A-Z][\w$.]*)<\/code>/gs;
 
 const AS_TEXT =
@@ -108,6 +109,7 @@ export function load(app) {
 
   hideOpaqueDefinitions(app);
   app.converter.on(Converter.EVENT_END, ({ project }) => regroup(project));
+  app.converter.on(Converter.EVENT_END, ({ project }) => linkOptions(project));
 
   indexTopics(app);
   app.renderer.defineTheme('site', SiteTheme);
