@@ -1,12 +1,24 @@
-// Ctrl-Z does not reach worker processes, because each has its own process group.
+// How `rearguard run` responds to signals: it drains its pool, or suspends its workers.
 
 import { lagCompensatedClock } from '../../platform/clocks.js';
 import { ERASE_BELOW, liveDisplays } from '../../platform/node/live-display.js';
+import { MAX_DELAY_MS } from '../../timers.js';
 import { tryOr } from '../../try-or.js';
-import { isPresent, type PoolStatus } from '../pool-api.js';
+import { drainOnSignals, isPresent, type PoolStatus } from '../pool-api.js';
+import { SIGNALS } from './stdio.js';
 
-/** Stops and continues the workers and their subprocesses together with the command. */
-export function suspendWithWorkers(pool: { readonly status: PoolStatus }, screen: NodeJS.WriteStream): void {
+/** Drains the pool on a signal that ends the command, and suspends its workers on Ctrl-Z. */
+export function handleSignals(pool: Parameters<typeof drainOnSignals>[0], screen: NodeJS.WriteStream): void {
+  // After a signal, the running tasks may take as long as they need. A second signal stops them.
+  drainOnSignals(pool, { timeout: MAX_DELAY_MS, signals: SIGNALS });
+  suspendWithWorkers(pool, screen);
+}
+
+/**
+ * Stops and continues the workers and their subprocesses together with the command. Ctrl-Z does not reach worker
+ * processes, because each has its own process group.
+ */
+function suspendWithWorkers(pool: { readonly status: PoolStatus }, screen: NodeJS.WriteStream): void {
   process.once('SIGTSTP', () => {
     // A negative pid addresses a process group. Threads have no pid, and stop with the command.
     const groups = pool.status.workers.filter(isPresent).flatMap(({ pid }) => (pid ? [-pid] : []));
