@@ -2,7 +2,7 @@
 
 import { unsupportedReason } from '#platform';
 import { describeType, OptionError } from '../errors.js';
-import { isPolluted } from '../interop.js';
+import { optionOf } from '../interop.js';
 import {
   type Checked,
   invalidOption,
@@ -43,7 +43,7 @@ const environment: Rule<Record<string, string>> = (input, option) => {
   const variables: [string, string][] = [];
   for (const name in input) {
     // Inherited variables count, except those from a polluted `Object.prototype`.
-    const value: unknown = isPolluted(input, name) ? undefined : Reflect.get(input, name);
+    const value = optionOf(input, name);
     // A variable whose value is `undefined` would reach a Node worker as the text "undefined".
     if (value !== undefined) variables.push([name, text(value, `${option}.${name}`)]);
   }
