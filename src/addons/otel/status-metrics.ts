@@ -31,18 +31,14 @@ export function reportStatus(meter: Meter, pool: NamedPool): () => void {
 function observePools(meter: Meter): Set<NamedPool> {
   const counter = (name: string, unit: string, description: string) =>
     meter.createObservableUpDownCounter(name, { unit, description });
+  const gauge = (name: string, unit: string, description: string) =>
+    meter.createObservableGauge(name, { unit, description });
   const instruments = {
     queued: counter('rearguard.task.queued', '{task}', 'Tasks waiting for a worker.'),
     active: counter('rearguard.task.active', '{task}', 'Tasks dispatched to workers.'),
     workers: counter('rearguard.worker.count', '{worker}', 'Workers, by rearguard.worker.state.'),
-    buffered: meter.createObservableGauge('rearguard.result.buffered', {
-      unit: '{result}',
-      description: 'Results waiting for their consumer.',
-    }),
-    age: meter.createObservableGauge('rearguard.pool.oldest_task.age', {
-      unit: 's',
-      description: 'How long the oldest running task has been running.',
-    }),
+    buffered: gauge('rearguard.result.buffered', '{result}', 'Results waiting for their consumer.'),
+    age: gauge('rearguard.pool.oldest_task.age', 's', 'How long the oldest running task has been running.'),
   };
   const pools = new Set<NamedPool>();
   /** A _series_ is a metric with one set of attributes. Pools with the same name share their series. */

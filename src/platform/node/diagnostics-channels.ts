@@ -2,7 +2,7 @@
 
 import { type Channel, channel } from 'node:diagnostics_channel';
 import { isResent, type PoolListener } from '../../pool-listener.js';
-import type { StreamId, Task } from '../../task.js';
+import type { FailedAttempt, StreamId, Task } from '../../task.js';
 
 const start: Channel = channel('rearguard:task:start');
 const end: Channel = channel('rearguard:task:end');
@@ -24,6 +24,13 @@ export function openChannels(pool: string, inContext: (work: () => void) => void
     const solver = solvers?.get(streamId);
     return { pool, taskId: id, index, task: value, ...(solver && { solver }) };
   };
+  const describeAttempt = (task: Task, { workerId, attempt, runTime, error }: FailedAttempt) => ({
+    ...describeTask(task),
+    workerId,
+    attempt,
+    runTime,
+    error,
+  });
   /** For the rare events of workers and the pool. The message of a task is built only if there are subscribers. */
   const publish = (target: Channel, message: object): void => {
     if (target.hasSubscribers) inContext(() => target.publish(message));
@@ -55,15 +62,11 @@ export function openChannels(pool: string, inContext: (work: () => void) => void
         }
       });
     },
-    failed(task, { workerId, attempt, runTime, error }) {
-      if (failed.hasSubscribers) {
-        inContext(() => failed.publish({ ...describeTask(task), workerId, attempt, runTime, error }));
-      }
+    failed(task, attempt) {
+      if (failed.hasSubscribers) inContext(() => failed.publish(describeAttempt(task, attempt)));
     },
-    retried(task, { workerId, attempt, runTime, error }, delay) {
-      if (retry.hasSubscribers) {
-        inContext(() => retry.publish({ ...describeTask(task), workerId, attempt, runTime, error, delay }));
-      }
+    retried(task, attempt, delay) {
+      if (retry.hasSubscribers) inContext(() => retry.publish({ ...describeAttempt(task, attempt), delay }));
     },
     cancelled(tasks, reason) {
       if (!cancelled.hasSubscribers) return;
