@@ -55,7 +55,8 @@ test.each([false, true])('batching is transparent (isolated: %s)', async (isolat
   expect(await page.call('resultBeforeEndlessTask')).toBe('finished');
 });
 
-test.each(['array', 'namedProperty', 'map', 'mapValue', 'view', 'cause'])(
+// WebKit clones the `cause` of an error as a string, which a solver cannot change.
+test.each(['array', 'namedProperty', 'map', 'mapValue', 'view', ...(BROWSER === 'webkit' ? [] : ['cause'])])(
   'the tasks of a batch share nothing that a solver can change: %s',
   async (kind) => {
     const page = await openPage();
