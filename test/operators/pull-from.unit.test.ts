@@ -75,10 +75,24 @@ describe('pullFrom', () => {
     const end = stuck<number>();
     const run = collect(pullFrom(fromThread(exposeScheduler(() => source))).pipe(mapAsync(end.pass)));
     await settle();
-    expect(source.pulled).toBe(256);
+    expect(source.pulled).toBe(2);
     end.release();
     await settle();
     expect([run.values.length, run.ending, source.released]).toEqual([1000, 'complete', 1]);
+  });
+
+  it.each([
+    { bytes: 8, count: 1_000, page: 256 },
+    { bytes: 2 * 2 ** 20, count: 40, page: 8 },
+    { bytes: 17 * 2 ** 20, count: 6, page: 2 },
+  ])('lets those pages grow to $page tasks of $bytes bytes', async ({ bytes, count, page }) => {
+    let read = 0;
+    const pictures = exposeScheduler(function* () {
+      while (read < count) yield { id: read++, pixels: new Uint8Array(bytes) };
+    });
+    const leads = collect(pullFrom(fromThread(pictures)).pipe(mapAsync(async ({ id }) => read - id)));
+    await settle();
+    expect([leads.values.length, Math.max(...leads.values)]).toEqual([count, page]);
   });
 
   it('rejects an invalid scheduler', () => {
