@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { runProgram } from '../../test/support/launch.mjs';
 import { withFrameworks } from './framework-table.js';
 import { filesIn, linksOf, PAGES, printedBy, read, root, shownIn, unboundCode, upToDate } from './pages.js';
 
@@ -29,6 +30,12 @@ describe.each(PAGES)('%s', (page) => {
 // If no page shows what NAME.ts prints, NAME.out has it.
 it.each(filesIn('docs/assets/snippets', '.out'))('%s is what its example prints', async (file) => {
   await expect(await printedBy(file.replace(/\.out$/, '.ts'))).toMatchFileSnapshot(fileURLToPath(new URL(file, root)));
+});
+
+it('stdin.ts reads piped input', async () => {
+  const program = fileURLToPath(new URL('build/docs/assets/snippets/guides/stdin.js', root));
+  const { stdout } = await runProgram(process.execPath, [program], { input: 'two words\nand three more\n' });
+  expect(stdout).toBe('2\n3\n');
 });
 
 /** This is a stub for a dependency of an example. */
