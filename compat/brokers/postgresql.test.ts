@@ -1,4 +1,7 @@
 import { Client } from 'pg';
+import { mapAsync, pullFrom, solveWith } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { filter, lastValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { postgreSql } from './brokers.js';
 import { bodyOf, Consumers, ids } from './consumers.js';
@@ -35,4 +38,30 @@ it('with an offset: a run after kill -9 continues at the first row that is not s
   expect(await second.ended).toEqual({ code: 0, stdout: '', stderr: 'row 30 has failed\n' });
   expect([...consumers.saved.keys()]).toEqual(ids(130).filter((id) => id !== 30));
   expect(second.asked).toBe(109);
+});
+
+it('a row that is written after a failed job survives the rollback of its source, if that was awaited', async () => {
+  const client = new Client(url());
+  await client.connect();
+  onTestFinished(() => client.end());
+  await client.query('CREATE TABLE failures (message text)');
+  async function* select() {
+    await client.query('BEGIN; DECLARE numbers CURSOR FOR SELECT generate_series(1, 100000) AS n');
+    try {
+      for (;;) yield* (await client.query<{ n: number }>('FETCH 10 FROM numbers')).rows;
+    } finally {
+      await client.query('CLOSE numbers');
+      await client.query('ROLLBACK');
+    }
+  }
+  const rows = select();
+  const job$ = pullFrom(rows).pipe(
+    filter(({ n }) => n > 1),
+    solveWith(inlineWorker(String), { size: 1 }),
+    mapAsync(() => Promise.reject(new Error('not saved'))),
+  );
+  await lastValueFrom(job$)
+    .finally(() => rows.return())
+    .catch(({ message }) => client.query('INSERT INTO failures VALUES ($1)', [message]));
+  expect((await client.query('SELECT message FROM failures')).rows).toEqual([{ message: 'not saved' }]);
 });

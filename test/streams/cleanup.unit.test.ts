@@ -1,0 +1,109 @@
+import { createPool, mapAsync, pullFrom, solveWith, workerPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { filter, finalize, lastValueFrom, type OperatorFunction, pipe, takeUntil, timer } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { fakeTimeForEach, pass, passUntil, wait } from '../support/fake-time.js';
+import { all } from '../support/pools.js';
+import { reportsUnhandled } from '../support/unhandled.js';
+import { warnings } from '../support/warnings.js';
+
+fakeTimeForEach();
+
+const throws = (message: string) => (): never => {
+  throw new Error(message);
+};
+const warning = (code: string, text: string) => [expect.stringContaining(text), expect.objectContaining({ code })];
+
+const echo = inlineWorker((n: number) => wait(10).then(() => n));
+const failing = inlineWorker<number, number>(throws('bad row'));
+const unflushed = inlineWorker((n: number) => n, { teardown: throws('disk full') });
+
+/** An endless source, whose cleanup takes a second. */
+async function* rowsUntil(cleanUp: () => void) {
+  try {
+    for (;;) yield await wait(1).then(() => 1);
+  } finally {
+    await wait(1_000);
+    cleanUp();
+  }
+}
+
+it.each([
+  ['completes', echo],
+  ['fails', failing],
+])('a pool closes although a finalize throws when its stream %s', async (_, worker) => {
+  const unhandled = reportsUnhandled();
+  const pool = createPool(worker, { size: 1 });
+  await passUntil(lastValueFrom(pullFrom([1]).pipe(solveWith(pool), finalize(throws('not empty')))).catch(String));
+  await passUntil(pool.close());
+  expect(String(await passUntil(unhandled(1)))).toContain('not empty');
+});
+
+describe('a failed teardown', () => {
+  it('causes one warning while its pool is open, and then fails close()', async () => {
+    const warned = warnings();
+    const pool = createPool(unflushed, { size: 1, recycle: { maxTasks: 1 } });
+    for (const task of [1, 2, 3]) await passUntil(pool.run(task));
+    expect(warned).toEqual([warning('REARGUARD_UNREPORTED_ERROR', 'disk full')]);
+    await expect(passUntil(pool.close())).rejects.toThrow('disk full');
+  });
+
+  it('causes a warning only if an earlier error hides it', async () => {
+    const warned = warnings();
+    await expect(passUntil(all(workerPool({ scheduler: [1], worker: unflushed })))).rejects.toThrow('disk full');
+    expect(warned).toEqual([]);
+    function* scheduler() {
+      yield 1;
+      throw new Error('connection lost');
+    }
+    await expect(passUntil(all(workerPool({ scheduler, worker: unflushed })))).rejects.toThrow('connection lost');
+    expect(warned).toEqual([warning('REARGUARD_UNREPORTED_ERROR', 'disk full')]);
+  });
+});
+
+describe("a scheduler's failed cleanup", () => {
+  it('causes a warning if a failed task hides it', async () => {
+    const warned = warnings();
+    const job = all(workerPool({ scheduler: rowsUntil(throws('no rollback')), worker: failing }));
+    await expect(passUntil(job)).rejects.toThrow('bad row');
+    expect(warned).toEqual([warning('REARGUARD_SCHEDULER_CLEANUP', 'no rollback')]);
+  });
+
+  it('causes none if it only repeats the error of the stream', async () => {
+    const warned = warnings();
+    const controller = new AbortController();
+    const { signal } = controller;
+    const job = all(workerPool({ scheduler: rowsUntil(() => signal.throwIfAborted()), worker: echo, signal }));
+    await pass(100);
+    controller.abort(new Error('enough'));
+    await expect(passUntil(job)).rejects.toThrow('enough');
+    expect(warned).toEqual([]);
+  });
+});
+
+it.each([
+  ['has failed', failing, [warning('REARGUARD_UNREPORTED_ERROR', 'bad row')]],
+  ['has not failed', echo, []],
+])('a long-lived pool warns only of an error if a subscriber leaves a stream that %s', async (_, worker, expected) => {
+  const warned = warnings();
+  const pool = createPool(worker, { size: 1 });
+  await passUntil(all(pullFrom(rowsUntil(String)).pipe(solveWith(pool), takeUntil(timer(500)))));
+  await passUntil(pool.close());
+  expect(warned).toEqual(expected);
+});
+
+it.each<[string, OperatorFunction<number, unknown>, string[]]>([
+  ['a task fails', solveWith(failing), ['rollback', 'error', 'catch']],
+  ['a task fails behind an operator', pipe(filter(Boolean), solveWith(failing)), ['error', 'rollback', 'catch']],
+  ['the save fails', pipe(solveWith(echo), mapAsync(throws('not saved'))), ['error', 'rollback', 'catch']],
+])("a generator's return() waits for its cleanup if %s", async (_, steps, expected) => {
+  const events: string[] = [];
+  const rows = rowsUntil(() => events.push('rollback'));
+  await passUntil(
+    lastValueFrom(pullFrom(rows).pipe(steps))
+      .finally(() => events.push('error'))
+      .finally(() => rows.return())
+      .catch(() => events.push('catch')),
+  );
+  expect(events).toEqual(expected);
+});
