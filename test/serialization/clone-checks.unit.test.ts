@@ -1,8 +1,11 @@
+import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
 import { createHistogram } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import vm from 'node:vm';
 import fc from 'fast-check';
 import { mapAsync, pullFrom, withPayload, workerPool } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { count, firstValueFrom, lastValueFrom, ReplaySubject, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -10,6 +13,7 @@ import { CloneWarning, findCloneLoss } from '../../src/serialization/clone-check
 import { estimateBytes, estimateTaskBytes } from '../../src/serialization/estimate-bytes.js';
 import { snapshot } from '../../src/serialization/pack-values.js';
 import { plainBytes } from '../../src/serialization/plain-values.js';
+import { folder } from '../support/journaled.js';
 
 describe('what a clone loses', () => {
   class Hidden {
@@ -340,28 +344,36 @@ describe('the estimated size of a value', () => {
       expect(await received).toBe(10);
     });
 
-    it('does not make pushed messages with one image in a wide table exceed overflow.bytes', async () => {
-      const table = rows(200, 72).with(1, { ...row(72), image: new Uint8Array(MB) });
-      const release$ = new ReplaySubject<number>();
-      const messages$ = new Subject<{ table: object[] }>();
-      const solved = lastValueFrom(
-        workerPool({
-          scheduler: pullFrom(messages$, { overflow: { strategy: 'drop-newest', bytes: 32 * MB } }),
-          worker: withPayload(
-            inlineWorker((_: object[]) => firstValueFrom(release$)),
-            (message: { table: object[] }) => message.table,
-          ),
-          size: 2,
-        }).pipe(count()),
-      );
-      for (let sent = 0; sent < 20; sent++) {
-        messages$.next({ table: structuredClone(table) });
-        await nextTurn();
-      }
-      messages$.complete();
-      release$.next(1);
-      expect(await solved).toBe(20);
-    });
+    it.each(['without', 'with'])(
+      'fits pushed wide tables with one image in overflow.bytes, %s a journal',
+      async (mode) => {
+        const table = rows(200, 72).with(1, { ...row(72), image: new Uint8Array(MB) });
+        const release$ = new ReplaySubject<number>();
+        const messages$ = new Subject<{ table: object[] }>();
+        const solved = lastValueFrom(
+          workerPool({
+            scheduler: pullFrom(messages$, { overflow: { strategy: 'drop-newest', bytes: 32 * MB } }),
+            worker: withPayload(
+              inlineWorker((_: object[]) => firstValueFrom(release$)),
+              (message: { table: object[] }) => message.table,
+            ),
+            onOutcome: String,
+            journal:
+              mode === 'with'
+                ? fileJournal(join(folder(), 'job.journal'), { id: () => randomUUID(), duplicateIds: 'redelivered' })
+                : undefined,
+            size: 2,
+          }).pipe(count()),
+        );
+        for (let sent = 0; sent < 20; sent++) {
+          messages$.next({ table: structuredClone(table) });
+          await nextTurn();
+        }
+        messages$.complete();
+        release$.next(1);
+        expect(await solved).toBe(20);
+      },
+    );
 
     it('finds an image in any narrow row after a wide first one', () => {
       for (let at = 0; at < 200; at++) {

@@ -1,0 +1,68 @@
+// A pool has two subscribers, one of which is a second pool that a signal drains.
+import { join } from 'node:path';
+import { createPool, drainOnSignals, mapAsync, solveWith, workerPool } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
+import { inlineWorker } from 'rearguard/testing';
+import { afterEach, expect, it } from 'vitest';
+import { fakeTimeForEach, passUntil, wait } from '../../support/fake-time.js';
+import { folder } from '../../support/journaled.js';
+import { all } from '../../support/pools.js';
+import { emitSignal } from '../../support/signals.js';
+import { warnings } from '../../support/warnings.js';
+
+const ROWS = [...Array(20).keys()];
+const newJournal = () => fileJournal(join(folder(), 'job.journal'), { id: String });
+
+fakeTimeForEach();
+afterEach(() => {
+  process.exitCode = undefined;
+});
+
+interface Stop {
+  readonly at: number;
+  readonly by?: 'close';
+  readonly waiting?: 'cancel' | 'finish';
+}
+
+async function run(journal: ReturnType<typeof newJournal> | undefined, stop?: Stop) {
+  warnings();
+  const second = createPool(
+    inlineWorker((row: number) => row),
+    { size: 1 },
+  );
+  const removeHandlers = drainOnSignals(second, { waiting: stop?.waiting });
+  const worker = inlineWorker(async (row: number) => {
+    await wait(10);
+    if (row === stop?.at) void (stop.by ? second.close() : emitSignal('SIGTERM'));
+    return wait(10).then(() => row);
+  });
+  let isInterrupted = false;
+  const onInterrupted = () => {
+    isInterrupted = true;
+  };
+  const rows$ = workerPool({ scheduler: ROWS, worker, size: 1, queueCapacity: 2, journal, onInterrupted });
+  const saved$ = rows$.pipe(
+    solveWith(second),
+    mapAsync(async (row) => row),
+  );
+  const [saved, counted] = await passUntil(Promise.all([all(saved$), all(rows$)]));
+  await passUntil(second.close().finally(removeHandlers));
+  return { saved, counted, isInterrupted };
+}
+
+it.each<Stop>([
+  { at: 0, waiting: 'cancel' },
+  { at: 5, waiting: 'cancel' },
+  { at: 5, waiting: 'finish' },
+])('a signal at row $at stops a shared pool with a journal, and loses no row (waiting: $waiting)', async (stop) => {
+  const journal = newJournal();
+  const stopped = await run(journal, stop);
+  const resumed = await run(journal);
+  expect([...stopped.saved, ...resumed.saved].sort((a, b) => a - b)).toEqual(ROWS);
+  expect(stopped.isInterrupted).toBe(true);
+});
+
+it('a shared pool runs on for its other subscriber without a journal, or without a signal', async () => {
+  expect((await run(undefined, { at: 5 })).counted).toEqual(ROWS);
+  expect((await run(newJournal(), { at: 5, by: 'close' })).counted).toEqual(ROWS);
+});
