@@ -17,6 +17,8 @@ import type { Serializer } from '../serialization/serializer.js';
  * No argument is passed for a parameter with a default value, or for those after it. The exception is `from`, which is
  * always passed in a run that can resume.
  *
+ * The function's result is not awaited: to await something first, write an async generator.
+ *
  * What the source throws once its `signal` is aborted counts as its end, not as a failure.
  *
  * See [the guide on schedulers](../../docs/guides/schedulers.md).
@@ -101,13 +103,18 @@ export interface SchedulerModule<T, D = unknown> {
  * Creates the tasks of a scheduler (task source) that runs in a dedicated thread or process. `data` is the value
  * passed to `fromThread` or `fromProcess`. `signal` is aborted when the run needs no more tasks. What the
  * scheduler throws after that counts as its end, not as a failure.
+ *
+ * Its result is not awaited: to await something first, write an async generator.
  */
 export type TaskFactory<T, D = unknown> = (
   data: D,
   signal: AbortSignal,
 ) => Iterable<T> | AsyncIterable<T> | Observable<T> | InteropObservable<T>;
 
-/** Creates one `Worker`, in the form that bundlers recognize: `() => new Worker(new URL(…), { type: 'module' })`. */
+/**
+ * Creates one `Worker`, in the form that bundlers recognize: `() => new Worker(new URL(…), { type: 'module' })`. Its
+ * result is not awaited.
+ */
 export type WorkerFactory = () => {
   /** Sends a message to the worker. */
   postMessage(data: unknown): void;

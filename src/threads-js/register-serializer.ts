@@ -2,9 +2,9 @@
 
 /** A serializer in the form that threads.js uses. Each method passes the values that it does not know to `fallback`. */
 export interface ThreadsJsSerializer {
-  /** Converts an argument of a call into a value that can be cloned. */
+  /** Converts an argument of a call into a value that can be cloned. Its result is not awaited. */
   serialize(input: unknown, fallback: (input: unknown) => unknown): unknown;
-  /** Restores a result, or a thrown value that is not an `Error`. */
+  /** Restores a result, or a thrown value that is not an `Error`. Its result is not awaited. */
   deserialize(message: unknown, fallback: (message: unknown) => unknown): unknown;
 }
 

@@ -118,3 +118,11 @@ workerPool({ scheduler: ['a'], worker: inlineWorker(length), processresult: even
 // A dead letter has the same error as a failed outcome.
 solveWith(pool, { deadLetters: ({ error }) => error.code });
 solveWith(pool, { deadLetters: ({ error }) => expectTypeOf(error.task).toEqualTypeOf<string>() });
+
+// An Observable gives its value, also from an async function.
+expectTypeOf(of('a').pipe(solveWith(pool, { processResult: (count) => of(even(count)) }))).toEqualTypeOf<
+  Observable<boolean>
+>();
+expectTypeOf(of('a').pipe(solveWith(pool, { processResult: async (count) => of(even(count)) }))).toEqualTypeOf<
+  Observable<boolean>
+>();

@@ -1,0 +1,89 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { workerPool } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
+import { inlineWorker } from 'rearguard/testing';
+import { EMPTY, map, of, Subject, timer } from 'rxjs';
+import { fromFetch } from 'rxjs/fetch';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { inVirtualTime, wait } from '../support/fake-time.js';
+import { folder } from '../support/journaled.js';
+import { all, anyWorker, echoes } from '../support/pools.js';
+
+const options = { scheduler: [1, 2, 3], worker: inlineWorker((n: number) => n), size: 1 };
+const newJournal = () => fileJournal(join(folder(), 'job.journal'), { id: JSON.stringify });
+
+describe('an Observable from processResult', () => {
+  it.each(['without', 'with'])('gives its last value, or undefined, %s a journal', async (mode) => {
+    const journal = mode === 'with' ? newJournal() : undefined;
+    const pool$ = workerPool({ ...options, journal, processResult: (n) => (n === 2 ? EMPTY : of(0, -n)) });
+    expect(await all(pool$)).toEqual([-1, undefined, -3]);
+  });
+
+  it.each([
+    { processConcurrency: 1, ordered: false, results: [1, 2, 3] },
+    { processConcurrency: 3, ordered: false, results: [3, 2, 1] },
+    { processConcurrency: 3, ordered: true, results: [1, 2, 3] },
+  ])('obeys processConcurrency $processConcurrency and ordered $ordered', ({ results, ...limits }) =>
+    inVirtualTime(async () => {
+      const processResult = (n: number) => timer(600 / n).pipe(map(() => n));
+      expect(await all(workerPool({ ...options, ...limits, processResult }))).toEqual(results);
+    }),
+  );
+
+  it('saves each row once with fromFetch and a journal, although the server refuses one in the middle', async () => {
+    const saved: unknown[] = [];
+    let capacity = 10;
+    const server = createServer(async (request, response) => {
+      const row = await json(request);
+      if (saved.length < capacity) saved.push(row);
+      else response.statusCode = 507;
+      response.setHeader('connection', 'close').end();
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => server[Symbol.asyncDispose]());
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const selector = (reply: Response) => (reply.ok ? reply.text() : Promise.reject(new Error(reply.statusText)));
+    const job$ = workerPool({
+      scheduler: echoes(20),
+      worker: anyWorker,
+      size: 1,
+      journal: newJournal(),
+      processResult: (row) => fromFetch(url, { method: 'POST', body: JSON.stringify(row), selector }),
+    });
+    await expect(all(job$)).rejects.toThrow('Insufficient Storage');
+    capacity = Infinity;
+    expect(await all(job$)).toHaveLength(10);
+    expect(saved).toEqual([...Array(20).keys()]);
+  });
+});
+
+it.each([
+  ['processResult', false],
+  ['onOutcome', true],
+])('after an abort, the Observable of %s is still subscribed to: %s', (name, isSubscribed) =>
+  inVirtualTime(async () => {
+    const reply$ = new Subject();
+    const controller = new AbortController();
+    const job = all(workerPool({ ...options, signal: controller.signal, [name]: () => reply$ }));
+    await wait(100);
+    expect(reply$.observed).toBe(true);
+    controller.abort(new Error('enough'));
+    await expect(job).rejects.toThrow('enough');
+    expect(reply$.observed).toBe(isSubscribed);
+  }),
+);
+
+it('an async retry.delay can decide against a retry, which shouldRetry cannot', async () => {
+  const worker = inlineWorker((_: number) => Promise.reject(new Error('gone')));
+  await expect(
+    all(workerPool({ ...options, worker, retry: { delay: (error) => Promise.reject(error) } })),
+  ).rejects.toMatchObject({ attempts: 1, cause: { message: 'gone' } });
+  const shouldRetry = () => Promise.reject(new Error('unheard')) as never;
+  await expect(all(workerPool({ ...options, worker, retry: { count: 1, shouldRetry } }))).rejects.toMatchObject({
+    option: 'retry.shouldRetry',
+  });
+});
