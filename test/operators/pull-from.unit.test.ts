@@ -3,7 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { exposeScheduler } from 'rearguard/worker';
 import * as rx from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { fakeTimeForEach, settle } from '../support/fake-time.js';
+import { fakeTimeForEach, settle, wait } from '../support/fake-time.js';
 import { collect, counted, stuck } from '../support/pipes.js';
 
 fakeTimeForEach();
@@ -93,6 +93,22 @@ describe('pullFrom', () => {
     const leads = collect(pullFrom(fromThread(pictures)).pipe(mapAsync(async ({ id }) => read - id)));
     await settle();
     expect([leads.values.length, Math.max(...leads.values)]).toEqual([count, page]);
+  });
+
+  it('lets such a scheduler fetch its next batch while the last one is consumed', async () => {
+    const pictures = exposeScheduler(async function* () {
+      for (let id = 0; id < 32; id++) {
+        if (id % 8 === 0) await wait(800);
+        yield { id, pixels: new Uint8Array(2 * 2 ** 20) };
+      }
+    });
+    const startedAt = Date.now();
+    const savedAt = collect(
+      pullFrom(fromThread(pictures)).pipe(mapAsync(() => wait(100).then(() => Date.now() - startedAt))),
+    );
+    await settle();
+    // In virtual time, four fetches and four batches of saves take 4,000 ms if they overlap, and 6,400 ms in turns.
+    expect(savedAt.values[31]).toBeLessThan(4_600);
   });
 
   it('rejects an invalid scheduler', () => {
