@@ -18,7 +18,7 @@ import { type ConsumeOptions, createNatsQueue, type QueueCodec } from 'rearguard
 import { showProgress } from 'rearguard/terminal';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeScheduler, type SolverHooks } from 'rearguard/worker';
-import { defer, identity, of, range, tap } from 'rxjs';
+import { defer, identity, map, of, range, tap } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { fakeJetStream } from '../addons/nats/fake-jetstream.js';
 import { fakeTimeForEach, passUntil, wait } from '../support/fake-time.js';
@@ -116,6 +116,11 @@ const CALLBACKS: [
   ['an async processResult', (callback) => job({ processResult: async () => callback() }), AWAITED],
   ['processResult with a journal', (processResult) => job({ processResult, journal: journal() }), AWAITED],
   ['an async one with a journal', (save) => job({ processResult: async () => save(), journal: journal() }), AWAITED],
+  [
+    'an Observable of it, with a journal',
+    (save) => job({ processResult: () => of(of(1).pipe(map(save))), journal: journal() }),
+    AWAITED,
+  ],
   ['processResult with a queue', (processResult) => queued({}, {}, processResult), AWAITED],
   ['deadLetters', (deadLetters) => failingJob({ deadLetters }), AWAITED],
   ['deadLetters.next', (next) => failingJob({ deadLetters: { next } }), AWAITED],
