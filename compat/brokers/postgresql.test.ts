@@ -63,5 +63,7 @@ it('a row that is written after a failed job survives the rollback of its source
   await lastValueFrom(job$)
     .finally(() => rows.return())
     .catch(({ message }) => client.query('INSERT INTO failures VALUES ($1)', [message]));
+  // The generator answers only after its cleanup, so the check cannot overtake the rollback.
+  await rows.next();
   expect((await client.query('SELECT message FROM failures')).rows).toEqual([{ message: 'not saved' }]);
 });
