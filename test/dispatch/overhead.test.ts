@@ -1,9 +1,10 @@
 // What a shape of job costs, in frames and in visits of a round.
-import { createPool, type Pool, pullFrom, solveWith } from 'rearguard';
+import { createPool, type Pool, pullFrom, solveWith, withPayload } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Dispatcher } from '../../src/dispatch/dispatcher.js';
 import { FlowControl } from '../../src/dispatch/streaming-results.js';
+import { TaskCost } from '../../src/dispatch/task-cost.js';
 import { PoolWorker } from '../../src/workers/pool-worker.js';
 import { inVirtualTime, wait } from '../support/fake-time.js';
 import { all, typedFixture } from '../support/pools.js';
@@ -61,6 +62,40 @@ it('a round visits only the generators that have sent a result', () =>
     expect(visits.mock.calls.length).toBeLessThanOrEqual(results.length);
     await pool.close();
   }));
+
+describe('behind a consumer that is slower than the workers', () => {
+  /** Returns the sizes of the batches in the middle of a job, whose tasks each report a run time of `taskMs`. */
+  const refillSizes = ({ task = '', taskMs = 0.002, isMessage = false, takenPerMs = 100 }) =>
+    inVirtualTime(async () => {
+      const { onFinished } = TaskCost.prototype;
+      vi.spyOn(TaskCost.prototype, 'onFinished').mockImplementation(function (this: TaskCost, count, _, batch) {
+        onFinished.call(this, count, count * taskMs, batch);
+      });
+      await using pool = createPool(
+        inlineWorker((text: string) => text.length),
+        { size: 2, queueCapacity: 1_024 },
+      );
+      const sent = recordFrames();
+      let [taken, skipped] = [0, 0];
+      const worker = isMessage ? withPayload(pool, (text: string) => text) : pool;
+      for await (const _ of pullFrom(pullFrom(Array<string>(9_000).fill(task)).pipe(solveWith(worker)))) {
+        if (++taken % takenPerMs === 0) await wait(1);
+        if (taken === 3_000) skipped = sent.batchSizes().length;
+        if (taken === 5_000) break;
+      }
+      return [...new Set(sent.batchSizes().slice(skipped))];
+    });
+
+  it.each([
+    ['less than 1 ms of work goes to one worker', {}, 256],
+    ['more work is split', { taskMs: 0.01 }, 128],
+    ['small tasks wait for a quarter of a group', { takenPerMs: 10 }, 64],
+    ['large tasks are sent every 4 ms', { task: 'x'.repeat(500), takenPerMs: 10 }, 40],
+    ["a broker's large messages count as small", { task: 'x'.repeat(500), isMessage: true, takenPerMs: 10 }, 64],
+  ])('%s', async (_, job, size) => {
+    expect(await refillSizes(job)).toEqual([size]);
+  });
+});
 
 describe('after a stream of tiny tasks', () => {
   async function warmPool<R>(solver: (task: number) => R, size: number, concurrencyPerWorker = 1) {
