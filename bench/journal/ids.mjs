@@ -32,7 +32,7 @@ export async function measureIds(load, { rounds, scale }) {
   note('');
   printLoad({ ...load, rows });
   checkTarget(rows, 'writtenMb', MAX_WRITTEN_MB * scale, 'MB written');
-  checkTarget(rows, 'blockMs', MAX_BLOCK_MS, 'ms of event loop delay');
+  checkTarget(rows, 'blockMs', MAX_BLOCK_MS, "ms of event loop delay, without the pool's start");
 }
 
 function checkTarget(rows, metric, limit, unit) {
