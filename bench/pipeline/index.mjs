@@ -17,7 +17,12 @@ const TINY_TASKS = 1_000_000;
 /** A job is stopped above this memory. */
 const MAX_MIB = 1024;
 
-const POOLS = { rearguard: 'rearguard', piscina: 'piscina in mergeMap', paused: 'piscina, paused' };
+const POOLS = {
+  rearguard: 'rearguard',
+  batched: 'rearguard, batched',
+  piscina: 'piscina in mergeMap',
+  paused: 'piscina, paused',
+};
 const PIPES = {
   two: 'pullFrom(tasks), solveWith, map, solveWith',
   one: 'pullFrom(tasks), solveWith, map',
@@ -73,6 +78,7 @@ async function memory(many, maxSeconds, capacity, save) {
   const jobs = [];
   for (const load of ['files', FEW_TASKS, many]) {
     jobs.push(await run('rearguard', load));
+    await run('batched', load);
     await run('piscina', load);
     await run('paused', load);
   }

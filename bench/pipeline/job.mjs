@@ -8,14 +8,16 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { bufferCount, filter, from, mergeMap, noop, ReplaySubject, takeUntil } from 'rxjs';
+import { bufferCount, filter, from, identity, mergeAll, mergeMap, noop, ReplaySubject, takeUntil } from 'rxjs';
 import { callsOn, rollCall } from '../support/roll-call.mjs';
 
 const [pool, load, seconds, mebibytes, capacity] = process.argv.slice(2);
 const SIZE = 2;
 const GROUP = 50;
-/** The paused piscina gets lines in batches, and files one by one. */
+/** The paused piscina and the batched Rearguard get lines in batches, and files one by one. */
 const BATCH = load === 'files' ? 1 : 100;
+/** The `queueCapacity` of both pools of the batched Rearguard, which counts batches and groups. */
+const BATCHED_CAPACITY = 24;
 /** The writer has four writes in progress, and each takes 1 ms, and 1 ms more for each 2 kB. */
 const WRITES = 4;
 const BYTES_PER_MS = 2000;
@@ -92,25 +94,35 @@ async function startPiscinas(...solverNames) {
   for (const name of solverNames) pools.push(new Piscina({ filename, name, minThreads: SIZE, maxThreads: SIZE }));
 }
 
+/** `flatten` turns the results of `solver` into single records. `capacities` has the `queueCapacity` of each pool. */
+async function runRearguard({ source, solver, flatten = identity, capacities }) {
+  const { createPool, mapAsync, namedSolver, pullFrom, solveWith } = await import('../../dist/node/index.js');
+  const worker = new URL('./rearguard.worker.mjs', import.meta.url);
+  for (const [at, name] of [solver, 'compress'].entries()) {
+    pools.push(createPool(namedSolver(worker, name), { size: SIZE, queueCapacity: capacities[at] }));
+  }
+  await pullFrom(source)
+    .pipe(
+      solveWith(pools[0]),
+      flatten,
+      between,
+      solveWith(pools[1]),
+      mapAsync(write, { concurrency: WRITES }),
+      takeUntil(ended$),
+    )
+    .forEach(noop);
+}
+
 const PIPES = {
-  async rearguard() {
-    const { createPool, mapAsync, namedSolver, pullFrom, solveWith } = await import('../../dist/node/index.js');
-    const worker = new URL('./rearguard.worker.mjs', import.meta.url);
-    const limits = capacity && { queueCapacity: Number(capacity) };
-    pools.push(
-      createPool(namedSolver(worker, parser), { size: SIZE }),
-      createPool(namedSolver(worker, 'compress'), { size: SIZE, ...limits }),
-    );
-    await pullFrom(counted())
-      .pipe(
-        solveWith(pools[0]),
-        between,
-        solveWith(pools[1]),
-        mapAsync(write, { concurrency: WRITES }),
-        takeUntil(ended$),
-      )
-      .forEach(noop);
-  },
+  rearguard: () =>
+    runRearguard({ source: counted(), solver: parser, capacities: [undefined, Number(capacity) || undefined] }),
+  batched: () =>
+    runRearguard({
+      source: batchesUntilEnd(),
+      solver: `${parser}s`,
+      flatten: mergeAll(),
+      capacities: [BATCHED_CAPACITY, BATCHED_CAPACITY],
+    }),
   async piscina() {
     await startPiscinas(parser, 'compress');
     const solveWith = (threads) => mergeMap((task) => threads.run(task), 16 * SIZE);

@@ -9,6 +9,8 @@ export const SOLVERS = {
     return { path, text, exports: text.match(/^export\b/gm)?.length ?? 0 };
   }),
   parseLine: answeringRollCall((line) => JSON.parse(line)),
+  parseFiles: answeringRollCall((paths) => paths.map(SOLVERS.parseFile)),
+  parseLines: answeringRollCall((lines) => lines.map(SOLVERS.parseLine)),
   compress: answeringRollCall((modules) => ({
     archive: gzipSync(JSON.stringify(modules), { level: 1 }),
     count: modules.length,
