@@ -1,6 +1,6 @@
 const { PROPERTY_RUNS = '0.05', PROPERTY_SEED } = process.env;
 
-/** Factor for the size of every property. `npm test` runs a twentieth, and the release tests set 1. */
+/** Factor for the size of every property. `npm run test:all` runs a twentieth, and the release tests set 1. */
 const factor = Number(PROPERTY_RUNS);
 
 /** Only a full-size run is certain to cover every rare case. */
