@@ -19,6 +19,7 @@ export default defineConfig({
       sourceProject('nats', { include: ['test/{addons,support}/nats/*.e2e.test.ts'] }),
       compatProject('docs', { include: ['{compat/docs,docs/assets/snippets}/**/*.test.ts'] }),
       compatProject('examples'),
+      compatProject('libraries'),
       sourceProject('programs', {
         include: ['test/**/*.e2e.test.ts'],
         exclude: ['test/{addons,support}/nats/**'],

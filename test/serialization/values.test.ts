@@ -219,7 +219,7 @@ describeOnThreads('reused buffers', () => {
   describe.each(['thread', 'process'] as const)('in a %s, each task gets its own result', (isolation) => {
     let pool: Pool<unknown, unknown>;
     beforeAll(() => {
-      pool = createPool(fixture('values/libraries.worker.mjs'), { size: 1, isolation });
+      pool = createPool(fixture('values/flatbuffers.worker.mjs'), { size: 1, isolation });
     });
     afterAll(() => pool.close());
 
@@ -227,21 +227,6 @@ describeOnThreads('reused buffers', () => {
       const names = Array.from({ length: 1_000 }, (_, at) => `monster ${at}`);
       const results = await all(pullFrom(names).pipe(solveWith(pool.solver('flatbuffers'), { ordered: true })));
       expect((results as Uint8Array[]).map(nameIn)).toEqual(names);
-    });
-
-    it.each([
-      ['KISS FFT in WebAssembly', 'webAssembly'],
-      ['kissfft-js', 'asmJs'],
-    ])('from the memory of %s', async (_, solver) => {
-      const levels = [...Array(100).keys()];
-      const signals = levels.map((level) => new Float32Array(16).fill(level));
-      const spectra = (await all(
-        pullFrom(signals).pipe(solveWith(pool.solver(solver), { ordered: true })),
-      )) as Float32Array[];
-      // The first number of a spectrum is the sum of the samples.
-      expect(spectra.map((spectrum) => spectrum[0])).toEqual(levels.map((level) => 16 * level));
-      // The result must not include the module's entire 16 MB of memory.
-      expect(new Set(spectra.map(({ buffer }) => buffer.byteLength))).toEqual(new Set([18 * 4]));
     });
   });
 });

@@ -5,8 +5,8 @@ import { createPool, type Pool, pullFrom, solveWith, workerPool } from 'rearguar
 import { inlineWorker } from 'rearguard/testing';
 import type { Observable } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { expectNothingLeftBehind } from '../support/leaks.js';
-import { all } from '../support/pools.js';
+import { expectNothingLeftBehind } from '../../test/support/leaks.js';
+import { all } from '../../test/support/pools.js';
 
 interface Rectangle {
   readonly width: number;
