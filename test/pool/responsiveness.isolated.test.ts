@@ -6,9 +6,9 @@ import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createPool, mapAsync, type Pool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { map, Subject, tap } from 'rxjs';
+import { concatMap, map, NEVER, Subject, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { all, typedFixture } from '../support/pools.js';
+import { all, typedFixture, until } from '../support/pools.js';
 import { temporaryFolder } from '../support/programs.js';
 
 type RowPool = Pool<number | number[], number>;
@@ -236,4 +236,36 @@ it('fake timers hold no result back', async () => {
   const pool = open();
   expect(await all(pullFrom(slowRows()).pipe(solveWith(pool, { ordered: true }), tap(work)))).toEqual(ROWS);
   expect(await SHAPES['concurrent calls'](pool)).toEqual(ROWS);
+});
+
+it('results keep their order when a message overtakes those that wait for a slice', async () => {
+  const pool = open();
+  const otherStream = new Subject<number>().pipe(solveWith(pool)).subscribe();
+  const rows = await all(
+    pullFrom(ROWS).pipe(
+      solveWith(pool, { ordered: true }),
+      map(work),
+      mapAsync((row) => row),
+    ),
+  );
+  otherStream.unsubscribe();
+  expect(rows).toEqual(ROWS);
+});
+
+it('no buffered result arrives after the turn of an abort', async () => {
+  const pool = open();
+  const controller = new AbortController();
+  const seen = vi.fn(work<number>);
+  const job = all(
+    pullFrom(ROWS).pipe(
+      solveWith(pool, { signal: controller.signal }),
+      map(seen),
+      concatMap(() => NEVER),
+    ),
+  );
+  await until(pool.status$, ({ done }) => done === ROWS.length);
+  controller.abort(new Error('enough'));
+  const countAtAbort = seen.mock.calls.length;
+  await expect(job).rejects.toThrow('enough');
+  expect(seen).toHaveBeenCalledTimes(countAtAbort);
 });
