@@ -2,7 +2,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { getEventListeners } from 'node:events';
-import { createPool, OptionError, PoolClosedError, QueueFullError, TaskError } from 'rearguard';
+import { createPool, mapAsync, OptionError, PoolClosedError, QueueFullError, TaskError } from 'rearguard';
 import { exposeSolver, exposeSolvers } from 'rearguard/worker';
 import { lastValueFrom, map, of, switchMap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -93,5 +93,13 @@ describe('pool.run$', () => {
     const request = new AsyncLocalStorage<string>();
     const store$ = pool.run$(echo(1)).pipe(map(() => request.getStore()));
     expect(await Promise.all(['a', 'b'].map((id) => request.run(id, () => lastValueFrom(store$))))).toEqual(['a', 'b']);
+  });
+});
+
+it.each(['run', 'run$'] as const)('%s names the remedy if it is passed on without its pool', async (method) => {
+  await using pool = openInline();
+  await expect(all(of({ do: 'echo' }).pipe(mapAsync(pool[method] as typeof pool.run)))).rejects.toMatchObject({
+    code: 'REARGUARD_OPTION_ERROR',
+    message: expect.stringContaining(`pass (task) => pool.${method}(task)`),
   });
 });
