@@ -20,7 +20,10 @@ function job(error?: Error) {
     subscriber.onSubscribe({ request, cancel: source.cancel });
   });
   const worker = inlineWorker((n: number) => n);
-  return { source, pool$: workerPool({ scheduler: fromPublisher<number>(flowable), worker, size: 1, queueCapacity: 8 }) };
+  return {
+    source,
+    pool$: workerPool({ scheduler: fromPublisher<number>(flowable), worker, size: 1, queueCapacity: 8 }),
+  };
 }
 
 it('runs all tasks of a Flowable', async () => {
