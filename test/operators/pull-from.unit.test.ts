@@ -1,4 +1,4 @@
-import { createPool, fromThread, mapAsync, OptionError, pullFrom, solveWith } from 'rearguard';
+import { createPool, fromDemand, fromThread, mapAsync, OptionError, pullFrom, solveWith } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { exposeScheduler } from 'rearguard/worker';
 import * as rx from 'rxjs';
@@ -95,7 +95,42 @@ describe('pullFrom', () => {
     expect([leads.values.length, Math.max(...leads.values)]).toEqual([count, page]);
   });
 
-  it('lets such a scheduler fetch its next batch while the last one is consumed', async () => {
+  it('keeps to one page ahead of a slow consumer, while the scheduler still owes tasks', async () => {
+    let read = 0;
+    const pictures = exposeScheduler(async function* () {
+      while (read < 40) yield await wait(50).then(() => ({ id: read++, pixels: new Uint8Array(2 * 2 ** 20) }));
+    });
+    const leads = collect(
+      pullFrom(fromThread(pictures)).pipe(mapAsync(({ id }) => wait(100).then(() => read - id - 1))),
+    );
+    await settle();
+    expect(Math.max(...leads.values)).toBe(8);
+  });
+
+  it('reads neither a page of fromDemand nor a single value early for a slow consumer', async () => {
+    const source = counted(5);
+    const leads = collect(pullFrom(source).pipe(mapAsync((n) => wait(100).then(() => source.pulled - n - 1))));
+    const requests: number[] = [];
+    const pages = fromDemand((demand$) =>
+      demand$.pipe(
+        rx.tap((count) => requests.push(count)),
+        rx.concatMap((count) => rx.range(count)),
+      ),
+    );
+    collect(
+      pullFrom(pages).pipe(
+        mapAsync(() => wait(100)),
+        rx.take(300),
+      ),
+    );
+    await settle();
+    expect([leads.values, requests]).toEqual([
+      [0, 0, 0, 0, 0],
+      [256, 256],
+    ]);
+  });
+
+  it('lets a scheduler thread fetch its next batch while the last one is consumed', async () => {
     const pictures = exposeScheduler(async function* () {
       for (let id = 0; id < 32; id++) {
         if (id % 8 === 0) await wait(800);

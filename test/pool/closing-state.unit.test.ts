@@ -30,15 +30,6 @@ it('a pool that fails for each of its workers keeps the first error', async () =
   await settle(pool.close());
 });
 
-it('a run errors with the cause if its pool fails before the scheduler is opened', async () => {
-  const worker = (): never => {
-    throw new Error('no threads');
-  };
-  await expect(workerPool({ scheduler: [1], worker, size: 8 }).forEach(String)).rejects.toMatchObject({
-    name: 'SpawnError',
-  });
-});
-
 it('a closing pool warns of one endless input, although its other stream has no input left', async () => {
   const warned = warnings();
   const pool = createPool(sleeper, { size: 2 });

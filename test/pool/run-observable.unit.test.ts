@@ -100,6 +100,7 @@ it.each(['run', 'run$'] as const)('%s names the remedy if it is passed on withou
   await using pool = openInline();
   await expect(all(of({ do: 'echo' }).pipe(mapAsync(pool[method] as typeof pool.run)))).rejects.toMatchObject({
     code: 'REARGUARD_OPTION_ERROR',
+    option: 'this',
     message: expect.stringContaining(`pass (task) => pool.${method}(task)`),
   });
 });

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { workerPool } from 'rearguard';
+import { withPayload, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { EMPTY, map, of, Subject, timer } from 'rxjs';
@@ -86,4 +86,18 @@ it('an async retry.delay can decide against a retry, which shouldRetry cannot', 
   await expect(all(workerPool({ ...options, worker, retry: { count: 1, shouldRetry } }))).rejects.toMatchObject({
     option: 'retry.shouldRetry',
   });
+});
+
+it('a row with a field named lift is no Observable', async () => {
+  expect(await all(workerPool({ ...options, scheduler: [1], processResult: (lift) => ({ lift }) }))).toEqual([
+    { lift: 1 },
+  ]);
+});
+
+it('the error for an async key or payload names that option', async () => {
+  const later = (async () => 1) as never;
+  await expect(all(workerPool({ ...options, key: later }))).rejects.toMatchObject({ option: 'key' });
+  await expect(
+    all(workerPool({ ...options, worker: withPayload<number, number, number>(options.worker, later) })),
+  ).rejects.toMatchObject({ cause: { option: 'payload' } });
 });

@@ -1,8 +1,22 @@
-import { createPool, mapAsync, pullFrom, solveWith, workerPool } from 'rearguard';
+import { createPool, mapAsync, type Pool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { filter, finalize, lastValueFrom, type OperatorFunction, pipe, takeUntil, timer } from 'rxjs';
+import {
+  filter,
+  finalize,
+  groupBy,
+  identity,
+  lastValueFrom,
+  merge,
+  mergeMap,
+  type Observable,
+  type OperatorFunction,
+  pipe,
+  takeUntil,
+  timer,
+} from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { fakeTimeForEach, pass, passUntil, wait } from '../support/fake-time.js';
+import { fakeTimeForEach, pass, passUntil, settle, wait } from '../support/fake-time.js';
+import { collect, counted, FAIL_IF_INTERRUPTED } from '../support/pipes.js';
 import { all } from '../support/pools.js';
 import { reportsUnhandled } from '../support/unhandled.js';
 import { warnings } from '../support/warnings.js';
@@ -45,7 +59,7 @@ describe('a failed teardown', () => {
     const pool = createPool(unflushed, { size: 1, recycle: { maxTasks: 1 } });
     for (const task of [1, 2, 3]) await passUntil(pool.run(task));
     expect(warned).toEqual([warning('REARGUARD_UNREPORTED_ERROR', 'disk full')]);
-    await expect(passUntil(pool.close())).rejects.toThrow('disk full');
+    await expect(passUntil(pool.close())).rejects.toMatchObject({ cause: { message: 'disk full' } });
   });
 
   it('causes a warning only if an earlier error hides it', async () => {
@@ -90,6 +104,44 @@ it.each([
   await passUntil(all(pullFrom(rowsUntil(String)).pipe(solveWith(pool), takeUntil(timer(500)))));
   await passUntil(pool.close());
   expect(warned).toEqual(expected);
+});
+
+describe('a long-lived pool does not warn', () => {
+  type Rows = Pool<number, number>;
+  const twoStreams = (pool: Rows, options = {}) =>
+    merge(...[1, 2].map(() => pullFrom(rowsUntil(String)).pipe(solveWith(pool, options))));
+  const groups = (pool: Rows) =>
+    pullFrom(counted(Infinity)).pipe(
+      mapAsync((n) => wait(10).then(() => n)),
+      groupBy((n) => n % 3),
+      mergeMap(solveWith(pool)),
+    );
+  const serializer = { encode: identity, decode: identity };
+
+  it.each<[string, () => Rows, (pool: Rows) => Observable<number>, 'close' | 'terminate']>([
+    [
+      'of an error that the subscriber gets',
+      () => createPool(failing),
+      (pool) => pullFrom([1]).pipe(solveWith(pool)),
+      'close',
+    ],
+    ['of its own failure for each stream', () => createPool(echo, { serializer }), twoStreams, 'close'],
+    ['of its termination for each stream', () => createPool(echo), twoStreams, 'terminate'],
+    [
+      'of its shutdown for each stream',
+      () => createPool(echo),
+      (pool) => twoStreams(pool, FAIL_IF_INTERRUPTED),
+      'close',
+    ],
+    ['of its shutdown for each group', () => createPool(echo), groups, 'close'],
+  ])('%s', async (_, open, job, end) => {
+    const warned = warnings();
+    const pool = open();
+    const run = collect(job(pool));
+    await pass(100);
+    await settle(end === 'close' ? pool.close() : pool.terminate(new Error('enough')));
+    expect([run.ending, warned]).toEqual([expect.any(Error), []]);
+  });
 });
 
 it.each<[string, OperatorFunction<number, unknown>, string[]]>([

@@ -21,11 +21,12 @@ afterEach(() => {
 interface Stop {
   readonly at: number;
   readonly by?: 'close';
+  /** The second pool is the only subscriber. */
+  readonly isAlone?: true;
   readonly waiting?: 'cancel' | 'finish';
 }
 
 async function run(journal: ReturnType<typeof newJournal> | undefined, stop?: Stop) {
-  warnings();
   const second = createPool(
     inlineWorker((row: number) => row),
     { size: 1 },
@@ -36,33 +37,33 @@ async function run(journal: ReturnType<typeof newJournal> | undefined, stop?: St
     if (row === stop?.at) void (stop.by ? second.close() : emitSignal('SIGTERM'));
     return wait(10).then(() => row);
   });
-  let isInterrupted = false;
-  const onInterrupted = () => {
-    isInterrupted = true;
-  };
-  const rows$ = workerPool({ scheduler: ROWS, worker, size: 1, queueCapacity: 2, journal, onInterrupted });
+  const rows$ = workerPool({ scheduler: ROWS, worker, size: 1, queueCapacity: 2, journal });
   const saved$ = rows$.pipe(
-    solveWith(second),
+    solveWith(second, { onInterrupted: String }),
     mapAsync(async (row) => row),
   );
-  const [saved, counted] = await passUntil(Promise.all([all(saved$), all(rows$)]));
+  const [saved, counted] = await passUntil(Promise.all([all(saved$), stop?.isAlone ? [] : all(rows$)]));
   await passUntil(second.close().finally(removeHandlers));
-  return { saved, counted, isInterrupted };
+  return { saved, counted };
 }
 
 it.each<Stop>([
   { at: 0, waiting: 'cancel' },
   { at: 5, waiting: 'cancel' },
   { at: 5, waiting: 'finish' },
-])('a signal at row $at stops a shared pool with a journal, and loses no row (waiting: $waiting)', async (stop) => {
+  { at: 5, waiting: 'finish', isAlone: true },
+])('a signal stops the pool before if that has a journal, and loses no row: %j', async (stop) => {
+  const warned = warnings();
   const journal = newJournal();
   const stopped = await run(journal, stop);
   const resumed = await run(journal);
   expect([...stopped.saved, ...resumed.saved].sort((a, b) => a - b)).toEqual(ROWS);
-  expect(stopped.isInterrupted).toBe(true);
+  // The first pool warns only if another subscriber misses the rest of its input.
+  expect(warned).toMatchObject(stop.isAlone ? [] : [[expect.any(String), { code: 'REARGUARD_INTERRUPTED' }]]);
 });
 
 it('a shared pool runs on for its other subscriber without a journal, or without a signal', async () => {
+  warnings();
   expect((await run(undefined, { at: 5 })).counted).toEqual(ROWS);
   expect((await run(newJournal(), { at: 5, by: 'close' })).counted).toEqual(ROWS);
 });
