@@ -130,6 +130,16 @@ describe('pullFrom', () => {
     ]);
   });
 
+  it('asks a thread for whole pages if its Observable cannot be paused, so that a burst does not pile up there', async () => {
+    const burst$ = rx.timer(100).pipe(
+      rx.concatMap(() => rx.range(34)),
+      rx.map(() => new Uint8Array(9 * 2 ** 20)),
+    );
+    const run = collect(pullFrom(fromThread(exposeScheduler(() => burst$))).pipe(mapAsync(() => wait(10))));
+    await settle();
+    expect([run.values.length, run.ending]).toEqual([34, 'complete']);
+  });
+
   it('lets a scheduler thread fetch its next batch while the last one is consumed', async () => {
     const pictures = exposeScheduler(async function* () {
       for (let id = 0; id < 32; id++) {
