@@ -3,6 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import {
   filter,
   finalize,
+  firstValueFrom,
   groupBy,
   identity,
   lastValueFrom,
@@ -62,6 +63,13 @@ describe('a failed teardown', () => {
     await expect(passUntil(pool.close())).rejects.toMatchObject({ cause: { message: 'disk full' } });
   });
 
+  it('causes a warning if the last subscriber has left', async () => {
+    const warned = warnings();
+    await passUntil(firstValueFrom(workerPool({ scheduler: [1], worker: unflushed })));
+    await settle();
+    expect(warned).toEqual([warning('REARGUARD_UNREPORTED_ERROR', 'disk full')]);
+  });
+
   it('causes a warning only if an earlier error hides it', async () => {
     const warned = warnings();
     await expect(passUntil(all(workerPool({ scheduler: [1], worker: unflushed })))).rejects.toThrow('disk full');
@@ -81,6 +89,15 @@ describe("a scheduler's failed cleanup", () => {
     const job = all(workerPool({ scheduler: rowsUntil(throws('no rollback')), worker: failing }));
     await expect(passUntil(job)).rejects.toThrow('bad row');
     expect(warned).toEqual([warning('REARGUARD_SCHEDULER_CLEANUP', 'no rollback')]);
+  });
+
+  it('is the error of a run that was drained', async () => {
+    const pool$ = workerPool({ scheduler: rowsUntil(throws('no rollback')), worker: echo });
+    const run = collect(pool$);
+    await pass(100);
+    pool$.drain();
+    await settle();
+    expect(run.ending).toMatchObject({ name: 'SourceError', cause: { message: 'no rollback' } });
   });
 
   it('causes none if it only repeats the error of the stream', async () => {
