@@ -8,7 +8,7 @@ import { TaskCost } from '../../src/dispatch/task-cost.js';
 import { PoolWorker } from '../../src/workers/pool-worker.js';
 import { inVirtualTime, wait } from '../support/fake-time.js';
 import { all, typedFixture } from '../support/pools.js';
-import { useByteLimits } from '../support/stream-tuning.js';
+import { useBatchesOf, useByteLimits } from '../support/stream-tuning.js';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -61,6 +61,15 @@ it('a round visits only the generators that have sent a result', () =>
     const results = await solve(pool, [...Array(100).keys()]);
     expect(visits.mock.calls.length).toBeLessThanOrEqual(results.length);
     await pool.close();
+  }));
+
+it('a small queue of tiny tasks makes two batches, so that one travels while the other runs', () =>
+  inVirtualTime(async () => {
+    useBatchesOf(64);
+    await using pool = createPool(inlineWorker<number, number>(Number), { size: 1, queueCapacity: 15 });
+    const sent = recordFrames();
+    await solve(pool, [...Array(100).keys()]);
+    expect(sent.batchSizes().slice(0, 2)).toEqual([8, 8]);
   }));
 
 describe('behind a consumer that is slower than the workers', () => {

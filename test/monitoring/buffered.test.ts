@@ -87,6 +87,21 @@ describe('status.buffered', () => {
     expect(pool.status.buffered).toBe(0);
     await passUntil(pool.close());
   });
+
+  it('forgets the results of a loop that has left while onOutcome still answers a cancelled task', async () => {
+    const pool = createPool(worker, { size: 1 });
+    const results$ = pullFrom([1, 1, 1, 1_000]).pipe(
+      solveWith(pool, { onOutcome: ({ status }) => status === 'cancelled' && wait(1_000) }),
+    );
+    const loop = asIterable(results$)[Symbol.asyncIterator]();
+    await passUntil(loop.next());
+    await pass(100);
+    expect(pool.status.buffered).toBe(2);
+    const left = loop.return?.();
+    await pass(100);
+    expect(pool.status.buffered).toBe(0);
+    await passUntil(Promise.all([left, pool.close()]));
+  });
 });
 
 describe('status.waitingForConsumer', () => {

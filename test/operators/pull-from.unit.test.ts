@@ -156,6 +156,18 @@ describe('pullFrom', () => {
     expect(savedAt.values[31]).toBeLessThan(4_600);
   });
 
+  it('is drained at the start of its pipe, also inside a scheduler thread that has a pool', async () => {
+    const source = counted(Infinity);
+    const worker = inlineWorker((n: number) => wait(10).then(() => n));
+    const options = { size: 2, queueCapacity: 4 };
+    const [inner, outer] = [createPool(worker, options), createPool(worker, options)];
+    const scheduler = fromThread(exposeScheduler(() => pullFrom(source).pipe(solveWith(inner))));
+    const run = collect(pullFrom(scheduler).pipe(solveWith(outer, { onInterrupted: String })));
+    await settle(wait(100).then(() => outer.close()));
+    await settle(inner.close());
+    expect([run.values.length, run.ending]).toEqual([source.pulled, 'complete']);
+  });
+
   it('rejects an invalid scheduler', () => {
     expect(() => pullFrom('letters')).toThrow(OptionError);
     expect(() => pullFrom([], { limit: 1 } as never)).toThrow('unknown option "limit"');

@@ -17,7 +17,7 @@ import {
 } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { fakeTimeForEach, pass, passUntil, settle, wait } from '../support/fake-time.js';
-import { collect, counted, FAIL_IF_INTERRUPTED } from '../support/pipes.js';
+import { collect, counted } from '../support/pipes.js';
 import { all } from '../support/pools.js';
 import { reportsUnhandled } from '../support/unhandled.js';
 import { warnings } from '../support/warnings.js';
@@ -100,6 +100,20 @@ describe("a scheduler's failed cleanup", () => {
     expect(run.ending).toMatchObject({ name: 'SourceError', cause: { message: 'no rollback' } });
   });
 
+  it('does not keep a signal from cancelling the tasks that a drain still waits for', async () => {
+    const controller = new AbortController();
+    const { signal } = controller;
+    const worker = inlineWorker((_: number, context) => wait(60_000, context.signal));
+    const pool$ = workerPool({ scheduler: rowsUntil(throws('no rollback')), worker, size: 1, signal });
+    const run = collect(pool$);
+    await pass(100);
+    pool$.drain();
+    await pass(2_000);
+    controller.abort(new Error('enough'));
+    await settle();
+    expect([run.values, run.ending]).toEqual([[], signal.reason]);
+  });
+
   it('causes none if it only repeats the error of the stream', async () => {
     const warned = warnings();
     const controller = new AbortController();
@@ -131,7 +145,8 @@ describe('a long-lived pool does not warn', () => {
     pullFrom(counted(Infinity)).pipe(
       mapAsync((n) => wait(10).then(() => n)),
       groupBy((n) => n % 3),
-      mergeMap(solveWith(pool)),
+      // `onOutcome` delays the errors, so that each group has its own when the first one arrives.
+      mergeMap(solveWith(pool, { onOutcome: () => wait(200) })),
     );
   const serializer = { encode: identity, decode: identity };
 
@@ -147,7 +162,7 @@ describe('a long-lived pool does not warn', () => {
     [
       'of its shutdown for each stream',
       () => createPool(echo),
-      (pool) => twoStreams(pool, FAIL_IF_INTERRUPTED),
+      (pool) => twoStreams(pool, { onInterrupted: throws('incomplete') }),
       'close',
     ],
     ['of its shutdown for each group', () => createPool(echo), groups, 'close'],

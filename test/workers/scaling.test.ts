@@ -210,6 +210,20 @@ describe('spare workers', () => {
     expect(starts).toEqual([0]);
   });
 
+  it('a stream does not start another generator on the spare that a call has left', () =>
+    inVirtualTime(async () => {
+      const generators = { open: 0, most: 0 };
+      function* countedRows() {
+        generators.most = Math.max(generators.most, ++generators.open);
+        yield* ROWS;
+        generators.open--;
+      }
+      const worker = inlineWorker<Task, number>((task) => (task === 'lookup' ? 0 : countedRows()));
+      await using pool = createPool(worker, { size: 1, queueCapacity: 3 });
+      await read(pool, ['rows', 'rows', 'rows'], () => pool.run('lookup'));
+      expect(generators.most).toBe(1);
+    }));
+
   it('no spare starts while the consumers keep up', async () => {
     const starts = await workerStarts({ queueCapacity: 64 }, (pool) =>
       Promise.all([read(pool, ['rows', 'rows'], () => 0), read(pool, ['rows'], () => 0), pool.run('lookup')]),
