@@ -165,6 +165,7 @@ describe('pullFrom', () => {
     const run = collect(pullFrom(scheduler).pipe(solveWith(outer, { onInterrupted: String })));
     await settle(wait(100).then(() => outer.close()));
     await settle(inner.close());
+    expect(source.pulled).toBeGreaterThan(0);
     expect([run.values.length, run.ending]).toEqual([source.pulled, 'complete']);
   });
 
