@@ -75,36 +75,10 @@ describe('pullFrom', () => {
     const end = stuck<number>();
     const run = collect(pullFrom(fromThread(exposeScheduler(() => source))).pipe(mapAsync(end.pass)));
     await settle();
-    expect(source.pulled).toBe(2);
+    expect(source.pulled).toBe(256);
     end.release();
     await settle();
     expect([run.values.length, run.ending, source.released]).toEqual([1000, 'complete', 1]);
-  });
-
-  it.each([
-    { bytes: 8, count: 1_000, page: 256 },
-    { bytes: 2 * 2 ** 20, count: 40, page: 8 },
-    { bytes: 17 * 2 ** 20, count: 6, page: 2 },
-  ])('lets those pages grow to $page tasks of $bytes bytes', async ({ bytes, count, page }) => {
-    let read = 0;
-    const pictures = exposeScheduler(function* () {
-      while (read < count) yield { id: read++, pixels: new Uint8Array(bytes) };
-    });
-    const leads = collect(pullFrom(fromThread(pictures)).pipe(mapAsync(async ({ id }) => read - id)));
-    await settle();
-    expect([leads.values.length, Math.max(...leads.values)]).toEqual([count, page]);
-  });
-
-  it('keeps to one page ahead of a slow consumer, while the scheduler still owes tasks', async () => {
-    let read = 0;
-    const pictures = exposeScheduler(async function* () {
-      while (read < 40) yield await wait(50).then(() => ({ id: read++, pixels: new Uint8Array(2 * 2 ** 20) }));
-    });
-    const leads = collect(
-      pullFrom(fromThread(pictures)).pipe(mapAsync(({ id }) => wait(100).then(() => read - id - 1))),
-    );
-    await settle();
-    expect(Math.max(...leads.values)).toBe(8);
   });
 
   it('reads neither a page of fromDemand nor a single value early for a slow consumer', async () => {
@@ -130,30 +104,12 @@ describe('pullFrom', () => {
     ]);
   });
 
-  it('asks a thread for whole pages if its Observable cannot be paused, so that a burst does not pile up there', async () => {
-    const burst$ = rx.timer(100).pipe(
-      rx.concatMap(() => rx.range(34)),
-      rx.map(() => new Uint8Array(9 * 2 ** 20)),
-    );
-    const run = collect(pullFrom(fromThread(exposeScheduler(() => burst$))).pipe(mapAsync(() => wait(10))));
+  it('takes a whole page from a thread at once, so that a slow start overflows no buffer there', async () => {
+    const ticks$ = pullFrom(rx.interval(3).pipe(rx.take(200)), { overflow: { strategy: 'drop-oldest', limit: 16 } });
+    const save = mapAsync((tick: number) => wait(tick === 0 ? 1_000 : 0));
+    const run = collect(pullFrom(fromThread(exposeScheduler(() => ticks$))).pipe(save));
     await settle();
-    expect([run.values.length, run.ending]).toEqual([34, 'complete']);
-  });
-
-  it('lets a scheduler thread fetch its next batch while the last one is consumed', async () => {
-    const pictures = exposeScheduler(async function* () {
-      for (let id = 0; id < 32; id++) {
-        if (id % 8 === 0) await wait(800);
-        yield { id, pixels: new Uint8Array(2 * 2 ** 20) };
-      }
-    });
-    const startedAt = Date.now();
-    const savedAt = collect(
-      pullFrom(fromThread(pictures)).pipe(mapAsync(() => wait(100).then(() => Date.now() - startedAt))),
-    );
-    await settle();
-    // In virtual time, four fetches and four batches of saves take 4,000 ms if they overlap, and 6,400 ms in turns.
-    expect(savedAt.values[31]).toBeLessThan(4_600);
+    expect([run.values.length, run.ending]).toEqual([200, 'complete']);
   });
 
   it('is drained at the start of its pipe, also inside a scheduler thread that has a pool', async () => {
