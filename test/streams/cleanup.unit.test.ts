@@ -19,6 +19,7 @@ import { describe, expect, it } from 'vitest';
 import { fakeTimeForEach, pass, passUntil, settle, wait } from '../support/fake-time.js';
 import { collect, counted } from '../support/pipes.js';
 import { all } from '../support/pools.js';
+import { iterateOn } from '../support/solve-on.js';
 import { reportsUnhandled } from '../support/unhandled.js';
 import { warnings } from '../support/warnings.js';
 
@@ -52,6 +53,18 @@ it.each([
   await passUntil(lastValueFrom(pullFrom([1]).pipe(solveWith(pool), finalize(throws('not empty')))).catch(String));
   await passUntil(pool.close());
   expect(String(await passUntil(unhandled(1)))).toContain('not empty');
+});
+
+it('a loop can be left while its scheduler is being opened', async () => {
+  const pool = createPool(echo, { size: 1 });
+  let left: Promise<unknown> | undefined;
+  const loop: AsyncIterator<number> = iterateOn(pool, () => {
+    left = loop.return?.();
+    return [1];
+  });
+  const steps = await passUntil(Promise.all([loop.next(), left]));
+  expect(steps).toMatchObject([{ done: true }, { done: true }]);
+  await passUntil(pool.close());
 });
 
 describe('a failed teardown', () => {
