@@ -94,6 +94,21 @@ it('a row with a field named lift is no Observable', async () => {
   ]);
 });
 
+it('a proxy that refuses to tell its fields is no Observable', async () => {
+  const row = new Proxy(
+    {},
+    {
+      has() {
+        throw new Error('private');
+      },
+    },
+  );
+  for (const processResult of [() => row, async () => row]) {
+    const [result] = await all(workerPool({ ...options, scheduler: [1], processResult }));
+    expect(result === row).toBe(true);
+  }
+});
+
 it('the error for an async key or payload names that option', async () => {
   const later = (async () => 1) as never;
   await expect(all(workerPool({ ...options, key: later }))).rejects.toMatchObject({ option: 'key' });
