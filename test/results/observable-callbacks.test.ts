@@ -94,15 +94,19 @@ it('a row with a field named lift is no Observable', async () => {
   ]);
 });
 
-it('a proxy that refuses to tell its fields is no Observable', async () => {
-  const row = new Proxy(
-    {},
-    {
-      has() {
-        throw new Error('private');
-      },
-    },
-  );
+const refuse = (): never => {
+  throw new Error('private');
+};
+
+it.each<[string, () => object]>([
+  ['a proxy that refuses to be examined', () => new Proxy({}, { has: refuse, getPrototypeOf: refuse })],
+  [
+    'a proxy that claims every method',
+    () => new Proxy({}, { has: () => true, get: (_, name) => name !== 'then' && refuse }),
+  ],
+  ['a store with a field named lift', () => ({ lift: 1.4, subscribe: refuse })],
+])('%s is no Observable', async (_, create) => {
+  const row = create();
   for (const processResult of [() => row, async () => row]) {
     const [result] = await all(workerPool({ ...options, scheduler: [1], processResult }));
     expect(result === row).toBe(true);
