@@ -4,6 +4,7 @@ import type { SpawnError } from '../../errors.js';
 import { detectTool, isTypeScript } from '../../loader/typescript.js';
 import { resolveWorkerFile } from '../../loader/worker-file.js';
 import { hasContent } from './files.js';
+import { withoutLogins } from './logins.js';
 import type { RunArguments } from './run-arguments.js';
 
 /** Node 20 does not load TypeScript. Later versions strip types, but do not compile syntax such as `enum`. */
@@ -25,7 +26,9 @@ export function lineWithTsx(
   if (!isTypeScript(file.pathname) || detectTool(file)) return undefined;
   // If the failed run has created the journal, the same command line would be refused without `--resume`.
   const resume = journal && !journal.resume && hasContent(journal.file) ? ['--resume'] : [];
-  return ['node', '--import', 'tsx', process.argv[1] as string, 'run', ...resume, ...args].map(quoteForShell).join(' ');
+  // Quoting can change a login beyond recognition, so it is left out first.
+  const words = ['node', '--import', 'tsx', process.argv[1] as string, 'run', ...resume, ...args.map(withoutLogins)];
+  return words.map(quoteForShell).join(' ');
 }
 
 function quoteForShell(word: string): string {

@@ -34,6 +34,13 @@ test.each(['queue', 'queue status', 'queue status jobs', 'queue add jobs', 'run'
   },
 );
 
+test('`rearguard queue add` does not print a password in the name of a file with an invalid line', async () => {
+  const file = join(temporaryFolder(), 'admin:hunter2@host');
+  writeFileSync(file, '1\n{\n');
+  const args = ['dist/node/cli/rearguard.js', 'queue', 'add', 'masked', file, '--nats', server().url];
+  expect((await start('node', args).ended).stderr).toContain('admin:@host:2: ');
+});
+
 test('finishes its running task after a signal, and shows its progress', async () => {
   const gate = join(temporaryFolder(), 'gate');
   const machine = startMachine('drain', [WORKER, '--progress', 'always']);
