@@ -282,14 +282,11 @@ describe('demand in virtual time', () => {
       expect(begun).toEqual([5, 4, 3, 2, 1]);
     });
 
-    it('errors if the key function throws, and starts none of the tasks pulled with that one', async () => {
-      const broken = new Error('no key');
+    it('errors if the key function returns a promise, and starts none of the tasks pulled with that one', async () => {
       const begun: number[] = [];
       const solver = pool((n: number) => void begun.push(n));
-      const key = () => {
-        throw broken;
-      };
-      await expect(lastValueFrom(solveOn(solver, [1, 2], { key }))).rejects.toBe(broken);
+      const key = async () => 1;
+      await expect(lastValueFrom(solveOn(solver, [1, 2], { key }))).rejects.toMatchObject({ option: 'key' });
       expect(begun).toEqual([]);
     });
 

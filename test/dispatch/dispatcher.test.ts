@@ -308,18 +308,15 @@ describeOnThreads('the dispatcher', () => {
       expect(latest(pool.status$)).toMatchObject({ pulled: 4, enqueued: 0, done: 2, failed: 1, cancelled: 1 });
     }));
 
-  it.each(['key', 'priority'])('a stream errors with what `%s` throws for a child task', async (option) => {
+  it.each(['key', 'priority'])('a stream errors if `%s` returns an invalid value for a child task', async (option) => {
     const pool = createPool(
       inlineWorker<number, void>((depth, { enqueue }) => enqueue(depth + 1)),
       { size: 1 },
     );
-    const ofRoot = (depth: number) => {
-      if (depth > 0) throw new Error('not a root');
-      return 0;
-    };
-    await expect(all(solveOn(pool, [0, 0], option === 'key' ? { key: ofRoot } : { priority: ofRoot }))).rejects.toThrow(
-      'not a root',
-    );
+    const ofRoot = (depth: number) => (depth > 0 ? (Promise.resolve(0) as never) : 0);
+    await expect(
+      all(solveOn(pool, [0, 0], option === 'key' ? { key: ofRoot } : { priority: ofRoot })),
+    ).rejects.toMatchObject({ name: 'OptionError', option });
     await pool.close();
     expect(latest(pool.status$)).toMatchObject({ queued: 0, inFlight: 0 });
   });
@@ -473,10 +470,10 @@ describeOnThreads('transferred tasks', () => {
   });
 
   it.each([
-    [() => JSON.parse('{'), 'SyntaxError'],
+    [() => JSON.parse('{'), 'TaskError'],
     [() => new ArrayBuffer(1), 'OptionError'],
   ])(
-    'a transferList that throws or returns no list ends the stream, as a key does (%#)',
+    'a transferList that throws or returns no list ends a stream without deadLetters (%#)',
     async (transferList, name) => {
       const { failure } = await runPool(echoes(1), { transferList: transferList as never });
       expect(failure?.error).toMatchObject({ name });

@@ -1,14 +1,25 @@
 import { join } from 'node:path';
-import { type CreatePoolOptions, OptionError, type SolveOptions } from 'rearguard';
+import {
+  type CreatePoolOptions,
+  createPool,
+  type DeadLetter,
+  OptionError,
+  type SolveOptions,
+  withPayload,
+  workerPool,
+} from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { inlineWorker } from 'rearguard/testing';
+import { firstValueFrom, Subject } from 'rxjs';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { finish, wait } from '../support/fake-time.js';
-import { folder } from '../support/journaled.js';
+import { folder, job } from '../support/journaled.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, closed, echoes, expectConservation, latest, open, type TestTask } from '../support/pools.js';
 import { scaled } from '../support/property-runs.js';
 import { open as openVirtual } from '../support/scripted-pool.js';
 import { iterateOn, solveAll, solveOn } from '../support/solve-on.js';
+import { useBatchesOf } from '../support/stream-tuning.js';
 
 describe('key limits in virtual time', () => {
   beforeEach(() => void vi.useFakeTimers({ now: 0 }));
@@ -158,11 +169,132 @@ describe('key limits in virtual time', () => {
   });
 });
 
+describe.each([
+  ['key', (n: number) => n % 3],
+  ['priority', () => 0],
+  ['timeout', () => 60_000],
+  ['transferList', () => []],
+])('if %s throws for a task', (option, valid) => {
+  const throwingAt = (bad: number) => ({
+    [option]: (n: number) => {
+      if (n === bad) throw new Error('bad row');
+      return valid(n);
+    },
+  });
+  const scheduler = Array.from({ length: 40 }, (_, n) => n);
+  const echo = inlineWorker((n: number) => n);
+
+  it.each([
+    ['an error', new Error('bad row')],
+    ['an OptionError', new OptionError(option, 1, 'of another pool')],
+    ['undefined', undefined],
+  ])('%s fails it without a retry, and the rest of its batch runs once', async (_, cause) => {
+    useBatchesOf(8);
+    const ran: number[] = [];
+    const letters: DeadLetter<number>[] = [];
+    const results = await all(
+      workerPool({
+        scheduler,
+        worker: inlineWorker((n: number) => ran.push(n) && n),
+        size: 1,
+        ordered: option !== 'priority',
+        retry: 3,
+        deadLetters: (letter) => void letters.push(letter),
+        [option]: (n: number) => {
+          if (n === 21) throw cause;
+          return valid(n);
+        },
+      }),
+    );
+    const others = scheduler.filter((n) => n !== 21);
+    expect(results).toEqual(others);
+    expect(ran.sort((a, b) => a - b)).toEqual(others);
+    expect(letters).toMatchObject([{ task: 21, index: 21, attempts: 1, error: { name: 'TaskError' } }]);
+    expect(letters[0]?.error.cause).toBe(cause);
+  });
+
+  it('a stream without a handler errors after the tasks before it', async () => {
+    const results: number[] = [];
+    const pool$ = workerPool({ scheduler, worker: echo, size: 1, ...throwingAt(2) });
+    await expect(pool$.forEach((n) => void results.push(n))).rejects.toMatchObject({ name: 'TaskError', task: 2 });
+    expect(results).toEqual([0, 1]);
+  });
+
+  it('a child task fails without its parent and its sibling', async () => {
+    const failed: number[] = [];
+    const worker = inlineWorker((n: number, { enqueue }) => {
+      if (n === 0) for (const child of [1, 2]) enqueue(child);
+      return n;
+    });
+    const deadLetters = ({ task }: DeadLetter<number>) => void failed.push(task);
+    expect(await all(workerPool({ scheduler: [0], worker, size: 1, deadLetters, ...throwingAt(1) }))).toEqual([0, 2]);
+    expect(failed).toEqual([1]);
+  });
+
+  it.each([
+    ['a task', echo],
+    ['a message', withPayload(echo, (n: number) => n)],
+  ])('%s does not use up the rate', async (_, worker) => {
+    vi.useFakeTimers({ now: 0 });
+    onTestFinished(() => void vi.useRealTimers());
+    const rate = { limit: 2, interval: 5000 };
+    const pool$ = workerPool({ scheduler: [0, 1, 2], worker, size: 1, rate, deadLetters: String, ...throwingAt(1) });
+    const times: number[] = [];
+    await finish(pool$.forEach(() => void times.push(Date.now())));
+    expect(times.filter((at) => at < rate.interval)).toHaveLength(2);
+  });
+
+  if (option !== 'transferList') {
+    it('a journal keeps the failure until retryFailed', async () => {
+      const { run } = job({ scheduler: [0, 1, 2], id: String });
+      expect(await run(throwingAt(1))).toMatchObject({ ran: [0, 2], letters: [{ task: 1 }], error: undefined });
+      expect(await run()).toMatchObject({ ran: [] });
+      expect(await run({ journal: { retryFailed: true } })).toMatchObject({ ran: [1], letters: [] });
+    });
+  }
+});
+
+it('a task for which an option throws does not wait for its key', async () => {
+  const deadLetters = new Subject<unknown>();
+  const failed = firstValueFrom(deadLetters);
+  const pool$ = workerPool({
+    scheduler: ['1', '{', '2'],
+    worker: inlineWorker((text: string) => failed.then(() => text)),
+    size: 2,
+    key: () => 'same',
+    priority: JSON.parse,
+    deadLetters,
+  });
+  expect(await all(pool$)).toEqual(['1', '2']);
+});
+
+it.each<[string, object]>([
+  ['key', { key: async () => 1, timeout: () => JSON.parse('{') }],
+  ['priority', { priority: () => Number.NaN }],
+  ['timeout', { timeout: () => null }],
+  ['transferList', { transferList: () => undefined }],
+])('an invalid return value of %s errors the stream despite deadLetters', async (option, options) => {
+  await using pool = createPool(inlineWorker(String), { size: 1, timeout: 60_000 });
+  const results = all(solveOn(pool, [1], { deadLetters: String, ...options }));
+  await expect(results).rejects.toMatchObject({ name: 'OptionError', option });
+});
+
 describe('key limits on real workers', () => {
   expectNothingLeftBehind();
 
   const HOUR_MS = 3_600_000;
   const fatalOnce: TestTask = { do: 'inTurn', value: 'again', turns: [{ do: 'exit', code: 9 }, { do: 'echo' }] };
+
+  it.each(['thread', 'process'] as const)('fails only the task whose key throws, in a %s', async (isolation) => {
+    await using pool = open({ size: 1, isolation });
+    const letters: unknown[] = [];
+    const results = await solveAll(pool, echoes(300), {
+      key: ({ value }) => (value === 250 ? JSON.parse('{') : value),
+      deadLetters: (letter) => void letters.push(letter),
+    });
+    expect(results).toHaveLength(299);
+    expect(letters).toMatchObject([{ index: 250, error: { cause: { name: 'SyntaxError' } } }]);
+  });
 
   it('keeps keys when a worker is lost, and leaves no timer of a rate', async () => {
     const pool = open();

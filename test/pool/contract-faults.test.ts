@@ -72,12 +72,14 @@ describeContract((createHarness) => {
     await expect.poll(() => reported).toEqual(range(3));
   });
 
-  it.each(['processResult', 'key'])('errors with what %s throws', async (option) => {
+  it('errors with what processResult throws, and with a TaskError for what key throws', async () => {
     const error = new Error('mine');
     const fail = () => {
       throw error;
     };
-    expect((await report(createHarness().poolOf(jobs(3), { [option]: fail }))).failure?.error).toBe(error);
+    expect((await report(createHarness().poolOf(jobs(3), { processResult: fail }))).failure?.error).toBe(error);
+    const { failure } = await report(createHarness().poolOf(jobs(3), { key: fail }));
+    expect(failure?.error).toMatchObject({ name: 'TaskError', cause: error });
   });
 
   it('errors if a task fails while the results of its batch are on their way to processResult', async () => {

@@ -391,6 +391,10 @@ describe('streams', () => {
         over(solveOn(pool, scheduler([1], 'stays'), { signal, processResult: () => Promise.reject(broken) })),
     ],
     [
+      'key returns a promise',
+      ({ pool, signal, scheduler }) => over(solveOn(pool, scheduler([1], 'stays'), { signal, key: async () => 1 })),
+    ],
+    [
       'key throws',
       ({ pool, signal, scheduler }) =>
         over(

@@ -305,11 +305,13 @@ const unlessX = <V>(text: string, value: V): V => {
   return value;
 };
 
-/** Callbacks of the pool. Each throws for the task `x` or for its result. */
-const CALLED: [string, Options][] = [
-  ['key', { key: (task) => unlessX(task, task) }],
-  ['priority', { priority: (task) => unlessX(task, 0) }],
-  ['processResult', { processResult: (result, task) => unlessX(task, result) }],
+const failedTask = error('TaskError', { task: 'x', cause: thrown });
+
+/** Callbacks of the pool. Each throws for the task `x` or for its result, which ends the output with this error. */
+const CALLED: [string, Options, unknown][] = [
+  ['key', { key: (task) => unlessX(task, task) }, failedTask],
+  ['priority', { priority: (task) => unlessX(task, 0) }, failedTask],
+  ['processResult', { processResult: (result, task) => unlessX(task, result) }, thrown],
 ];
 /** Callbacks that the pool calls after `x` has failed. */
 const CALLED_AFTER_FAILURE: [string, Options][] = [
@@ -320,13 +322,13 @@ const CALLED_AFTER_FAILURE: [string, Options][] = [
 describe.each(VARIANTS)('a callback of %s', (_, solve) => {
   it.each(CALLED)(
     'throws: %s. The output errors in that frame, and unsubscribes from the source and tasks',
-    (_option, options) => {
+    (_option, options, failure) => {
       marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
         const source = hot<string>('-a---x---c--|');
         const a = cold<string>('     i---------j---|');
         const x = of('x');
         const expected = '          -i---#';
-        expectObservable(solve(source, project({ a, x }), { size: 2 }, options)).toBe(expected, undefined, thrown);
+        expectObservable(solve(source, project({ a, x }), { size: 2 }, options)).toBe(expected, undefined, failure);
         expectSubscriptions(source.subscriptions).toBe('^----!');
         expectSubscriptions(a.subscriptions).toBe('     -^---!');
       })();
@@ -372,7 +374,7 @@ describe.each(VARIANTS)('a callback of %s', (_, solve) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('(xa)-b-|');
       const key = (task: string): string => unlessX(task, task);
-      expectObservable(solve(source, project({}), { size: 1 }, { key })).toBe('#', undefined, thrown);
+      expectObservable(solve(source, project({}), { size: 1 }, { key })).toBe('#', undefined, failedTask);
       expectSubscriptions(source.subscriptions).toBe('(^!)');
     }),
   );
