@@ -18,7 +18,8 @@ export function partsOf(root: unknown): unknown[] {
     parts.push(prototype);
     if (ArrayBuffer.isView(part))
       parts.push(Buffer.from(part.buffer, part.byteOffset, part.byteLength).toString('hex'));
-    else if (part instanceof ArrayBuffer) parts.push(Buffer.from(part).toString('hex'));
+    else if (part instanceof ArrayBuffer)
+      parts.push(Buffer.from(part).toString('hex'), Reflect.get(part, 'maxByteLength'));
     else if (part instanceof Map || part instanceof Set) parts.push([...part.entries()].flat().map(show));
     else {
       parts.push(part instanceof RegExp ? String(part) : show(prototype.valueOf.call(part)));
