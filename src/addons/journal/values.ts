@@ -100,7 +100,8 @@ function serializedText(value: unknown): string | undefined {
   if (!Object.is(whole, value)) return `{"${SERIALIZED}":[${packedText(whole)}]}`;
   // A short array may be the arguments of a threads.js function, which are serialized one by one.
   if (!Array.isArray(value) || value.length > MAX_ARGUMENTS) return undefined;
-  const encoded = value.map(serialized);
+  // Unlike `map`, this works for an array that has a property named `constructor`.
+  const encoded = Array.from(value, serialized);
   const positions = [...encoded.keys()].filter((at) => !Object.is(encoded[at], value[at]));
   return positions.length > 0 ? `{"${SERIALIZED}":[${packedText(encoded)},[${positions}]]}` : undefined;
 }
