@@ -24,6 +24,14 @@ describe.each(['thread', 'process'] as const)('a task that is aborted in a %s', 
     expect(reason).not.toMatch(/secret|Buffer|Uint8Array/);
   });
 
+  it('rejects its call even if the reason cannot be examined', async () => {
+    const reason = new Proxy({}, { getPrototypeOf: () => expect.unreachable() });
+    const controller = new AbortController();
+    const call = open().run({ do: 'wait' }, { signal: controller.signal });
+    controller.abort(reason);
+    expect(await call.catch((thrown: unknown) => thrown === reason)).toBe(true);
+  });
+
   it('leaves the pool working if the reason holds what its worker cannot receive', async () => {
     const pool = open();
     const reason = { status: 500, body: new Blob(['down']), memory: new SharedArrayBuffer(4) };
