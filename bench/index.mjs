@@ -11,6 +11,7 @@ const BENCHES = {
   loop: async () => (await import('./loop/index.mjs')).loop,
   pipeline: async () => (await import('./pipeline/index.mjs')).pipeline,
   processes: async () => (await import('./processes/index.mjs')).processes,
+  retries: async () => (await import('./retries/index.mjs')).retries,
   tables: async () => (await import('./tables.mjs')).tables,
   update: async () => (await import('./update.mjs')).update,
 };
