@@ -3,10 +3,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { withPayload, workerPool } from 'rearguard';
+import { createPool, pullFrom, solveWith, withPayload, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
-import { EMPTY, map, of, Subject, timer } from 'rxjs';
+import { EMPTY, map, of, Subject, tap, timer } from 'rxjs';
 import { fromFetch } from 'rxjs/fetch';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { inVirtualTime, wait } from '../support/fake-time.js';
@@ -119,4 +119,35 @@ it('the error for an async key or payload names that option', async () => {
   await expect(
     all(workerPool({ ...options, worker: withPayload<number, number, number>(options.worker, later) })),
   ).rejects.toMatchObject({ cause: { option: 'payload' } });
+});
+
+describe.each(['processResult', 'deadLetters', 'onOutcome'])('a pool in the Observable from %s', (callback) => {
+  const PARTS = [...Array(20).keys()];
+  const worker = inlineWorker((n: number) => (callback === 'deadLetters' ? Promise.reject(new Error('bad')) : n));
+
+  /** Runs a job of one task, whose callback saves its parts through a pool. That pool is closed at `closeAt`. */
+  async function run(journal: ReturnType<typeof newJournal> | undefined, closeAt?: number) {
+    const pool = createPool(options.worker, { size: 1, queueCapacity: 2 });
+    const saved: number[] = [];
+    const saveParts = () =>
+      pullFrom(PARTS).pipe(
+        solveWith(pool),
+        tap((part) => saved.push(part) === closeAt && void pool.close()),
+      );
+    const job$ = workerPool({ scheduler: [1], worker, size: 1, journal, onInterrupted() {}, [callback]: saveParts });
+    const error = await job$.forEach(String).catch((thrown: unknown) => thrown);
+    await pool.close();
+    return { saved, error };
+  }
+
+  it('fails the job if a shutdown cuts it short, although the job has onInterrupted', async () => {
+    expect((await run(undefined, 5)).error).toMatchObject({ code: 'REARGUARD_POOL_CLOSED_ERROR' });
+  });
+
+  it('runs again after that, if the job has a journal', async () => {
+    const journal = fileJournal(join(folder(), 'job.journal'), { id: String, duplicateIds: 'error' });
+    await run(journal, 5);
+    expect(await run(journal)).toEqual({ saved: PARTS, error: undefined });
+    expect((await run(journal)).saved).toEqual([]);
+  });
 });
