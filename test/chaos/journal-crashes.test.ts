@@ -8,6 +8,7 @@ it.each([
   ['iterate', { count: 50, kills: 1 }],
   ['mapAsync', { isolation: 'process', ordered: true }],
   ['batches', { saves: 1 }],
+  ['failingSaves', { consumer: 'retries' }],
   ['output', {}],
 ])('a repeatedly killed job has no lost or incorrect results: %s %j', async (scenario, changes) => {
   const random = randomFrom(`1 ${scenario}`);

@@ -4,7 +4,8 @@ import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 import { bufferCount, concatMap } from 'rxjs';
 import { createPool, mapAsync, pullFrom, solveWith, workerPool } from '../../../dist/node/index.js';
 import { fileJournal } from '../../../dist/node/journal.js';
-import { nameIn, numberOf, streamOf } from './job.mjs';
+import { inlineWorker } from '../../../dist/node/testing.js';
+import { nameIn, numberOf, randomFrom, streamOf } from './job.mjs';
 
 const job = JSON.parse(process.env.CRASH_JOB);
 const worker = new URL('./job.worker.mjs', import.meta.url);
@@ -41,6 +42,15 @@ async function saveBatch(rows) {
   for (const { result } of rows) if (result) await save(result);
 }
 
+const random = randomFrom(`saves ${savedBefore.size}`);
+const onFailure = { retry: { count: 1, delay: 1 }, deadLetters() {} };
+
+/** Makes a save fail at random, so that some values succeed in their retry, and others become dead letters. */
+const unreliable = (work) => async (value) => {
+  if (random() < job.failureRate) throw new Error('the destination is unavailable');
+  await work(value);
+};
+
 const CONSUMERS = {
   processResult: () => results({ processResult: save, processConcurrency: job.saves }).forEach(() => {}),
   async iterate() {
@@ -55,6 +65,22 @@ const CONSUMERS = {
   batches: () =>
     results()
       .pipe(concatMap(rowsOf), bufferCount(4), mapAsync(saveBatch, { concurrency: job.saves }))
+      .forEach(() => {}),
+  retries: () =>
+    results()
+      .pipe(mapAsync(unreliable(save), { concurrency: job.saves, ...onFailure }))
+      .forEach(() => {}),
+  retriedBatches: () =>
+    results()
+      .pipe(
+        concatMap(rowsOf),
+        bufferCount(4),
+        mapAsync(unreliable(saveBatch), { concurrency: job.saves, ...onFailure }),
+      )
+      .forEach(() => {}),
+  secondPool: () =>
+    results()
+      .pipe(solveWith(inlineWorker(unreliable(save)), { size: job.saves, ...onFailure }))
       .forEach(() => {}),
 };
 

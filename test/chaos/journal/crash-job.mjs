@@ -63,6 +63,11 @@ export async function crashJob(kind, random) {
     isComplete = await run(report.kills < job.kills ? { ...nextMoment(), isGroup: random() < 0.5 } : undefined);
     if (violations.length > 0) return report;
   }
+  // The saves that have failed are still due, and one run without failures must make up for all of them.
+  if (job.failureRate) {
+    job.failureRate = 0;
+    await run();
+  }
   violations.push(...atEnd(job, names, seen));
   report.again = seen.begun.length - names.size;
   report.twice = seen.taken.length - names.size;

@@ -65,4 +65,4 @@ for (; total.kills < kills; jobs++) {
   process.exit(1);
 }
 console.log(`passed: ${jobs} jobs, ${facts(total)}`);
-console.log('No result was lost or wrong, no task was a dead letter, and no output had a result twice.');
+console.log('No result was lost or wrong, no task failed in its worker, and no output had a result twice.');

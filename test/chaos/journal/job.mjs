@@ -9,12 +9,18 @@ const perhapsShort = (random) => (random() < 0.25 ? { count: 50, kills: 1 } : {}
 /**
  * What each scenario changes in a job. `consumer` takes the results: see child.mjs, and `commandOf` in
  * process.mjs. A job is killed `kills` times, each within `workMs` after the first result of its run.
+ * `failureRate` is the share of the attempts to save that fail, until a last run without failures.
  */
 const CHANGES = {
   processResult: (random) => ({ consumer: 'processResult', saves: pick(random, 1, 8), ...perhapsShort(random) }),
   iterate: (random) => ({ consumer: 'iterate', ...perhapsShort(random) }),
   mapAsync: (random) => ({ consumer: 'mapAsync', saves: pick(random, 1, 8), ...perhapsShort(random) }),
   batches: (random) => ({ consumer: 'batches', saves: pick(random, 1, 8), ...perhapsShort(random) }),
+  failingSaves: (random) => ({
+    consumer: pick(random, 'retries', 'retriedBatches', 'secondPool'),
+    saves: pick(random, 1, 8),
+    failureRate: 0.3,
+  }),
   output: () => ({ consumer: 'output', byId: true, syncInterval: 1000 }),
   large(random) {
     const consumer = pick(random, 'processResult', 'iterate', 'mapAsync', 'output');
