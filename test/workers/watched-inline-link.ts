@@ -1,3 +1,4 @@
+import { asyncScheduler } from 'rxjs';
 import type { LinkFault } from '../../src/options/types.js';
 import type { UpFrame } from '../../src/protocol/frames.js';
 import type { RunningLease } from '../../src/protocol/leases.js';
@@ -38,7 +39,8 @@ export function watch(
     resolve = done;
   });
   const module = { solve: solve as Solve<unknown, unknown>, hooks };
-  const link = links({ module, concurrency: 1, workerData: undefined, ...config })(
+  const defaults = { concurrency: 1, workerData: undefined, clock: asyncScheduler, faults: [], reportsMemory: false };
+  const link = links({ module, ...defaults, ...config })(
     worker,
     {
       frame: (frame) => {
