@@ -6,7 +6,7 @@ import { json } from 'node:stream/consumers';
 import { createPool, pullFrom, solveWith, withPayload, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
-import { EMPTY, map, of, Subject, tap, timer } from 'rxjs';
+import { EMPTY, finalize, map, of, Subject, tap, timer } from 'rxjs';
 import { fromFetch } from 'rxjs/fetch';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { inVirtualTime, wait } from '../support/fake-time.js';
@@ -33,6 +33,18 @@ describe('an Observable from processResult', () => {
       expect(await all(workerPool({ ...options, ...limits, processResult }))).toEqual(results);
     }),
   );
+
+  it('gives its last value although its teardown throws', async () => {
+    const release = () => {
+      throw new Error('the connection is closed');
+    };
+    const processResult = (n: number) =>
+      timer(0).pipe(
+        map(() => n),
+        finalize(release),
+      );
+    expect(await all(workerPool({ ...options, processResult }))).toEqual([1, 2, 3]);
+  });
 
   it('saves each row once with fromFetch and a journal, although the server refuses one in the middle', async () => {
     const saved: unknown[] = [];
