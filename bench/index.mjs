@@ -5,6 +5,7 @@ const BENCHES = {
   distributed: async () => (await import('./distributed/index.mjs')).distributed,
   faults: async () => (await import('./faults/index.mjs')).faults,
   functions: async () => (await import('./calls/functions.mjs')).functions,
+  growth: async () => (await import('./growth/index.mjs')).growth,
   http: async () => (await import('./http/index.mjs')).http,
   jobs: async () => (await import('./jobs/index.mjs')).jobs,
   journal: async () => (await import('./journal/index.mjs')).journal,

@@ -2,6 +2,8 @@
 import { fileURLToPath } from 'node:url';
 import { browser } from './browser/index.mjs';
 import { calls } from './calls/index.mjs';
+import { growth } from './growth/index.mjs';
+import { PUBLISHED_LOADS } from './growth/loads.mjs';
 import { http } from './http/index.mjs';
 import { jobs } from './jobs/index.mjs';
 import { loop } from './loop/index.mjs';
@@ -29,6 +31,7 @@ export async function update(args) {
     { name: 'browser', measure: browser },
     { name: 'loop', measure: loop },
     { name: 'http', measure: http, options: { before } },
+    { name: 'growth', measure: growth, options: { loads: PUBLISHED_LOADS.map(({ name }) => name).join() } },
     { name: 'processes', measure: processes },
     { name: 'calls', measure: calls, options: { loads: CALLS, only: POOLS } },
     { name: 'jobs', measure: jobs, options: { only: `${POOLS},rearguard-msgpackr` } },

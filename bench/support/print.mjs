@@ -8,6 +8,10 @@ const COLUMNS = {
   afterImportMs: 'after import, ms',
   mainMs: 'main thread CPU, ms',
   cpuMs: 'total CPU, ms',
+  fewUs: 'beside few, µs',
+  manyUs: 'beside many, µs',
+  growth: 'growth',
+  totalUs: 'all threads, µs',
   blockMs: 'event loop delay, ms',
   blockCpuMs: 'longest block, CPU ms',
   writtenMb: 'written, MB',
@@ -30,7 +34,7 @@ export function medianOf(row, metric) {
 }
 
 function timeRangeOf(row) {
-  if (row.results.length < 2) return '';
+  if (row.results.length < 2 || !has(row, 'ms')) return '';
   const { min, max } = summary(row, 'ms');
   return `${rounded(min)}–${rounded(max)}`;
 }
