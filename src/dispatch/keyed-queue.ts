@@ -312,7 +312,7 @@ export class KeyedQueue implements TaskQueue {
 
   /** Returns when the oldest start stops counting against its rate; Infinity if there is none. */
   private nextExpiry(): number {
-    return (this.startedAt.peek() ?? Number.POSITIVE_INFINITY) + (this.rules.rate?.interval ?? 0);
+    return (this.startedAt.peek() ?? Infinity) + (this.rules.rate?.interval ?? 0);
   }
 
   /** Removes a waiting task from its group. If it was the first, it is withdrawn, and `update` must offer the next. */

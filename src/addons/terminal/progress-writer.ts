@@ -43,7 +43,7 @@ function logSurface(screen: ProgressScreen): Surface {
   return {
     isLive: false,
     hasColors: false,
-    columns: () => Number.POSITIVE_INFINITY,
+    columns: () => Infinity,
     open: () => undefined,
     draw: (lines) => lines.forEach(print),
     print,

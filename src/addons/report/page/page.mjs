@@ -33,7 +33,7 @@ const [UNIT_MS, UNIT] = [
   [1, 'ms', 1_000],
   [1_000, 's', 300_000],
   [60_000, 'min', 300 * 60_000],
-  [3_600_000, 'h', Number.POSITIVE_INFINITY],
+  [3_600_000, 'h', Infinity],
 ].find(([, , upTo]) => LENGTH < upTo);
 /** Height of the charts below the timeline, without their margins. */
 const HEIGHT = 144;
