@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { packDown, unpackDown } from '../../src/protocol/binary-codec.js';
+import { serializedBytes as binaryBytes, packDown, unpackDown } from '../../src/protocol/binary-codec.js';
 import {
   createFrameReader,
   createOutbox,
@@ -97,6 +97,27 @@ describe('the frame codec', () => {
     ['a cycle', cycle, true],
   ])('a task that travels alone is serialized unless it is small and plain: %s', (_, task, isSerialized) => {
     expect(isPacked(packDown(frameOf(task), writer))).toBe(isSerialized);
+  });
+
+  it.each<[string, () => unknown, boolean]>([
+    ['strings', () => packDown(frameOf('a', '', 'x'.repeat(2_000)), writer), false],
+    ['empty strings', () => packDown(frameOf('', ''), writer), false],
+    ['a number among strings', () => packDown(frameOf('a', 'b', 1), writer), true],
+    ['a boxed string', () => packDown(frameOf(Object('a'), 'b'), writer), true],
+    ['strings with a transfer list', () => packDown(frameOf('a', 'b'), writer, [new ArrayBuffer(1)]), true],
+    [
+      'strings with traces',
+      () => packDown({ ...frameOf('a', 'b'), carried: [{ id: '1' }, { id: '2' }] }, writer),
+      true,
+    ],
+    ['strings for a process', () => packDown(frameOf('a', 'b'), new ValueWriter({ remote: 'another process' })), true],
+  ])('a batch is serialized unless it is plain text for a thread: %s', (_, pack, isSerialized) => {
+    expect(isPacked(pack())).toBe(isSerialized);
+  });
+
+  it('a batch of strings counts one byte for each character', () => {
+    const bytesOf = (text: string): number => binaryBytes(packDown(frameOf(text, text), writer));
+    for (const character of 'x語') expect(bytesOf(character.repeat(500)) - bytesOf('')).toBe(1_000);
   });
 
   it('a Buffer that a getter returns stays a Buffer if its task travels alone', () => {
