@@ -3,15 +3,15 @@
 //
 // Subscribers alone do not tell the source of an operator from its other inputs, but Observables do: in RxJS 7,
 // `a$.pipe(map(f))` is `{ source: a$, operator }`, and subscribing to it runs `operator.call(subscriber, source)`.
-// `record` makes that call itself, with a recording wrapper in place of `source`. When the operator subscribes to the
-// wrapper, the same happens one step further upstream. For `a$.pipe(map(f), filter(g))`, that builds this list:
+// The recorder makes that call itself, with a stand-in for `source`. When the operator subscribes to the stand-in, the
+// same happens one step further upstream. For `a$.pipe(map(f), filter(g))`, that builds this list:
 //
 //   consumer ─source─► step of filter ─source─► step of map ─source─► step of a$
 //
 // An unbroken chain of subscribers leads from every step in the list to the consumer. So completing the subscriber of
 // the furthest step flushes the operators after it, and completes no other consumer.
 
-import type { Observable, Subscriber } from 'rxjs';
+import type { Observable, Subscriber, TeardownLogic } from 'rxjs';
 import { isAsyncIterable, isObservableLike } from '../interop.js';
 import { tryOr } from '../try-or.js';
 import { forwardsTo, lastStepOf, observableLike } from './rxjs-internals.js';
@@ -31,37 +31,46 @@ export class PipeRecorder {
   /** The callback of `endAtStart`. Set once a shutdown has begun. */
   private end: ((subscriber: Subscriber<unknown>) => void) | undefined;
 
+  /** Returns an Observable that behaves like `pipe$`, an Observable of RxJS 7. Subscribe to it once. */
+  record<T>(pipe$: Observable<T>): Observable<T> {
+    return observableLike(pipe$, (subscriber) => this.addStep(pipe$, subscriber, this.consumer));
+  }
+
   /**
-   * Returns an Observable that behaves like `pipe$`, an Observable of RxJS 7. Subscribe to it once.
-   *
-   * @param output - in recursive calls, the step whose operator has `pipe$` as its source
+   * Subscribes to `pipe$`, and records that as the step before `output`. It recurses towards the start of the pipe: for
+   * `a$.pipe(map(f))`, it records the subscriber of `map`, and then that of `a$`. A shutdown ends the earliest step.
    */
-  record<T>(pipe$: Observable<T>, output: Step = this.consumer): Observable<T> {
-    return observableLike(pipe$, (subscriber) => {
-      const feedsOperator = output !== this.consumer;
-      if (feedsOperator) {
-        // Recording stops if no chain leads from here to the operator's output. That is so with `share` or `connect`,
-        // which emit through a Subject: what lies before them may have other consumers, and must not be completed.
-        if (!output.subscriber || !forwardsTo(subscriber, output.subscriber)) return pipe$.subscribe(subscriber);
-        // If an operator such as `retry` resubscribes during a shutdown, its output is ended and nothing more is read.
-        if (this.end) return this.end(output.subscriber);
-      }
-      const step: Step = { subscriber };
-      output.source = step;
-      subscriber.add(() => {
-        step.subscriber = undefined;
-      });
-      // If `pipe$` ends in an operator, apply that as RxJS would, and record its source in turn.
-      const last = lastStepOf(pipe$);
-      if (last) return last.operator.call(subscriber, this.record(last.source, step));
-      // Otherwise, `pipe$` is the first Observable. If no operator follows it, it is certainly the start.
-      if (!feedsOperator) return pipe$.subscribe(subscriber);
-      // RxJS builds `merge(a$, b$)` like `of(a$, b$).pipe(mergeAll())`. That `of` completes at once, so a shutdown
-      // would find nothing to end while `a$` and `b$` run on. Such a step is taken off the list, which makes the next
-      // operator the start. A step that is still open stays, because it can be ended. So does `of(1, 2)`: its plain
-      // values are the whole input, and the operators after it must be left to finish them.
-      const hasEmittedSource = subscribeAndDetectSources(pipe$, subscriber);
-      if (hasEmittedSource && subscriber.closed) output.source = undefined;
+  private addStep<T>(pipe$: Observable<T>, subscriber: Subscriber<T>, output: Step): TeardownLogic {
+    const step: Step = { subscriber };
+    output.source = step;
+    subscriber.add(() => {
+      step.subscriber = undefined;
+    });
+    // If `pipe$` ends in an operator, apply that as RxJS would, but to a stand-in for its source that records it in
+    // turn.
+    const last = lastStepOf(pipe$);
+    if (last) return last.operator.call(subscriber, this.standIn(last.source, step));
+
+    const isWholePipe = output === this.consumer;
+    if (isWholePipe) return pipe$.subscribe(subscriber);
+    // RxJS builds `merge(a$, b$)` like `of(a$, b$).pipe(mergeAll())`. That `of` has completed at once, so ending it
+    // would not stop `a$` and `b$`. Its step is removed, which makes the operator after it the start of the pipe.
+    const wasListOfSources = subscribeAndDetectSources(pipe$, subscriber) && subscriber.closed;
+    if (wasListOfSources) output.source = undefined;
+  }
+
+  /**
+   * Returns the Observable that an operator gets in place of its `source$`. When the operator subscribes to it, that is
+   * recorded as the step before `output`, the operator's own step.
+   */
+  private standIn<T>(source$: Observable<T>, output: Step): Observable<T> {
+    return observableLike(source$, (subscriber) => {
+      // With `share` or `connect`, values reach the operator's output only through a Subject. What lies before that may
+      // have other consumers, so a shutdown must not end it, and it is not recorded.
+      if (!output.subscriber || !forwardsTo(subscriber, output.subscriber)) return source$.subscribe(subscriber);
+      // `end` is set once a shutdown has begun. If `retry` then resubscribes, its output is ended and nothing is read.
+      if (this.end) return this.end(output.subscriber);
+      return this.addStep(source$, subscriber, output);
     });
   }
 
@@ -77,7 +86,10 @@ export class PipeRecorder {
   }
 }
 
-/** Subscribes, and returns whether `first$` has emitted an Observable or an async iterable during that call. */
+/**
+ * Subscribes, and returns whether `first$` has emitted an Observable or an async iterable during that call: true for
+ * `of(a$, b$)`, and false for `of(1, 2)`. To see the values, it wraps `subscriber.next` for that time.
+ */
 function subscribeAndDetectSources<T>(first$: Observable<T>, subscriber: Subscriber<T>): boolean {
   const { next } = subscriber;
   let hasEmittedSource = false;
@@ -87,7 +99,7 @@ function subscribeAndDetectSources<T>(first$: Observable<T>, subscriber: Subscri
   };
   subscriber.next = inspect;
   first$.subscribe(subscriber);
-  // If other code, such as `observeInners`, has wrapped `next` in the meantime, its wrapper has to stay.
+  // If other code has wrapped `next` in the meantime, its wrapper has to stay.
   if (subscriber.next === inspect) subscriber.next = next;
   return hasEmittedSource;
 }
