@@ -7,7 +7,9 @@ import type { ResultBuffer } from './result-buffer.js';
 import type { ResultSink, SinkEvents } from './sink.js';
 
 /**
- * Builds the path of the results of a stream. The steps in brackets exist only if an option needs them.
+ * Builds the sinks through which the outcomes of a stream's tasks pass, and returns the first. The sinks in brackets
+ * exist only if an option needs them: `OrderedSink` restores the order of the tasks, and `ProcessingSink` calls
+ * `processResult`, `deadLetters` and `onOutcome`.
  *
  * dispatcher → [OrderedSink] → [ProcessingSink] → ResultBuffer → consumer
  */
@@ -19,6 +21,7 @@ export function createSink(
 ): ResultSink {
   // Without one of these callbacks, the first failed task ends the stream at once, even if the stream is ordered.
   const handlesFailures = (options.deadLetters ?? options.onOutcome) !== undefined;
-  const sink = handlesFailures || options.processResult ? new ProcessingSink(options, buffer, events, slicer) : buffer;
+  const hasCallbacks = handlesFailures || options.processResult;
+  const sink = hasCallbacks ? new ProcessingSink(options, buffer, events, slicer) : buffer;
   return options.ordered ? new OrderedSink(sink, events, handlesFailures) : sink;
 }
