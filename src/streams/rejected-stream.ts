@@ -2,6 +2,7 @@
 
 import { concatMap, Observable, of, subscribeOn, take, tap, throwError } from 'rxjs';
 import { originOf, subscribeAs } from '../backpressure/subscriber-chain.js';
+import type { Connection } from '../backpressure/types.js';
 import { rxjsClock } from '../platform/clocks.js';
 import { isPulled, toObservable } from '../scheduler/from-observable.js';
 import type { SourceDefinition } from '../scheduler/source-definition.js';
@@ -16,52 +17,62 @@ const MAX_SYNCHRONOUS_ERRORS = 64;
 let synchronousErrors = 0;
 
 /**
- * Returns an Observable that errors as soon as the stream has a task. A source that is pulled is not read, and counts
- * as having one. One that is pushed is subscribed to, so that a handler that subscribes again gets one error per value.
+ * Returns what a subscriber to `solveWith(pool)` gets if the pool is closed or has failed: an Observable that errors as
+ * soon as there is a task to reject.
+ * - A scheduler that is pulled, such as an array or a generator, is not read. The error comes at once.
+ * - A scheduler that pushes, such as a Subject, is subscribed to. Its first value goes to `onDropped` and causes the
+ *   error, so `retry()` gets one error for each value instead of looping.
  */
 export function rejectStream(
   { scheduler, onDropped }: Pick<SourceDefinition<unknown>, 'scheduler' | 'onDropped'>,
   error: unknown,
 ): Observable<never> {
-  const task$ = isPulled(scheduler)
+  const firstTask$ = isPulled(scheduler)
     ? of(undefined)
-    : unlessPulled(toObservable(scheduler as Observable<unknown>).pipe(take(1), tap(onDropped)));
+    : whenTaskComes(toObservable(scheduler as Observable<unknown>).pipe(take(1), tap(onDropped)));
   return new Observable<never>((subscriber) => {
     const error$ = throwError(() => error);
     let isSubscribing = true;
-    // Only an error during the subscription can recurse: see `MAX_SYNCHRONOUS_ERRORS`.
+    // If the error comes during the subscription, `retry()` subscribes again on the same stack. After many such errors
+    // in a row, the next one waits for a timer, so that the stack cannot overflow.
     const fail = () => {
-      if (!isSubscribing) return error$;
-      return mayFailAtOnce() ? error$ : error$.pipe(subscribeOn(rxjsClock));
+      const mustWait = isSubscribing && !mayFailAtOnce();
+      return mustWait ? error$.pipe(subscribeOn(rxjsClock)) : error$;
     };
-    task$.pipe(concatMap(fail)).subscribe(subscriber);
+    firstTask$.pipe(concatMap(fail)).subscribe(subscriber);
     isSubscribing = false;
   });
 }
 
-/** Mirrors an Observable, but emits at once if it turns out to start a pulled source, as `merge` and `defer` can. */
-const unlessPulled = (values$: Observable<unknown>): Observable<unknown> =>
+/**
+ * Emits `undefined` when an Observable scheduler has a task, which is normally when it emits a value.
+ *
+ * But it may hide a source that is pulled, as in `defer(() => pullFrom(rows))`. Such a source counts as always having a
+ * task, so this then emits and completes at once.
+ */
+const whenTaskComes = (scheduler$: Observable<unknown>): Observable<unknown> =>
   new Observable((subscriber) => {
     let hasPulledSource = false;
-    const next = () => subscriber.next(undefined);
+    const emit = () => subscriber.next(undefined);
     const observer = {
-      next,
+      next: emit,
       error: (error: unknown) => subscriber.error(error),
       complete: () => subscriber.complete(),
     };
-    // The first callback is called for each stage, such as a `pullFrom`, that the subscription starts.
-    subscribeAs(
-      (connection) => {
-        hasPulledSource ||= originOf(connection.subscriber)?.isPulled === true;
-      },
-      () => subscriber.add(values$.subscribe(observer)),
-    );
+    const onStageStarted = (connection: Connection): void => {
+      hasPulledSource ||= originOf(connection.subscriber)?.isPulled === true;
+    };
+    // `subscribeAs` runs the subscription, and reports each stage that it starts, such as a `pullFrom`.
+    subscribeAs(onStageStarted, () => subscriber.add(scheduler$.subscribe(observer)));
     if (!hasPulledSource) return;
-    next();
+    emit();
     subscriber.complete();
   });
 
-/** Counts a synchronous error, and returns whether it is within the limit. A microtask resets the count. */
+/**
+ * Counts an error that is due during a subscription, and returns whether it may be emitted synchronously. The limit
+ * keeps `retry()` on a closed pool from overflowing the stack. A microtask resets the count once the stack has unwound.
+ */
 function mayFailAtOnce(): boolean {
   if (synchronousErrors === 0) {
     queueMicrotask(() => {

@@ -23,10 +23,10 @@ export class SolverNames {
  *   solvers, the default one is listed as `''`.
  */
 function solverNameError(solver: string | undefined, names: readonly string[]): OptionError | undefined {
-  if (names.includes(solver ?? '') || (solver === undefined && names.length === 0)) return undefined;
-  if (names.length === 0) {
-    return invalidOption('solver', solver, 'omitted, because the worker does not call exposeSolvers');
-  }
+  const hasOnlyDefault = names.length === 0;
+  const isKnown = hasOnlyDefault ? solver === undefined : names.includes(solver ?? '');
+  if (isKnown) return undefined;
+  if (hasOnlyDefault) return invalidOption('solver', solver, 'omitted, because the worker does not call exposeSolvers');
   const all = names.filter(Boolean).join(', ');
   if (solver === undefined) {
     return new OptionError(
