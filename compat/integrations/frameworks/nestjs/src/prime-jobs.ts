@@ -21,22 +21,28 @@ export class PrimeJobs implements OnApplicationBootstrap, OnApplicationShutdown 
   private readonly logger = new Logger(PrimeJobs.name);
   private readonly pool = createPool(worker, { size: 1, queueCapacity: 8 });
   private done = 0;
+  private finished?: Promise<void>;
 
   onApplicationBootstrap() {
     // On SIGTERM: take no new jobs, and finish those already taken within 20 s.
     drainOnSignals(this.pool, { timeout: 20_000, waiting: 'finish' });
 
-    pullFrom(jobs())
+    this.finished = pullFrom(jobs())
       .pipe(
         solveWith(this.pool, {
           onInterrupted: ({ pulled }) => this.logger.log(`${pulled} jobs taken, ${this.done} done`),
         }),
       )
-      .subscribe({ next: () => this.done++, error: (error) => this.logger.error(error) });
+      .forEach(() => {
+        this.done++;
+      })
+      .catch((error) => this.logger.error(error));
   }
 
   // Nest must wait here: it ends the process after this hook.
-  onApplicationShutdown(): Promise<void> {
-    return this.pool.close();
+  async onApplicationShutdown(): Promise<void> {
+    await this.pool.close();
+    // A step after the pool, such as a save, may still be working on the last results.
+    await this.finished;
   }
 }
