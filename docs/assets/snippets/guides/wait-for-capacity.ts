@@ -5,12 +5,13 @@ const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta
 const pool = createPool(worker, { size: 2, maxQueue: 8 });
 
 let words = 0;
+const calls: Promise<unknown>[] = [];
 for (const text of Array(1_000).fill('three more words')) {
   await pool.waitForCapacity();
-  void pool.run(text).then((count) => (words += count));
+  calls.push(pool.run(text).then((count) => (words += count)));
 }
 
-await pool.onIdle();
+await Promise.all(calls);
 console.log(`${words} words`);
 
 await pool.close();
