@@ -21,6 +21,7 @@ const job$ = workerPool({
   scheduler: names.map((name) => join(input, name)),
   worker,
   size: values.workers ? Number(values.workers) : undefined,
+  queueCapacity: 8,
   // Record each outcome, so that the next run skips the file.
   journal: fileJournal(join(output, 'job.journal'), {
     id: (path: string) => basename(path),
