@@ -18,8 +18,8 @@ export function withCommand(from: NodeJS.ProcessEnv = USER_ENV): NodeJS.ProcessE
 }
 
 /** Starts the command `rearguard` with its standard input open. */
-export const startCommand = (args: readonly string[], cwd?: string): Running =>
-  start('node', [COMMAND, ...args], cwd, {}, { stdin: 'pipe' });
+export const startCommand = (args: readonly string[], cwd?: string, settings?: NodeJS.ProcessEnv): Running =>
+  start('node', [COMMAND, ...args], cwd, settings, { stdin: 'pipe' });
 
 /** Runs the command with this text as its standard input. */
 export function runCommand(args: readonly string[], input: string | Uint8Array = '', cwd?: string): Promise<Ending> {
