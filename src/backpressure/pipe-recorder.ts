@@ -89,6 +89,8 @@ export class PipeRecorder {
 /**
  * Subscribes, and returns whether `first$` has emitted an Observable or an async iterable during that call: true for
  * `of(a$, b$)`, and false for `of(1, 2)`. To see the values, it wraps `subscriber.next` for that time.
+ *
+ * `merge(a$, b$)` begins with such a list of sources. A shutdown must know, because ending the list stops none of them.
  */
 function subscribeAndDetectSources<T>(first$: Observable<T>, subscriber: Subscriber<T>): boolean {
   const { next } = subscriber;
