@@ -527,6 +527,12 @@ describe("with waiting: 'cancel', only running work is awaited", () => {
     expect([download.mock.calls.length, warned()]).toEqual([4, []]);
   });
 
+  it('a call of mapAsync that is ended early is reported, although its source had completed', async () => {
+    const stage = mapAsync(() => rx.timer(7_000));
+    const run = await closing((solve) => rx.of(1).pipe(stage, solve), 'cancel');
+    expect(run).toMatchObject({ values: [], ending: 'complete', isReported: true });
+  });
+
   it('mapAsync between two pools is called for every finished result of the first', async () => {
     const [first, save] = [vi.fn(taking(1)), vi.fn(taking(40))];
     await closing((solve) => endless().pipe(solveWith(inlineWorker(first), SMALL), mapAsync(save), solve), 'cancel');

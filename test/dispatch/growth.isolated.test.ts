@@ -137,6 +137,33 @@ describe('a value of mapAsync takes no more visits beside 2,000', () => {
   });
 });
 
+describe('mapAsync keeps nothing of', () => {
+  /** Returns the size of the largest Set while a job gives 200 values to a slow stage, whose first pause is long. */
+  async function largestSetOf(job$: Observable<unknown>): Promise<number> {
+    let largest = 0;
+    wrap(Set.prototype, 'add', (add) => {
+      return function (...args) {
+        largest = Math.max(largest, Reflect.get(this, 'size'));
+        return Reflect.apply(add, this, args);
+      };
+    });
+    const slow = mapAsync((_, { index }) => wait(index === 0 ? 500 : 10));
+    await inVirtualTime(() => firstValueFrom(job$.pipe(slow, skip(200))));
+    return largest;
+  }
+
+  it('the streams that have ended', async () => {
+    const job$ = pullFrom(endless()).pipe(mapAsync((id) => from([id]), { ordered: true }));
+    expect(await largestSetOf(job$)).toBeLessThan(100);
+  });
+
+  it('the attempts that have failed during a pause', async () => {
+    const project = (id: number) => (id === 0 ? pullFrom(endless()) : throwError(() => new Error('unavailable')));
+    const job$ = from([0, 1]).pipe(mapAsync(project, { concurrency: 2, retry: { delay: 1 } }));
+    expect(await largestSetOf(job$)).toBeLessThan(100);
+  });
+});
+
 it('a stage behind 200 lanes does not keep asking each whether its source is lossy', () =>
   inVirtualTime(async () => {
     const asked = vi.spyOn(Upstream.prototype, 'isLossy', 'get');
