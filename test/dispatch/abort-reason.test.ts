@@ -83,10 +83,11 @@ describe.each(['signal', 'terminate'] as const)('a reason that is given to %s', 
     expect(inspect(arrived, { showHidden: true, depth: null })).not.toContain('secret');
   });
 
+  const inherited = { name: 'Closed', message: 'closed', stack: 'Closed: closed' };
   it.each([
     ['a string', 'enough', 'enough'],
     ['a plain object', { status: 500, request: { token: 'secret' }, retry() {} }, { status: 500 }],
-    ['an object with an inherited message', Object.create({ message: 'closed' }), { message: 'closed' }],
+    ['an object that inherits the properties of an error', Object.create(inherited), inherited],
     ['a Map', new Map([['token', 'secret']]), {}],
     ['a Buffer', Buffer.from('secret'), {}],
   ])('may be %s', async (_what, reason, expected) => {

@@ -89,6 +89,21 @@ describe('streaming results', () => {
     expect(await all(solveOn(pool, [{ way: 'slow', count: 8, ms: 20, log }], { processResult }))).toEqual(numbers(8));
   });
 
+  it('keeps delivering large results of an Observable that blocks its thread, beside another task', async () => {
+    pool = open({ concurrencyPerWorker: 2 });
+    const log = newLog();
+    const processResult = () => {
+      Atomics.add(log, 0, 1);
+      Atomics.notify(log, 0);
+    };
+    // More than the 16 MiB that a worker sends without credit.
+    const tasks = [
+      { way: 'ticks', ms: 3_600_000 },
+      { way: 'large', count: 40, log },
+    ];
+    expect(await all(solveOn(pool, tasks, { processResult }).pipe(take(40)))).toHaveLength(40);
+  });
+
   describe.each(['numbers', 'later'])('an endless generator (%s)', (way) => {
     it('waits for a stalled consumer, and is closed once on unsubscription', async () => {
       pool = open({ size: 1, queueCapacity: 39 });
