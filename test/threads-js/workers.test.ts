@@ -236,6 +236,12 @@ describe('alongside threads.js', () => {
     expect([date, centsOf(money)]).toEqual([new Date(5), 2]);
   });
 
+  it('a journal keeps the holes of an array with such an instance, even if properties hide its methods', () => {
+    const sparse = Object.assign([new Money(2)], { 2: 'last', map: 0, forEach: 0 });
+    const stored = fromText(JSON.parse(toText(sparse))) as unknown[];
+    expect([centsOf(stored[0]), 1 in stored, stored[2]]).toEqual([2, false, 'last']);
+  });
+
   itOnPosix('adds the extension, and loads TypeScript with the ts-node of the project', async () => {
     const folder = temporaryFolder();
     const register = join(folder, 'node_modules/ts-node/register');

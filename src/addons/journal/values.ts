@@ -100,9 +100,13 @@ function serializedText(value: unknown): string | undefined {
   if (!Object.is(whole, value)) return `{"${SERIALIZED}":[${packedText(whole)}]}`;
   // A short array may be the arguments of a threads.js function, which are serialized one by one.
   if (!Array.isArray(value) || value.length > MAX_ARGUMENTS) return undefined;
-  // Unlike `map`, this works for an array that has a property named `constructor`.
-  const encoded = Array.from(value, serialized);
-  const positions = [...encoded.keys()].filter((at) => !Object.is(encoded[at], value[at]));
+  // The array may have properties that hide its methods or its `constructor`, so none of those is used. Holes stay.
+  const encoded: unknown[] = Array(value.length);
+  const positions: number[] = [];
+  for (const at of encoded.keys()) {
+    if (at in value) encoded[at] = serialized(value[at]);
+    if (!Object.is(encoded[at], value[at])) positions.push(at);
+  }
   return positions.length > 0 ? `{"${SERIALIZED}":[${packedText(encoded)},[${positions}]]}` : undefined;
 }
 
