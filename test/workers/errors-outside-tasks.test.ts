@@ -20,21 +20,25 @@ describe.each(['thread', 'process'] as const)('an error in a %s', (isolation) =>
 });
 
 describe('an uncaught error in a thread from a factory', () => {
-  /** Crashes the thread, and returns the messages of the errors that the factory's own listener has received. */
-  async function heardByFactory(message: string): Promise<string[]> {
-    const heard: string[] = [];
-    const create = () => new Worker(worker).on('error', (error: Error) => heard.push(error.message));
+  /** Crashes the thread, and returns the errors that the factory's own listener has received. */
+  async function heardByFactory(message: string): Promise<unknown[]> {
+    const heard: unknown[] = [];
+    const create = () => new Worker(worker).on('error', (error) => heard.push(error));
     const pool = createPool<string, string>(create, { size: 1, maxCrashes: 1 });
     onTestFinished(() => pool.terminate().catch(() => undefined));
     await expect(pool.run(message)).rejects.toMatchObject({ cause: { message } });
     return heard;
   }
 
-  it.each(['nested', 'chained'])('reaches only the pool if it is deeply %s', async (message) => {
+  it.each(['nested', 'chained', 'linked'])('reaches only the pool if it is deeply %s', async (message) => {
     expect(await heardByFactory(message)).toEqual([]);
   });
 
   it('also reaches the factory if it is large and refers to itself, but is not deep', async () => {
-    expect(await heardByFactory('spread')).toEqual(['spread']);
+    expect(await heardByFactory('spread')).toMatchObject([{ message: 'spread' }]);
+  });
+
+  it('also reaches the factory if a getter in it throws', async () => {
+    expect(await heardByFactory('guarded')).toHaveLength(1);
   });
 });
