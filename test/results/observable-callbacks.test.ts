@@ -3,10 +3,22 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { createPool, pullFrom, solveWith, withPayload, workerPool } from 'rearguard';
+import { createPool, mapAsync, pullFrom, solveWith, withPayload, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
-import { EMPTY, finalize, map, of, Subject, tap, timer } from 'rxjs';
+import {
+  concatMap,
+  EMPTY,
+  finalize,
+  map,
+  noop,
+  type Observable,
+  type OperatorFunction,
+  of,
+  Subject,
+  tap,
+  timer,
+} from 'rxjs';
 import { fromFetch } from 'rxjs/fetch';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { inVirtualTime, wait } from '../support/fake-time.js';
@@ -161,5 +173,44 @@ describe.each(['processResult', 'deadLetters', 'onOutcome'])('a pool in the Obse
     await run(journal, 5);
     expect(await run(journal)).toEqual({ saved: PARTS, error: undefined });
     expect((await run(journal)).saved).toEqual([]);
+  });
+});
+
+describe('an inner workerPool that is drained', () => {
+  const PARTS = [...Array(20).keys()];
+  type Nesting = (
+    settings: typeof options & { journal: ReturnType<typeof newJournal> },
+    saveParts: () => Observable<number>,
+  ) => Observable<unknown>;
+
+  const inCallback: Nesting = (settings, processResult) => workerPool({ ...settings, processResult });
+  const inCall =
+    (inner: (saveParts: () => Observable<number>) => OperatorFunction<number, number>): Nesting =>
+    (settings, saveParts) =>
+      workerPool(settings).pipe(mapAsync((n) => of(n).pipe(inner(saveParts))));
+  const rethrow = (reason: unknown): never => {
+    throw reason;
+  };
+
+  it.each([
+    ['loses its rest in processResult', inCallback, noop, []],
+    ['runs again in processResult if its onInterrupted throws', inCallback, rethrow, PARTS],
+    ['loses its rest in a mapAsync within a call', inCall((saveParts) => mapAsync(saveParts)), noop, []],
+    ['runs again in a concatMap within a call', inCall((saveParts) => concatMap(saveParts)), noop, PARTS],
+  ])('%s', async (_, nest, onInterrupted, savedWhenResumed) => {
+    const journal = fileJournal(join(folder(), 'job.journal'), { id: String, duplicateIds: 'error' });
+    async function run(drainAt?: number): Promise<number[]> {
+      const saved: number[] = [];
+      function saveParts(): Observable<number> {
+        const parts$ = workerPool({ ...options, scheduler: PARTS, queueCapacity: 2, onInterrupted });
+        return parts$.pipe(tap((part) => saved.push(part) === drainAt && void parts$.drain()));
+      }
+      await nest({ ...options, scheduler: [1], journal }, saveParts)
+        .forEach(noop)
+        .catch(noop);
+      return saved;
+    }
+    expect((await run(5)).length).toBeLessThan(PARTS.length);
+    expect(await run()).toEqual(savedWhenResumed);
   });
 });
