@@ -1,4 +1,4 @@
-// One test for each row of the table "`from` and `mergeMap`" in docs/migration.md. Each runs RxJS too.
+// One test for each row of the table "from and mergeMap" in docs/migration.md. Each runs RxJS too.
 import { mapAsync, OptionError, pullFrom } from 'rearguard';
 import * as rx from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
