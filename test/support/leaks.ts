@@ -45,7 +45,13 @@ export function expectNothingLeftBehind(): void {
   });
   afterEach(async () => {
     const until = realNow() + TIMEOUT_MS;
-    while (Object.keys(surplus(before)).length > 0 && realNow() < until) await pause();
-    expect(surplus(before)).toEqual({});
+    // The last count is the verdict. Counting again could find the immediate in which Node finalizes the objects of an
+    // add-on, because a garbage collection can queue that at any moment.
+    let left = surplus(before);
+    while (Object.keys(left).length > 0 && realNow() < until) {
+      await pause();
+      left = surplus(before);
+    }
+    expect(left).toEqual({});
   });
 }
