@@ -38,6 +38,10 @@ describe('an uncaught error in a thread from a factory', () => {
     expect(await heardByFactory('spread')).toMatchObject([{ message: 'spread' }]);
   });
 
+  it('also reaches the factory if it has too many objects to examine', async () => {
+    expect(await heardByFactory('branched')).toHaveLength(1);
+  });
+
   it('also reaches the factory if a getter in it throws', async () => {
     expect(await heardByFactory('guarded')).toHaveLength(1);
   });
