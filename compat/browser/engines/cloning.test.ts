@@ -69,9 +69,13 @@ test('in development, a clone error has the path', async () => {
   expect(await page.call('cloneErrorMessage')).toBe('task.list[0] is a function, which cannot be cloned');
 });
 
-test('a task settles even if its value is too deep for the browser', async () => {
+test('a value that is too deep for the browser fails its task, and not the pool', async () => {
   const page = await openPage();
-  for (const depth of [1_000, 2_000, 3_000, 20_000]) expect(await page.call('afterDeepValues', depth)).toBe('next');
+  // Each engine has its own limits. A `SpawnError` would mean that the workers were blamed instead of the task.
+  const ending = expect.toBeOneOf(['fulfilled', 'TaskError', 'WorkerLostError']);
+  for (const depth of [1_000, 2_000, 3_000, 20_000]) {
+    expect(await page.call('afterDeepValues', depth), `${depth}`).toEqual({ endings: [ending, ending], later: 'next' });
+  }
 });
 
 test('a ReadableStream can be a result or a scheduler', async () => {

@@ -183,12 +183,12 @@ export const resultBeforeEndlessTask = () =>
 
 export const cloneErrorMessage = () => run('echo', { list: [() => 1] }).catch(({ cause }) => cause.message);
 
-/** Sends and receives a deeply nested value. Returns the result of a later task. */
+/** Sends and receives a deeply nested value. Returns how the two calls ended, and the result of a later one. */
 export async function afterDeepValues(depth) {
   const chain = Array.from({ length: depth }).reduce((next) => ({ next }), null);
   const options = { maxCrashes: 1 };
-  await Promise.allSettled([run('cancelledStreams', chain, options), run('nest', depth, options)]);
-  return run('echo', 'next');
+  const outcomes = await Promise.allSettled([run('cancelledStreams', chain, options), run('nest', depth, options)]);
+  return { endings: outcomes.map(({ status, reason }) => reason?.name ?? status), later: await run('echo', 'next') };
 }
 
 export const streams = async () => ({

@@ -2,7 +2,8 @@ import { exposeScheduler, exposeSolvers, type TaskContext, transfer } from 'rear
 import { copies, create, instancesIn, type Kind, openBitmaps, transferListOf } from './media.js';
 
 // The worker takes each frame out of the call that has brought it, so the call's argument is copied first.
-self.addEventListener('message', ({ data }) => copies.push(data.args ? { ...data.args[0] } : data));
+// In Chromium, `data` is null if the message was nested too deeply. Throwing here would hide that from the pool.
+self.addEventListener('message', ({ data }) => copies.push(data?.args ? { ...data.args[0] } : data));
 
 /** Finds the counter in each kind of task of `incrementInBatches`. */
 const COUNTER_OF: Record<string, (task: never) => number[] | Uint8Array | Map<number, number>> = {
