@@ -38,8 +38,12 @@ describe('an uncaught error in a thread from a factory', () => {
     expect(await heardByFactory('spread')).toMatchObject([{ message: 'spread' }]);
   });
 
-  it('also reaches the factory if it has too many objects to examine', async () => {
-    expect(await heardByFactory('branched')).toHaveLength(1);
+  it('also reaches the factory if it holds a list of 150 links', async () => {
+    expect(await heardByFactory('listed')).toMatchObject([{ message: 'listed' }]);
+  });
+
+  it('is reported without calling the getters that its copy leaves out', async () => {
+    expect(await heardByFactory('connected')).toHaveLength(1);
   });
 
   it('also reaches the factory if a getter in it throws', async () => {
