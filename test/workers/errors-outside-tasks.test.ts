@@ -19,6 +19,15 @@ describe.each(['thread', 'process'] as const)('an error in a %s', (isolation) =>
   });
 });
 
+it('an uncaught error arrives whole from a thread whose stack is too small to measure it', async () => {
+  const pool = createPool(worker, { size: 1, maxCrashes: 1, resourceLimits: { stackSizeMb: 0.5 } });
+  onTestFinished(() => pool.terminate().catch(() => undefined));
+  const { cause } = await pool.run('listed').catch((error) => error);
+  let levels = 0;
+  for (let set = cause.last; set instanceof Set; [set] = set) levels++;
+  expect(levels).toBe(700);
+});
+
 describe('an uncaught error in a thread from a factory', () => {
   /** Crashes the thread, and returns the errors that the factory's own listener has received. */
   async function heardByFactory(message: string): Promise<unknown[]> {
@@ -30,7 +39,9 @@ describe('an uncaught error in a thread from a factory', () => {
     return heard;
   }
 
-  it.each(['nested', 'chained', 'linked'])('reaches only the pool if it is deeply %s', async (message) => {
+  const DEEP = ['nested', 'wrapped', 'chained', 'chained in a vm', 'linked'];
+
+  it.each(DEEP)('reaches only the pool if it is deeply %s', async (message) => {
     expect(await heardByFactory(message)).toEqual([]);
   });
 
@@ -38,7 +49,7 @@ describe('an uncaught error in a thread from a factory', () => {
     expect(await heardByFactory('spread')).toMatchObject([{ message: 'spread' }]);
   });
 
-  it('also reaches the factory if it holds a list of 150 links', async () => {
+  it('also reaches the factory if it has 700 levels', async () => {
     expect(await heardByFactory('listed')).toMatchObject([{ message: 'listed' }]);
   });
 
