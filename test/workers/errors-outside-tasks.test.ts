@@ -28,6 +28,12 @@ it('an uncaught error arrives whole from a thread whose stack is too small to me
   expect(levels).toBe(700);
 });
 
+it('a capture callback can handle an uncaught error with a deep property', async () => {
+  const pool = createPool(worker, { size: 1, maxCrashes: 1 });
+  onTestFinished(() => pool.terminate().catch(() => undefined));
+  expect(await pool.run('captured')).toBe('nested');
+});
+
 describe('an uncaught error in a thread from a factory', () => {
   /** Crashes the thread, and returns the errors that the factory's own listener has received. */
   async function heardByFactory(message: string): Promise<unknown[]> {
@@ -39,7 +45,7 @@ describe('an uncaught error in a thread from a factory', () => {
     return heard;
   }
 
-  const DEEP = ['nested', 'wrapped', 'chained', 'chained in a vm', 'linked'];
+  const DEEP = ['nested', 'wrapped', 'chained', 'chained in a vm', 'chained and rethrown', 'linked'];
 
   it.each(DEEP)('reaches only the pool if it is deeply %s', async (message) => {
     expect(await heardByFactory(message)).toEqual([]);
