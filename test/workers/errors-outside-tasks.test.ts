@@ -55,6 +55,10 @@ describe('an uncaught error in a thread from a factory', () => {
     expect(await heardByFactory('spread')).toMatchObject([{ message: 'spread' }]);
   });
 
+  it('also reaches the factory if its getters create countless objects', async () => {
+    expect(await heardByFactory('branched')).toHaveLength(1);
+  });
+
   it('also reaches the factory if it has 700 levels', async () => {
     expect(await heardByFactory('listed')).toMatchObject([{ message: 'listed' }]);
   });
