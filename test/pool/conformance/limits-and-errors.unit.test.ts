@@ -314,9 +314,9 @@ const CALLED: [string, Options, unknown][] = [
   ['processResult', { processResult: (result, task) => unlessX(task, result) }, thrown],
 ];
 /** Callbacks that the pool calls after `x` has failed. */
-const CALLED_AFTER_FAILURE: [string, Options][] = [
-  ['retry.shouldRetry', { retry: { count: 1, shouldRetry: (_, task) => unlessX(task, true) } }],
-  ['deadLetters.next', { deadLetters: { next: ({ task }) => unlessX(task, undefined) } }],
+const CALLED_AFTER_FAILURE: [string, Options, unknown][] = [
+  ['retry.shouldRetry', { retry: { count: 1, shouldRetry: (_, task) => unlessX(task, true) } }, failedTask],
+  ['deadLetters.next', { deadLetters: { next: ({ task }) => unlessX(task, undefined) } }, thrown],
 ];
 
 describe.each(VARIANTS)('a callback of %s', (_, solve) => {
@@ -337,13 +337,13 @@ describe.each(VARIANTS)('a callback of %s', (_, solve) => {
 
   it.each(CALLED_AFTER_FAILURE)(
     "throws: %s. The output errors with that error instead of the task's",
-    (_option, options) => {
+    (_option, options, failure) => {
       marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
         const source = hot<string>('-a---x---c--|');
         const a = cold<string>('     i---------j---|');
         const x = throwError(() => new Error('of the solver'));
         const expected = '          -i---#';
-        expectObservable(solve(source, project({ a, x }), { size: 2 }, options)).toBe(expected, undefined, thrown);
+        expectObservable(solve(source, project({ a, x }), { size: 2 }, options)).toBe(expected, undefined, failure);
         expectSubscriptions(source.subscriptions).toBe('^----!');
         expectSubscriptions(a.subscriptions).toBe('     -^---!');
       })();
@@ -351,7 +351,7 @@ describe.each(VARIANTS)('a callback of %s', (_, solve) => {
   );
 
   it.each<[string, string, Options]>([
-    ['retry.delay', 'retry.delay', { retry: { count: 1, delay: () => -1 } }],
+    ['retry.delay', 'retry.delay', { retry: { count: 1, delay: () => Number.NaN } }],
     ['priority', 'priority', { priority: (task) => (task === 'x' ? Number.NaN : 0) }],
   ])(
     'returns an invalid value: %s. The output errors with an OptionError in that frame',
