@@ -19,7 +19,8 @@ export type {
   SolversModule,
   TaskContext,
 } from '../protocol/solver-types.js';
+export { RetryAfterError } from '../retry-after-error.js';
 export type { Serializer } from '../serialization/serializer.js';
 export type { TransferList } from '../task.js';
 export { exposeScheduler, exposeSolver, exposeSolvers } from './expose.js';
-export { RetryAfterError, transfer } from './task-context.js';
+export { transfer } from './task-context.js';
