@@ -156,6 +156,10 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('ordered')).toEqual({ count: 2_000, inOrder: true });
   });
 
+  test('batches are closed by count, weight and time', async () => {
+    expect(await run('batches')).toEqual(['0,1,2,3', '4,5,6', '7,8', '9']);
+  });
+
   test('a native Observable receives results, and stops the pool on unsubscribe', async () => {
     expect(await run('platformObservable')).toEqual(variant.browser === 'chromium' ? [0, 1, 2] : undefined);
   });

@@ -1,5 +1,5 @@
-import { createPool, fromThread, pullFrom, type Quorum, solveWith, workerPool } from 'rearguard';
-import { lastValueFrom, toArray } from 'rxjs';
+import { batch, createPool, fromThread, mapAsync, pullFrom, type Quorum, solveWith, workerPool } from 'rearguard';
+import { concatWith, lastValueFrom, mergeAll, NEVER, take, toArray } from 'rxjs';
 import { anyWorker, echo, echoes, numbers, type Task } from './workers.js';
 
 export const environment = async () => [crossOriginIsolated, isSecureContext, 'SharedArrayBuffer' in globalThis];
@@ -25,6 +25,19 @@ export async function ordered() {
   const pool$ = workerPool<Task, number>({ scheduler: echoes(2_000), worker: anyWorker, size: 3, ordered: true });
   const results = await lastValueFrom(pool$.pipe(toArray()));
   return { count: results.length, inOrder: results.every((n, at) => n === at) };
+}
+
+/** The source never ends, so only the time can close the last batch. */
+export async function batches() {
+  const pool$ = workerPool<Task, number>({ scheduler: echoes(10), worker: anyWorker, size: 2, ordered: true });
+  const saved$ = pool$.pipe(
+    toArray(),
+    mergeAll(),
+    concatWith(NEVER),
+    batch({ count: 4, maxWeight: 15, weight: (n) => n, time: 20 }),
+    mapAsync(async (rows) => rows.join()),
+  );
+  return lastValueFrom(saved$.pipe(take(4), toArray()));
 }
 
 /**
