@@ -2,7 +2,7 @@
 import { openSync, readFileSync, writeSync } from 'node:fs';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { bufferCount, concatMap } from 'rxjs';
-import { createPool, mapAsync, pullFrom, solveWith, workerPool } from '../../../dist/node/index.js';
+import { batch, createPool, mapAsync, pullFrom, solveWith, workerPool } from '../../../dist/node/index.js';
 import { fileJournal } from '../../../dist/node/journal.js';
 import { inlineWorker } from '../../../dist/node/testing.js';
 import { nameIn, numberOf, randomFrom, streamOf } from './job.mjs';
@@ -38,6 +38,9 @@ async function save(result) {
 /** Splits a result into three rows. It counts as saved with the last, so an acknowledgement before that loses it. */
 const rowsOf = (result) => [{}, {}, { result }];
 
+/** The row that counts is often too heavy for the open batch, and begins the next one. Some form a batch alone. */
+const weightOf = ({ result }) => (result ? numberOf(nameIn(result, job)) % 10 : 1);
+
 async function saveBatch(rows) {
   for (const { result } of rows) if (result) await save(result);
 }
@@ -65,6 +68,14 @@ const CONSUMERS = {
   batches: () =>
     results()
       .pipe(concatMap(rowsOf), bufferCount(4), mapAsync(saveBatch, { concurrency: job.saves }))
+      .forEach(() => {}),
+  weightedBatches: () =>
+    results()
+      .pipe(
+        concatMap(rowsOf),
+        batch({ count: 5, maxWeight: 8, weight: weightOf, time: 2 }),
+        mapAsync(saveBatch, { concurrency: job.saves }),
+      )
       .forEach(() => {}),
   retries: () =>
     results()

@@ -16,6 +16,7 @@ const CHANGES = {
   iterate: (random) => ({ consumer: 'iterate', ...perhapsShort(random) }),
   mapAsync: (random) => ({ consumer: 'mapAsync', saves: pick(random, 1, 8), ...perhapsShort(random) }),
   batches: (random) => ({ consumer: 'batches', saves: pick(random, 1, 8), ...perhapsShort(random) }),
+  weightedBatches: (random) => ({ consumer: 'weightedBatches', saves: pick(random, 1, 8), ...perhapsShort(random) }),
   failingSaves: (random) => ({
     consumer: pick(random, 'retries', 'retriedBatches', 'secondPool'),
     saves: pick(random, 1, 8),
