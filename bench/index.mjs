@@ -1,5 +1,6 @@
 // npm run bench -- [<which>] [options]
 const BENCHES = {
+  batch: async () => (await import('./batch/index.mjs')).batch,
   browser: async () => (await import('./browser/index.mjs')).browser,
   calls: async () => (await import('./calls/index.mjs')).calls,
   distributed: async () => (await import('./distributed/index.mjs')).distributed,
