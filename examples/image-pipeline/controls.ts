@@ -36,5 +36,6 @@ export const cancel$ = fromEvent(byId('cancel'), 'click');
 
 async function fetchSample([path, url]: [string, string]): Promise<File> {
   const response = await fetch(url);
+  if (!response.ok) throw new Error(`${url} answered with ${response.status}`);
   return new File([await response.blob()], path.replace('./samples/', ''));
 }
