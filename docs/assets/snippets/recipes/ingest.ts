@@ -1,10 +1,18 @@
 import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { DatabaseSync } from '@photostructure/sqlite';
-import { drainOnSignals, mapAsync, type WorkerOf, workerPool } from 'rearguard';
+import {
+  batch,
+  drainOnSignals,
+  type MapAsyncContext,
+  mapAsync,
+  RetryAfterError,
+  type WorkerOf,
+  workerPool,
+} from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { showProgress } from 'rearguard/terminal';
-import { bufferCount, concatAll, finalize } from 'rxjs';
+import { concatAll, finalize } from 'rxjs';
 import type { Row, default as solver } from './paragraphs.worker.js';
 
 const worker: WorkerOf<typeof solver> = new URL('./paragraphs.worker.js', import.meta.url);
@@ -19,15 +27,24 @@ const handled = db.prepare(
   'SELECT 1 FROM saved WHERE id = $id UNION SELECT 1 FROM rejected WHERE id = $id',
 );
 
-async function save(batch: Row[], signal: AbortSignal): Promise<void> {
+const tokensIn = ({ text }: Row) => Math.ceil(text.length / 4);
+
+/** Retry-After holds seconds or a date. If it is missing, invalid or past, this waits a second. */
+function waitAfter({ headers }: Response): number {
+  const header = headers.get('retry-after') ?? '';
+  const wait = 1_000 * Number(header) || Date.parse(header) - Date.now();
+  return wait > 0 ? Math.min(wait, 3_600_000) : 1_000;
+}
+
+async function save(given: Row[], context: MapAsyncContext): Promise<void> {
   // A retry or a resumed run continues with the rows that are left.
-  const rows = batch.filter(({ id }) => !handled.get({ id }));
+  const rows = given.filter(({ id }) => !handled.get({ id }));
   if (!rows[0]) return;
   const response = await fetch(api, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify(rows.map(({ text }) => text)),
-    signal,
+    signal: context.signal,
   });
   const body = await response.text();
 
@@ -36,17 +53,31 @@ async function save(batch: Row[], signal: AbortSignal): Promise<void> {
     for (const [i, { id, text }] of rows.entries()) {
       insert.run(id, text, JSON.stringify(embeddings[i]));
     }
-  } else if (response.status !== 422) {
-    // Only 422 blames the data. Any other failure must leave the rows unhandled.
-    const wait = 1_000 * Number(response.headers.get('retry-after'));
-    throw Object.assign(new Error(`HTTP ${response.status}`), { wait });
+  } else if (response.status === 429 && context.attempt < 20) {
+    throw new RetryAfterError(waitAfter(response));
+  } else if (![413, 422].includes(response.status)) {
+    // Only 413 and 422 blame the data. Any other failure must leave the rows unhandled.
+    throw new Error(`HTTP ${response.status}`);
   } else if (rows.length > 1) {
-    for (const row of rows) await save([row], signal);
+    for (const row of rows) await save([row], context);
   } else {
     setAside.run(rows[0].id, rows[0].text, body);
     console.error(`Set aside ${rows[0].id}: ${body}`);
   }
 }
+
+const saving = mapAsync(save, {
+  concurrency: 4,
+  rate: {
+    limit: 20_000,
+    interval: 1_000,
+    weight: (rows) => rows.reduce((sum, row) => sum + tokensIn(row), 0),
+  },
+  timeout: 30_000,
+  retry: { count: 5, delay: (_error, retryCount) => 100 * 2 ** retryCount },
+  deadLetters: ({ error }) =>
+    console.error(`A batch is left for the next run: ${error.cause ?? error}`),
+});
 
 const files$ = workerPool({
   scheduler: (await readdir(input)).sort().map((name) => join(input, name)),
@@ -56,25 +87,19 @@ const files$ = workerPool({
   onInterrupted: () => console.error('Interrupted. Run again to resume.'),
 });
 drainOnSignals(files$, { timeout: 10_000 });
-showProgress(files$, { unit: 'file' });
+showProgress(files$, {
+  unit: 'file',
+  details: () => `batches: ${saving.status.done} saved, ${saving.status.failed} left`,
+});
 
 files$
   .pipe(
     concatAll(),
-    bufferCount(20),
-    mapAsync((rows, { signal }) => save(rows, signal), {
-      concurrency: 4,
-      rate: { limit: 10, interval: 1_000 },
-      timeout: 30_000,
-      retry: {
-        count: 5,
-        delay: (error, retryCount) => (error as { wait?: number }).wait || 100 * 2 ** retryCount,
-      },
-      deadLetters({ error }) {
-        console.error(`A batch is left for the next run: ${error.cause ?? error}`);
-        process.exitCode ??= 1;
-      },
+    batch({ count: 20, maxWeight: 2_000, weight: tokensIn }),
+    saving,
+    finalize(() => {
+      db.close();
+      if (saving.status.failed > 0) process.exitCode ??= 1;
     }),
-    finalize(() => db.close()),
   )
   .subscribe();
