@@ -4,7 +4,7 @@ import { EventEmitter } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { compileFunction, runInNewContext } from 'node:vm';
-import { mapAsync, pullFrom } from 'rearguard';
+import { batch, mapAsync, pullFrom } from 'rearguard';
 import * as rxjs from 'rxjs';
 import { vi } from 'vitest';
 
@@ -117,7 +117,7 @@ function namesFor(isPaced: boolean, clock: Clock, made: WeakRef<object>[]) {
 
 function start(code: string, isPaced: boolean, clock: Clock) {
   const made: WeakRef<object>[] = [];
-  const names = { ...rxjs, mapAsync, pullFrom, ...namesFor(isPaced, clock, made) };
+  const names = { ...rxjs, batch, mapAsync, pullFrom, ...namesFor(isPaced, clock, made) };
   const parts = compileFunction(`return [${code}]`, Object.keys(names))(...Object.values(names));
   const pipe$: rxjs.Observable<unknown> = rxjs.isObservable(parts[0]) ? parts[0] : names.a$.pipe(...(parts as []));
   const measure: Measure = { held: 0, made: 0, ending: undefined };

@@ -142,7 +142,7 @@ export const ROWS: readonly Row[] = [
       'bufferToggle(tick$.pipe(startWith(0)), () => tick$)',
     ],
     holds: 'all values of a period; emits empty arrays while paused',
-    instead: ['bufferTime(2, null, 3), filter((xs) => xs.length > 0)'],
+    instead: ['batch({ count: 3, time: 2 })'],
   },
   {
     pipes: ['mergeMap(slow)', 'flatMap(slow)', 'map(slow), mergeAll()', 'mergeScan((_, x) => slow(x), 0)'],

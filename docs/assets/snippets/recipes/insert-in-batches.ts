@@ -1,5 +1,5 @@
-import { solveWith, type WorkerSource } from 'rearguard';
-import { bufferTime, concatAll, filter, type OperatorFunction, pipe } from 'rxjs';
+import { batch, solveWith, type WorkerSource } from 'rearguard';
+import { concatAll, type OperatorFunction, pipe } from 'rxjs';
 import type { Row, RowResult } from './insert.worker.js';
 
 export function insertInBatches(
@@ -7,8 +7,7 @@ export function insertInBatches(
 ): OperatorFunction<Row, RowResult> {
   return pipe(
     // Emit a batch after 50 ms or 100 rows, whichever comes first.
-    bufferTime(50, null, 100),
-    filter((rows) => rows.length > 0),
+    batch({ count: 100, time: 50 }),
     // The capacity counts batches, not rows.
     solveWith(worker, { size: 2, queueCapacity: 4 }),
     concatAll(),
