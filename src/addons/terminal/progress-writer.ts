@@ -27,6 +27,8 @@ interface Surface {
   readonly hasColors: boolean;
   /** Maximum length of a line. It changes when a terminal is resized. */
   columns(): number;
+  /** Whether another live display is open. The two would overwrite each other. */
+  isShared(): boolean;
   /** Called before the first drawing. */
   open(): void;
   /** Replaces the lines that were drawn before. */
@@ -44,6 +46,7 @@ function logSurface(screen: ProgressScreen): Surface {
     isLive: false,
     hasColors: false,
     columns: () => Infinity,
+    isShared: () => false,
     open: () => undefined,
     draw: (lines) => lines.forEach(print),
     print,
@@ -84,6 +87,10 @@ class TerminalSurface implements Surface {
   /** The last column stays empty. */
   columns(): number {
     return Math.max((this.screen.columns ?? 80) - 1, 1);
+  }
+
+  isShared(): boolean {
+    return liveDisplays().size > 1;
   }
 
   /** Arranges for the display to make room for other output, and to be erased when the process ends. */
