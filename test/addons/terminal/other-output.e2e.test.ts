@@ -40,7 +40,8 @@ function render(output: string): string[] {
 // The options of `script` are those of util-linux.
 describe.runIf(process.platform === 'linux')('showProgress in a terminal', () => {
   it.each(['thread', 'process'])('keeps what the main thread and a worker %s print', async (isolation) => {
-    expect(await screenAfter(isolation)).toEqual([...PRINTED, expect.stringMatching(/^✔ {2}6 tasks in /)]);
+    const summary = [expect.stringMatching(/^✔ {2}6 tasks in /), 'the last line of the display'];
+    expect(await screenAfter(isolation)).toEqual([...PRINTED, ...summary]);
   });
 
   it('makes room for an uncaught error', async () => {
