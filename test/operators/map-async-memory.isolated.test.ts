@@ -1,8 +1,9 @@
-// What a call of `mapAsync` keeps in memory while it is retried without end.
+// What the calls of `mapAsync` keep in memory while they wait.
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { type MapAsyncContext, type MapAsyncOptions, mapAsync, RetryAfterError } from 'rearguard';
-import { lastValueFrom, of, timer } from 'rxjs';
+import { lastValueFrom, map, NEVER, of, range, timer } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 
 setFlagsFromString('--expose-gc');
@@ -34,4 +35,25 @@ it.each<[string, MapAsyncOptions, () => Error]>([
   }
   // The history has 100 entries, and the engine may hold on to a few more.
   expect(await lastValueFrom(of('row').pipe(mapAsync(countKeptErrors, options)))).toBeLessThan(120);
+});
+
+it.each([
+  ['a promise', async () => 'hash'],
+  ['an Observable', () => of('hash')],
+])('lets go of a value whose result, from %s, waits for its turn', async (_, hash) => {
+  const files: WeakRef<object>[] = [];
+  function read(): object {
+    const file = {};
+    files.push(new WeakRef(file));
+    return file;
+  }
+  const hashing = mapAsync<object, string>((_file, { index }) => (index === 0 ? NEVER : hash()), {
+    concurrency: 20,
+    ordered: true,
+  });
+  const subscription = range(20).pipe(map(read), hashing).subscribe();
+  await nextTurn();
+  collectGarbage();
+  expect(files.filter((file) => file.deref()).length).toBeLessThan(5);
+  subscription.unsubscribe();
 });
