@@ -1,5 +1,5 @@
 import { firstValueFrom, interval, take, toArray, VirtualTimeScheduler } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LagCompensatedClock, lagCompensatedClock, rxjsClock, wallClock } from '../../src/platform/clocks.js';
 
 describe('clocks', () => {
@@ -66,6 +66,39 @@ describe('the lag-compensated clock', () => {
     expect(fair.blockedTime(0, 20_000)).toBe(10_000);
     expect(fair.blockedTime(0, 1_000)).toBeLessThan(1_000);
     expect(fair.blockedTime(15_000, 20_000)).toBe(0);
+  });
+
+  /** Returns a clock whose messages wait until the test delivers them, in a page that is hidden or not. */
+  function inPage(document: { hidden: boolean } | undefined) {
+    vi.stubGlobal('document', document);
+    onTestFinished(() => void vi.unstubAllGlobals());
+    const clock = new VirtualTimeScheduler();
+    const messages: (() => void)[] = [];
+    const work = vi.fn();
+    const timer = new LagCompensatedClock(clock, (then) => messages.push(then)).schedule(work, 800);
+    return { clock, messages, work, timer };
+  }
+
+  it.each([
+    ['a hidden page, no timer starts the next period', { hidden: true }, [100, 200, 300, 400, 500, 600, 700, 800]],
+    ['a visible page, only the last period waits for messages', { hidden: false }, [800]],
+    ['Node, only the last period waits for messages', undefined, [800]],
+  ])('in %s', (_, document, expected) => {
+    const { clock, messages, work } = inPage(document);
+    const waits: number[] = [];
+    for (clock.flush(); messages.length > 0; clock.flush()) {
+      waits.push(clock.frame);
+      messages.pop()?.();
+    }
+    expect([waits, work.mock.calls.length]).toEqual([expected, 1]);
+  });
+
+  it('starts no further period in a hidden page if it is cancelled between two', () => {
+    const { clock, messages, timer } = inPage({ hidden: true });
+    clock.flush();
+    timer.unsubscribe();
+    messages.pop()?.();
+    expect(clock.actions).toEqual([]);
   });
 
   it('does not fire if a message at its deadline cancels it', () => {
