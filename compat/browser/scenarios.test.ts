@@ -284,7 +284,7 @@ describe.each(variants)('$browser, from $name', (variant) => {
   test('a file that is missing is a SpawnError', async () => {
     expect(await run('missingFile', /Failed to load|MIME/)).toMatchObject({
       name: 'SpawnError',
-      cause: { message: expect.stringContaining('the file is missing') },
+      cause: { message: expect.stringMatching(/the file is missing.*COEP/) },
     });
   });
 
