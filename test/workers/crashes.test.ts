@@ -245,6 +245,16 @@ describeOnThreads('running out of memory', () => {
     },
   );
 
+  it('is not blamed on an earlier error that the worker has handled', async () => {
+    const pool = open({ size: 1, resourceLimits });
+    expect(await pool.run({ do: 'surviveUncaught' })).toBe('survived');
+    await expect(pool.run({ do: 'outOfMemory' }, { maxCrashes: 1 })).rejects.toMatchObject({
+      reason: 'ran out of memory',
+      cause: { code: 'ERR_WORKER_OUT_OF_MEMORY' },
+    });
+    await closed(pool);
+  });
+
   it('reruns the task in another worker without affecting other tasks', async () => {
     const turns = [{ do: 'outOfMemory' }, { do: 'echo', value: 'done again' }];
     const pool = open({ size: 1, resourceLimits });
