@@ -1,10 +1,11 @@
 import { once } from 'node:events';
-import { type AddressInfo, createConnection, createServer } from 'node:net';
+import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';
 import { inspect } from 'node:util';
-import { ConnectionError, type NatsQueueOptions, ServerVersionError } from 'rearguard/nats';
+import { ConnectionError, createNatsQueue, type NatsQueueOptions, ServerVersionError } from 'rearguard/nats';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { dial } from '../../../src/addons/nats/connect.js';
+import { runCommand } from '../../support/command.js';
 import { launch } from '../../support/launch.mjs';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { startLink } from '../../support/nats/link.js';
@@ -84,6 +85,11 @@ describe('connecting', () => {
     it('gets an error if the URL requires TLS and the server has none', () =>
       expectBothToFail(server().url.replace('nats:', 'tls:'), /the server does not support TLS/));
 
+    it('is told by the command to leave out its TLS flags', async () => {
+      const { stderr } = await runCommand(['queue', 'status', 'none', '--nats', server().url.replace('nats:', 'tls:')]);
+      expect(stderr).toContain('connect without tls:// and the --tls-* flags');
+    });
+
     it('gets an error if the server has no TLS', () =>
       expectBothToFail({ ...as('limited'), tls: {} }, /the server does not support TLS/));
   });
@@ -142,6 +148,21 @@ describe('connecting', () => {
 
     it('gets the one in the address', async () => expect(await run('hunter2')).toEqual([1]));
 
+    it.each(['tcp://', 'NATS://', ''])('is reached with the scheme "%s"', async (scheme) => {
+      const connection = server().url.replace('nats://', `${scheme}hunter2@`);
+      expect(await echoThroughQueue({ connection, name: 'scheme' }, [1])).toEqual([1]);
+    });
+
+    it.each(['ssl://', 'nats+tls://', 'https://'])(
+      'is not sent the token for the unknown scheme %s',
+      async (scheme) => {
+        const connection = server().url.replace('nats://', `${scheme}hunter2@`);
+        const error = await echoThroughQueue({ connection, name: 'scheme' }, [1]).catch((error: unknown) => error);
+        expect(error).toMatchObject({ name: 'OptionError', message: expect.stringContaining('For TLS, use tls://') });
+        expect(inspect(error, { showHidden: true, depth: 9 })).not.toContain('hunter2');
+      },
+    );
+
     it('gets it beside an unset option', async () => {
       const connection = { servers: server().url.replace('//', '//hunter2@'), token: undefined } as never;
       expect(await echoThroughQueue({ connection, name: 'unset' }, [1])).toEqual([1]);
@@ -152,6 +173,47 @@ describe('connecting', () => {
       expect(printed).toContain('the server rejected the credentials');
       expect(printed).not.toContain('hunter3');
     });
+  });
+});
+
+describe('a login that is too slow for the server', () => {
+  const server = natsServer({ config: 'authorization { user: somebody, password: secret, timeout: 0.25 }' });
+
+  /** Starts a proxy. `stall` drops its connections, and withholds the logins of the next `count`. */
+  async function startProxy() {
+    const sockets: Socket[] = [];
+    let stalls = 0;
+    const proxy = createServer((client) => {
+      const upstream = createConnection(server().port, '127.0.0.1');
+      sockets.push(client, upstream);
+      pipeline(upstream, client, () => undefined);
+      if (stalls-- <= 0) pipeline(client, upstream, () => undefined);
+    }).listen(0, '127.0.0.1');
+    await once(proxy, 'listening');
+    const stall = (count: number): void => {
+      stalls = count;
+      for (const socket of sockets) socket.destroy();
+    };
+    onTestFinished(() => {
+      proxy.close();
+      stall(0);
+    });
+    return { url: `nats://somebody:secret@127.0.0.1:${(proxy.address() as AddressInfo).port}`, stall };
+  }
+
+  it('is retried for the first connection', async () => {
+    const { url, stall } = await startProxy();
+    stall(2);
+    expect(await echoThroughQueue({ connection: url, name: 'first' }, [1])).toEqual([1]);
+  });
+
+  it('is retried for a reconnection, however often it happens', async () => {
+    const { url, stall } = await startProxy();
+    await using queue = createNatsQueue({ connection: url, name: 'again' });
+    await queue.add(1);
+    stall(3);
+    await queue.add(2);
+    expect(await queue.counts()).toMatchObject({ waiting: 2 });
   });
 });
 
