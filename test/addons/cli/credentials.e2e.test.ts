@@ -80,6 +80,30 @@ describe('--creds', () => {
       expect(await currentUser()).toBe(renewed.id);
     }
   });
+
+  it('ends the command with the reason if the server refuses a renewed file', async () => {
+    const file = newFile();
+    writeFileSync(file, first.creds);
+    const flags = ['--nats', server().url, '--creds', file];
+    await runCommand(['queue', 'add', 'refused', ...flags], '1\n');
+    const run = startCommand(['run', worker, '-j', '1', '--queue', 'refused', ...flags]);
+    await run.until('stdout', /^1$/m);
+    writeFileSync(file, createOperator().createUser().creds);
+    await restartServer();
+    expect(await run.ended).toMatchObject({ code: 1, stderr: expect.stringContaining('Authorization Violation') });
+  });
+
+  it('has a counterpart in code, which outlasts refusals with ignoreAuthErrorAbort', async () => {
+    const stranger = createOperator().createUser();
+    const logins = [first, stranger, stranger, stranger, stranger];
+    const authenticator = (nonce?: string) => credsAuthenticator(Buffer.from((logins.shift() ?? renewed).creds))(nonce);
+    const connection = { servers: server().url, authenticator, ignoreAuthErrorAbort: true };
+    await using queue = createNatsQueue({ connection, name: 'waiting' });
+    await queue.add(1);
+    await restartServer();
+    await queue.add(2);
+    expect(logins).toEqual([]);
+  });
 });
 
 describeOnPosix('--creds with a named pipe', () => {
