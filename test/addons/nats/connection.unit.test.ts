@@ -1,10 +1,12 @@
 import { inspect } from 'node:util';
 import { OptionError } from 'rearguard';
 import { createNatsQueue, remote, serve } from 'rearguard/nats';
+import { noop } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { watchServer } from '../../../src/addons/nats/connect.js';
 import { checkServerVersion } from '../../../src/addons/nats/errors.js';
 import { paced } from '../../../src/addons/nats/send-backlog.js';
+import { publishOnce } from '../../../src/addons/nats/streams.js';
 import { pass } from '../../support/fake-time.js';
 import { warnings } from '../../support/warnings.js';
 
@@ -102,6 +104,87 @@ describe('a slow link', () => {
     pings[1]?.();
     await Promise.all(sends);
     expect(sent).toEqual([400_000, 900_000, 1, 2]);
+  });
+});
+
+describe('the backlog of a connection', () => {
+  const KIB = 1024;
+  const MESSAGE = new Uint8Array(128 * KIB);
+
+  /** A connection with the default `max_payload`, whose pings are answered only by `confirmAfter`. */
+  function link() {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const protocol = { connected: true, outBytes: 0, transport: { socket: { bytesRead: 0 } } };
+    const pings: (() => void)[] = [];
+    const flush = () => new Promise<void>((resolve) => pings.push(resolve));
+    const nc = { protocol, info: { max_payload: 1024 * KIB } as never, flush, getServer: () => 'far' };
+    /** The timeout of each message that is on its way. */
+    const timeouts: number[] = [];
+    const publish = async (_subject: string, body: Uint8Array, { timeout }: { timeout: number }) => {
+      protocol.outBytes += body.length;
+      timeouts.push(timeout);
+    };
+    const send = (count: number): void => {
+      for (let n = 0; n < count; n++) publishOnce({ nc, js: { publish } } as never, 'jobs', MESSAGE).catch(noop);
+    };
+    /** Confirms one backlog after each delay, and returns how many KiB are then sent. */
+    async function confirmAfter(...delays: number[]): Promise<number[]> {
+      const sizes: number[] = [];
+      for (const ms of delays) {
+        await pass(ms);
+        timeouts.length = 0;
+        for (const answer of pings.splice(0)) answer();
+        await pass(0);
+        sizes.push((timeouts.length * MESSAGE.length) / KIB);
+      }
+      return sizes;
+    }
+    return { nc, timeouts, send, confirmAfter };
+  }
+
+  it('doubles up to 2 MiB while it clears within 200 ms, and starts over when it does not', async () => {
+    const { send, confirmAfter } = link();
+    send(100);
+    expect(await confirmAfter(199, 199, 199, 199, 200, 200, 20)).toEqual([512, 1024, 2048, 2048, 512, 512, 1024]);
+  });
+
+  it('is short again after a pause, in which the link may have changed', async () => {
+    const { timeouts, send, confirmAfter } = link();
+    send(4 + 4 + 8 + 1);
+    expect(await confirmAfter(20, 20, 20)).toEqual([512, 1024, 128]);
+    await pass(200);
+    send(16);
+    expect(timeouts).toHaveLength(4);
+  });
+
+  it('leaves each message the time to arrive if a fast link drops to 250 kB/s', async () => {
+    const { timeouts, send, confirmAfter } = link();
+    send(100);
+    await confirmAfter(20);
+    const usual = [...timeouts];
+    expect(await confirmAfter(20, 20)).toEqual([1024, 2048]);
+    const expired = timeouts.filter((timeout, index) => timeout < ((index + 1) * MESSAGE.length) / 250);
+    expect(expired).toEqual([]);
+    expect(timeouts.slice(0, usual.length)).toEqual(usual);
+  });
+
+  it.each([
+    { kib: 512, delays: [20], seconds: 9 },
+    { kib: 2048, delays: [20, 20, 20], seconds: 13 },
+  ])('of $kib KiB excuses a silent server for $seconds s', async ({ kib, delays, seconds }) => {
+    const { nc, send, confirmAfter } = link();
+    const leave = vi.fn();
+    warnings();
+    // Earlier traffic must not extend the time.
+    nc.protocol.outBytes = 1e9;
+    send(100);
+    expect((await confirmAfter(...delays)).at(-1)).toBe(kib);
+    onTestFinished(watchServer(nc, leave));
+    await pass(seconds * 1_000);
+    expect(leave).not.toHaveBeenCalled();
+    await pass(1_000);
+    expect(leave).toHaveBeenCalledOnce();
   });
 });
 
