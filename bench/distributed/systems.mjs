@@ -6,9 +6,9 @@ import { createPool, pullFrom, solveWith } from '../../dist/node/index.js';
 import { createNatsQueue, remote, serve } from '../../dist/node/nats.js';
 import { startNatsServer } from '../../test/support/nats/nats-server.mjs';
 import { startRedis } from '../../test/support/redis-server.mjs';
+import { name, natsAt, redisAt } from '../support/addresses.mjs';
 import { callsOn } from '../support/roll-call.mjs';
 
-const name = 'bench';
 const POLL_MS = 20;
 const BULK_SIZE = 1_000;
 
@@ -17,9 +17,6 @@ async function startPool(size) {
   await pool.waitUntilReady();
   return pool;
 }
-
-const natsAt = (port) => ({ connection: `nats://127.0.0.1:${port}`, name });
-const redisAt = (port) => ({ connection: { host: '127.0.0.1', port } });
 
 export const SYSTEMS = {
   remote: {

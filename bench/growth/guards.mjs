@@ -4,18 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { bufferCount, from, merge, noop } from 'rxjs';
-import {
-  endless,
-  endlessRows,
-  importBuilt,
-  listOf,
-  mapAsync,
-  pullFrom,
-  save,
-  solverOf,
-  solveWith,
-  step,
-} from './parts.mjs';
+import { importBuilt } from '../support/build.mjs';
+import { endless, endlessRows, listOf, mapAsync, pullFrom, save, solverOf, solveWith, step } from './parts.mjs';
 import { timeJobs, timeValues } from './timing.mjs';
 
 /** That many calls are made at once. */

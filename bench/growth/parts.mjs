@@ -1,10 +1,9 @@
 // The sources, stages and pools from which the loads are built.
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { importBuilt } from '../support/build.mjs';
 import { callsOn, rollCall } from '../support/roll-call.mjs';
 
 const SIZE = 2;
-
-export const importBuilt = (entry) => import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/${entry}.js`);
 
 export const { createPool, mapAsync, pullFrom, solveWith } = await importBuilt('index');
 

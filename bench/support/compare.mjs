@@ -9,7 +9,7 @@ import { measureLoad } from './rounds.mjs';
  *
  * @param {URL} child the script that takes one measurement: `child <load> <pool> <scale>`
  * @param {string} [suite.runtime] what runs the pools, if it is not Node
- * @param {string} [suite.peer] the contestant that ratios refer to, instead of the best peer
+ * @param {string | string[]} [suite.peer] the contestants that ratios refer to, instead of the best peer
  * @param {string} [suite.poolSize] describes the size of the pools, if they do not have two workers
  * @returns the measurements, as `--save` writes them
  */

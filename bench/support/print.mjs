@@ -8,6 +8,9 @@ const COLUMNS = {
   afterImportMs: 'after import, ms',
   mainMs: 'main thread CPU, ms',
   cpuMs: 'total CPU, ms',
+  taskUs: 'time per task, µs',
+  taskCpuUs: 'CPU per task, µs',
+  backlog: 'largest backlog',
   fewUs: 'beside few, µs',
   manyUs: 'beside many, µs',
   growth: 'growth',
@@ -46,20 +49,22 @@ export const createTable = (head) =>
     style: { head: [], border: [], compact: true },
   });
 
-/** Prints each contestant's medians, rearguard's ratios to `peer` or else the best peer, and any errors. */
-export function printLoad({ name, title, rows }, peer) {
+/** Prints each contestant's medians, rearguard's ratios to each of `peers` (one name or several) or else the best peer, and any errors. */
+export function printLoad({ name, title, rows }, peers) {
   const metrics = Object.keys(COLUMNS).filter((metric) => rows.some((row) => has(row, metric)));
   const table = createTable(['', ...metrics.map((metric) => COLUMNS[metric]), 'time, min–max']);
   for (const row of rows) table.push([row.label, ...metrics.map((metric) => medianOf(row, metric)), timeRangeOf(row)]);
 
   const ours = rows.find((row) => row.name === 'rearguard');
-  const comparisons = metrics.map((metric) => versusBestPeer(rows, ours, metric, peer && [peer]));
-  if (comparisons.some(Boolean))
-    table.push([
-      `rearguard / ${peer ?? 'best peer'}`,
-      ...comparisons.map((each) => (each ? formatRatio(each.ratio) : '')),
-      '',
-    ]);
+  for (const peer of [peers].flat()) {
+    const comparisons = metrics.map((metric) => versusBestPeer(rows, ours, metric, peer && [peer]));
+    if (comparisons.some(Boolean))
+      table.push([
+        `rearguard / ${peer ?? 'best peer'}`,
+        ...comparisons.map((each) => (each ? formatRatio(each.ratio) : '')),
+        '',
+      ]);
+  }
   const idle = rows.find((row) => row.name === 'idle-streams');
   if (has(idle, 'ms') && has(ours, 'ms'))
     table.push([

@@ -1,0 +1,14 @@
+// `remote` and `addAll` with a server that is near or far, against BullMQ. bench/README.md has the method.
+import { findNatsServer, NO_SERVER } from '../../test/support/nats/nats-server.mjs';
+import { compare } from '../support/compare.mjs';
+import { fail } from '../support/options.mjs';
+import { LOADS } from './loads.mjs';
+
+export function network(args) {
+  const version = findNatsServer().version ?? fail(NO_SERVER);
+  return compare(new URL('./child.mjs', import.meta.url), LOADS, args, {
+    runtime: `Node ${process.version}, nats-server ${version}`,
+    peer: ['bullmq', 'before'],
+    poolSize: 'one worker per machine',
+  });
+}
