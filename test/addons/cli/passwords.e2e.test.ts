@@ -31,6 +31,7 @@ describe('a password in an argument', () => {
     ['run WORKER --journal LOGIN', 'the journal admin:@host cannot be'],
     ['journal LOGIN', 'the journal admin:@host cannot be read'],
     ['queue LOGIN', 'got "admin:@host"'],
+    ['queue status jobs --nats ssl://LOGIN', 'of the form nats://[USER:PASSWORD@ or TOKEN@]HOST[:PORT], but'],
     ['queue status jobs --creds LOGIN', "open 'admin:@host'"],
   ])('is not printed by `rearguard %s`', async (line, expected) => {
     const stderr = await stderrOf(
