@@ -130,7 +130,7 @@ export class KeyedQueue implements TaskQueue {
     for (const task of tasks) {
       const entry = this.entries.get(task.id) as QueueEntry;
       // If the task never started, it does not count against its key's rate.
-      this.resolveStart(task);
+      this.releaseStart(task);
       // An ordered stream needs no such flag, because `places` knows which tasks have a place.
       entry.isReturned = !this.places;
       this.size++;
@@ -169,19 +169,23 @@ export class KeyedQueue implements TaskQueue {
 
   /**
    * With a per-key `rate`, taking a task reserves one of its key's starts. Once the worker reports `startedAt`, that
-   * start counts for one interval from then. Without a time, the task has not started, and the start is given back.
+   * start counts for one interval from then.
    */
-  resolveStart({ id }: Task, startedAt?: number): void {
+  confirmStart({ id }: Task, startedAt: number): void {
     const entry = this.entries.get(id);
     if (!entry?.reservesStart) return;
     entry.reservesStart = false;
-    if (startedAt === undefined) {
-      entry.group.starts--;
-      this.update(entry.group);
-      return;
-    }
     this.started.push(entry.group);
     this.startedAt.push(startedAt);
+  }
+
+  /** Gives back the start that a task has reserved in the `rate` of its key, unless that start was confirmed. */
+  releaseStart({ id }: Task): void {
+    const entry = this.entries.get(id);
+    if (!entry?.reservesStart) return;
+    entry.reservesStart = false;
+    entry.group.starts--;
+    this.update(entry.group);
   }
 
   awaitsKey(key: unknown): boolean {
@@ -286,7 +290,7 @@ export class KeyedQueue implements TaskQueue {
 
   /** Takes a task out of its group if it waits there, and frees its key. */
   private forget(entry: QueueEntry): void {
-    this.resolveStart(entry.task);
+    this.releaseStart(entry.task);
     if (entry.isWaiting) this.leave(entry);
     if (entry.holdsKey) entry.group.holders--;
     this.update(entry.group);

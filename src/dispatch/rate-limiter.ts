@@ -88,7 +88,7 @@ export class RateLimiter {
       if (this.rate) this.log.push(state.round.now);
       // The queue keeps the rate of the task's key. If the task was cancelled, its stream may have closed already.
       const stream = state.streams.get(task.streamId);
-      if (stream) state.streams.touch(stream).queue.resolveStart?.(task, state.round.now);
+      if (stream) state.streams.touch(stream).queue.confirmStart?.(task, state.round.now);
     }
   }
 }
