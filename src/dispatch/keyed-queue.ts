@@ -11,9 +11,8 @@
 // which restores that. A task _holds_ its key from when it is first taken until it settles, even between retries.
 // If its solver may still be running then, as after a timeout, it holds the key until that has ended.
 //
-// A task also needs a _place_ in the result buffer to start, and the parameter `fresh` is the number of free places. A
-// task that was put back, for a retry or from a worker that had not started it, still has its place. `returned` counts
-// the waiting tasks that have one.
+// A task also needs a _place_ in the result buffer to start. A task that was put back, for a retry or from a worker
+// that had not started it, still has its place. `returned` counts the waiting tasks that have one.
 
 import { ArrayQueue, Heap } from '../collections.js';
 import type { KeyRules } from '../options/types.js';
@@ -105,8 +104,8 @@ export class KeyedQueue implements TaskQueue {
     }
   }
 
-  peek(fresh: number): Task | undefined {
-    return this.next(fresh)?.task;
+  peek(freePlaces: number): Task | undefined {
+    return this.next(freePlaces)?.task;
   }
 
   push(task: Task): void {
@@ -139,14 +138,14 @@ export class KeyedQueue implements TaskQueue {
     }
   }
 
-  /** Takes up to `count` tasks that need at most `fresh` new places. A task suspected of a crash is taken alone. */
-  take(count: number, fresh: number): Task[] {
+  /** Takes up to `count` tasks that fit into `freePlaces`. A task suspected of a crash is taken alone. */
+  take(count: number, freePlaces: number): Task[] {
     const taken: Task[] = [];
-    let capacity = fresh;
+    let placesLeft = freePlaces;
     while (taken.length < count) {
-      const entry = this.next(capacity);
+      const entry = this.next(placesLeft);
       if (!entry || (entry.task.suspect && taken.length > 0)) break;
-      capacity -= this.cost(entry);
+      placesLeft -= this.cost(entry);
       taken.push(this.start(entry));
       if (entry.task.suspect) break;
     }
@@ -219,11 +218,11 @@ export class KeyedQueue implements TaskQueue {
     return [...this.entries.values()].map(({ task }) => task).filter((task) => this.remove(task));
   }
 
-  /** Returns the best candidate. If that needs more than `fresh` places, only a task that was put back can go. */
-  private next(fresh: number): QueueEntry | undefined {
+  /** Returns the best candidate. If that needs more than `freePlaces`, only a task that was put back can go. */
+  private next(freePlaces: number): QueueEntry | undefined {
     const first = this.candidates.peek();
     const returned = this.returnedCandidates.peek();
-    if (!first || this.cost(first) > fresh) return returned;
+    if (!first || this.cost(first) > freePlaces) return returned;
     return returned && byRank(returned, first) ? returned : first;
   }
 
