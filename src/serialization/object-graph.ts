@@ -102,13 +102,14 @@ export function forEachMember(object: object, visit: (member: unknown) => void, 
 /** The value of an own property, without calling a getter. */
 export const ownValue = (value: object, key: string): unknown => Object.getOwnPropertyDescriptor(value, key)?.value;
 
+/** The _tag_ of an object: `Map` for `[object Map]`. */
 export const objectTagOf = (value: object): string => Object.prototype.toString.call(value).slice(8, -1);
 
 /** Whether this is an ordinary object without a custom `Symbol.toStringTag`. */
 export const isUntagged = (object: object): boolean =>
   !(Symbol.toStringTag in object) && Object.prototype.toString.call(object) === '[object Object]';
 
-/** Brand checks for built-in classes. Each throws unless the object is a real instance. */
+/** A _brand check_ uses a method or getter of a built-in class, which throws unless the object is a real instance. */
 const BRAND_CHECKS: readonly (readonly [new (...args: never[]) => object, (object: object) => unknown])[] = [
   [Map, (object) => Map.prototype.has.call(object, 0)],
   [Set, (object) => Set.prototype.has.call(object, 0)],
@@ -117,19 +118,33 @@ const BRAND_CHECKS: readonly (readonly [new (...args: never[]) => object, (objec
   [ArrayBuffer, (object) => Reflect.get(ArrayBuffer.prototype, 'byteLength', object)],
 ];
 
-/** Like `objectTagOf`, but not misled by `Symbol.toStringTag`: a type of Apache Arrow calls itself `Date`. */
+/**
+ * Returns the class by which structured clone would copy an object, such as `Map`, `Error` or `Blob`, or `Object` for
+ * an ordinary one. An unknown tag is returned as it is. The answer decides how the object is serialized, and what it
+ * loses. No single test gives it:
+ *
+ * - The _tag_, as in `[object Map]`, also works for an object from another realm, such as a `vm` context. But any class
+ *   can set it with `Symbol.toStringTag`: a type of Apache Arrow calls itself `Date`.
+ * - `instanceof` finds a subclass that has set another tag. But it also accepts `Object.create(Map.prototype)`.
+ * - A brand check cannot be misled. But it fails by throwing, which is slow, so it only confirms the other two.
+ */
 export function kindOf(object: object): string {
   if (isUntagged(object)) return 'Object';
   const tag = objectTagOf(object);
-  // An error with a custom tag is still an error. One with the tag of a global class, such as `DOMException`, keeps it.
-  if (object instanceof Error && (tag === 'Object' || !(tag in globalThis))) return 'Error';
-  // If the tag or the prototype suggests a built-in class, verify that. An imitation is an ordinary object.
+  // Errors have no portable brand check. One that has set its own tag is still copied as an `Error`, whereas an error
+  // class of the platform, such as `DOMException`, is copied as itself.
+  if (object instanceof Error) {
+    const hasCustomTag = tag === 'Object' || !(tag in globalThis);
+    if (hasCustomTag) return 'Error';
+  }
   for (const [Class, checkBrand] of BRAND_CHECKS) {
-    if (tag !== Class.name && !(object instanceof Class)) continue;
+    const looksLikeInstance = tag === Class.name || object instanceof Class;
+    if (!looksLikeInstance) continue;
     try {
       checkBrand(object);
       return Class.name;
     } catch {
+      // It only imitates the class, so its fields are copied like those of any object.
       return 'Object';
     }
   }
