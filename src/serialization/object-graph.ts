@@ -6,10 +6,15 @@ import { binaryBytes, countSharedOnce, isObject, platformClassOf, primitiveBytes
 const BYTES_PER_SAMPLE = 512;
 
 /**
- * Adds up the size of a value, and lists its binary data and media. Like structured clone, it calls getters. Unless it
- * `listsAll` objects, which is slower, it may count a small one twice, and may skip the named properties of an array.
+ * - `quick` lists all binary data and media, but only some other objects. It may count a small object twice, and may
+ *   skip the named properties of an array.
+ * - `full` lists every object and counts it once, which is slower.
  */
-export function scan(value: unknown, countsShared = false, listsAll = false): { objects: Set<object>; bytes: number } {
+type ScanMode = 'quick' | 'full';
+
+/** Measures a value, without its shared memory, and lists its objects. Like structured clone, it calls getters. */
+export function scan(value: unknown, mode: ScanMode = 'quick'): { objects: Set<object>; bytes: number } {
+  const listsAll = mode === 'full';
   // Remembering every container (object, array, map or set) can cost more than the clone itself. So the quick scan
   // remembers only _samples_: one container for every `BYTES_PER_SAMPLE`. A cycle soon leads back to one of them.
   const objects = new Set<object>();
@@ -36,7 +41,7 @@ export function scan(value: unknown, countsShared = false, listsAll = false): { 
       if (!isContainer) continue;
       repeats++;
       if (repeats < objects.size / 16) continue;
-      return scan(value, countsShared, true);
+      return scan(value, 'full');
     }
     if (isContainer) forEachMember(object, visit, listsAll);
     else bytes += size;
@@ -45,9 +50,14 @@ export function scan(value: unknown, countsShared = false, listsAll = false): { 
     objects.add(object);
     if (isContainer) sampledAt = bytes;
   }
-  if (!countsShared) return { objects, bytes };
-  for (const object of objects) bytes += countSharedOnce(object);
   return { objects, bytes };
+}
+
+/** Marks the shared memory among these objects as known to this thread. Returns the size of what was new. */
+export function countNewSharedMemory(objects: Set<object>): number {
+  let bytes = 0;
+  for (const object of objects) bytes += countSharedOnce(object);
+  return bytes;
 }
 
 /** Returns a value in which some objects are replaced. Its containers are copied, and added to `replacements`. */
@@ -89,7 +99,8 @@ export function forEachMember(object: object, visit: (member: unknown) => void, 
       visit(entry[1]);
     }
   } else if (1 in object) {
-    // The object seems to have numeric keys, each of which `for … in` would convert to a string.
+    // The object seems to have numeric keys, each of which `for … in` would convert to a string. Visit its
+    // values as an array instead, which has no named properties to look for.
     forEachMember(Object.values(object), visit, false);
   } else {
     for (const key in object) {
