@@ -156,7 +156,7 @@ describe('the clone codec', () => {
     { minLength: 1 },
   );
   const packTasks = (tasks: unknown[]) =>
-    createPoolCodec({}).pack({ type: 'tasks', values: tasks } as never, undefined);
+    createPoolCodec({}).packFrame({ type: 'tasks', values: tasks } as never, undefined);
   const sendTasks = (tasks: unknown[]) => (createFrameReader()(structuredClone(packTasks(tasks))) as TasksFrame).values;
 
   function connectOutbox() {

@@ -29,7 +29,7 @@ describe.each([
 
   it('counts neither in a task, nor in a result that has it from its task', () => {
     const values: unknown[] = [{ table: image() }, { table: image() }];
-    const message = codec.createPoolCodec({}).pack({ type: 'tasks', first: 1, credit: 1, values } as TasksFrame);
+    const message = codec.createPoolCodec({}).packFrame({ type: 'tasks', first: 1, credit: 1, values } as TasksFrame);
     expect(codec.serializedBytes(message)).toBeLessThan(1000);
     const [task] = (codec.createFrameReader()(structuredClone(message)) as TasksFrame).values;
     expect(megabytesOf({ task, data: image() })).toBe(1);

@@ -10,7 +10,7 @@ import { runs } from '../support/property-runs.js';
 import { BULK_VALUES, bytes, dictionary, graphsWith, lines, rows } from './bulk-values.js';
 
 function sendBatch(values: unknown[]): readonly unknown[] {
-  const message = createPoolCodec({}).pack({ type: 'tasks', values } as unknown as TasksFrame, undefined);
+  const message = createPoolCodec({}).packFrame({ type: 'tasks', values } as unknown as TasksFrame, undefined);
   return (createFrameReader()(structuredClone(message)) as TasksFrame).values;
 }
 
@@ -37,7 +37,7 @@ describe('a page', () => {
     const shared = [0];
     const tasks = [{ rows: [[1]] }, { shared }, { nested: [shared] }, { at: new Date(0) }, 5, [{ last: true }]];
     const frame = { type: 'tasks', values: tasks } as unknown as TasksFrame;
-    const message = structuredClone(createPoolCodec({}).pack(frame, undefined));
+    const message = structuredClone(createPoolCodec({}).packFrame(frame, undefined));
     const clone = vi.spyOn(globalThis, 'structuredClone');
     onTestFinished(() => clone.mockRestore());
     expect((createFrameReader()(message) as TasksFrame).values).toEqual(tasks);
