@@ -20,7 +20,7 @@ export interface SharedMemory extends SharedCells {
   copyOutbox(length: number): Uint8Array;
   /** The latest throttled progress report. A copy is valid if `progressVersion` is the same before and after. */
   readonly progress: Uint8Array;
-  /** Returns 0 if there is no report. */
+  /** Returns `NO_REPORT` if there is none. */
   progressVersion(): number;
   writeProgress(version: number, bytes: Uint8Array): void;
 }
@@ -42,7 +42,9 @@ export const SHARED_CELLS: number = REVOCATIONS + 1 + 2 * MAX_REVOCATIONS;
 export const OUTBOX_BYTES = 0xffff;
 /** With its version, a progress report fills at most one page of a lease file. */
 export const PROGRESS_BYTES = 4092;
-/** Threads keep that version in one more cell. */
+/** The version of the progress report while there is none, or while it is being replaced. */
+export const NO_REPORT = 0;
+/** Threads keep the version in one more cell. */
 const PROGRESS_VERSION = SHARED_CELLS;
 
 export class ThreadCells implements SharedCells {
@@ -86,7 +88,7 @@ export class ThreadMemory extends ThreadCells implements SharedMemory {
   }
 
   writeProgress(version: number, bytes: Uint8Array): void {
-    this.store(PROGRESS_VERSION, 0);
+    this.store(PROGRESS_VERSION, NO_REPORT);
     this.progress.set(bytes);
     this.store(PROGRESS_VERSION, version);
   }
@@ -101,3 +103,7 @@ export const createSharedBuffer = (): SharedArrayBuffer | undefined => createCel
 
 /** The number of messages that the outbox has sent, and its length, in one cell, so that they are read together. */
 export const outboxState = (messages: number, length: number): number => (messages << 16) | length;
+/** The number of messages in an `outboxState`, modulo 2^16. */
+export const messagesOf = (state: number): number => state >>> 16;
+/** The number of published bytes in an `outboxState`. */
+export const lengthOf = (state: number): number => state & OUTBOX_BYTES;
