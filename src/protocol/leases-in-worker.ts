@@ -9,6 +9,7 @@ import {
   type LeaseBlock,
   type LeaseRange,
   leaseOf,
+  NO_LEASE,
   revocationCell,
   SINCE,
   tagOf,
@@ -36,10 +37,13 @@ export function markStarted(block: LeaseBlock | undefined, slot: number, lease: 
 }
 
 export function markEnded(block: LeaseBlock | undefined, slot: number): void {
-  if (block) block[slot * CELLS] = 0;
+  if (block) block[slot * CELLS] = NO_LEASE;
 }
 
-/** Pauses the running time of the lease in a slot, which has run for `runTime`. */
+/**
+ * Stops the clock of `timeout` for the lease in a slot, while its generator waits for credit after `runTime` ms. The
+ * cell holds that time plus 1, because 0 means that the lease is not waiting.
+ */
 export function pauseTimer(block: LeaseBlock | undefined, slot: number, runTime: number): void {
   if (block) Atomics.store(block, slot * CELLS + WAITS, Math.max(0, runTime) + 1);
 }
