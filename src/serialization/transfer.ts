@@ -48,10 +48,9 @@ export function unwrapForeignTransfer(value: unknown): Wrapped | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   try {
     // This runs for every task. Checking one fixed symbol per expression keeps V8's inline caches effective.
-    const pool = SERVER && (PISCINA in value ? 'Piscina' : TINYPOOL in value && 'Tinypool');
-    if (!pool) return 'transferables' in value ? unwrapThreadsJs(value) : undefined;
-    const read = (name: string) => Reflect.get(value, Symbol.for(`${pool}.${name}`));
-    return { value: read('valueOf'), list: [read('transferable')].flat() };
+    if (SERVER && PISCINA in value) return unwrapMoved(value, 'Piscina');
+    if (SERVER && TINYPOOL in value) return unwrapMoved(value, 'Tinypool');
+    return 'transferables' in value ? unwrapThreadsJs(value) : undefined;
   } catch {
     // It is a proxy that throws. Cloning it will report that.
     return undefined;
@@ -138,7 +137,15 @@ export function detach<M>(message: M, transferred: TransferList = []): M {
 
 /** An empty buffer has the same length, so the test is to create a view, which throws only if it is detached. */
 export function isDetached(buffer: ArrayBuffer): boolean {
-  return buffer.byteLength === 0 && tryOr(() => !new Uint8Array(buffer), true);
+  if (buffer.byteLength !== 0) return false;
+  const view = tryOr(() => new Uint8Array(buffer));
+  return view === undefined;
+}
+
+/** `move` of these libraries keeps the value, and one or several objects to transfer, under two global symbols. */
+function unwrapMoved(moved: object, library: 'Piscina' | 'Tinypool'): Wrapped {
+  const read = (name: string) => Reflect.get(moved, Symbol.for(`${library}.${name}`));
+  return { value: read('valueOf'), list: [read('transferable')].flat() };
 }
 
 /** The marker symbol of threads.js is private, so it is recognized by its description. */
