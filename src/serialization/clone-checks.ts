@@ -58,7 +58,8 @@ export class CloneWarning {
   }
 
   check(root: string, value: unknown, transferred?: TransferList): void {
-    const fault = !this.hasWarned && findCloneLoss(value, transferred);
+    if (this.hasWarned) return;
+    const fault = findCloneLoss(value, transferred);
     if (fault) this.report(describeLoss(root, fault));
   }
 
@@ -174,7 +175,8 @@ class CloneLossSearch {
       if (keys.length === 0) return checkOpaque(value, tag);
       // Platform objects keep their class, and so do Node's histograms, which have `constructor` as a field.
       const keepsClass = (tag !== 'Object' && tag in globalThis) || Object.hasOwn(value, 'constructor');
-      return (!keepsClass && this.checkClass(value)) || this.fields(value, keys, depth);
+      const classFault = keepsClass ? undefined : this.checkClass(value);
+      return classFault ?? this.fields(value, keys, depth);
     }
     // A `Map`, a `Date` and the like keep their content, but lose added properties and what a subclass provides.
     if (keys.length > 0) {
@@ -193,6 +195,7 @@ class CloneLossSearch {
     return faultOf(`is ${describeClass(value)} that arrives without its ${quoteNames(lost)}`);
   }
 
+  /** Checks the keys and values of a map, or the members of a set. `step` gives the path to a key or a member. */
   private entries(entries: Iterable<unknown[]>, depth: number, step: typeof keyStep): CloneFault | undefined {
     let at = 0;
     for (const [key, member] of entries) {
@@ -224,6 +227,7 @@ class CloneLossSearch {
   }
 }
 
+/** Whether a long array seems to hold only primitives, which cloning cannot change, judging by three elements. */
 const isColumn = (list: readonly unknown[]): boolean =>
   list.length > MIN_COLUMN &&
   !isObject(list[0]) &&
@@ -252,6 +256,7 @@ function isBuiltIn(proto: object): boolean {
   return Object.hasOwn(Class, 'isBuffer') || (Class.name in globalThis && String(Class).includes('[native code]'));
 }
 
+/** Checks a plain object without string keys. If it keeps its data under symbols, cloning drops all of it. */
 function checkSymbolKeys(value: object): CloneFault | undefined {
   const isKept = (key: symbol): boolean => !Object.prototype.propertyIsEnumerable.call(value, key);
   return Object.getOwnPropertySymbols(value).every(isKept)
