@@ -270,7 +270,7 @@ function checkSymbolKeys(value: object): CloneFault | undefined {
  */
 function checkOpaque(value: object, tag: string): CloneFault | undefined {
   // A trial clone tells which. Binary data and media are exempt, because their copy would be large and might have to be
-  // closed. A `File` is tried nevertheless, because Node 20 clones it as a `Blob`.
+  // closed. A `File` is tried nevertheless, because Node 20 and 22 clone it as a `Blob`.
   if (tag in globalThis && tag !== 'File' && binaryBytes(value) !== undefined) return undefined;
   // Deno 2.9.6 refuses a `Headers` or a `URL` only if it is cloned by itself, as here. Inside another value, it arrives
   // empty. See findings/deno-clones-inner-headers-empty.sh.
