@@ -29,3 +29,9 @@ expectTypeOf<
   | Refusing<ProgressOptions>
   | Refusing<SolverHooks>
 >().toBeNever();
+
+// A callback may still declare a narrower parameter, as a method may.
+const _narrowed: core.SolveOptions<string, number> = {
+  onInterrupted(_reason: core.PoolClosedError & { cancelledTasks: readonly string[] }) {},
+  onProgress(_percent: number) {},
+};
