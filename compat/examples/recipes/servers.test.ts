@@ -1,10 +1,12 @@
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
-import { ROOT, start, startExample } from '../../../test/support/programs.js';
+import { newProject, ROOT, runExample, start, startExample } from '../../../test/support/programs.js';
+import { waitFor } from '../../../test/support/wait-for.js';
 
 /** Counting the primes below this limit always exceeds the timeout. */
 const ENDLESS = 1e9;
@@ -82,9 +84,20 @@ describe.each(['express', 'fastify'])('the %s server', (framework) => {
 });
 
 describe('the service in a pod', () => {
+  /** Starts a program of the recipe in a copy of its folder, with other code in the worker file. */
+  function startWithWorker(program: string, code: string) {
+    const home = newProject(join(ROOT, 'build/docs/assets/snippets/recipes'));
+    writeFileSync(join(home, 'primes.worker.js'), code);
+    return { home, ...start('node', [`kubernetes/${program}`, '0'], home) };
+  }
+
+  const codeOf = async (port: string | undefined, path: string) =>
+    (await fetch(`http://127.0.0.1:${port}/${path}`)).status;
+
   test('becomes ready, drains on SIGTERM, and exits', async () => {
     const { until, signal, ended } = startExample('docs/assets/snippets/recipes/kubernetes/service.js', '0');
     const [, port] = await until('stdout', /^health on port (\d+)\n/);
+    await waitFor(async () => expect(await codeOf(port, 'ready')).toBe(200));
     for (const path of ['ready', 'alive']) {
       const response = await fetch(`http://127.0.0.1:${port}/${path}`);
       expect([path, response.status, await response.text()]).toEqual([path, 200, 'running']);
@@ -94,6 +107,34 @@ describe('the service in a pod', () => {
     expect(stderr).toBe('');
     expect(stdout).toMatch(/\ndrained: every job that was taken is done: true\n$/);
     expect(code).toBe(143);
+  });
+
+  test('is alive but not ready while a broken worker file loads, and then fails', async () => {
+    const { home, until, ended } = startWithWorker(
+      'service.js',
+      `import { existsSync } from 'node:fs';
+      import { setTimeout } from 'node:timers/promises';
+      while (!existsSync('probed')) await setTimeout(10);
+      throw new Error('a broken worker file');`,
+    );
+    const [, port] = await until('stdout', /^health on port (\d+)\n/);
+    expect([await codeOf(port, 'alive'), await codeOf(port, 'ready')]).toEqual([200, 503]);
+    writeFileSync(join(home, 'probed'), '');
+    expect(await ended).toMatchObject({ code: 1, stderr: expect.stringContaining('a broken worker file') });
+  });
+
+  test('gets past its probe task with a sound solver', async () => {
+    const ending = await runExample('docs/assets/snippets/recipes/kubernetes/probe.js');
+    expect(ending).toMatchObject({ code: 0, stdout: 'ready\n', stderr: '' });
+  });
+
+  test('exits at its probe task if the solver always throws', async () => {
+    const { ended } = startWithWorker(
+      'probe.js',
+      `import { exposeSolver } from 'rearguard/worker';
+      exposeSolver(() => { throw new Error('a broken solver'); });`,
+    );
+    expect(await ended).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining('a broken solver') });
   });
 
   test('has enough time to drain before SIGKILL', () => {

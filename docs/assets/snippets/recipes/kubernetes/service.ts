@@ -1,7 +1,6 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { drainOnSignals, type WorkerOf, workerPool } from 'rearguard';
-import { firstValueFrom } from 'rxjs';
 import type solver from '../primes.worker.js';
 
 /** Simulates a queue of jobs that is never empty. */
@@ -23,9 +22,11 @@ const primes$ = workerPool({
 // On SIGTERM: take no new jobs, finish those already taken and stop the workers, all within 20 s.
 drainOnSignals(primes$, { timeout: 20_000, waiting: 'finish' });
 
-const health = createServer(async ({ url }, response) => {
-  const { phase } = await firstValueFrom(primes$.status$);
-  const healthy = url === '/ready' ? phase === 'running' : phase !== 'failed';
+const health = createServer(({ url }, response) => {
+  const { phase, workers } = primes$.status;
+  // The phase is already 'running' while the workers load their file, which may yet fail.
+  const hasWorker = workers.some(({ state }) => state === 'idle' || state === 'busy');
+  const healthy = url === '/ready' ? phase === 'running' && hasWorker : phase !== 'failed';
   response.writeHead(healthy ? 200 : 503).end(phase);
 });
 health.listen(Number(process.argv[2] ?? 8080), '0.0.0.0', () => {
