@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
-import { createPool, fromDemand, mapAsync, pullFrom, type Scheduler, solveWith, workerPool } from 'rearguard';
-import { concatMap, delay, filter, from, take, tap } from 'rxjs';
+import { batch, createPool, fromDemand, mapAsync, pullFrom, type Scheduler, solveWith, workerPool } from 'rearguard';
+import { concatMap, concatWith, delay, filter, from, map, take, tap } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { drawMarbles } from '../../docs/site/draw-marbles.mjs';
 import { FRAME_MS, letters, MarbleRecorder, pulled, type Script } from './marbles/recorder.js';
@@ -202,6 +202,19 @@ const diagrams: Record<string, (recorder: MarbleRecorder) => Promise<string>> = 
     };
     recorder.show('mapAsync', source$.pipe(mapAsync(call, { concurrency: 2, ordered: true }))).subscribe();
     return recorder.develop('mapAsync: concurrency 2, ordered', 16);
+  },
+
+  batch: (recorder) => {
+    const source$ = recorder.show(
+      'source',
+      letters('abcd', 2).pipe(concatWith(letters('e', 0).pipe(delay(8 * FRAME_MS)))),
+    );
+    const sizes$ = source$.pipe(
+      batch({ count: 3, time: 5 * FRAME_MS }),
+      map(({ length }) => length),
+    );
+    recorder.show('batch size', sizes$).subscribe();
+    return recorder.develop('batch: closed by count, by time and by the end', 16);
   },
 };
 
