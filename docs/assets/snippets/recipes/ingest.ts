@@ -47,13 +47,14 @@ async function save(given: Row[], context: MapAsyncContext): Promise<void> {
     signal: context.signal,
   });
   const body = await response.text();
+  const isRefusal = response.status === 429 || response.headers.has('retry-after');
 
   if (response.ok) {
     const embeddings: number[][] = JSON.parse(body);
     for (const [i, { id, text }] of rows.entries()) {
       insert.run(id, text, JSON.stringify(embeddings[i]));
     }
-  } else if (response.status === 429 && context.attempt < 20) {
+  } else if (isRefusal && context.attempt < 20) {
     throw new RetryAfterError(waitAfter(response));
   } else if (![413, 422].includes(response.status)) {
     // Only 413 and 422 blame the data. Any other failure must leave the rows unhandled.
