@@ -27,7 +27,7 @@ interface Surface {
   readonly hasColors: boolean;
   /** Maximum length of a line. It changes when a terminal is resized. */
   columns(): number;
-  /** Whether another live display is open. The two would overwrite each other. */
+  /** Whether another display is open, which would overwrite this one on a terminal, or alternate with it in a log. */
   isShared(): boolean;
   /** Called before the first drawing. */
   open(): void;
@@ -39,19 +39,25 @@ interface Surface {
   close(): void;
 }
 
-/** Returns a surface that only appends lines. It never erases anything, so `open` and `close` have nothing to do. */
+/** The surfaces that are open in each log. */
+const openLogs = new WeakMap<ProgressScreen, Set<Surface>>();
+
+/** Returns a surface that only appends lines, and never erases anything. */
 function logSurface(screen: ProgressScreen): Surface {
   const print = (text: string): void => void screen.write(`${text}\n`);
-  return {
+  const sharers = openLogs.get(screen) ?? new Set();
+  openLogs.set(screen, sharers);
+  const surface: Surface = {
     isLive: false,
     hasColors: false,
     columns: () => Infinity,
-    isShared: () => false,
-    open: () => undefined,
+    isShared: () => sharers.size > 1,
+    open: () => sharers.add(surface),
     draw: (lines) => lines.forEach(print),
     print,
-    close: () => undefined,
+    close: () => sharers.delete(surface),
   };
+  return surface;
 }
 
 /** Moves down in the same column, and scrolls at the bottom of the screen. */
