@@ -169,19 +169,14 @@ describe('the backlog of a connection', () => {
     expect(timeouts.slice(0, usual.length)).toEqual(usual);
   });
 
-  it.each([
-    { kib: 512, delays: [20], seconds: 9 },
-    { kib: 2048, delays: [20, 20, 20], seconds: 13 },
-  ])('of $kib KiB excuses a silent server for $seconds s', async ({ kib, delays, seconds }) => {
+  it('does not delay leaving a silent server, because running tasks would miss their heartbeats', async () => {
     const { nc, send, confirmAfter } = link();
     const leave = vi.fn();
     warnings();
-    // Earlier traffic must not extend the time.
-    nc.protocol.outBytes = 1e9;
     send(100);
-    expect((await confirmAfter(...delays)).at(-1)).toBe(kib);
+    expect(await confirmAfter(20, 20, 20)).toEqual([512, 1024, 2048]);
     onTestFinished(watchServer(nc, leave));
-    await pass(seconds * 1_000);
+    await pass(9_000);
     expect(leave).not.toHaveBeenCalled();
     await pass(1_000);
     expect(leave).toHaveBeenCalledOnce();
