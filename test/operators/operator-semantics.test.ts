@@ -35,6 +35,13 @@ describe('an error', () => {
     expect(run).toEqual({ values: numbers(4), ending: 'bad' });
   });
 
+  it('of an ordered call lets no result overtake a call that has not finished', async () => {
+    const call = (n: number) => wait(n === 1 ? 100 : n).then(() => (n < 3 ? n : Promise.reject('bad')));
+    const run = collect(rx.range(4).pipe(mapAsync(call, { concurrency: 4, ordered: true })));
+    await settle();
+    expect(run).toEqual({ values: [0], ending: 'bad' });
+  });
+
   describe.each(['terminate', 'signal'])('caused by %s', (cause) => {
     it.each<[string, Step]>([
       ['nothing', rx.identity],
