@@ -27,8 +27,11 @@ interface Surface {
   readonly hasColors: boolean;
   /** Maximum length of a line. It changes when a terminal is resized. */
   columns(): number;
-  /** Whether another display is open, which would overwrite this one on a terminal, or alternate with it in a log. */
-  isShared(): boolean;
+  /**
+   * Whether another display needs the screen. On a terminal, that is any other, because the two would overwrite each
+   * other. In a log, it is one that has opened `since` that time, and so takes over from this one.
+   */
+  isShared(since: number): boolean;
   /** Called before the first drawing. */
   open(): void;
   /** Replaces the lines that were drawn before. */
@@ -39,25 +42,22 @@ interface Surface {
   close(): void;
 }
 
-/** The surfaces that are open in each log. */
-const openLogs = new WeakMap<ProgressScreen, Set<Surface>>();
+/** For each log, when its latest display was opened. */
+const openedAt = new WeakMap<ProgressScreen, number>();
 
 /** Returns a surface that only appends lines, and never erases anything. */
 function logSurface(screen: ProgressScreen): Surface {
   const print = (text: string): void => void screen.write(`${text}\n`);
-  const sharers = openLogs.get(screen) ?? new Set();
-  openLogs.set(screen, sharers);
-  const surface: Surface = {
+  return {
     isLive: false,
     hasColors: false,
     columns: () => Infinity,
-    isShared: () => sharers.size > 1,
-    open: () => sharers.add(surface),
+    isShared: (since) => (openedAt.get(screen) as number) >= since,
+    open: () => openedAt.set(screen, performance.now()),
     draw: (lines) => lines.forEach(print),
     print,
-    close: () => sharers.delete(surface),
+    close: () => undefined,
   };
-  return surface;
 }
 
 /** Moves down in the same column, and scrolls at the bottom of the screen. */
