@@ -36,8 +36,10 @@ const NEED_NEWER_TYPESCRIPT = [
 const program = ['main.ts', 'solve.worker.ts', 'commonjs.cts', 'commonjs.worker.cts'];
 /** Needs the types of Vite and esbuild, which the project of a user may not have. */
 const NEEDS_BUNDLERS = 'plugin.test-d.ts';
+/** Needs `exactOptionalPropertyTypes`, under which the declarations of `@nats-io/nats-core` 3.4 do not compile. */
+const NEEDS_EXACT_OPTIONALS = 'undefined-options.test-d.ts';
 const uses = readdirSync(join(ROOT, 'test/types')).filter(
-  (file) => /(?<!\.test)\.ts$/.test(file) && file !== NEEDS_BUNDLERS,
+  (file) => /(?<!\.test)\.ts$/.test(file) && file !== NEEDS_BUNDLERS && file !== NEEDS_EXACT_OPTIONALS,
 );
 
 let home: string;
