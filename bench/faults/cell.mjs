@@ -1,10 +1,10 @@
-// Measures one cell of the table in a child process: `cell.mjs <peer> <fault> <once|always>`. It reports every settled task to its parent.
+// Measures one cell of the table in a child process: `cell.mjs <peer> <fault> <once|always> <retries>`. It reports every settled task to its parent.
 import { callsOn, rollCall } from '../support/roll-call.mjs';
 import { BYSTANDERS, RESOURCE_LIMITS, WORKERS } from './limits.mjs';
 
-const [peer, fault, how] = process.argv.slice(2);
+const [peer, fault, how, retry] = process.argv.slice(2);
 const { default: open } = await import(`./peers/${peer}.mjs`);
-const pool = await open(fault === 'oom' ? RESOURCE_LIMITS : undefined);
+const pool = await open(fault === 'oom' ? RESOURCE_LIMITS : undefined, Number(retry));
 
 // This listener keeps the process alive. Otherwise it would end when a pool has lost all its threads, with tasks unsettled.
 process.on('message', () => undefined);

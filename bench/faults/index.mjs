@@ -12,12 +12,13 @@ import { writeTable } from './write-table.mjs';
 const LABELS = { threads: 'threads.js' };
 const ROWS = [
   { peer: 'rearguard', how: 'once', label: 'rearguard' },
-  { peer: 'rearguard', how: 'always', label: 'rearguard, persistent fault' },
   ...['threads', 'piscina', 'tinypool', 'workerpool', 'poolifier'].map((peer) => ({
     peer,
     how: 'once',
     label: LABELS[peer] ?? peer,
   })),
+  { peer: 'rearguard', how: 'once', retry: 1, label: 'retry: 1, one fault' },
+  { peer: 'rearguard', how: 'always', retry: 1, label: 'retry: 1, a fault at every attempt' },
 ];
 
 export async function faults(args) {
@@ -39,7 +40,7 @@ export async function faults(args) {
     const cells = [];
     for (const fault of Object.keys(FAULTS)) {
       note(`${row.label}: ${FAULTS[fault]}`);
-      cells.push(await measureCell(row.peer, fault, row.how));
+      cells.push(await measureCell(row, fault));
     }
     table.push({ ...row, cells });
   }

@@ -9,13 +9,15 @@ const LIMIT_MS = 10_000;
 /**
  * Runs one cell in a child process, with a timeout.
  *
- * @param {string} peer
+ * @param {{ peer: string, how: 'once' | 'always', retry?: number }} row
  * @param {string} fault
- * @param {'once' | 'always'} how
  */
-export function measureCell(peer, fault, how) {
+export function measureCell({ peer, how, retry = 0 }, fault) {
   return new Promise((resolve) => {
-    const child = fork(CELL, [peer, fault, how], { stdio: ['ignore', 'ignore', 'pipe', 'ipc'], execArgv: [] });
+    const child = fork(CELL, [peer, fault, how, String(retry)], {
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      execArgv: [],
+    });
     const settled = new Map();
     let all = false;
     let late = false;
@@ -56,7 +58,7 @@ export function measureCell(peer, fault, how) {
 function verdictOn(task, died) {
   if (died) return 'crashes the process';
   if (!task) return 'never settles';
-  return task.done ? 'succeeds on retry' : 'rejects';
+  return task.done ? 'runs again and succeeds' : 'rejects';
 }
 
 const firstErrorLine = (stderr) =>

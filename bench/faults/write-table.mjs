@@ -5,17 +5,28 @@ import { FAULTS } from './behaviours.mjs';
 
 const PAGE = new URL('../../docs/comparison.md', import.meta.url);
 
-/** @param {{ peer: string, label: string, cells: Awaited<ReturnType<import('./measure-cell.mjs').measureCell>>[] }[]} rows */
+/**
+ * Writes two tables: one compares the pools without retries, and one shows what Rearguard's `retry` changes.
+ *
+ * @param {{ peer: string, label: string, retry?: number, cells: Awaited<ReturnType<import('./measure-cell.mjs').measureCell>>[] }[]} rows
+ */
 export function writeTable(rows) {
-  const table = markdownTable(
-    ['Pool', ...Object.values(FAULTS)],
+  const withoutRetry = rows.filter(({ retry }) => retry === undefined);
+  const withRetry = rows.filter(({ retry }) => retry !== undefined);
+  let page = readFileSync(PAGE, 'utf8');
+  page = replaceBlock(page, 'faults', `${tableOf('Pool', withoutRetry)}\n\nNode ${process.version}.`);
+  page = replaceBlock(page, 'faults-with-retry', tableOf('Rearguard with', withRetry));
+  writeFileSync(PAGE, page);
+}
+
+const tableOf = (head, rows) =>
+  markdownTable(
+    [head, ...Object.values(FAULTS)],
     rows.map(({ peer, label, cells }) => [
       peer === 'rearguard' ? label : `${label} ${installedVersion(peer)}`,
       ...cells.map(describeCell),
     ]),
   );
-  writeFileSync(PAGE, replaceBlock(readFileSync(PAGE, 'utf8'), 'faults', `${table}\n\nNode ${process.version}.`));
-}
 
 const installedVersion = (peer) =>
   JSON.parse(readFileSync(new URL(`../node_modules/${peer}/package.json`, import.meta.url), 'utf8')).version;
