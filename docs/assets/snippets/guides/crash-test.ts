@@ -1,9 +1,9 @@
 import { createPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import solver from './dictionary.worker.js';
+import solver from './words.worker.js';
 
-const worker = inlineWorker(solver, {}, { faults: [{ worker: 1, direction: 'from-worker', frame: 2, do: 'crash' }] });
-const pool = createPool(worker, { size: 1, workerData: ['lantern'] });
+const crash = { worker: 1, direction: 'from-worker', frame: 2, do: 'crash' } as const;
+const pool = createPool(inlineWorker(solver, {}, { faults: [crash] }), { size: 1 });
 
-console.log(await pool.run('lantern'));
+console.log(await pool.run('two words'));
 await pool.close();

@@ -6,6 +6,7 @@ const pool = createPool(worker, { size: 1 });
 
 const image = new Uint8Array(1_000_000).fill(1);
 const inverted = await pool.run(image, { transferList: [image.buffer] });
-console.log(inverted[0], `${image.length} bytes remain on the main thread`);
+console.log(`The first pixel is ${inverted[0]}`);
+console.log(`${image.length} bytes remain in the original`);
 
 await pool.close();

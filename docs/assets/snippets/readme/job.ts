@@ -1,8 +1,8 @@
 import { appendFile, writeFile } from 'node:fs/promises';
-import { drainOnSignals, mapAsync, type WorkerOf, workerPool } from 'rearguard';
+import { batch, drainOnSignals, mapAsync, type WorkerOf, workerPool } from 'rearguard';
 import { report } from 'rearguard/report';
 import { showProgress } from 'rearguard/terminal';
-import { bufferCount, map } from 'rxjs';
+import { map } from 'rxjs';
 import type solver from './primes.worker.js';
 
 const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
@@ -25,7 +25,7 @@ report(pool$, 'report.html');
 pool$
   .pipe(
     map(({ limit, count }) => `${limit},${count}\n`),
-    bufferCount(100),
+    batch({ count: 100 }),
     mapAsync((rows) => appendFile('primes.csv', rows.join(''))),
   )
   .subscribe({

@@ -1,8 +1,8 @@
 import { appendFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
-import { mapAsync, workerPool } from 'rearguard';
+import { batch, mapAsync, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { bufferCount, map } from 'rxjs';
+import { map } from 'rxjs';
 
 function* limits(from: number) {
   for (let limit = from; limit < 3_000; limit++) yield limit;
@@ -13,7 +13,7 @@ const worker = new URL('./primes.worker.js', import.meta.url);
 workerPool({ scheduler: limits, worker, journal: fileJournal('primes.journal') })
   .pipe(
     map((result) => `${JSON.stringify(result)}\n`),
-    bufferCount(100),
+    batch({ count: 100 }),
     mapAsync((rows) => appendFile('primes.ndjson.gz', gzipSync(rows.join('')))),
   )
   .subscribe(() => console.log('Saved a batch'));

@@ -1,0 +1,37 @@
+import { batch, createPool, mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
+import { lastValueFrom, mergeMap, Subject } from 'rxjs';
+import type solver from './primes.worker.js';
+import { nextTask, printUnsaved, save, type Tenant } from './tenant-database.js';
+
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+const pool = createPool(worker, { queueCapacity: 200 });
+const tenants$ = new Subject<Tenant>();
+let isStopping = false;
+
+function* tasksOf(tenant: Tenant) {
+  while (!isStopping) yield nextTask(tenant);
+}
+
+function pipelineOf(tenant: Tenant) {
+  return pullFrom(tasksOf(tenant)).pipe(
+    solveWith(pool),
+    batch({ count: 100 }),
+    mapAsync((rows) => save(tenant, rows)),
+  );
+}
+
+process.once('SIGTERM', () => {
+  isStopping = true;
+  tenants$.complete();
+});
+
+const finished = lastValueFrom(tenants$.pipe(mergeMap(pipelineOf)), { defaultValue: undefined });
+tenants$.next('slow');
+tenants$.next('fast');
+
+try {
+  await finished;
+} finally {
+  await pool.close();
+}
+printUnsaved();
