@@ -33,8 +33,8 @@ export const warn = (code: string, message: string): void => console.warn(`${cod
 
 const warned = new Set<string>();
 
-/** Warns in the console about something that is allowed but rarely intended, once for each code. */
-export function warnOnce(code: string, message: () => string): void {
-  if (!warned.has(code)) warn(code, message());
-  warned.add(code);
+/** Warns in the console about something that is allowed but rarely intended, once for each code and subject. */
+export function warnOnce(code: string, message: () => string, subject = ''): void {
+  if (!warned.has(code + subject)) warn(code, message());
+  warned.add(code + subject);
 }
