@@ -262,7 +262,7 @@ describe('demand in virtual time', () => {
       expect(outcomes.map(({ index }) => index)).toEqual([0, 1, 2, 3]);
     });
 
-    it('emits buffered ordered results before the cancellation error', async () => {
+    it('emits no ordered result behind the task that an abort cancels', async () => {
       const cancel = new AbortController();
       const solver = pool((n: number) => (n === 0 ? new Promise<number>(() => undefined) : n), { stopTimeout: 10 });
       const results: number[] = [];
@@ -272,7 +272,7 @@ describe('demand in virtual time', () => {
       await turns(10);
       cancel.abort('enough');
       await expect(done).rejects.toBe('enough');
-      expect(results).toEqual([1, 2]);
+      expect(results).toEqual([]);
     });
 
     it('starts higher priorities first', async () => {
