@@ -1,12 +1,21 @@
-// Runs one load and prints the measurements: `child.mjs <load> <batch or bufferCount> <scale>`.
-import { bufferCount } from 'rxjs';
+// Runs one load and prints the measurements: `child.mjs <load> <contestant> <scale>`.
+import { bufferCount, groupBy, mergeMap, pipe } from 'rxjs';
 import { batch, mapAsync, pullFrom } from '../../dist/node/index.js';
 import { report, settle, startClocks } from '../support/measurement.mjs';
 
 const [, contestant, scale] = process.argv.slice(2);
 
 const count = 100;
-const OPERATORS = { batch: batch({ count }), bufferCount: bufferCount(count) };
+const key = (value) => value % 1_000;
+const OPERATORS = {
+  batch: batch({ count }),
+  bufferCount: bufferCount(count),
+  key: batch({ count, key }),
+  groupBy: pipe(
+    groupBy(key),
+    mergeMap((group$) => group$.pipe(batch({ count }))),
+  ),
+};
 const save = async (rows) => rows;
 
 const values = Array.from({ length: 1_000_000 * Number(scale) }, (_, at) => at);

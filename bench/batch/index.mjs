@@ -1,4 +1,4 @@
-// What `batch` costs as a stage, against the plain operator `bufferCount`.
+// What `batch` costs as a stage, against the plain operator `bufferCount`, and what its `key` saves against `groupBy`.
 import { parseOptions } from '../support/options.mjs';
 import { printLoad } from '../support/print.mjs';
 import { measureLoad } from '../support/rounds.mjs';
@@ -13,13 +13,23 @@ const LOADS = [
     ],
     skipsBefore: true,
   },
+  {
+    name: 'keys',
+    title: 'batches of 100 for each of 1,000 keys',
+    contestants: [
+      { name: 'rearguard', label: 'batch with key', pool: 'key' },
+      { name: 'groupBy', label: 'batch inside groupBy', pool: 'groupBy' },
+    ],
+    skipsBefore: true,
+  },
 ];
 
 export async function batch(args) {
   const { loads, ...options } = parseOptions(args, LOADS);
   for (const load of loads) {
     const rows = await measureLoad(new URL('./child.mjs', import.meta.url), load, options);
-    printLoad({ ...load, rows }, 'bufferCount');
+    const [, peer] = load.contestants;
+    printLoad({ ...load, rows }, peer.name);
     if (rows.some(({ error }) => error)) process.exitCode = 1;
   }
 }
