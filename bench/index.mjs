@@ -11,6 +11,7 @@ const BENCHES = {
   jobs: async () => (await import('./jobs/index.mjs')).jobs,
   journal: async () => (await import('./journal/index.mjs')).journal,
   loop: async () => (await import('./loop/index.mjs')).loop,
+  memory: async () => (await import('./memory/index.mjs')).memory,
   network: async () => (await import('./network/index.mjs')).network,
   ordered: async () => (await import('./ordered/index.mjs')).ordered,
   pipeline: async () => (await import('./pipeline/index.mjs')).pipeline,

@@ -7,6 +7,7 @@ import { PUBLISHED_LOADS } from './growth/loads.mjs';
 import { http } from './http/index.mjs';
 import { jobs } from './jobs/index.mjs';
 import { loop } from './loop/index.mjs';
+import { memory } from './memory/index.mjs';
 import { processes } from './processes/index.mjs';
 import { nameFilter, parse } from './support/options.mjs';
 import { tables } from './tables.mjs';
@@ -33,6 +34,7 @@ export async function update(args) {
     { name: 'http', measure: http, options: { before } },
     { name: 'growth', measure: growth, options: { loads: PUBLISHED_LOADS.map(({ name }) => name).join() } },
     { name: 'processes', measure: processes },
+    { name: 'memory', measure: memory },
     { name: 'calls', measure: calls, options: { loads: CALLS, only: POOLS } },
     { name: 'jobs', measure: jobs, options: { only: `${POOLS},rearguard-msgpackr` } },
   ];
