@@ -111,7 +111,7 @@ function useDemo(way: Way, options: Device): void {
   afterEach(async () => {
     await page.context().close();
     // Without shared memory, a slow tile of an outdated view costs its worker, which may happen often enough to warn.
-    expect(complaints.filter((complaint) => !complaint.includes('workers were replaced'))).toEqual([]);
+    expect(complaints.filter((complaint) => !complaint.includes('REARGUARD_ABORT_IGNORED'))).toEqual([]);
   });
 }
 
@@ -149,7 +149,7 @@ describe.each(ways)('in $browser, isolated: $isolated', (way) => {
     await expect.poll(() => text('#log')).toContain('failed after 3 attempts');
     await drawn();
     await expect.poll(() => text('#balance')).toContain('✓');
-    complaints = complaints.filter((complaint) => !complaint.includes('a worker was lost'));
+    complaints = complaints.filter((complaint) => !complaint.includes('REARGUARD_WORKER_CRASHED'));
   });
 
   // The rest does not depend on shared memory.

@@ -239,14 +239,14 @@ describe.each(variants)('$browser, from $name', (variant) => {
 
   test('results that a worker has sent before it closes are delivered, and no task runs twice', async () => {
     const each = Array.from({ length: 60 }, (_, n) => n);
-    const result = await run('closesAmongLargeResults', /a worker was lost/);
+    const result = await run('closesAmongLargeResults', /REARGUARD_WORKER_CRASHED/);
     expect(result).toEqual({ done: each, counts: each.map(() => 1), failures: [] });
   });
 
   test('a lost worker causes one warning if no task fails, and in development another for its teardown', () => {
     expect(outcomes?.get('closesAmongLargeResults')?.complaints).toEqual([
       ...(isDevelopment ? [expect.stringMatching(TEARDOWN_SKIPPED)] : []),
-      expect.stringMatching(/a worker was lost.* exited unexpectedly/),
+      expect.stringMatching(/REARGUARD_WORKER_CRASHED.* exited unexpectedly/),
     ]);
   });
 

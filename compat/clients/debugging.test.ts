@@ -77,7 +77,7 @@ const launch = (flags: string[], worker: string, options: object, env = {}, home
 /** Stays paused at the breakpoint until the task timeout has passed. The task must continue afterwards. */
 async function outlastTimeout(program: Running, { hit }: { readonly hit: Promise<Resume> }): Promise<void> {
   const resume = await hit;
-  await program.until('stderr', /REARGUARD_DEBUGGER.*exceeded its timeout/);
+  await program.until('stderr', /REARGUARD_TIMEOUT_WHILE_DEBUGGING.*exceeded its timeout/);
   resume();
   expect(await program.ended).toMatchObject({ code: 0, stdout: '42\n' });
 }
@@ -102,7 +102,7 @@ describe('a breakpoint', () => {
 
   it('is hit in a process that has waited for the debugger beyond startTimeout', async () => {
     const program = launch([], './plain.js', { isolation: 'process', execArgv: ['--inspect-brk=0'], startTimeout: 50 });
-    await program.until('stderr', /REARGUARD_DEBUGGER.*exceeded its startTimeout/);
+    await program.until('stderr', /REARGUARD_TIMEOUT_WHILE_DEBUGGING.*exceeded its startTimeout/);
     (await (await attach(await addressOf(program, 0))).hit)();
     expect(await program.ended).toMatchObject({ code: 0, stdout: '42\n' });
   });

@@ -69,7 +69,7 @@ function stable(key: string, value: unknown): unknown {
 
 /** The pool's warning of a lost worker, with the hint that Node adds to the first warning. */
 const LOSS_WARNING =
-  /^\(node:\d+\) \[REARGUARD_UNREPORTED_CRASH\] RearguardWarning: a worker was lost.*\n\(Use `node --trace-warnings.*\n/m;
+  /^\(node:\d+\) \[REARGUARD_WORKER_CRASHED\] RearguardWarning: A worker has crashed.*\n\(Use `node --trace-warnings.*\n/m;
 
 /** A stack has this frame or not, depending on how Node came to run the microtask. */
 const TICK_FRAME = /^ +at process\.processTicksAndRejections .*\n/gm;

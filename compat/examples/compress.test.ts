@@ -1,10 +1,14 @@
 // The program that `npm start` runs.
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT, runExample, start, temporaryFolder } from '../../test/support/programs.js';
 
 const MAIN = 'examples/compress/main.js';
+
+/** The arguments with which the start script runs Node. */
+const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+const START_ARGUMENTS: string[] = scripts.start.split('&& node ')[1].split(' ');
 
 function folderWith(count: number, bytes: number): string {
   const folder = temporaryFolder();
@@ -16,10 +20,9 @@ function folderWith(count: number, bytes: number): string {
 test('runs the task of a killed worker again, and reports the quorum, the counts, memory and the speed-up', async () => {
   const folder = folderWith(10, 1_000);
   symlinkSync(folder, join(folder, 'loop'), 'junction');
-  const { code, stdout, stderr } = await runExample(MAIN, folder);
+  const { code, stdout, stderr } = await start('node', [...START_ARGUMENTS, folder], ROOT).ended;
 
   expect(stdout).toMatch(/^Recovered +\S*\d\.txt lost its worker, and ran again on worker \d+$/m);
-  expect(stdout).toMatch(/^Cause +worker \d+ .*code 1/m);
   expect(stdout + stderr).not.toMatch(/warning/i);
   expect(stdout).toMatch(/^Quorum +all stopped: the scheduler and \d+ workers?$/m);
   expect(stdout).toMatch(/^Files +10 accepted = 10 done \+ 0 failed \+ 0 cancelled$/m);
@@ -28,6 +31,13 @@ test('runs the task of a killed worker again, and reports the quorum, the counts
   expect(stdout).toMatch(/^Memory +\d+ MiB/m);
   expect(stdout).toMatch(/^Pool +[\d.]+ s for all files/m);
   expect(stdout).toMatch(/^Speed-up +[\d.]+×/m);
+  expect(code).toBe(0);
+});
+
+test('warns of the crash if it runs without the flag of the start script', async () => {
+  const { code, stderr } = await runExample(MAIN, folderWith(2, 1_000));
+
+  expect(stderr).toMatch(/REARGUARD_WORKER_CRASHED.*worker \d+ .*code 1/);
   expect(code).toBe(0);
 });
 

@@ -4,30 +4,29 @@ import type { InteropObservable, Observable } from 'rxjs';
 import type { Serializer } from '../serialization/serializer.js';
 
 /**
- * The source of a pool's tasks, not an RxJS scheduler. It is a `TaskSource`, such as an array, a generator, a stream or
- * an Observable, or a function that returns a new one for each run.
+ * The source of a pool's tasks, not an RxJS scheduler. It is a `TaskSource`, such as an array, a generator,
+ * a stream or an Observable. It can also be a function that returns a new source for each run.
  *
- * The function receives `from` and `signal`. `from` is the index of the first task to produce, which is 0 unless the
- * run resumes from a `journal`. `signal` is aborted if the run stops before the source has ended; pass it to any I/O
- * that the source awaits.
+ * Such a function receives two arguments. `from` is the index of the first task to produce, which is 0 unless a
+ * `journal` resumes the job. `signal` is aborted if the run stops early, so pass it to whatever the source awaits.
  *
- * To keep the defaults of a generator function, pass it as `() => files()`.
+ * If your generator function has parameters of its own, pass it as `() => files()`.
  *
  * @remarks
- * No argument is passed for a parameter with a default value, or for those after it. The exception is `from`, which is
- * always passed in a run that can resume.
+ * A parameter with a default value normally keeps that value, and the parameters after it get no argument either. But
+ * in a run that can resume, the first parameter always receives `from`.
  *
- * The function's result is not awaited: to await something first, write an async generator.
+ * The function must not return a promise. To await something first, write an async generator.
  *
- * What the source throws once its `signal` is aborted counts as its end, not as a failure.
+ * Once `signal` is aborted, an error from the source counts as its end, and not as a failure.
  *
  * See [the guide on schedulers](../../docs/guides/schedulers.md).
  */
 export type Scheduler<T> = TaskSource<T> | ((from: number, signal: AbortSignal) => TaskSource<T>);
 
 /**
- * One stream of tasks: an iterable, an async iterable such as a Node `Readable`, a web `ReadableStream`, an Observable, or
- * what `fromDemand`, `fromThread` or `fromProcess` returned.
+ * Anything from which a pool can read tasks. That is an iterable, an async iterable such as a Node `Readable`, a web
+ * `ReadableStream` or an Observable. It can also be what `fromDemand`, `fromThread` or `fromProcess` returns.
  *
  * @opaque
  */
@@ -80,8 +79,8 @@ export interface ProcessScheduler<T> {
 declare const scheduled: unique symbol;
 
 /**
- * The script of a scheduler thread: the URL or absolute path of a file that calls `exposeScheduler`, or a function
- * without parameters that creates the worker. `WorkerOf` gives it the types of its tasks and of its data.
+ * Tells `fromThread` where its scheduler is. Pass the URL or the absolute path of a file that calls `exposeScheduler`.
+ * Or pass a function without parameters that creates the thread. `WorkerOf` adds the types of the tasks and the data.
  */
 export type SchedulerSource<T = unknown, D = never> = (URL | string | WorkerFactory) & {
   /**
@@ -100,11 +99,11 @@ export interface SchedulerModule<T, D = unknown> {
 }
 
 /**
- * Creates the tasks of a scheduler (task source) that runs in a dedicated thread or process. `data` is the value
- * passed to `fromThread` or `fromProcess`. `signal` is aborted when the run needs no more tasks. What the
- * scheduler throws after that counts as its end, not as a failure.
+ * The function that you pass to `exposeScheduler`, which produces the tasks. `data` is the value that you gave to
+ * `fromThread` or `fromProcess`. `signal` is aborted when the run needs no more tasks. After that, an error from the
+ * scheduler counts as its end, and not as a failure.
  *
- * Its result is not awaited: to await something first, write an async generator.
+ * The function must not return a promise. To await something first, write an async generator.
  */
 export type TaskFactory<T, D = unknown> = (
   data: D,
@@ -112,8 +111,8 @@ export type TaskFactory<T, D = unknown> = (
 ) => Iterable<T> | AsyncIterable<T> | Observable<T> | InteropObservable<T>;
 
 /**
- * Creates one `Worker`, in the form that bundlers recognize: `() => new Worker(new URL(…), { type: 'module' })`. Its
- * result is not awaited.
+ * A function that creates one `Worker`, and must not be async. Write it in the form that bundlers recognise:
+ * `() => new Worker(new URL(…), { type: 'module' })`.
  */
 export type WorkerFactory = () => {
   /** Sends a message to the worker. */

@@ -78,10 +78,10 @@ function mismatchReason(serializer: Serializer | undefined, { sample, isThreadsJ
     return 'must be omitted, because the worker calls expose of threads.js: use registerSerializer, or exposeSolver';
   }
   if (sample === undefined) {
-    return 'is missing in the worker file: write exposeSolver(solve, { serializer }), or export it from a plain module';
+    return 'is missing in the worker file: write exposeSolver(solve, { serializer }), or export both without that call';
   }
   return (
-    'differs from that of the worker, or keeps state between values, as with structures or sequential of msgpackr: ' +
-    'give both the same one, synchronous and without state'
+    'differs from that of the worker, or keeps state between values, as with the msgpackr options structures and ' +
+    'sequential: give the pool and the worker the same synchronous, stateless serializer'
   );
 }

@@ -3,9 +3,11 @@
 import { isThenable } from '../interop.js';
 
 /**
- * A custom serializer, such as a `Packr` from msgpackr; see `PoolOptions.serializer`. Both functions are called as
- * methods. They must be synchronous, accept any plain data, and keep no state between values. They are never called
- * with `undefined`. If either returns a promise, the task fails.
+ * Converts values on their way between threads, for example to preserve instances of your classes. A `Packr` from
+ * msgpackr is a serializer. See `PoolOptions.serializer`.
+ *
+ * `encode` and `decode` are called as methods, and never with `undefined`. They must accept any plain data, and keep no
+ * state between values. They must also be synchronous: if one returns a promise, the task fails.
  */
 export interface Serializer {
   /**

@@ -120,11 +120,11 @@ export function postWithTransfer(
   const copied = transfer.find((item) => item instanceof ArrayBuffer && item.byteLength > 0) as ArrayBuffer | undefined;
   if (copied) {
     warnOnce(
-      'REARGUARD_COPIED',
+      'REARGUARD_BUFFER_NOT_TRANSFERRED',
       () =>
-        `A buffer of ${copied.byteLength} bytes (or the part that its views cover) is copied, because it cannot ` +
-        'be transferred: its memory is owned elsewhere, for example by WebAssembly. Take it off the transfer ' +
-        'list.',
+        `A buffer of ${copied.byteLength} bytes cannot be transferred, because something else owns its memory, ` +
+        'such as WebAssembly. Its data is copied instead, which is slower. Take it off the transfer list to ' +
+        'accept the copy.',
     );
   }
 }

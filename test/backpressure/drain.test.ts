@@ -313,7 +313,7 @@ describe('inner Observables and side inputs run on', () => {
     it('keeps close() waiting, with one warning that names the remedies', async () => {
       const run = await closing((solve) => part().pipe(solve));
       expect(run).toMatchObject({ ending: undefined, closeMs: Infinity });
-      expect(warned()).toEqual([expect.stringMatching(/stopTimeout.*pullFrom.*takeUntil.*waiting: 'cancel'/)]);
+      expect(warned()).toEqual([expect.stringMatching(/input is still open.*takeUntil.*waiting: 'cancel'/)]);
     });
 
     it.each<[string, Step, 'finish' | 'cancel']>([
@@ -398,7 +398,7 @@ describe("the pool's own streams are stopped wherever they are", () => {
     const run = await closing((_, solve) => around(pullFrom(source).pipe(solve, rx.count())));
     expect(run).toMatchObject({ values: [source.pulled], ending: 'complete' });
     expect(warned()).toEqual([
-      expect.stringMatching(/total .* is partial.* An onInterrupted callback can accept that, or throw/),
+      expect.stringMatching(/results are incomplete.* onInterrupted callback.* throw from that callback/),
     ]);
   });
 

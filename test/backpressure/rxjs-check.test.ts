@@ -1,4 +1,4 @@
-// `REARGUARD_UNKNOWN_RXJS` depends on how an application was built, so each test bundles one and runs it.
+// The warnings about RxJS depend on how an application was built, so each test bundles one and runs it.
 
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -21,10 +21,10 @@ async function warningsOf(options: BuildOptions, operators = 'rxjs'): Promise<st
   await build({ stdin, outfile, bundle: true, platform: 'node', logLevel: 'error', tsconfigRaw: {}, ...options });
   const { stdout, stderr } = await runProgram(process.execPath, [outfile], { env: { NO_COLOR: '1' } });
   expect(stdout).toBe('100\n100\n');
-  return stderr.split('\n').filter((line) => line.includes('REARGUARD_UNKNOWN_RXJS'));
+  return stderr.split('\n').filter((line) => /REARGUARD_\w+_RXJS/.test(line));
 }
 
-describe('REARGUARD_UNKNOWN_RXJS', () => {
+describe('the check of RxJS', () => {
   it.each<[string, BuildOptions]>([
     ['an ordinary bundle', {}],
     ['a minified bundle', { minify: true }],
@@ -38,11 +38,11 @@ describe('REARGUARD_UNKNOWN_RXJS', () => {
 
   it('warns once of a second copy of RxJS', async () => {
     const copy = join(root, 'node_modules/rxjs/dist/bundles/rxjs.umd.js');
-    expect(await warningsOf({}, copy)).toEqual([expect.stringMatching(/another copy of RxJS.*npm dedupe/)]);
+    expect(await warningsOf({}, copy)).toEqual([expect.stringMatching(/DUPLICATE_RXJS.*npm dedupe/)]);
   });
 
   it('warns once if the text of functions cannot be read, as with bytecode', async () => {
     const banner = { js: "Function.prototype.toString = () => 'function () { [native code] }';" };
-    expect(await warningsOf({ banner })).toEqual([expect.stringContaining('bytecode')]);
+    expect(await warningsOf({ banner })).toEqual([expect.stringMatching(/UNKNOWN_RXJS.*bytecode/)]);
   });
 });

@@ -298,7 +298,7 @@ describeOnThreads('the dispatcher', () => {
       await expect(pool.run('parent', { retry: 2 })).rejects.toMatchObject({
         name: 'TaskError',
         attempts: 1,
-        message: expect.stringMatching(/enqueue\(\) needs a stream.*solveWith\(\) or workerPool\(\)/),
+        message: expect.stringMatching(/enqueue\(\) is not supported with run.*solveWith\(\) or workerPool\(\)/),
       });
       const controller = new AbortController();
       const calls = [pool.run('a'), pool.run('b', { signal: controller.signal }).catch(() => 'aborted'), pool.run('c')];

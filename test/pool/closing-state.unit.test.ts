@@ -44,7 +44,7 @@ it('a closing pool warns of one endless input, although its other stream has no 
   void pool.close();
   await pass(10_000);
   expect(warned).toMatchObject([
-    [expect.stringContaining('its input has not completed'), { code: 'REARGUARD_SLOW_CLOSE' }],
+    [expect.stringContaining('its input is still open'), { code: 'REARGUARD_INPUT_STILL_OPEN' }],
   ]);
   await passUntil(pool.terminate());
 });

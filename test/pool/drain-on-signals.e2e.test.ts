@@ -132,8 +132,8 @@ describe('unhandled errors of a pool that a signal has stopped', () => {
       expect({ code, stdout }).toEqual({ code: 130, stdout: 'working\n' });
       expect(stderr).toContain('draining');
       expect(stderr).toContain('4 cancelled');
-      const prefix = kind === 'iterate' || kind === 'run' ? 'PoolClosedError' : 'RearguardWarning';
-      expect(stderr).toContain(`${prefix}: SIGINT ended the pool before `);
+      const prefix = kind === 'iterate' || kind === 'run' ? 'PoolClosedError' : 'RearguardWarning: .* Details';
+      expect(stderr).toMatch(new RegExp(`${prefix}: SIGINT ended the pool before `));
       expect(stderr).not.toContain('    at ');
     },
   );

@@ -239,7 +239,7 @@ describe('mismatched serializers in the pool and the worker', () => {
     ['state in the pool', new Packr({ structures: [] }), serializer, DIFFERS],
     ['state in the worker', serializer, new Packr({ structures: [] }), DIFFERS],
     ['a decode that throws', unbound, unbound, 'Its decode throws TypeError'],
-    ['a decode that rejects', rejecting, rejecting, 'synchronous and without state'],
+    ['a decode that rejects', rejecting, rejecting, 'synchronous, stateless serializer'],
   ])('fail before any task: %s', async (_, ofPool, ofWorker, message) => {
     const solve = vi.fn((task: number) => task);
     const setup = vi.fn();

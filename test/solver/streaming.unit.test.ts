@@ -115,7 +115,7 @@ describe('a source of streaming results', () => {
     await play(worker);
     expect(transcript(worker)).toEqual(['0!']);
     expect(failure(worker).message).toBe(
-      'use solveWith(pool) in place of run() or run$(), or return an array: the solver returned a Generator, which streams results, but this task can have only one. That also applies with remote(), with a journal of redelivered messages, and with onOutcome but no processResult',
+      'the solver returned a Generator, but this task can have only one result: return an array, or use solveWith(pool) in place of run() or run$(). A task also has only one result with remote(), with a journal of redelivered messages, and with onOutcome but no processResult',
     );
     expect(log.lines).toEqual([]);
   });
@@ -130,12 +130,12 @@ describe('a stream', () => {
       0,
       'a PassThrough, which is a duplex stream',
     ],
-    ['of rows, where a single result is expected', () => Readable.from(['a']), 0, 'a Readable, which streams results'],
+    ['of rows, where a single result is expected', () => Readable.from(['a']), 0, 'a Readable, but this task can'],
     [
       'of the web, where a single result is expected',
       () => new ReadableStream(),
       0,
-      'a ReadableStream, which streams results',
+      'a ReadableStream, but this task can',
     ],
   ])('%s, is rejected by its name, and closed', async (_, make, credit, words) => {
     const stream = make();
@@ -240,7 +240,7 @@ describe('credit', () => {
     expect(emitted).toBe(256 + 16 + 1);
     const sentBytes = worker.transcript.reduce((sum, frame) => sum + (frame.type === 'parts' ? frame.bytes : 0), 0);
     expect(sentBytes / 2 ** 20).toBeCloseTo(16);
-    expect(failure(worker).message).toContain('256 MiB of results ahead');
+    expect(failure(worker).message).toContain('256 MiB of its results');
   });
 
   it.each([0, 1])(

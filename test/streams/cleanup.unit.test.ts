@@ -72,7 +72,7 @@ describe('a failed teardown', () => {
     const warned = warnings();
     const pool = createPool(unflushed, { size: 1, recycle: { maxTasks: 1 } });
     for (const task of [1, 2, 3]) await passUntil(pool.run(task));
-    expect(warned).toEqual([warning('REARGUARD_UNREPORTED_ERROR', 'disk full')]);
+    expect(warned).toEqual([warning('REARGUARD_TEARDOWN_FAILED', 'disk full')]);
     await expect(passUntil(pool.close())).rejects.toMatchObject({ cause: { message: 'disk full' } });
   });
 
@@ -101,7 +101,7 @@ describe("a scheduler's failed cleanup", () => {
     const warned = warnings();
     const job = all(workerPool({ scheduler: rowsUntil(throws('no rollback')), worker: failing }));
     await expect(passUntil(job)).rejects.toThrow('bad row');
-    expect(warned).toEqual([warning('REARGUARD_SCHEDULER_CLEANUP', 'no rollback')]);
+    expect(warned).toEqual([warning('REARGUARD_SCHEDULER_CLEANUP_FAILED', 'no rollback')]);
   });
 
   it('is the error of a run that was drained', async () => {

@@ -16,7 +16,7 @@ vi.mock('../../src/platform/node/warnings.js', () => ({ warnOnce, warn: vi.fn() 
 beforeEach(() => void warnOnce.mockClear());
 
 const codes = (): string[] => warnOnce.mock.calls.map(([code]) => code);
-const WARNED = ['REARGUARD_REUSED_TASK'];
+const WARNED = ['REARGUARD_TASK_MODIFIED'];
 
 /** Its worker is slower than any of the schedulers, and gets one task at a time, so tasks wait. */
 function open(options?: PoolOptions): Pool<unknown, unknown> {

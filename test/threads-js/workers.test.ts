@@ -156,7 +156,7 @@ describe.each(['thread', 'process', 'factory'] as const)('a threads.js worker, b
       const publish = (value: unknown) => value === 'listening' && void run('publish', 0);
       expect(await all(solve('news').pipe(tap(publish), take(2)))).toEqual(['listening', 0]);
       await waitFor(async () => expect(await run('subscriptions')).toBe(0));
-      await expect(run('news')).rejects.toThrow('an Observable, which streams results');
+      await expect(run('news')).rejects.toThrow('an Observable, but this task can');
       await waitFor(async () => expect(await run('subscriptions')).toBe(0));
       expect(await run('who')).toBe(who);
     });

@@ -23,6 +23,9 @@ it('a terminated thread in a synchronous call gets one warning, which names that
   socket.end();
   server.close();
   expect(warned).toEqual([
-    [expect.stringMatching(/execSync.*isolation: 'process'/), { type: 'RearguardWarning', code: 'REARGUARD_STUCK' }],
+    [
+      expect.stringMatching(/execSync.*isolation: 'process'/),
+      { type: 'RearguardWarning', code: 'REARGUARD_WORKER_WONT_STOP' },
+    ],
   ]);
 });

@@ -6,7 +6,7 @@ export type BrowserBuild = 'production' | 'development' | 'none';
 
 /** Detects which build of the pool a page's code contains. It looks for messages, because they survive minification. */
 export function browserBuildIn(code: string): BrowserBuild {
-  if (code.includes('REARGUARD_SILENT_WORKER')) return 'development';
+  if (code.includes('has not called exposeSolver() yet')) return 'development';
   return code.includes('blocked by the CSP') ? 'production' : 'none';
 }
 

@@ -9,18 +9,19 @@ import { clientOptions, isConnection } from './address.js';
 /** The options that identify a queue on a NATS server. */
 export interface NatsOptions {
   /**
-   * The NATS server:
-   * - an address as a string or a `URL`, or the comma-separated addresses of a cluster. The first may include a
-   *   login, `nats://user:password@…` or `nats://token@…`, which no error shows;
-   * - options for `connect` of `@nats-io/transport-node`;
-   * - an open connection, which stays open. Set its `maxReconnectAttempts` to -1, or the client gives up after ten
-   *   attempts.
+   * The NATS server, in one of these forms:
+   * - An address, as a string or a `URL`. For a cluster, separate the addresses with commas. The first may include a
+   *   login, as in `nats://user:password@…` or `nats://token@…`. Errors never show the login.
+   * - The options for `connect` of `@nats-io/transport-node`.
+   * - An open connection, which Rearguard leaves open. Set its `maxReconnectAttempts` to -1, or it stops reconnecting
+   *   after ten attempts.
    */
   readonly connection: string | URL | ConnectionOptions | NatsConnection;
   /** Name of the queue: up to 64 letters, digits and `-`. */
   readonly name: string;
   /**
-   * Number of servers in the cluster that keep a copy: 1, 3 or 5. It applies when the streams are created. Default 1.
+   * How many servers of a cluster keep a copy of the tasks: 1, 3 or 5. It has an effect only when the queue or the
+   * remote pipeline is first created on the server. Default 1.
    */
   readonly replicas?: number | undefined;
 }

@@ -15,9 +15,7 @@ export interface ProgressScreen {
   readonly isTTY?: boolean | undefined;
   readonly columns?: number | undefined;
   readonly rows?: number | undefined;
-  /**
-   * Whether colours are supported, as `tty.WriteStream.hasColors` tells, which respects `NO_COLOR` and `FORCE_COLOR`.
-   */
+  /** Whether to use colours. In Node's own streams, this method respects `NO_COLOR` and `FORCE_COLOR`. */
   hasColors?(): boolean;
 }
 

@@ -18,10 +18,10 @@ export function postMessage(port: TransferPort, frame: unknown, transfer?: Trans
     port.postMessage(frame, rest);
     if (DEVELOPMENT) {
       warnOnce(
-        'REARGUARD_COPIED',
+        'REARGUARD_BUFFER_NOT_TRANSFERRED',
         () =>
-          'A buffer was copied because it cannot be transferred, like WebAssembly memory. ' +
-          'Take it off the transfer list.',
+          'A buffer cannot be transferred, because something else owns its memory, such as WebAssembly. Its data ' +
+          'is copied instead, which is slower. Take it off the transfer list to accept the copy.',
       );
     }
   }

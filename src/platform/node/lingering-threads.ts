@@ -100,8 +100,8 @@ export class LingeringThreads {
         if (timers) return;
         const own = clock.schedule(force, timeout);
         timers = own;
-        const warn = (): void => warnOnce('REARGUARD_LINGERING', () => lingeringWarning(worker, timeout));
-        // Any other thread has been terminated already, and gets the warning `REARGUARD_STUCK` if it still runs.
+        const warn = (): void => warnOnce('REARGUARD_WORKER_IN_NATIVE_CALL', () => lingeringWarning(worker, timeout));
+        // Any other thread has been terminated already, and causes `REARGUARD_WORKER_WONT_STOP` if it still runs.
         if (isInNativeCall) own.add(clock.schedule(warn, WARN_MS));
         const release = (): void => {
           // Too many threads linger, or the tasks of this one still hold keys, so try again later.
@@ -127,6 +127,6 @@ export class LingeringThreads {
 }
 
 const lingeringWarning = (worker: WorkerId, timeout: number): string =>
-  `worker ${worker} was asked to stop, but is still in a native call. It ends when the call returns. After ` +
-  `${timeout} ms it is terminated, which can abort the process. To wait longer, raise stopTimeout above ` +
-  'that';
+  `Worker ${worker} was asked to stop, but is still busy in native code, such as an add-on. Unless it finishes ` +
+  `within ${timeout} ms, it will be terminated, which can crash the whole process. To give it longer, set the pool ` +
+  `option stopTimeout above ${timeout}.`;

@@ -8,8 +8,8 @@ import { ANCESTORS, currentLoader, HAS_WORK, isPoolWorker, workerProcess } from 
 
 const RECURSION_MESSAGE =
   'a worker starts workers from its own file, directly or through another worker, which would recurse forever: ' +
-  'create that pool outside the worker file and its setup, or in a task. ' +
-  "isMainThread is true in a worker with isolation: 'process'";
+  'move the pool out of the worker file and its setup, or create it while a task runs. ' +
+  "Do not rely on isMainThread, which is true in a worker with isolation: 'process'";
 
 /**
  * Checks that this thread may start a worker. What a worker does before its first task, each new worker does as well,

@@ -198,7 +198,7 @@ describe('waiting', () => {
       expect(logged).toHaveLength(before);
       flush = outage;
       await pass(5_000);
-      expect(logged[before]?.[0]).toContain('waiting for the NATS server at nats-1:4222');
+      expect(logged[before]?.[0]).toContain('NATS server at nats-1:4222 has not responded');
       await pass(60_000);
     }
     stop();

@@ -95,5 +95,5 @@ it.each([
   const worker = inlineWorker((task: number) => task);
   const stage = solveWith(worker);
   for (const wrong of [stage, NEVER.pipe(stage), workerPool({ scheduler: [1], worker }).pipe(stage), undefined])
-    expect(() => use(wrong as never)).toThrow('Write a job as workerPool(…).pipe(…)');
+    expect(() => use(wrong as never)).toThrow('use workerPool(…).pipe(…)');
 });

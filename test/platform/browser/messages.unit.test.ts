@@ -99,7 +99,9 @@ describe('posting with a transfer list', () => {
     expect([...value.other]).toEqual([1, 2]);
     expect(other.byteLength).toBe(0);
     if (bytes.byteLength > 0)
-      expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: A buffer of \d+ bytes .* is copied/)]);
+      expect(warnings).toEqual([
+        expect.stringMatching(/^REARGUARD_BUFFER_NOT_TRANSFERRED: A buffer of \d+ bytes .* is copied/),
+      ]);
   });
 
   /** A port that cannot transfer `fixed`, as is the case for small Buffers in newer versions of Node. */
@@ -129,7 +131,9 @@ describe('posting with a transfer list', () => {
     postWithTransfer(refusing(fixed.buffer), [0, values], [other.buffer, fixed.buffer], warnOnce);
     expect(receiveMessageOnPort(port2)?.message).toEqual([0, [{ list: [new Uint8Array([1, 2]), { fixed }] }]]);
     expect([other.byteLength, fixed.byteLength]).toEqual([0, 1]);
-    expect(warnings).toEqual([expect.stringMatching(/^REARGUARD_COPIED: A buffer of 1 bytes .* is copied/)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/^REARGUARD_BUFFER_NOT_TRANSFERRED: A buffer of 1 bytes .* is copied/),
+    ]);
   });
 
   it('rejects what cannot be cloned, and keeps the buffers', () => {

@@ -95,7 +95,7 @@ it('keeps timeouts enabled in production, and mentions the debugger as a possibl
   });
   await closed(pool);
   expect(warn.mock.calls.map(([text]) => text)).toEqual([
-    'A worker has exceeded its timeout, perhaps at a breakpoint. NODE_ENV is production, so it fails.',
-    expect.stringContaining('forcibly terminated, perhaps at a breakpoint'),
+    expect.stringMatching(/exceeded its timeout, perhaps .* breakpoint.* a failure, because NODE_ENV is production/),
+    expect.stringContaining('paused at a breakpoint. The pool has terminated it'),
   ]);
 });

@@ -59,7 +59,7 @@ export const checks = {
 
   'a heap that is too small for the limit is reported': () => {
     if (!isNode) return;
-    assert.match(printedBy('small-heap.mjs'), /^REARGUARD_MEMORY_LIMIT: a worker over its limit of 200 MiB/);
+    assert.match(printedBy('small-heap.mjs'), /^REARGUARD_MEMORY_LIMIT_TOO_HIGH: .* your limit of 200 MiB/);
   },
 
   'with node --permission, errors name the flag that is missing': () => {
