@@ -3,7 +3,7 @@
 
 import { hasMethod, isRxObservable } from '../interop.js';
 import { isObject } from '../serialization/byte-size.js';
-import { isPlain } from '../serialization/object-graph.js';
+import { isPlain, ownValue } from '../serialization/object-graph.js';
 import { tryOr } from '../try-or.js';
 
 const USED_UP =
@@ -51,8 +51,9 @@ const passes = (test: (value: Candidate) => boolean, value: object): boolean => 
 function propertiesOf(value: object): object[] {
   if (Array.isArray(value)) return value.filter(isObject);
   if (!isPlain(value)) return [];
-  const read = (key: string): unknown => Object.getOwnPropertyDescriptor(value, key)?.value;
-  return Object.keys(value).map(read).filter(isObject);
+  return Object.keys(value)
+    .map((key) => ownValue(value, key))
+    .filter(isObject);
 }
 
 /** A socket or a server's request, as in `{ req, res, body }`. It has usually been read before the call, by others. */
