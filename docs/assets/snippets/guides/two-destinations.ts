@@ -1,13 +1,16 @@
 import { appendFile } from 'node:fs/promises';
 import { mapAsync, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { merge } from 'rxjs';
 
 const counts$ = workerPool({
   scheduler: ['one', 'two words', 'now three words'],
   worker: new URL('./words.worker.js', import.meta.url),
   journal: fileJournal('counts.journal', { id: String }),
 });
-const saveTo = (file: string) => counts$.pipe(mapAsync((count) => appendFile(file, `${count}\n`)));
 
-merge(saveTo('counts.txt'), saveTo('backup/counts.txt')).subscribe();
+async function save(count: unknown) {
+  await appendFile('counts.txt', `${count}\n`);
+  await appendFile('backup/counts.txt', `${count}\n`);
+}
+
+counts$.pipe(mapAsync(save)).subscribe();

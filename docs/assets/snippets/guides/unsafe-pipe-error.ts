@@ -2,8 +2,9 @@ import { workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 
 const worker = new URL('./words.worker.js', import.meta.url);
-const pool$ = workerPool({ scheduler: ['two words'], worker, journal: fileJournal('words.journal') });
+const journal = fileJournal('words.journal', { id: String });
+const pool$ = workerPool({ scheduler: ['two words'], worker, journal });
 
 // Refused, because the journal cannot tell when a subscriber has saved a result.
-// Write pool$.pipe(mapAsync(console.log)).subscribe() instead.
+// Write pool$.pipe(mapAsync((count) => console.log(count))).subscribe() instead.
 pool$.subscribe({ next: console.log, error: (error) => console.log(error.name) });
