@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, sep } from 'node:path';
-import { createPool, pullFrom, solveWith } from '../../dist/node/index.js';
+import { createPool, mapAsync, pullFrom, solveWith } from '../../dist/node/index.js';
 import { report, startClocks } from '../support/measurement.mjs';
 import { closeAfterRollCall, SIZE } from './close.mjs';
 import { LOADS } from './loads.mjs';
@@ -29,12 +29,14 @@ const options = contestant === 'journal' ? await journalOptions() : {};
 const pool = createPool(new URL('./hash.worker.mjs', import.meta.url), { size: SIZE });
 let results = 0;
 let sum = 0;
+function save(hash) {
+  results++;
+  sum += hash.charCodeAt(0);
+}
+// A journal needs a save. The job without one has the same pipe, so that the journal is the only difference.
 await pullFrom(scheduler)
-  .pipe(solveWith(pool, options))
-  .forEach((hash) => {
-    results++;
-    sum += hash.charCodeAt(0);
-  });
+  .pipe(solveWith(pool, options), mapAsync(save))
+  .forEach(() => {});
 const clocks = await closeAfterRollCall(pool, readClocks());
 rmSync(directory, { recursive: true });
 report({ ...clocks, results, sum });
