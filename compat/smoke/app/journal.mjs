@@ -1,7 +1,12 @@
 // Prints the results of a job with a journal, and kills itself at one of them: node journal.mjs [RESULT]
 import { writeSync } from 'node:fs';
-import { workerPool } from 'rearguard';
+import { mapAsync, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
+
+function print(square) {
+  writeSync(1, `${square}\n`);
+  if (String(square) === process.argv[2]) process.kill(process.pid, 'SIGKILL');
+}
 
 workerPool({
   scheduler: Array.from({ length: 10 }, (_, n) => ({ n, log: 'ran' })),
@@ -9,7 +14,6 @@ workerPool({
   size: 1,
   ordered: true,
   journal: fileJournal('job.journal', { id: ({ n }) => String(n), syncInterval: 'always' }),
-}).subscribe((square) => {
-  writeSync(1, `${square}\n`);
-  if (String(square) === process.argv[2]) process.kill(process.pid, 'SIGKILL');
-});
+})
+  .pipe(mapAsync(print))
+  .subscribe();
