@@ -15,7 +15,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { exposeSolvers, type TaskContext } from 'rearguard/worker';
 import { lastValueFrom, of, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { folder } from '../support/journaled.js';
+import { folder, saving } from '../support/journaled.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, fixture, latest } from '../support/pools.js';
 
@@ -196,7 +196,7 @@ describe('named solvers on real workers', () => {
             scheduler: [1],
             worker: namedSolver(worker, solver),
             journal: fileJournal(path, { id: String }),
-          }),
+          }).pipe(saving()),
         );
       await expect(run('c' as 'a')).rejects.toThrow('solver must be one of a, b');
       expect([await run('a'), await run('a')]).toEqual([[1], []]);

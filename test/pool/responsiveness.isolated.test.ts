@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createPool, mapAsync, type Pool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { saving } from '../support/journaled.js';
 import { fileJournal } from 'rearguard/journal';
 import { concatMap, map, NEVER, Subject, tap } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -212,7 +213,7 @@ describe('a journal', () => {
 
   it.each([false, true])('finishes the pushed tasks when its pool closes (complete: %s)', async (isComplete) => {
     const [pool, rows$, onInterrupted] = [open(), new Subject<number>(), vi.fn()];
-    const results = all(rows$.pipe(solveWith(pool, { journal: slowJournal(), onInterrupted })));
+    const results = all(rows$.pipe(solveWith(pool, { journal: slowJournal(), onInterrupted }), saving()));
     for (const row of ROWS) rows$.next(row);
     if (isComplete) rows$.complete();
     await pool.close();
@@ -225,7 +226,7 @@ describe('a journal', () => {
     const scheduler = [...ROWS, -1];
     const journal = fileJournal(join(temporaryFolder(), 'journal'), { id: String });
     const pool$ = workerPool({ scheduler, worker, size: 1, ordered: true, journal });
-    await expect(pool$.forEach((row) => void seen.push(work(row)))).rejects.toThrow('negative');
+    await expect(all(pool$.pipe(mapAsync((row) => seen.push(work(row)))))).rejects.toThrow('negative');
     expect(seen).toEqual(ROWS);
   });
 });

@@ -7,7 +7,7 @@ import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { from, Subject, switchMap, take } from 'rxjs';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { folder } from '../support/journaled.js';
+import { folder, saving } from '../support/journaled.js';
 import { all } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
@@ -93,7 +93,7 @@ it.each([
 });
 
 it('warns in a stream with a journal', async () => {
-  await all(solveOn(open(), (_from) => rows(), { journal: fileJournal(join(folder(), 'job.journal')) }));
+  await all(solveOn(open(), (_from) => rows(), { journal: fileJournal(join(folder(), 'job.journal')) }).pipe(saving()));
   expect(codes()).toEqual(WARNED);
 });
 
@@ -145,8 +145,8 @@ it('there is no warning if the earlier task was cancelled, or skipped by a journ
   await pool.run(Object.assign(row, { id: 1 }));
   const journal = fileJournal(join(folder(), 'job.journal'), { id: (task) => JSON.stringify(task) });
   const options = { journal };
-  await all(solveOn(pool, [{ id: 0 }, { id: 1 }], options));
-  expect(await all(solveOn(pool, later(rows(3)), options))).toEqual([{ id: 2 }]);
+  await all(solveOn(pool, [{ id: 0 }, { id: 1 }], options).pipe(saving()));
+  expect(await all(solveOn(pool, later(rows(3)), options).pipe(saving()))).toEqual([{ id: 2 }]);
   expect(codes()).toEqual([]);
 });
 
