@@ -17,6 +17,7 @@ const BENCHES = {
   pipeline: async () => (await import('./pipeline/index.mjs')).pipeline,
   processes: async () => (await import('./processes/index.mjs')).processes,
   retries: async () => (await import('./retries/index.mjs')).retries,
+  segments: async () => (await import('./segments/index.mjs')).segments,
   tables: async () => (await import('./tables.mjs')).tables,
   update: async () => (await import('./update.mjs')).update,
 };

@@ -9,6 +9,7 @@ import { jobs } from './jobs/index.mjs';
 import { loop } from './loop/index.mjs';
 import { memory } from './memory/index.mjs';
 import { processes } from './processes/index.mjs';
+import { segments } from './segments/index.mjs';
 import { nameFilter, parse } from './support/options.mjs';
 import { tables } from './tables.mjs';
 
@@ -35,6 +36,7 @@ export async function update(args) {
     { name: 'growth', measure: growth, options: { loads: PUBLISHED_LOADS.map(({ name }) => name).join() } },
     { name: 'processes', measure: processes },
     { name: 'memory', measure: memory },
+    { name: 'segments', measure: segments },
     { name: 'calls', measure: calls, options: { loads: CALLS, only: POOLS } },
     { name: 'jobs', measure: jobs, options: { only: `${POOLS},rearguard-msgpackr` } },
   ];
