@@ -17,3 +17,12 @@ it.each([
   expect(violations).toEqual([]);
   expect(kills).toBeGreaterThan(0);
 });
+
+it('a job that is killed while it writes and replays segments loses no row, and keeps no unused segment', async () => {
+  const random = randomFrom('1 segments');
+  const changes = { consumer: 'iterate', count: 3, size: 1, kills: 4 };
+  const { violations, orphaned, replayed } = await crashJob({ ...jobOf('segments', random), ...changes }, random);
+  expect(violations).toEqual([]);
+  expect(orphaned).toBeGreaterThan(0);
+  expect(replayed).toBeGreaterThan(0);
+});

@@ -5,7 +5,8 @@ import { bufferCount, concatMap } from 'rxjs';
 import { batch, createPool, mapAsync, pullFrom, solveWith, workerPool } from '../../../dist/node/index.js';
 import { fileJournal } from '../../../dist/node/journal.js';
 import { inlineWorker } from '../../../dist/node/testing.js';
-import { nameIn, numberOf, randomFrom, streamOf } from './job.mjs';
+import { nameIn, numberOf, randomFrom, streamOf, taskOf } from './job.mjs';
+import { hasOutcome } from './read-journal.mjs';
 
 const job = JSON.parse(process.env.CRASH_JOB);
 const worker = new URL('./job.worker.mjs', import.meta.url);
@@ -23,10 +24,17 @@ const results = (more) => workerPool({ scheduler, worker, ...poolOptions, ...opt
 const savedBefore = new Set(readFileSync(job.taken, 'utf8').split('\n'));
 let fresh = 0;
 
+/** Waits until the task of a row has an outcome, so that the next run can get the row only from the journal. */
+async function untilStored(row) {
+  while (!hasOutcome(job, taskOf(row))) await sleep(20);
+}
+
 /** Saves slowly, so that kills occur between receiving a result and saving it. */
 async function save(result) {
   const name = nameIn(result, job);
-  if (!savedBefore.has(name) && ++fresh === job.holdsAt) {
+  if (name === job.holdsRow || (!savedBefore.has(name) && ++fresh === job.holdsAt)) {
+    // A task that is stuck after this row will get no outcome.
+    if (name === job.holdsRow && name !== process.env.CRASH_STUCK) await untilStored(name);
     // This gives the journal time to record the result as consumed, if it wrongly believes that.
     await sleep(300);
     process.kill(process.pid, 'SIGKILL');

@@ -1,9 +1,9 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { allNames, nameIn, tasksOf } from './job.mjs';
+import { allNames, hasSegments, nameIn, ROWS, resultNames, taskOf, tasksOf } from './job.mjs';
 import { commandOf, isCommand, runOnce } from './process.mjs';
-import { namesIn } from './read-journal.mjs';
+import { contentOf } from './read-journal.mjs';
 
 /** Returns the complete lines of a file. */
 const linesOf = (path) => readFileSync(path, 'utf8').split('\n').slice(0, -1);
@@ -23,14 +23,25 @@ export async function crashJob(kind, random) {
   for (const path of [job.begun, job.taken]) writeFileSync(path, '');
   /** @type {string[]} */
   const violations = [];
-  const report = { kills: 0, again: 0, twice: 0, violations, folder };
-  const names = new Set(allNames(job));
+  const report = {
+    kills: 0,
+    again: 0,
+    twice: 0,
+    written: 0,
+    orphaned: 0,
+    replayed: 0,
+    cutReplays: 0,
+    violations,
+    folder,
+  };
+  const tasks = allNames(job);
+  const names = new Set(tasks.flatMap((task) => resultNames(task, job)));
   let seen = { begun: [], taken: [], settled: new Set() };
   let startMs = 300;
 
   /** Returns whether the job is complete. */
-  async function run({ holdsAt, ...moment } = {}) {
-    const end = await runOnce(commandOf(job), { ...job, holdsAt }, moment);
+  async function run({ holdsAt, holdsRow, ...moment } = {}) {
+    const end = await runOnce(commandOf(job), { ...job, holdsAt, holdsRow }, moment);
     startMs = end.startMs ?? startMs;
     if (end.wasKilled) report.kills++;
     else if (end.code !== 0) violations.push(`the run ended with ${end.code}: ${end.stderr.slice(0, 2000)}`);
@@ -38,13 +49,38 @@ export async function crashJob(kind, random) {
     seen = {
       begun: linesOf(job.begun),
       taken: linesOf(job.taken).map((line) => (isCommand(job) ? nameIn(line, job) : line)),
-      settled: await namesIn(job, violations),
+      ...(await contentOf(job, violations)),
     };
     violations.push(...afterRun(job, names, before, seen));
+    // A run deletes the orphans of earlier runs before it starts a task.
+    if (seen.begun.length > before.begun.length) report.orphaned += seen.orphans;
+    for (const rows of replayedRows(job, before, seen)) {
+      report.replayed += rows;
+      if (end.wasKilled && rows > 0 && rows < ROWS.large) report.cutReplays++;
+    }
     return !end.wasKilled;
   }
 
+  /** Aims the kills at the life of a segment: two while tasks write theirs, one at an outcome, and then at its replay. */
+  function momentForSegments() {
+    const oneOf = (rows) => rows[Math.floor(random() * rows.length)];
+    const large = tasks.filter((task) => hasSegments(task, job));
+    const middleOf = (task) => oneOf(resultNames(task, job).slice(ROWS.afterFirstSegment, ROWS.large / 2 + 2));
+    const workMs = random() * job.workMs;
+    if (report.kills === 0) {
+      const row = middleOf(large[0]);
+      return { holdsRow: row, stuck: row };
+    }
+    if (report.kills === 1) return { workMs, stuck: middleOf(large.at(-1)) };
+    if (report.kills > 3) return { workMs: workMs / 4 };
+    // Only the loss of a row that was never saved would be noticed.
+    const unsaved = large.flatMap((task) => resultNames(task, job)).filter((row) => !seen.taken.includes(row));
+    const stored = unsaved.filter((row) => seen.settled.has(taskOf(row)));
+    return { holdsRow: oneOf(stored) ?? oneOf(unsaved) };
+  }
+
   function nextMoment() {
+    if (job.yields && !isCommand(job)) return momentForSegments();
     const [kind, share, other] = [random(), random(), random()];
     // A consumer that awaits kills the process itself, while it is busy with its n-th new result.
     const canHold = !isCommand(job);
@@ -68,8 +104,9 @@ export async function crashJob(kind, random) {
     job.failureRate = 0;
     await run();
   }
-  violations.push(...atEnd(job, names, seen));
-  report.again = seen.begun.length - names.size;
+  violations.push(...atEnd(job, tasks, names, seen));
+  report.written = seen.segments + report.orphaned;
+  report.again = seen.begun.length - tasks.length;
   report.twice = seen.taken.length - names.size;
   if (violations.length > 0) return report;
   const { taken } = seen;
@@ -85,6 +122,13 @@ export async function crashJob(kind, random) {
   return report;
 }
 
+/** For each task whose segments were stored before a run, returns how many of its rows that run has saved. */
+function replayedRows(job, before, { taken }) {
+  const saved = taken.slice(before.taken.length);
+  const stored = [...before.settled].filter((task) => hasSegments(task, job));
+  return stored.map((task) => saved.filter((row) => taskOf(row) === task).length);
+}
+
 /** Checks the invariants that must hold after every run. */
 function* afterRun(job, names, before, { begun, taken, settled }) {
   for (const name of begun.slice(before.begun.length)) {
@@ -92,25 +136,30 @@ function* afterRun(job, names, before, { begun, taken, settled }) {
   }
   for (const name of before.settled)
     if (!settled.has(name)) yield `the outcome of ${name} has disappeared from the journal`;
+  // The rows of a generator are delivered before its outcome is stored. Only the command holds them back.
+  const isStoredFirst = !job.yields || isCommand(job);
   const once = new Set();
   for (const name of taken) {
     if (!names.has(name)) yield `the consumer got the wrong result ${name}`;
-    else if (!settled.has(name)) yield `the result of ${name} was delivered, and is not in the journal`;
+    else if (isStoredFirst && !settled.has(taskOf(name)))
+      yield `the result of ${name} was delivered, and is not in the journal`;
     if (once.has(name) && isCommand(job)) yield `the result of ${name} appears twice in the output`;
     once.add(name);
   }
 }
 
 /** Checks the invariants that must hold once the job is complete. */
-function* atEnd(job, names, { taken, settled }) {
+function* atEnd(job, tasks, names, { taken, settled, orphans }) {
   const saved = new Set(taken);
+  for (const task of tasks) if (!settled.has(task)) yield `${task} has no outcome`;
   for (const name of names) {
-    if (!settled.has(name)) yield `${name} has no outcome`;
     if (!saved.has(name)) yield `the result of ${name} is lost: the consumer has never saved it`;
   }
-  if (settled.size !== names.size) yield `${settled.size} outcomes of ${names.size} tasks`;
+  if (settled.size !== tasks.length) yield `${settled.size} outcomes of ${tasks.length} tasks`;
+  if (orphans > 0) yield `the complete job has ${orphans} segments that no outcome names`;
   if (!isCommand(job)) return;
   if (readFileSync(job.taken).at(-1) !== 0x0a) yield 'the output ends with a torn line';
   const ofScheduler = taken.filter((name) => !name.includes('/'));
-  if (job.ordered && ofScheduler.join() !== tasksOf(job).join()) yield 'the output is not in the order of the tasks';
+  const inOrder = tasksOf(job).flatMap((task) => resultNames(task, job));
+  if (job.ordered && ofScheduler.join() !== inOrder.join()) yield 'the output is not in the order of the tasks';
 }

@@ -42,10 +42,14 @@ const describe = ({ scenario, consumer, size, isolation, children, byId, ordered
     .join(', ');
 
 const number = (value) => value.toLocaleString('en');
-const facts = ({ kills, again, twice }) =>
-  `${number(kills)} kills, ${number(again)} tasks restarted, ${number(twice)} results delivered again`;
+const segmentFacts = ({ written, orphaned, replayed, cutReplays }) =>
+  `${number(written)} segments written, ${number(orphaned)} of them orphaned by a kill, ` +
+  `${number(replayed)} rows replayed from segments, ${number(cutReplays)} replays cut by a kill`;
+const facts = ({ kills, again, twice, ...segments }) =>
+  `${number(kills)} kills, ${number(again)} tasks restarted, ${number(twice)} results delivered again` +
+  (segments.written > 0 ? `; ${segmentFacts(segments)}` : '');
 
-const total = { kills: 0, again: 0, twice: 0 };
+const total = { kills: 0, again: 0, twice: 0, written: 0, orphaned: 0, replayed: 0, cutReplays: 0 };
 let jobs = 0;
 for (; total.kills < kills; jobs++) {
   const scenario = scenarios[jobs % scenarios.length];
@@ -66,3 +70,4 @@ for (; total.kills < kills; jobs++) {
 }
 console.log(`passed: ${jobs} jobs, ${facts(total)}`);
 console.log('No result was lost or wrong, no task failed in its worker, and no output had a result twice.');
+if (total.written > 0) console.log('No complete job had a segment that no outcome names.');

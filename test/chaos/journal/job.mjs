@@ -1,4 +1,5 @@
 // Defines the jobs to be killed. Each task is a name, such as `t5`, or `c5/0/1` for a child task.
+// A result has the name of its task. A generator yields several results, its rows, with names such as `t5#12`.
 import { createHash } from 'node:crypto';
 
 const pick = (random, ...choices) => choices[Math.floor(random() * choices.length)];
@@ -27,6 +28,7 @@ const CHANGES = {
     const consumer = pick(random, 'processResult', 'iterate', 'mapAsync', 'output');
     return { ...CHANGES[consumer](random), count: 30, children: false, long: 'all', kills: 10 };
   },
+  segments: (random) => ({ ...CHANGES.large(random), count: 4, yields: true, kills: 5, workMs: 400 }),
 };
 
 export const SCENARIOS = Object.keys(CHANGES);
@@ -65,6 +67,21 @@ export function childrenOf(name) {
 
 export const numberOf = (name) => Number(/\d+/.exec(name)?.[0]);
 
+/** A segment holds 8 MiB. So a task with 18 rows of 1 MiB has three segments, and the first is written before row 8. */
+export const ROWS = { large: 18, small: 2, afterFirstSegment: 8 };
+
+/** Whether a task yields so many rows that the journal writes them in segments. */
+export const hasSegments = (task, { yields }) => Boolean(yields) && numberOf(task) !== 1;
+
+/** Returns the names of the results of a task. */
+export function resultNames(task, job) {
+  if (!job.yields) return [task];
+  return Array.from({ length: hasSegments(task, job) ? ROWS.large : ROWS.small }, (_, row) => `${task}#${row}`);
+}
+
+/** Returns the task that has the result with this name. */
+export const taskOf = (name) => name.split('#')[0];
+
 /** Returns the result as a string. Long results make it more likely that a kill interrupts a write. */
 export function textOf(name, { long }) {
   const isLong = long === 'all' || (long === 'some' && numberOf(name) % 197 === 0);
@@ -77,7 +94,7 @@ export function resultOf(name, job) {
   return job.long === 'all' && job.consumer !== 'output' && numberOf(name) % 2 === 1 ? Buffer.from(text) : text;
 }
 
-/** Returns the name of the task that produces this result, or a string that matches no task. */
+/** Returns the name of a result. If the result is wrong, it returns a string that matches no name. */
 export function nameIn(result, job) {
   const text = result instanceof Uint8Array ? Buffer.from(result).toString() : String(result);
   const name = text.slice(0, text.indexOf(':'));

@@ -24,7 +24,8 @@ export function commandOf(job) {
  * answer, `startMs` is how long that took. No kill waits for the start of a task: it would look like the fault of that task.
  *
  * @param {{ startMs?: number, workMs?: number, stuck?: string, isGroup?: boolean }} moment - `stuck` is a task that takes a
- * minute. `isGroup`: the kill also hits the processes that the run has started. Otherwise they must end by themselves.
+ * minute, or a row after which its task waits for a minute. `isGroup`: the kill also hits the processes that the run has
+ * started. Otherwise they must end by themselves.
  */
 export function runOnce(args, job, { startMs, workMs, stuck = '', isGroup = false } = {}) {
   const progress = () => statSync(job.taken).size;
@@ -35,7 +36,7 @@ export function runOnce(args, job, { startMs, workMs, stuck = '', isGroup = fals
   const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
   const end = { code: undefined, wasKilled: false, stdout: '', stderr: '', startMs: undefined };
   for (const name of ['stdout', 'stderr']) child[name].setEncoding('utf8').on('data', (text) => (end[name] += text));
-  let isMoment = job.holdsAt !== undefined;
+  let isMoment = job.holdsAt !== undefined || job.holdsRow !== undefined;
   const kill = (isAll) => {
     try {
       if (isAll) process.kill(-child.pid, 'SIGKILL');
