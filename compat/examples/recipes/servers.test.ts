@@ -44,11 +44,11 @@ describe.each(['express', 'fastify'])('the %s server', (framework) => {
     ]);
   });
 
-  test('answers a POST that is half received at SIGTERM, then exits', async () => {
+  test.each(['SIGINT', 'SIGTERM'] as const)('answers a POST that is half received at %s, then exits', async (name) => {
     const { url, signal, until, ended } = await startServer();
     const upload = await beginPost(url);
     upload.write('{"below":');
-    signal('SIGTERM');
+    signal(name);
     await until('stdout', /shutting down\n/);
 
     const [response] = await once(upload.end('100}'), 'response');
@@ -56,6 +56,16 @@ describe.each(['express', 'fastify'])('the %s server', (framework) => {
     expect(response.headers.connection).toBe('close');
     expect(await json(response)).toEqual({ primes: 25 });
     expect(await ended).toMatchObject({ code: 0, stderr: '' });
+  });
+
+  test('ends at a second Ctrl-C, although a request is open', async () => {
+    const { url, signal, until, ended, child } = await startServer();
+    (await beginPost(url)).on('error', () => undefined);
+    signal('SIGINT');
+    await until('stdout', /shutting down\n/);
+    signal('SIGINT');
+    await ended;
+    expect(child.signalCode).toBe('SIGINT');
   });
 
   test('responds with 503 while the queue is full, and recovers', async () => {

@@ -44,11 +44,14 @@ const { PORT = '3000' } = process.env;
 const server = app.listen(Number(PORT), '127.0.0.1');
 await once(server, 'listening');
 
-process.once('SIGTERM', () => {
+function shutDown(): void {
   // Open requests still need the pool, so close it only after the last connection has ended.
   server.close(() => pool.close());
   setTimeout(() => server.closeAllConnections(), 20_000).unref();
   console.log('shutting down');
-});
+}
+
+process.once('SIGINT', shutDown);
+process.once('SIGTERM', shutDown);
 
 console.log(`listening on http://127.0.0.1:${(server.address() as AddressInfo).port}`);

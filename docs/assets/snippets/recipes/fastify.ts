@@ -36,11 +36,14 @@ app.post<{ Body: { below: number } }>('/primes', { schema }, async (request, rep
   }
 });
 
-process.once('SIGTERM', async () => {
+async function shutDown(): Promise<void> {
   console.log('shutting down');
   setTimeout(() => app.server.closeAllConnections(), 20_000).unref();
   await app.close();
-});
+}
+
+process.once('SIGINT', shutDown);
+process.once('SIGTERM', shutDown);
 
 const { PORT = '3000' } = process.env;
 console.log(`listening on ${await app.listen({ port: Number(PORT), host: '127.0.0.1' })}`);
