@@ -112,6 +112,24 @@ describe.each(['etl.js', 'etl-ranges.js', 'etl-lines.js', 'etl-resume.js'])('%s'
   });
 });
 
+test('etl-stop.js matches a loop if nothing interrupts it', async () => {
+  expect(await runJob('etl-stop.js', fileWith(LARGE))).toEqual(runLoop(LARGE));
+});
+
+itOnPosix('etl-stop.js writes the finished orders after Ctrl-C, and says that it was interrupted', async () => {
+  const outputPath = earlierOutput();
+  const job = start('node', [join('build', RECIPES, 'etl-stop.js'), '-', outputPath], ROOT, {}, { stdin: 'pipe' });
+  job.child.stdin?.write(`${order(1)}\n{}\n`);
+  await job.until('stdout', /skipped line 2/);
+  job.signal('SIGINT');
+  expect(await job.ended).toMatchObject({
+    code: 130,
+    stdout: expect.stringMatching(/\nInterrupted: the output is incomplete\.\nloaded 1 orders\n$/),
+    stderr: expect.not.stringContaining('Warning'),
+  });
+  expect(readFileSync(outputPath, 'utf8')).toBe(runLoop(order(1)).written);
+});
+
 test('etl.js matches a loop for a pipe', async () => {
   expect(await runJob('etl.js', '-', { piped: LARGE })).toEqual(runLoop(LARGE));
 });

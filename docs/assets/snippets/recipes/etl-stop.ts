@@ -1,0 +1,46 @@
+import { addAbortSignal } from 'node:stream';
+import {
+  createPool,
+  drainOnSignals,
+  mapAsync,
+  pullFrom,
+  solveWith,
+  type WorkerOf,
+} from 'rearguard';
+import { lastValueFrom, reduce } from 'rxjs';
+import type solver from './chunk.worker.js';
+import { chunks, openInput, openOutput } from './chunks.js';
+
+const worker: WorkerOf<typeof solver> = new URL('./chunk.worker.js', import.meta.url);
+const [inputPath = 'orders.ndjson', outputPath = 'clean.ndjson'] = process.argv.slice(2);
+
+const input = await openInput(inputPath);
+const output = await openOutput(outputPath, inputPath);
+let firstLine = 1;
+
+const pool = createPool(worker, { queueCapacity: 16 });
+drainOnSignals(pool);
+
+const loaded$ = pullFrom((_, signal) => chunks(addAbortSignal(signal, input))).pipe(
+  solveWith(pool, {
+    ordered: true,
+    onInterrupted: () => console.log('Interrupted: the output is incomplete.'),
+  }),
+  mapAsync(async ({ bytes, lineCount, invalid }) => {
+    for (const { index, reason } of invalid) {
+      console.log(`skipped line ${firstLine + index}: ${reason}`);
+    }
+    firstLine += lineCount;
+    await output.appendFile(bytes);
+    return lineCount - invalid.length;
+  }),
+  reduce((total, count) => total + count, 0),
+);
+
+try {
+  console.log(`loaded ${await lastValueFrom(loaded$)} orders`);
+} finally {
+  input.destroy();
+  await pool.close();
+  await output.close();
+}
