@@ -1,11 +1,11 @@
 // The recipe "A complete batch job", run as a program: interrupted or killed, resumed, and with invalid input.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { startExample, temporaryFolder } from '../../../test/support/programs.js';
+import { newProject, ROOT, runExample, start, startExample, temporaryFolder } from '../../../test/support/programs.js';
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f'].map((letter) => `${letter}.json`);
 const EVERYTHING = Object.fromEntries(NAMES.map((name) => [name, JSON.stringify(name)]));
@@ -18,18 +18,19 @@ function newJob() {
     rmSync(join(input, name), { force: true });
     writeFileSync(join(input, name), text);
   };
-  const start = (...args: string[]) =>
+  const startJob = (...args: string[]) =>
     startExample('docs/assets/snippets/recipes/batch-job.js', input, output, ...args);
   mkdirSync(input);
   for (const name of NAMES) write(name);
   return {
+    folders: [input, output],
     write,
-    start,
+    start: startJob,
     /** Replaces a file with a named pipe, and resolves when the job's only worker has begun to read it. */
     async startUntil(name: string) {
       rmSync(join(input, name));
       execFileSync('mkfifo', [join(input, name)]);
-      const running = start('--workers', '1');
+      const running = startJob('--workers', '1');
       return { running, pipe: await open(join(input, name), 'w') };
     },
     saved: () =>
@@ -38,6 +39,7 @@ function newJob() {
           .filter((file) => file.endsWith('.gz'))
           .map((file) => [file.slice(0, -3), gunzipSync(readFileSync(join(output, file))).toString()]),
       ),
+    listFailures: () => runExample('docs/assets/snippets/recipes/list-failures.js', output),
     failures: () => readFileSync(join(output, 'failed.log'), 'utf8').trimEnd().split('\n'),
   };
 }
@@ -87,4 +89,27 @@ test('an invalid file is logged once, and runs again only with --retry-failed', 
   expect(await job.start('--retry-failed').ended).toMatchObject({ code: 0, stdout: 'Files saved in this run: 1\n' });
   expect(job.failures()).toEqual([expect.stringContaining('b.json: SyntaxError')]);
   expect(job.saved()).toEqual(EVERYTHING);
+});
+
+test('list-failures.ts lists a file that failed in an earlier run, until it has succeeded', async () => {
+  const job = newJob();
+  job.write('b.json', '{');
+  await job.start().ended;
+  await job.start().ended;
+  expect(await job.listFailures()).toMatchObject({ code: 0, stdout: expect.stringMatching(/^b\.json: .*JSON.*\n$/) });
+
+  job.write('b.json');
+  await job.start('--retry-failed').ended;
+  expect(await job.listFailures()).toMatchObject({ code: 0, stdout: '' });
+});
+
+test('the job resumes after its worker file has moved', async () => {
+  const job = newJob();
+  await job.start().ended;
+  const home = newProject(join(ROOT, 'build/docs/assets/snippets/recipes'));
+  symlinkSync(join(ROOT, 'node_modules/rxjs'), join(home, 'node_modules/rxjs'), 'junction');
+  expect(await start('node', ['batch-job.js', ...job.folders], home).ended).toMatchObject({
+    code: 0,
+    stdout: 'Files saved in this run: 0\n',
+  });
 });

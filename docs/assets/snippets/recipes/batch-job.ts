@@ -24,6 +24,7 @@ const job$ = workerPool({
   queueCapacity: 8,
   // Record each outcome, so that the next run skips the file.
   journal: fileJournal(join(output, 'job.journal'), {
+    job: 'compress-json',
     id: (path: string) => basename(path),
     retryFailed: values['retry-failed'],
   }),
