@@ -8,6 +8,6 @@ const download = (...args: string[]) => execFileSync('sh', ['scripts/get-nats-se
 
 /** Global setup: downloads the project's nats-server if it is missing. */
 export default function setup({ name }: TestProject): void {
-  if ((name === 'nats' || name === 'chaos') && !findNatsServer().bin) download();
+  if (['nats', 'chaos', 'package'].includes(name) && !findNatsServer().bin) download();
   if (name === 'nats-newest' && !versionOf(CACHED_NEWEST)) download('sid', dirname(CACHED_NEWEST));
 }
