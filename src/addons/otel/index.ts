@@ -1,5 +1,5 @@
 /**
- * Metrics and spans for OpenTelemetry. Install its package first: `npm install @opentelemetry/api`.
+ * Metrics and spans for OpenTelemetry. Install its package first: `npm install @opentelemetry/api@1.9`.
  *
  * @module rearguard/otel
  * @group Reference

@@ -13,7 +13,9 @@ export function loadUnplugin(): typeof Unplugin {
     return createRequire(import.meta.url)('unplugin');
   } catch (thrown) {
     if (!isMissing(thrown)) throw thrown;
-    const error = new RearguardError('rearguard/plugin needs a package that is not installed: npm install unplugin');
+    const error = new RearguardError(
+      'rearguard/plugin needs a package that is not installed: npm install --save-dev unplugin@3.8',
+    );
     // The frames would only show the module loader.
     error.stack = `${error.name}: ${error.message}`;
     throw error;
