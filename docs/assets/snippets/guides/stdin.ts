@@ -3,6 +3,8 @@ import { type WorkerOf, workerPool } from 'rearguard';
 import type solver from './words.worker.js';
 
 const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
-const scheduler = () => createInterface({ input: process.stdin, crlfDelay: Infinity });
+// The signal stops the reading if the run ends early.
+const scheduler = (_: number, signal: AbortSignal) =>
+  createInterface({ input: process.stdin, crlfDelay: Infinity, signal });
 
 for await (const words of workerPool({ scheduler, worker, ordered: true })) console.log(words);
