@@ -87,7 +87,7 @@ test('an invalid file is logged once, and runs again only with --retry-failed', 
   job.write('b.json');
   expect(await job.start().ended).toMatchObject({ code: 0, stdout: 'Files saved in this run: 0\n' });
   expect(await job.start('--retry-failed').ended).toMatchObject({ code: 0, stdout: 'Files saved in this run: 1\n' });
-  expect(job.failures()).toEqual([expect.stringContaining('b.json: SyntaxError')]);
+  expect(job.failures()).toEqual([expect.stringMatching(/b\.json: task \d+ failed: SyntaxError/)]);
   expect(job.saved()).toEqual(EVERYTHING);
 });
 

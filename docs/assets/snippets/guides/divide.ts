@@ -10,7 +10,7 @@ workerPool({
   ordered: true,
   onOutcome(outcome) {
     if (outcome.status === 'cancelled') return;
-    const what = outcome.status === 'done' ? outcome.value.join(', remainder ') : outcome.error.cause;
+    const what = outcome.status === 'done' ? outcome.value.join(', remainder ') : outcome.error.message;
     console.log(`worker ${outcome.workerId}: 100 / ${outcome.task} = ${what}`);
   },
 }).subscribe();

@@ -20,5 +20,5 @@ const journal = readJournal(path);
 const { done, failed } = await journal.summary();
 console.log({ done, failed });
 for await (const { status, id, history } of journal) {
-  if (status === 'failed') console.log(id, '→', String(history.at(-1)?.error.cause));
+  if (status === 'failed') console.log(id, '→', history.at(-1)?.error.message);
 }

@@ -7,5 +7,5 @@ function* texts() {
 
 workerPool({ scheduler: texts, worker: new URL('./words.worker.js', import.meta.url), size: 1 }).subscribe({
   next: (count) => console.log(count),
-  error: (error) => console.log(error.name, error.cause.message),
+  error: (error) => console.log(error.name, error.message),
 });

@@ -6,4 +6,4 @@ const worker = inlineWorker((n: number) => n * 2, { teardown });
 const pool = createPool(worker, { size: 1 });
 
 console.log(await pool.run(21));
-await pool.close().catch((error) => console.log(error.name, error.cause.message));
+await pool.close().catch((error) => console.log(error.name, error.message));

@@ -7,7 +7,7 @@ const pool$ = workerPool({
   scheduler: [10, -1, 100],
   worker,
   ordered: true,
-  deadLetters: ({ task, error }) => console.log(`Skipped ${task}: ${error.cause}`),
+  deadLetters: ({ task, error }) => console.log(`Skipped ${task}: ${error.message}`),
 });
 
 pool$.subscribe(({ limit, count }) => console.log(`${count} primes below ${limit}`));

@@ -32,7 +32,7 @@ const job$ = workerPool({
   processResult: (bytes, path) => writeFile(join(output, `${basename(path)}.gz`), bytes),
   // Log each file that fails, and continue with the others.
   deadLetters: ({ task, error }) =>
-    appendFile(join(output, 'failed.log'), `${task}: ${error.cause ?? error}\n`),
+    appendFile(join(output, 'failed.log'), `${task}: ${error.message}\n`),
   onInterrupted: () => console.log('Interrupted. Run the same command again to resume.'),
 });
 

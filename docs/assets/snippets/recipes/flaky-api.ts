@@ -26,7 +26,7 @@ const customers$ = workerPool({
     shouldRetry: (error) => ![400, 401, 403, 404].includes((error as HttpError).status ?? 0),
     delay: (_error, retryCount) => 100 * 2 ** retryCount * Math.random(),
   },
-  deadLetters: ({ task, error }) => console.log(`${task.replace(api.url, '')}: ${error.cause}`),
+  deadLetters: ({ task, error }) => console.log(`${task.replace(api.url, '')}: ${error.message}`),
 });
 
 const customers = await lastValueFrom(customers$.pipe(toArray()));

@@ -76,8 +76,7 @@ const saving = mapAsync(save, {
   },
   timeout: 30_000,
   retry: { count: 5, delay: (_error, retryCount) => 100 * 2 ** retryCount },
-  deadLetters: ({ error }) =>
-    console.error(`A batch is left for the next run: ${error.cause ?? error}`),
+  deadLetters: ({ error }) => console.error(`A batch is left for the next run: ${error.message}`),
 });
 
 const files$ = workerPool({

@@ -21,7 +21,7 @@ const orders$ = workerPool({
   scheduler: Array.from({ length: 200 }, (_, id) => `http://127.0.0.1:${port}/orders/${id}`),
   worker,
   size: 2,
-  deadLetters: ({ index, error }) => console.log(`order ${index}: ${error.cause}`),
+  deadLetters: ({ index, error }) => console.log(`order ${index}: ${error.message}`),
 });
 
 console.log(`${await lastValueFrom(orders$.pipe(count()))} orders`);

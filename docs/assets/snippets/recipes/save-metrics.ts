@@ -15,7 +15,7 @@ async function save(primes: number) {
 
 const saving = mapAsync(save, {
   retry: 2,
-  deadLetters: ({ error }) => console.log(`not saved: ${error.cause}`),
+  deadLetters: ({ error }) => console.log(`not saved: ${error.message}`),
 });
 
 const gauge = provider.getMeter('job').createObservableGauge('saves');
