@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { batch, createPool, fromDemand, mapAsync, pullFrom, type Scheduler, solveWith, workerPool } from 'rearguard';
 import { concatMap, concatWith, delay, filter, from, map, take, tap } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { drawMarbles } from '../../docs/site/draw-marbles.mjs';
+import { drawMarbles } from '../../scripts/site/draw-marbles.mjs';
 import { FRAME_MS, letters, MarbleRecorder, pulled, type Script } from './marbles/recorder.js';
 import { referenceDiagrams } from './marbles/reference-diagrams.js';
 import { filesIn, PAGES, read, root } from './pages.js';

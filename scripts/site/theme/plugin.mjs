@@ -13,7 +13,7 @@ import { documented, pagesByUse, regroup } from './reference-groups.mjs';
 import { ReferenceContext } from './reference-pages.mjs';
 import { indexTopics } from './search-topics.mjs';
 
-const docs = fileURLToPath(new URL('../..', import.meta.url));
+const docs = fileURLToPath(new URL('../../../docs', import.meta.url));
 
 /** Marble diagrams in doc comments. An editor shows their text; the site shows a drawing, with the text as its alternative text. */
 const MARBLES = /^```marbles\n([\s\S]*?)^```$/gm;
