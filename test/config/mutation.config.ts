@@ -1,8 +1,8 @@
 // The tests that Stryker runs: the files that `TESTS` names, in that order, until one test fails.
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import base from '../vitest.config.js';
-import { ROOT } from './support/tiers.js';
+import base from '../../vitest.config.js';
+import { ROOT } from '../support/tiers.js';
 
 const { TESTS = '**/*.unit', HANG_MS = '4000' } = process.env;
 const include = TESTS.split(' ').map((name) => `test/${name}.test.ts`);

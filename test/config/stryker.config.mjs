@@ -2,7 +2,7 @@
 export default {
   testRunner: 'vitest',
   // Tests of signals need a process. `related` would choose nearly every file, because they import the entry point.
-  vitest: { configFile: 'test/mutation.config.ts', pool: 'forks', related: false },
+  vitest: { configFile: 'test/config/mutation.config.ts', pool: 'forks', related: false },
   ignorePatterns: [
     '/*',
     '!/src',
