@@ -22,6 +22,7 @@ export default defineConfig({
   test: {
     ...test,
     include,
+    exclude: ['test/compat/**'],
     // Without backpressure, a test with an endless scheduler would take all the memory.
     execArgv: ['--max-old-space-size=700'],
     isolate: TESTS.includes('.isolated'),

@@ -7,6 +7,7 @@ export default {
     '/*',
     '!/src',
     '!/test',
+    '/test/compat',
     '!/dist',
     '!/docs',
     '!/package.json',

@@ -4,7 +4,7 @@ import { createPool, type Pool, pullFrom, solveWith, TaskError } from 'rearguard
 import { inlineWorker } from 'rearguard/testing';
 import { transfer } from 'rearguard/worker';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { probeSupportedValues } from '../../compat/browser/app/supported-values.js';
+import { probeSupportedValues } from '../compat/browser/app/supported-values.js';
 import { nativeHandle } from '../fixtures/native-handle.mjs';
 import { describeOnThreads, isolation } from '../support/isolation.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';

@@ -1,0 +1,18 @@
+// These checks need the packages of compat, so they are not part of `npm run check`.
+import { expect, test } from 'vitest';
+import { start } from '../../support/programs.js';
+
+const SILENT = { code: 0, stdout: '', stderr: '' };
+
+test('pages and sources pass the spell check (add technical terms to spelling-words.txt)', async () => {
+  const cspell = ['test/compat/node_modules/cspell/bin.mjs', '--config', 'test/compat/docs/spelling.json'];
+  expect(await start('node', [...cspell, '--no-progress', '--no-summary']).ended).toEqual(SILENT);
+});
+
+test.each(['docs/assets/snippets', 'test/compat', 'test/compat/browser'])(
+  '%s passes the type check',
+  async (folder) => {
+    const tsc = ['node_modules/@typescript/native/bin/tsc', '--project', folder, '--noEmit'];
+    expect(await start('node', tsc).ended).toEqual(SILENT);
+  },
+);

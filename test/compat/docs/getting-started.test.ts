@@ -1,0 +1,14 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { ROOT, start, temporaryFolder } from '../../support/programs.js';
+import { read } from './pages.js';
+
+test('save.ts saves every result', async () => {
+  const folder = temporaryFolder();
+  const ending = await start('node', [join(ROOT, 'build/docs/assets/snippets/readme/save.js')], folder).ended;
+  expect(ending).toMatchObject({ code: 0, stderr: '' });
+  expect(readFileSync(join(folder, 'primes.csv'), 'utf8')).toBe('limit,count\n10,4\n100,25\n1000,168\n');
+  const shown = /```text\n(Saved [^`]+)```/.exec(read('docs/getting-started.md'))?.[1];
+  expect(ending.stdout).toBe(shown);
+});

@@ -1,0 +1,53 @@
+import { posix } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { describe, expect, it } from 'vitest';
+import { runProgram } from '../../support/launch.mjs';
+import { withFrameworks } from './framework-table.js';
+import { filesIn, linksOf, PAGES, printedBy, read, root, shownIn, unboundCode, upToDate } from './pages.js';
+
+const beside = (file: string, path: string): string => posix.join(posix.dirname(file), path);
+
+/** The snippets that a reader can find, because a page shows or links to them, or a doc comment includes them. */
+const shown = new Set([
+  ...PAGES.flatMap((page) => shownIn(read(page))),
+  ...PAGES.flatMap((page) => linksOf(read(page)).map((link) => beside(page, link))),
+  ...filesIn('src', '.ts').flatMap((file) =>
+    [...read(file).matchAll(/\{@includeCode (\S+)\}/g)].map(([, path]) => beside(file, path as string)),
+  ),
+]);
+
+describe.each(PAGES)('%s', (page) => {
+  // `npm run test:e2e -- --project docs --update` brings the page up to date.
+  it('shows the current source and output of its examples', async () => {
+    await expect(withFrameworks(await upToDate(read(page)))).toMatchFileSnapshot(fileURLToPath(new URL(page, root)));
+  });
+
+  it('shows only code that comes from files', () => {
+    expect(unboundCode(read(page))).toEqual([]);
+  });
+});
+
+// If no page shows what NAME.ts prints, NAME.out has it.
+it.each(filesIn('docs/assets/snippets', '.out'))('%s is what its example prints', async (file) => {
+  await expect(await printedBy(file.replace(/\.out$/, '.ts'))).toMatchFileSnapshot(fileURLToPath(new URL(file, root)));
+});
+
+it('stdin.ts reads piped input', async () => {
+  const program = fileURLToPath(new URL('build/docs/assets/snippets/guides/stdin.js', root));
+  const { stdout } = await runProgram(process.execPath, [program], { input: 'two words\nand three more\n' });
+  expect(stdout).toBe('2\n3\n');
+});
+
+/** This is a stub for a dependency of an example. */
+const AROUND = /\/flaky-server\.ts$/;
+
+it.each([
+  ...filesIn('docs/assets/snippets/guides', '.ts', '.js'),
+  ...filesIn('docs/assets/snippets/recipes', '.ts', '.js', '.sh', '.ndjson', '.yaml').filter(
+    (file) => !AROUND.test(file),
+  ),
+  ...filesIn('docs/assets/snippets/migration', '.js', '.cjs', '.sh'),
+  ...filesIn('docs/assets/snippets/readme', '.ts', '.js'),
+])('%s is shown somewhere', (file) => {
+  expect(shown).toContain(file);
+});
