@@ -12,8 +12,8 @@
 // the furthest step flushes the operators after it, and completes no other consumer.
 
 import type { Observable, Subscriber, TeardownLogic } from 'rxjs';
-import { isAsyncIterable, isObservableLike } from '../interop.js';
-import { tryOr } from '../try-or.js';
+import { isAsyncIterable, isObservableLike } from '../utils/interop.js';
+import { tryOr } from '../utils/try-or.js';
 import { forwardsTo, lastStepOf, observableLike } from './rxjs-internals.js';
 
 /** One Observable of a pipe, while it is subscribed to. */

@@ -1,7 +1,7 @@
 // The keys of a stream whose next task has to wait although no task of theirs is in flight.
 
-import { Heap } from '../collections.js';
 import type { Task } from '../task.js';
+import { Heap } from '../utils/collections.js';
 import type { TaskQueue } from './types.js';
 
 /**

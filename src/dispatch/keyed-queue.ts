@@ -14,9 +14,9 @@
 // A task also needs a _place_ in the result buffer to start. A task that was put back, for a retry or from a worker
 // that had not started it, still has its place. `returned` counts the waiting tasks that have one.
 
-import { ArrayQueue, Heap } from '../collections.js';
 import type { KeyRules } from '../options/types.js';
 import type { Task } from '../task.js';
+import { ArrayQueue, Heap } from '../utils/collections.js';
 import { setQueueIndex } from './priority-queue.js';
 import { NO_KEY, type TaskQueue } from './types.js';
 

@@ -1,9 +1,9 @@
 // When attempts may start: the pool's `rate`, and a pause. The rate of a key is kept by the queue of its stream.
 
-import { ArrayQueue } from '../collections.js';
 import type { Rate } from '../options/types.js';
 import type { OutcomesFrame } from '../protocol/frames.js';
 import type { LeaseId } from '../task.js';
+import { ArrayQueue } from '../utils/collections.js';
 import type { DispatchState } from './state.js';
 import type { TaskStream } from './task-stream.js';
 import { revoke } from './work-stealing.js';

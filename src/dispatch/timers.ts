@@ -1,7 +1,7 @@
 // The dispatcher's bookkeeping of time: many deadlines on one timer.
 
 import type { SchedulerLike, Subscription } from 'rxjs';
-import { Heap } from '../collections.js';
+import { Heap } from '../utils/collections.js';
 
 export interface Timer {
   readonly at: number;

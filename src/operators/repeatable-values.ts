@@ -1,10 +1,10 @@
 // Whether `mapAsync` may pass a value to another attempt. Unlike a pool, it does not copy values, so that attempt would
 // miss whatever the one before has read from a stream. Values are examined only after an attempt has failed.
 
-import { hasMethod, isRxObservable } from '../interop.js';
 import { isObject } from '../serialization/byte-size.js';
 import { isPlain, ownValue } from '../serialization/object-graph.js';
-import { tryOr } from '../try-or.js';
+import { hasMethod, isRxObservable } from '../utils/interop.js';
+import { tryOr } from '../utils/try-or.js';
 
 const USED_UP =
   'the next attempt would get an iterator or a stream that may have been read. Open it inside the callback, and ' +

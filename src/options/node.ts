@@ -2,7 +2,7 @@
 
 import { unsupportedReason } from '#platform';
 import { describeType, OptionError } from '../errors.js';
-import { optionOf } from '../interop.js';
+import { optionOf } from '../utils/interop.js';
 import {
   type Checked,
   invalidOption,

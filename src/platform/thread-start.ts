@@ -2,9 +2,9 @@
 // worker that it cannot use.
 
 import { SERVER } from '#server';
-import { isThenable } from '../interop.js';
 import { encodeError } from '../protocol/errors.js';
 import type { Notice, StartFrame } from '../protocol/handshake.js';
+import { isThenable } from '../utils/interop.js';
 import type { Control, WorkerChannel } from './types.js';
 
 /**

@@ -8,7 +8,7 @@ import { DEVELOPMENT } from '#development';
 import { describeThrown, OptionError } from '../errors.js';
 import { decodeWith, encodeWith, type Serializer } from '../serialization/serializer.js';
 import type { CloneRules } from '../serialization/value-format.js';
-import { tryOr } from '../try-or.js';
+import { tryOr } from '../utils/try-or.js';
 import type { SerializerSample, UpFrame } from './frames.js';
 
 /** What a worker reports about its serializer during the handshake. */

@@ -7,7 +7,7 @@
 import { DEVELOPMENT } from '#development';
 import { describeValue } from '../errors.js';
 import type { TransferList } from '../task.js';
-import { tryOr } from '../try-or.js';
+import { tryOr } from '../utils/try-or.js';
 import { binaryBytes, isObject } from './byte-size.js';
 import { describeClass, isPlain, kindOf, objectTagOf, ownValue } from './object-graph.js';
 

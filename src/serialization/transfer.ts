@@ -2,7 +2,7 @@
 
 import { SERVER } from '#server';
 import type { TransferList } from '../task.js';
-import { tryOr } from '../try-or.js';
+import { tryOr } from '../utils/try-or.js';
 
 // piscina and tinypool use global symbols, so their markers can be recognized without importing them.
 const PISCINA = /* @__PURE__ */ Symbol.for('Piscina.transferable');

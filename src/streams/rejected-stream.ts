@@ -6,7 +6,7 @@ import type { Connection } from '../backpressure/types.js';
 import { rxjsClock } from '../platform/clocks.js';
 import { isPulled, toObservable } from '../scheduler/from-observable.js';
 import type { SourceDefinition } from '../scheduler/source-definition.js';
-import { queueMicrotask } from '../timers.js';
+import { queueMicrotask } from '../utils/timers.js';
 
 /**
  * A handler that subscribes again, as `retry` does, recurses if the error comes during the subscription. After this

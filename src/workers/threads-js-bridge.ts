@@ -16,7 +16,7 @@ import type { LeaseId, TransferList } from '../task.js';
 import { foreignSolver, threadsJsCalls } from '../threads-js/foreign-worker.js';
 import type { ThreadsJsMessage } from '../threads-js/messages.js';
 import type { ThreadConnection } from '../threads-js/transport.js';
-import { queueMicrotask } from '../timers.js';
+import { queueMicrotask } from '../utils/timers.js';
 
 /** The worker runtime for a thread of threads.js, which has none of its own. */
 export interface Bridge extends ThreadConnection {

@@ -4,7 +4,7 @@ import { pullFrom, type Quorum, workerPool } from 'rearguard';
 import { filter, first, type Observable, take, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type Member, type MemberState, Members, quorumOf } from '../../src/quorum/quorum.js';
-import { StateSubject } from '../../src/state-subject.js';
+import { StateSubject } from '../../src/utils/state-subject.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { all, anyWorker, closed, echoes, open, until, workersIn } from '../support/pools.js';
 import { outcomesOn } from '../support/solve-on.js';

@@ -2,8 +2,8 @@
 
 import { lagCompensatedClock } from '../../platform/clocks.js';
 import { ERASE_BELOW, liveDisplays } from '../../platform/node/live-display.js';
-import { MAX_DELAY_MS } from '../../timers.js';
-import { tryOr } from '../../try-or.js';
+import { MAX_DELAY_MS } from '../../utils/timers.js';
+import { tryOr } from '../../utils/try-or.js';
 import { drainOnSignals, isPresent, type PoolStatus } from '../pool-api.js';
 import { SIGNALS } from './stdio.js';
 

@@ -3,7 +3,7 @@
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
 import { describeValue, OptionError } from '../../errors.js';
 import { checkAll, invalidOption, isRecord, optional, type Rule, type Rules, satisfying } from '../../options/rules.js';
-import { MAX_DELAY_MS } from '../../timers.js';
+import { MAX_DELAY_MS } from '../../utils/timers.js';
 import { clientOptions, isConnection } from './address.js';
 
 /** The options that identify a queue on a NATS server. */

@@ -1,7 +1,7 @@
 // The status of files, pipes and sockets.
 
 import { type BigIntStats, constants, fstatSync, readFileSync, statSync } from 'node:fs';
-import { tryOr } from '../../try-or.js';
+import { tryOr } from '../../utils/try-or.js';
 
 /**
  * Returns the status of a path or descriptor that may be a pipe. Undefined if it has none.

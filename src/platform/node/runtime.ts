@@ -3,8 +3,8 @@
 
 import { existsSync } from 'node:fs';
 import type { CompileRecord, MakeRecord } from '../../serialization/value-reader.js';
-import { clearTimeout, outsideZone, setImmediate, setTimeout } from '../../timers.js';
-import { tryOr } from '../../try-or.js';
+import { clearTimeout, outsideZone, setImmediate, setTimeout } from '../../utils/timers.js';
+import { tryOr } from '../../utils/try-or.js';
 
 export const MIB: number = 2 ** 20;
 

@@ -3,7 +3,7 @@
 import { realpathSync } from 'node:fs';
 import { getEnvironmentData } from 'node:worker_threads';
 import { OptionError } from '../../errors.js';
-import { tryOr } from '../../try-or.js';
+import { tryOr } from '../../utils/try-or.js';
 import { ANCESTORS, currentLoader, HAS_WORK, isPoolWorker, workerProcess } from './marks.js';
 
 const RECURSION_MESSAGE =

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 
 const { background, setImmediate } = vi.hoisted(() => ({ background: vi.fn(), setImmediate: vi.fn() }));
 vi.mock('../../../src/platform/node/runtime.js', () => ({ background }));
-vi.mock('../../../src/timers.js', () => ({ setImmediate }));
+vi.mock('../../../src/utils/timers.js', () => ({ setImmediate }));
 
 afterEach(() => void vi.restoreAllMocks());
 
