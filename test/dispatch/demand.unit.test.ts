@@ -3,7 +3,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { finalize, lastValueFrom, type Observable, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { OptionError, PoolClosedError } from '../../src/index.js';
-import type { Solve } from '../../src/solver/index.js';
+import type { Solve } from '../../src/worker.js';
 import { settled } from '../scheduler/settled.js';
 import { inVirtualTime, wait } from '../support/fake-time.js';
 import { inlineSolver } from '../support/inline-pool.js';

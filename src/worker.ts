@@ -1,0 +1,26 @@
+/**
+ * The API for worker files: expose a solver (task handler), or a scheduler (task source) that runs in a dedicated
+ * thread.
+ *
+ * @module rearguard/worker
+ * @group Reference
+ */
+
+export type { SchedulerModule, TaskFactory } from './options/scheduler-types.js';
+export type {
+  ResultGenerator,
+  ResultStream,
+  SetupContext,
+  Solve,
+  SolverHooks,
+  SolverModule,
+  SolverResult,
+  Solvers,
+  SolversModule,
+  TaskContext,
+} from './protocol/solver-types.js';
+export { RetryAfterError } from './retry-after-error.js';
+export type { Serializer } from './serialization/serializer.js';
+export { exposeScheduler, exposeSolver, exposeSolvers } from './solver/expose.js';
+export { transfer } from './solver/task-context.js';
+export type { TransferList } from './task.js';
