@@ -6,7 +6,6 @@
  * @group Reference
  */
 
-export type { SchedulerModule, TaskFactory } from './options/scheduler-types.js';
 export type {
   ResultGenerator,
   ResultStream,
@@ -18,9 +17,10 @@ export type {
   Solvers,
   SolversModule,
   TaskContext,
-} from './protocol/solver-types.js';
+} from './base/protocol/solver-types.js';
+export type { Serializer } from './base/serialization/serializer.js';
+export type { SchedulerModule, TaskFactory } from './options/scheduler-types.js';
 export { RetryAfterError } from './retry-after-error.js';
-export type { Serializer } from './serialization/serializer.js';
 export { exposeScheduler, exposeSolver, exposeSolvers } from './solver/expose.js';
 export { transfer } from './solver/task-context.js';
 export type { TransferList } from './task.js';

@@ -1,7 +1,7 @@
 // When attempts may start: the pool's `rate`, and a pause. The rate of a key is kept by the queue of its stream.
 
+import type { OutcomesFrame } from '../base/protocol/frames.js';
 import type { Rate } from '../options/types.js';
-import type { OutcomesFrame } from '../protocol/frames.js';
 import type { LeaseId } from '../task.js';
 import { ArrayQueue } from '../utils/collections.js';
 import type { DispatchState } from './state.js';

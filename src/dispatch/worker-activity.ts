@@ -1,6 +1,6 @@
 // The signs of life that a worker has given.
 
-import type { UpFrame } from '../protocol/frames.js';
+import type { UpFrame } from '../base/protocol/frames.js';
 
 /** When a worker was last heard from, in ms of the pool's clock. Only its frames, and an end of idleness, move these. */
 export class WorkerActivity {

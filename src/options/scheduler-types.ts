@@ -1,7 +1,7 @@
 // Schedulers (task sources) as users give them.
 
 import type { InteropObservable, Observable } from 'rxjs';
-import type { Serializer } from '../serialization/serializer.js';
+import type { Serializer } from '../base/serialization/serializer.js';
 
 /**
  * The source of a pool's tasks, not an RxJS scheduler. It is a `TaskSource`, such as an array, a generator,

@@ -1,6 +1,6 @@
 // Assembles the sinks between the dispatcher and the consumer of a stream.
 
-import type { YieldPoints } from '../platform/time-slicer.js';
+import type { YieldPoints } from '../base/platform/time-slicer.js';
 import { OrderedSink } from './ordered-sink.js';
 import { type ProcessingOptions, ProcessingSink } from './processing-sink.js';
 import type { ResultBuffer } from './result-buffer.js';

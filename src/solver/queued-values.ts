@@ -1,10 +1,10 @@
 // Values that an Observable in a worker has emitted, and that have to wait before they are sent.
 
 import { sizeOf, snapshotWithTransfer } from '#codec';
-import type { CloneRoot } from '../serialization/clone-error.js';
-import { encodeWith, type Serializer } from '../serialization/serializer.js';
-import { toTransfer, unwrapTransfer, type Wrapped, withTransfer } from '../serialization/transfer.js';
-import type { CloneRules } from '../serialization/value-format.js';
+import type { CloneRoot } from '../base/serialization/clone-error.js';
+import { encodeWith, type Serializer } from '../base/serialization/serializer.js';
+import { toTransfer, unwrapTransfer, type Wrapped, withTransfer } from '../base/serialization/transfer.js';
+import type { CloneRules } from '../base/serialization/value-format.js';
 
 /** How values are encoded and cloned. */
 export type SendRules = CloneRules & { readonly serializer?: Serializer | undefined };

@@ -3,7 +3,7 @@
 import { concatMap, Observable, of, subscribeOn, take, tap, throwError } from 'rxjs';
 import { originOf, subscribeAs } from '../backpressure/subscriber-chain.js';
 import type { Connection } from '../backpressure/types.js';
-import { rxjsClock } from '../platform/clocks.js';
+import { rxjsClock } from '../base/platform/clocks.js';
 import { isPulled, toObservable } from '../scheduler/from-observable.js';
 import type { SourceDefinition } from '../scheduler/source-definition.js';
 import { queueMicrotask } from '../utils/timers.js';

@@ -2,9 +2,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Pool, pullFrom, solveWith } from 'rearguard';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { SharedSlice } from '../../src/base/platform/time-slicer.js';
 import { Round } from '../../src/dispatch/round.js';
 import { TaskCost } from '../../src/dispatch/task-cost.js';
-import { SharedSlice } from '../../src/platform/time-slicer.js';
 import { gate } from '../support/gate.js';
 import { all, echoes, expectConservation, open, type TestTask } from '../support/pools.js';
 import { waitUntil } from '../support/wait-for.js';

@@ -1,7 +1,7 @@
 import { OptionError, OverflowError, pullFrom, TaskError, WorkerLostError } from 'rearguard';
 import { config, firstValueFrom, from, Subject, take } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { RevocableTasks } from '../../src/protocol/leases.js';
+import { RevocableTasks } from '../../src/base/protocol/leases.js';
 import { describeContract, type Job } from '../support/contract/constructors.js';
 import { deadLetterCollector, endlessJobs, jobs, range, sorted } from '../support/contract/jobs.js';
 import { all, expectEnd, latest, report, until } from '../support/pools.js';

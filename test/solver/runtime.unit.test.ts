@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { decodeError } from '../../src/protocol/errors.js';
-import type { TasksFrame } from '../../src/protocol/frames.js';
-import { runningLeases } from '../../src/protocol/leases.js';
+import { decodeError } from '../../src/base/protocol/errors.js';
+import type { TasksFrame } from '../../src/base/protocol/frames.js';
+import { runningLeases } from '../../src/base/protocol/leases.js';
 import { Backlog } from '../../src/solver/task-runner.js';
 import { abort, broadcast, gate, ManualSolverRuntime, settled, stop, stopNow, tasks } from './manual-solver-runtime.js';
 

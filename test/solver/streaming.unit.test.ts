@@ -4,8 +4,8 @@ import { createInterface } from 'node:readline';
 import { PassThrough, Readable } from 'node:stream';
 import { concat, EMPTY, finalize, interval, NEVER, Observable, of, range, Subject, tap, throwError } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { decodeError } from '../../src/protocol/errors.js';
-import { runningLeases } from '../../src/protocol/leases.js';
+import { decodeError } from '../../src/base/protocol/errors.js';
+import { runningLeases } from '../../src/base/protocol/leases.js';
 import { transfer } from '../../src/solver/task-context.js';
 import { abort, credit, ManualSolverRuntime, settled, stopNow, task, tasks } from './manual-solver-runtime.js';
 

@@ -12,7 +12,7 @@ import { all } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
 const warnOnce = vi.hoisted(() => vi.fn<(code: string, message: () => string) => void>());
-vi.mock('../../src/platform/node/warnings.js', () => ({ warnOnce, warn: vi.fn() }));
+vi.mock('../../src/base/platform/node/warnings.js', () => ({ warnOnce, warn: vi.fn() }));
 beforeEach(() => void warnOnce.mockClear());
 
 const codes = (): string[] => warnOnce.mock.calls.map(([code]) => code);

@@ -1,10 +1,10 @@
 import { describe, expect } from 'vitest';
 
-/** How the workers of the running test are isolated: as processes in `test/process`, and elsewhere as threads. */
+/** How the workers of the running test are isolated: as processes in `test/base/process`, and elsewhere as threads. */
 export const isolation = (): 'process' | 'thread' =>
-  expect.getState().testPath?.includes('/test/process/') ? 'process' : 'thread';
+  expect.getState().testPath?.includes('/test/base/process/') ? 'process' : 'thread';
 
-/** Runs other test files again on worker processes. Call it from a file in `test/process`. */
+/** Runs other test files again on worker processes. Call it from a file in `test/base/process`. */
 export function describeOnProcesses(...names: string[]): void {
   // The query makes this a separate module from the one that this process may already have run with threads.
   describe.each(names)('%s', (name) => import(/* @vite-ignore */ `../${name}.test.ts?processes`));

@@ -1,6 +1,6 @@
 import { onTestFinished, vi } from 'vitest';
-import { signals } from '../../src/platform/node/signals.js';
-import type { Signals } from '../../src/platform/types.js';
+import { signals } from '../../src/base/platform/node/signals.js';
+import type { Signals } from '../../src/base/platform/types.js';
 
 /**
  * Calls the listeners of a signal in this process. The process outlives the drain, so its warning of that is turned

@@ -9,7 +9,7 @@ export class ProjectSequencer extends BaseSequencer {
   async sort(files) {
     const { projects, config } = this.ctx;
     // These folders hold short tests. At the end, they keep the cores busy while the last long file runs.
-    const isShort = (file) => /\/test\/(options|protocol|results|solver|pool\/conformance)\//.test(file);
+    const isShort = (file) => /\/test\/(options|base\/protocol|results|solver|pool\/conformance)\//.test(file);
     const rank = ({ project, moduleId }) => 2 * projects.indexOf(project) + isShort(moduleId);
     const lot = ({ moduleId }) =>
       createHash('sha256')

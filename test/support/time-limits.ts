@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { LagCompensatedClock } from '../../src/platform/clocks.js';
+import { LagCompensatedClock } from '../../src/base/platform/clocks.js';
 
 const { schedule } = LagCompensatedClock.prototype;
 const POLL_MS = 10;

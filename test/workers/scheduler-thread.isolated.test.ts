@@ -1,11 +1,11 @@
 import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { ThreadEvents } from '../../src/platform/types.js';
-import { encodeError } from '../../src/protocol/errors.js';
-import type { SchedulerDownFrame, SchedulerUpFrame } from '../../src/protocol/frames.js';
-import type { Notice, StartFrame } from '../../src/protocol/handshake.js';
-import { unpack } from '../../src/serialization/pack-values.js';
-import type { Packed } from '../../src/serialization/value-format.js';
+import type { ThreadEvents } from '../../src/base/platform/types.js';
+import { encodeError } from '../../src/base/protocol/errors.js';
+import type { SchedulerDownFrame, SchedulerUpFrame } from '../../src/base/protocol/frames.js';
+import type { Notice, StartFrame } from '../../src/base/protocol/handshake.js';
+import { unpack } from '../../src/base/serialization/pack-values.js';
+import type { Packed } from '../../src/base/serialization/value-format.js';
 import type { SchedulerThread } from '../../src/workers/link.js';
 import { SchedulerLink } from '../../src/workers/thread-link.js';
 
@@ -71,8 +71,8 @@ vi.mock('../../src/workers/threads-js-thread.js', () => ({
 vi.mock('node:fs', async (original) => ({ ...(await original()), stat: (_: string, then: () => void) => then() }));
 
 vi.mock('#platform', async () => ({
-  ...(await import('../../src/platform/node/main.js')),
-  ...(await import('../../src/platform/node/main.js')),
+  ...(await import('../../src/base/platform/node/main.js')),
+  ...(await import('../../src/base/platform/node/main.js')),
   debugging: undefined,
   warn: (_code: string, message: string) => fake.warnings.push(message),
   warnOfLowerLimit: () => undefined,

@@ -1,8 +1,8 @@
 import { asyncScheduler } from 'rxjs';
+import type { UpFrame } from '../../src/base/protocol/frames.js';
+import type { RunningLease } from '../../src/base/protocol/leases.js';
+import type { Solve, SolverHooks } from '../../src/base/protocol/solver-types.js';
 import type { LinkFault } from '../../src/options/types.js';
-import type { UpFrame } from '../../src/protocol/frames.js';
-import type { RunningLease } from '../../src/protocol/leases.js';
-import type { Solve, SolverHooks } from '../../src/protocol/solver-types.js';
 import { type InlineLinkConfig, inlineLinks } from '../../src/workers/inline-link.js';
 import type { Link, Loss } from '../../src/workers/link.js';
 

@@ -1,7 +1,7 @@
 // How `rearguard run` responds to signals: it drains its pool, or suspends its workers.
 
-import { lagCompensatedClock } from '../../platform/clocks.js';
-import { ERASE_BELOW, liveDisplays } from '../../platform/node/live-display.js';
+import { lagCompensatedClock } from '../../base/platform/clocks.js';
+import { ERASE_BELOW, liveDisplays } from '../../base/platform/node/live-display.js';
 import { MAX_DELAY_MS } from '../../utils/timers.js';
 import { tryOr } from '../../utils/try-or.js';
 import { drainOnSignals, isPresent, type PoolStatus } from '../pool-api.js';

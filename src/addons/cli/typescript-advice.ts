@@ -1,8 +1,8 @@
 // What `rearguard run` says about a TypeScript worker that Node cannot load by itself.
 
+import { detectTool, isTypeScript } from '../../base/loader/typescript.js';
+import { resolveWorkerFile } from '../../base/loader/worker-file.js';
 import type { SpawnError } from '../../errors.js';
-import { detectTool, isTypeScript } from '../../loader/typescript.js';
-import { resolveWorkerFile } from '../../loader/worker-file.js';
 import { hasContent } from './files.js';
 import { withoutLogins } from './logins.js';
 import type { RunArguments } from './run-arguments.js';

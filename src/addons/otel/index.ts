@@ -5,8 +5,14 @@
  * @group Reference
  */
 
+export type {
+  ResultGenerator,
+  ResultStream,
+  Solve,
+  SolverResult,
+  TaskContext,
+} from '../../base/protocol/solver-types.js';
 export type { Phase } from '../../pool-listener.js';
-export type { ResultGenerator, ResultStream, Solve, SolverResult, TaskContext } from '../../protocol/solver-types.js';
 export type { MemberState, Percentiles, PoolStatus, SolverStatus, WorkerStatus } from '../pool-api.js';
 export { type Instrumentable, type InstrumentOptions, instrument } from './instrument.js';
 export { traced } from './traced.js';

@@ -1,7 +1,7 @@
 // Writes the lines of the progress display to a terminal or a log, without disturbing other output.
 
 import { spawn } from 'node:child_process';
-import { ERASE_BELOW, endsLine, interceptTerminalWrites, liveDisplays } from '../../platform/node/live-display.js';
+import { ERASE_BELOW, endsLine, interceptTerminalWrites, liveDisplays } from '../../base/platform/node/live-display.js';
 
 /** Returns a surface that redraws its lines on a terminal. In pipes, files and CI it appends lines instead. */
 export function surfaceOf(screen: ProgressScreen, env: Readonly<Record<string, string | undefined>>): Surface {

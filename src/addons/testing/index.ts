@@ -5,7 +5,6 @@
  * @group Reference
  */
 
-export type { LinkFault } from '../../options/types.js';
 export type {
   ResultGenerator,
   ResultStream,
@@ -16,5 +15,6 @@ export type {
   Solvers,
   SolversModule,
   TaskContext,
-} from '../../protocol/solver-types.js';
+} from '../../base/protocol/solver-types.js';
+export type { LinkFault } from '../../options/types.js';
 export { type InlineWorkerOptions, inlineWorker } from './inline-worker.js';

@@ -1,0 +1,119 @@
+import { EventEmitter } from 'node:events';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+
+const { background, setImmediate } = vi.hoisted(() => ({ background: vi.fn(), setImmediate: vi.fn() }));
+vi.mock('../../../../src/base/platform/node/runtime.js', () => ({ background }));
+vi.mock('../../../../src/utils/timers.js', () => ({ setImmediate }));
+
+afterEach(() => void vi.restoreAllMocks());
+
+describe('expected uncaught errors', () => {
+  /** Loads the module afresh, in a process whose events, timers and output the test controls. */
+  async function scene({ others = false } = {}) {
+    vi.restoreAllMocks();
+    vi.resetModules();
+    const { expectUncaught } = await import('../../../../src/base/platform/node/signals.js');
+    const listeners: ((error: unknown) => void)[] = [];
+    const rethrown: unknown[] = [];
+    const written: string[] = [];
+    let later: (() => void) | undefined;
+
+    const events = new EventEmitter();
+    if (others) events.on('uncaughtException', () => undefined);
+    events.on('newListener', (event, listener) => event === 'uncaughtException' && listeners.push(listener));
+    events.on('removeListener', (event) => event === 'uncaughtException' && listeners.pop());
+    for (const method of ['on', 'once', 'removeListener', 'listenerCount'] as const) {
+      vi.spyOn(process as EventEmitter, method).mockImplementation(events[method].bind(events) as never);
+    }
+    vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
+      written.push(...String(text).trimEnd().split('\n'));
+      return true;
+    });
+    setImmediate.mockImplementation((work: () => void) => {
+      try {
+        work();
+      } catch (error) {
+        rethrown.push(error);
+      }
+    });
+    background.mockImplementation((work: () => void) => {
+      later = work;
+      return () => {
+        later = undefined;
+      };
+    });
+
+    const words = (): string[] => {
+      events.emit('exit');
+      return written;
+    };
+    const time = { passes: () => later?.(), isAwaited: () => later !== undefined };
+    return { expectUncaught, listeners, rethrown, words, time, written, uncaught: (e: unknown) => listeners[0]?.(e) };
+  }
+
+  it('are each reported once at the end, with the errors they caused, by one listener', async () => {
+    const { expectUncaught, listeners, rethrown, words, uncaught } = await scene();
+    expect(listeners).toHaveLength(0);
+    const one = new Error('one');
+    expectUncaught(one);
+    expectUncaught(new Error('two'));
+    expect(listeners).toHaveLength(1);
+    uncaught(one);
+    uncaught(one);
+    uncaught(new Error('of a stream', { cause: new Error('between', { cause: one }) }));
+    expect(words()).toEqual(['Error: one', 'Error: of a stream']);
+    expect(rethrown).toEqual([]);
+  });
+
+  it('do not stop other errors from ending the process', async () => {
+    for (const other of [new Error('else'), undefined, 'text', { cause: null }]) {
+      const { expectUncaught, listeners, rethrown, uncaught } = await scene();
+      expectUncaught(new Error('one'));
+      uncaught(other);
+      expect(rethrown).toEqual([other]);
+      expect(listeners).toEqual([]);
+    }
+  });
+
+  it('leave other errors to their listeners', async () => {
+    const { expectUncaught, listeners, rethrown, uncaught } = await scene({ others: true });
+    expectUncaught(new Error('one'));
+    uncaught(new Error('else'));
+    expect(rethrown).toEqual([]);
+    expect(listeners).toHaveLength(1);
+  });
+
+  it('are reported shortly after the last one can occur, and leave no listener', async () => {
+    const { expectUncaught, listeners, written, time, uncaught } = await scene();
+    const one = new Error('one');
+    const releaseOne = expectUncaught(one);
+    const releaseTwo = expectUncaught(new Error('two'));
+    releaseOne();
+    releaseOne();
+    expect(time.isAwaited()).toBe(false);
+    releaseTwo();
+    uncaught(one);
+    expect([listeners.length, written]).toEqual([1, []]);
+    time.passes();
+    expect([listeners.length, written]).toEqual([0, ['Error: one']]);
+  });
+
+  it('keep the listener where another pool begins to end in that moment', async () => {
+    const { expectUncaught, listeners, time } = await scene();
+    expectUncaught(new Error('one'))();
+    const release = expectUncaught(new Error('two'));
+    expect([listeners.length, time.isAwaited()]).toEqual([1, false]);
+    release();
+    time.passes();
+    expect(listeners).toHaveLength(0);
+  });
+
+  it('handle circular causes', async () => {
+    const { expectUncaught, rethrown, uncaught } = await scene();
+    expectUncaught(new Error('one'));
+    const circle = new Error('circle');
+    circle.cause = circle;
+    uncaught(circle);
+    expect(rethrown).toEqual([circle]);
+  });
+});

@@ -1,0 +1,3 @@
+import { describeOnProcesses } from '../../support/isolation.js';
+
+describeOnProcesses('dispatch/timeouts', 'dispatch/cancellation', 'pool/subscribers');

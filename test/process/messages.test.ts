@@ -1,3 +1,0 @@
-import { describeOnProcesses } from '../support/isolation.js';
-
-describeOnProcesses('serialization/values', 'dispatch/dispatcher', 'pool/create-pool');
