@@ -6,6 +6,8 @@ export const isolation = (): 'process' | 'thread' =>
 
 /** Runs other test files again on worker processes. Call it from a file in `test/base/process`. */
 export function describeOnProcesses(...names: string[]): void {
+  // If that folder is moved, its tests must not go on passing on threads.
+  if (isolation() !== 'process') throw new Error('This file would run on threads: correct the path in isolation()');
   // The query makes this a separate module from the one that this process may already have run with threads.
   describe.each(names)('%s', (name) => import(/* @vite-ignore */ `../${name}.test.ts?processes`));
 }
