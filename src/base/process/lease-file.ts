@@ -7,9 +7,9 @@
 //   Area                       Writer   Content
 //   version, progress          worker   the latest progress report
 //   marked                     pool     a second lease block, for the marks that abort a task or give it credit
-//   block                      worker   the lease block, which lists the running tasks (protocol/leases.ts)
+//   block                      worker   the lease block, which lists the running tasks (base/protocol/leases.ts)
 //   cells before REVOCATIONS   worker   which tasks it has reserved, and the state of its outbox
-//   other cells                pool     the tasks that it has revoked (protocol/shared-memory.ts)
+//   other cells                pool     the tasks that it has revoked (base/protocol/shared-memory.ts)
 //   outbox                     worker   the results that it has not sent yet
 //
 // `block` and the worker's cells change before each task. They are adjacent, so that one write saves both.
