@@ -6,7 +6,7 @@ import { exposeScheduler, RetryAfterError } from 'rearguard/worker';
 import { concat, delay, type Observable, throwError } from 'rxjs';
 import { onTestFinished } from 'vitest';
 import { fileJournal } from '../../../../src/addons/journal/file-journal.js';
-import { folder } from '../../../support/journaled.js';
+import { folder, saving } from '../../../support/journaled.js';
 import { FRAME_MS, letters, type MarbleRecorder, pulled } from './recorder.js';
 
 const ONE = { size: 1 };
@@ -157,7 +157,7 @@ export const referenceDiagrams: Record<string, (recorder: MarbleRecorder) => Pro
     const path = join(folder(), 'job.journal');
     const journal = fileJournal(path, { id: String });
     const worker = recorder.workers(1, { a: 3, b: 3, c: 3, d: 3 });
-    const job$ = () => workerPool({ scheduler: [...'abcd'], worker, ...ONE, journal });
+    const job$ = () => workerPool({ scheduler: [...'abcd'], worker, ...ONE, journal }).pipe(saving());
     const first = watch(recorder.show('first run', job$()));
     const second$ = recorder.show('second run', job$());
     at(8, () => first.unsubscribe());
