@@ -7,7 +7,7 @@ const pool = createPool(worker);
 console.log(await pool.solver('hash').run('to be'));
 console.log(await pool.solver('count').run({ text: 'to be or not to be', word: 'be' }));
 
-const hashes$ = pullFrom(['or', 'not']).pipe(solveWith(pool.solver('hash'), { ordered: true }));
+const hashes$ = pullFrom(['or', 'not to']).pipe(solveWith(pool.solver('hash'), { ordered: true }));
 await hashes$.forEach(console.log);
 
 await pool.close();

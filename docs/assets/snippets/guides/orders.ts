@@ -3,5 +3,5 @@ import { createPool } from 'rearguard';
 import { serializer } from './orders.serializer.js';
 
 const pool = createPool(new URL('./orders.worker.js', import.meta.url), { size: 1, serializer });
-console.log(await pool.run(new ObjectId('65a1b2c3d4e5f60718293a4b')));
+console.log(await pool.run(new ObjectId('65a1b2c3d4e5f60718293acb')));
 await pool.close();
