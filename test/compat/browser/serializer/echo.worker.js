@@ -1,4 +1,4 @@
 import { exposeSolver } from 'rearguard/worker';
-import { serializer } from '../../../fixtures/serializer/serializer.mjs';
+import { serializer } from '../../../../test/fixtures/serializer/serializer.mjs';
 
 exposeSolver((task) => task, { serializer });

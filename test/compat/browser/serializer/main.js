@@ -1,5 +1,5 @@
 import { createPool } from 'rearguard';
-import { Fuse, Money, serializer } from '../../../fixtures/serializer/serializer.mjs';
+import { Fuse, Money, serializer } from '../../../../test/fixtures/serializer/serializer.mjs';
 
 async function tryAll() {
   const worker = () => new Worker(new URL('./echo.worker.js', import.meta.url), { type: 'module' });

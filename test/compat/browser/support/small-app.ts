@@ -10,7 +10,7 @@ const PAGE = '<!doctype html><link rel="icon" href="data:,"><script type="module
 /** Builds and serves a folder of test/compat/browser that has a `main.js`. Returns its URL, and an empty page of Chromium. */
 export async function serveSmallApp(name: string): Promise<{ readonly url: string; readonly page: Page }> {
   // The copy has the same folder depth as its source, so that relative imports of fixtures resolve.
-  const home = join(ROOT, 'build/browser', name);
+  const home = join(ROOT, 'build/compat/browser', name);
   rmSync(home, { recursive: true, force: true });
   cpSync(join(ROOT, 'test/compat/browser', name), home, { recursive: true });
   writeFileSync(join(home, 'index.html'), PAGE);

@@ -1,6 +1,6 @@
 import { Observable } from 'threads/observable';
 import { expose, registerSerializer, Transfer } from 'threads/worker';
-import { serializer } from '../../../fixtures/threads-js/money.mjs';
+import { serializer } from '../../../../test/fixtures/threads-js/money.mjs';
 
 registerSerializer(serializer);
 

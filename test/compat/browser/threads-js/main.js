@@ -1,6 +1,6 @@
 import { createPool, pullFrom, registerSerializer, solveWith, spreadArgs } from 'rearguard';
 import { Transfer } from 'threads';
-import { Money, serializer } from '../../../fixtures/threads-js/money.mjs';
+import { Money, serializer } from '../../../../test/fixtures/threads-js/money.mjs';
 import url from './calls.worker.js?worker&url';
 
 registerSerializer(serializer);
