@@ -7,6 +7,7 @@ import { showProgress } from 'rearguard/terminal';
 import { inlineWorker } from 'rearguard/testing';
 import { NEVER } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
+import { exitListeners } from '../../support/exit-listeners.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 describe('report', () => {
@@ -35,11 +36,11 @@ describe('report', () => {
 
   it('shares one exit listener, and removes it when the pool stops', async () => {
     const pool = createPool(inlineWorker(String));
-    const before = process.listenerCount('exit');
+    const before = exitListeners().length;
     for (const name of ['a', 'b']) report(pool, join(temporaryFolder(), name));
-    expect(process.listenerCount('exit')).toBe(before + 1);
+    expect(exitListeners().length).toBe(before + 1);
     await pool.close();
-    expect(process.listenerCount('exit')).toBe(before);
+    expect(exitListeners().length).toBe(before);
   });
 
   it('does not touch the file if there is no pool', () => {
