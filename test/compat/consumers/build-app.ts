@@ -20,6 +20,8 @@ export async function run(command: string, args: readonly string[], cwd: string)
 /** Prepares an example for building in a project where the package is installed. Returns its folder. */
 export function copyExample(home: string, example: string): string {
   const app = join(home, example);
+  // An earlier test may have built the same example, and left its output here.
+  rmSync(app, { recursive: true, force: true });
   for (const part of ['page', 'node']) cpSync(join(EXAMPLES, part), join(app, part), { recursive: true });
   // The examples with the plugin share another page.
   const page = join(EXAMPLES, dirname(example), 'page');
