@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { linksOf, PAGES, prose, read, root } from './pages.js';
+import { filesIn, linksOf, PAGES, prose, read, root } from './pages.js';
 
 /** Returns the anchors of a page as GitHub generates them: one per heading, plus explicit ones. */
 function anchorsOf(text: string): Set<string> {
@@ -32,9 +32,23 @@ function problemWith(page: string, link: string): string | undefined {
   return anchorsOf(read(file)).has(anchor) ? undefined : `${link}: no such heading`;
 }
 
-describe.each(PAGES)('%s', (page) => {
+describe.each([...PAGES, 'CHANGELOG.md'])('%s', (page) => {
   it('has no broken links', () => {
     const complaints = linksOf(read(page)).map((link) => problemWith(page, link));
     expect(complaints.filter((one) => one !== undefined)).toEqual([]);
   });
+});
+
+/** A link in a doc comment, such as `[retries](../../docs/guides/error-handling.md#retries)`. */
+const LINK_IN_COMMENT = /(?<=\]\()[^)\s]+\.md(?:#[^)\s]*)?/g;
+/** A page that a plain comment or a message names by its path from the root. */
+const PATH_OF_PAGE = /(?<![\w./-])(?:docs|src)\/[\w/-]+\.md(?:#[\w-]+)?/g;
+
+it('the source cites only pages and headings that exist', () => {
+  const cited = filesIn('src', '.ts').flatMap((file) => [
+    ...(read(file).match(LINK_IN_COMMENT) ?? []).map((link) => ({ file, problem: problemWith(file, link) })),
+    ...(read(file).match(PATH_OF_PAGE) ?? []).map((path) => ({ file, problem: problemWith('README.md', path) })),
+  ]);
+  expect(cited).not.toEqual([]);
+  expect(cited.filter(({ problem }) => problem !== undefined)).toEqual([]);
 });
