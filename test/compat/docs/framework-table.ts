@@ -27,7 +27,7 @@ const FRAMEWORKS = [
   { name: 'Angular', folder: 'angular', from: '@angular/core', setting: 'none, with `() => new Worker(…)`' },
 ];
 
-/** Inserts the table of frameworks into a page, if the page has a marker for it. */
+/** Inserts the table of frameworks into a page. */
 export const withFrameworks = (page: string): string =>
   withTable(page, 'frameworks', () => [
     ['', 'Configuration', 'Development', 'Production'],

@@ -19,7 +19,8 @@ const shown = new Set([
 describe.each(PAGES)('%s', (page) => {
   // `npm run test:e2e -- --project docs --update` brings the page up to date.
   it('shows the current source and output of its examples', async () => {
-    await expect(withFrameworks(await upToDate(read(page)))).toMatchFileSnapshot(fileURLToPath(new URL(page, root)));
+    const text = page === 'docs/guides/bundling.md' ? withFrameworks(read(page)) : read(page);
+    await expect(await upToDate(text)).toMatchFileSnapshot(fileURLToPath(new URL(page, root)));
   });
 
   it('shows only code that comes from files', () => {

@@ -1,6 +1,5 @@
+import { withBlock } from '../../support/generated-table.js';
 import { RUNTIMES } from '../../support/runtimes.mjs';
-
-const BLOCK = /(<!-- abilities: begin[^\n]*-->\n)[\s\S]*?(<!-- abilities: end -->)/;
 
 /** The capabilities of one runtime. */
 export type Abilities = Readonly<Record<string, string>>;
@@ -30,5 +29,5 @@ export function withAbilities(page: string, found: readonly Abilities[]): string
   ];
   const versions = RUNTIMES.map(({ name, version }) => `${name.replace(/ \d+$/, '')} ${version}`);
   const tested = `Tested with ${versions.slice(0, -1).join(', ')} and ${versions.at(-1)}.`.replace(/, Node /g, ', ');
-  return page.replace(BLOCK, (_, begin, end) => `${begin}\n${table.join('')}\n${tested}\n\n${end}`);
+  return withBlock(page, 'abilities', `${table.join('')}\n${tested}\n`);
 }
