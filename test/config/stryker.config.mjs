@@ -1,4 +1,4 @@
-// Mutation testing, by hand: see CONTRIBUTING.md. Workers load `dist`, so only code that the main thread runs is mutated.
+// Mutation testing, by hand: see test/README.md. Workers load `dist`, so only code that the main thread runs is mutated.
 export default {
   testRunner: 'vitest',
   // Tests of signals need a process. `related` would choose nearly every file, because they import the entry point.

@@ -78,7 +78,7 @@ export const GROUPS = {
     'compatibility/internals.md',
   ],
   'Other libraries': ['migration.md', 'comparison.md'],
-  Internals: ['architecture.md', 'protocol.md', 'decisions.md', 'writing.md'],
+  Internals: ['architecture.md', 'protocol.md', 'decisions.md'],
 };
 
 /** Maps every page except the home page to its group. */
