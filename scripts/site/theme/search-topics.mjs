@@ -18,9 +18,12 @@ const isOptionOrMethod = (each) => each.kindOf(ReflectionKind.Method) || isOptio
 /**
  * Lunr trims the punctuation of `run$` or `[asyncIterator]` in its index, but not in a query. Underscores protect it.
  * They also turn a common word such as `worker` into a rare term, which Lunr ranks higher.
- * For TypeDoc 0.28.20, see findings/typedoc-search-misses-dollar-names.sh.
+ * For TypeDoc 0.28.20, see test/upstream/typedoc-search-misses-dollar-names.sh.
  */
 const exactTerm = (name) => `_${name}_`;
+
+/** Lunr 2.3.9 can confuse two words with digits when it loads an index, and a search that meets them then throws. */
+const withoutNumberedWords = (text) => text.replace(/[^\s-]+/g, (word) => (/\d/.test(word) ? '' : word));
 
 /** Returns one entry for each name of an option or a method. */
 function mainMembers(entries) {
@@ -30,10 +33,16 @@ function mainMembers(entries) {
   return new Set(new Map(members.toReversed().map((each) => [each.name, each])).values());
 }
 
-function topicsOf(page) {
-  const text = page.content.map((part) => part.text).join('');
+function topicsOf(text) {
   const observables = [...new Set(text.match(/(?<=\.)\w+\$/g))];
   return [...(text.match(TOPIC) ?? []), ...observables.map(exactTerm)].join('\n');
+}
+
+/** Returns what the search knows about a page or a name of the reference. */
+function fieldsOf(entry, isMainMember) {
+  if (!entry.isDocument()) return { name: entry.name, topics: isMainMember ? exactTerm(entry.name) : '' };
+  const parts = entry.content.map((part) => part.text);
+  return { name: entry.name, document: parts.join('\n'), topics: topicsOf(parts.join('')) };
 }
 
 /** Adds the topics of each page to the search index, and ranks options and methods up. */
@@ -42,10 +51,10 @@ export function indexTopics(app) {
     searchFieldWeights.topics = TOPIC_WEIGHT;
     const members = mainMembers(searchResults);
     for (const [at, entry] of searchResults.entries()) {
-      if (entry.isDocument()) searchFields[at].topics = topicsOf(entry);
-      if (!members.has(entry)) continue;
-      searchFields[at].topics = exactTerm(entry.name);
-      entry.relevanceBoost = MEMBER_BOOST;
+      for (const [field, text] of Object.entries(fieldsOf(entry, members.has(entry)))) {
+        searchFields[at][field] = withoutNumberedWords(text);
+      }
+      if (members.has(entry)) entry.relevanceBoost = MEMBER_BOOST;
     }
   });
 }
