@@ -40,7 +40,7 @@ function linked(project, name) {
 const NAME_IN_COMMENT = /<a\b.*?<\/a>|<code>([a-z]*[A-Z][\w$.]*)<\/code>/gs;
 
 const AS_TEXT =
-  /(media\/[^"/]+\.(?:tsx?|mjs|cjs|js|json|sh|yaml|html|vue|svelte|astro|conf|ndjson)|media\/LICENSE)(?=")/g;
+  /(media\/[^"/]+\.(?:tsx?|mjs|cjs|js|json|sh|yaml|html|vue|svelte|astro|conf|ndjson|csv|md)|media\/LICENSE)(?=")/g;
 
 const SAMPLE = readFileSync(join(docs, 'assets/snippets/readme/main.ts'), 'utf8');
 
