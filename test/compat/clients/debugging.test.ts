@@ -1,4 +1,4 @@
-// Verifies the debugging instructions in docs/reference/testing.md with a real inspector client.
+// Verifies the debugging instructions in docs/guides/testing.md with a real inspector client.
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { createServer } from 'node:net';

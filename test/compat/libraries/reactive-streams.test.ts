@@ -1,4 +1,4 @@
-// The bridge in docs/compatibility/sources.md, with a real publisher.
+// The bridge in docs/guides/schedulers.md, with a real publisher.
 import { workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { Flowable } from 'rsocket-flowable';

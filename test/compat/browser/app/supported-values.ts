@@ -17,7 +17,7 @@ const keepsClass = async (sent: unknown): ReturnType<Probe> => [
 ];
 const globalOf = (name: string) => Reflect.get(globalThis, name);
 
-/** The rows of the first table in docs/compatibility/values.md. */
+/** The rows of the first table in docs/guides/values.md. */
 const PROBES: Record<string, Probe> = {
   async 'primitives, arrays, plain objects, `Map`, `Set`, `Date`, `RegExp`, cycles'() {
     const list: unknown[] = [2n ** 70n, 'ü€\ud800'.repeat(20), new Map([[1, new Set([new Date(5)])]]), /a/g];
