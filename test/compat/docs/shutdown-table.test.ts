@@ -1,5 +1,5 @@
-// Generates the table in the page "Shutdown reference", which combines each place where a pool waits for user code with
-// each shutdown method.
+// Generates the table in the guide on graceful shutdown, which combines each place where a pool waits for user code
+// with each shutdown method.
 import { fileURLToPath } from 'node:url';
 import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
@@ -12,7 +12,7 @@ import { read, root } from './pages.js';
 
 fakeTimeForEach();
 
-const PAGE = 'docs/reference/shutdown.md';
+const PAGE = 'docs/guides/graceful-shutdown.md';
 const STOP_MS = 5000;
 const DEFAULT_GRACE_MS = 250;
 const ENDINGS = ['`close()`', '`drain()`', '`terminate()`', 'abort', 'unsubscribe'] as const;
@@ -131,7 +131,7 @@ async function cell(placeOf: (hang: Hang) => Place, ending: Ending, isInside: bo
   return `${ms < 1000 ? shortWait : '`stopTimeout`'}${warned ? ', warns' : ''}`;
 }
 
-it('every wait for user code either ends or warns, as the reference says', async () => {
+it('every wait for user code either ends or warns, as the guide says', async () => {
   const rows = [['What never returns', ...ENDINGS]];
   for (const [name, placeOf] of Object.entries(PLACES)) {
     const row = [name];

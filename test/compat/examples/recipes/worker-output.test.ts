@@ -1,4 +1,4 @@
-// "Keeping workers' output off stdout" in the monitoring reference.
+// "Logging" in the guide on monitoring: how to keep the output of workers off stdout.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
