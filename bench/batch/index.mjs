@@ -1,4 +1,6 @@
 // What `batch` costs as a stage, against the plain operator `bufferCount`, and what its `key` saves against `groupBy`.
+// A million numbers pass through `pullFrom`, `batch` and a `mapAsync` that does nothing. The targets for the total CPU
+// time are at most 1.6 times that of `bufferCount`, and at most half that of `groupBy`.
 import { parseOptions } from '../support/options.mjs';
 import { printLoad } from '../support/print.mjs';
 import { measureLoad } from '../support/rounds.mjs';

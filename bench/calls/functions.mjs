@@ -1,5 +1,7 @@
 // Counts the JavaScript function calls of one `pool.run()` with V8's coverage counters. Unlike a time, the count
 // hardly depends on the machine or its load.
+// A run of 1,000 calls is subtracted from a run of 3,000, which removes the startup. Node's own code is left out.
+// `--list` also prints each function with its file and character offset.
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

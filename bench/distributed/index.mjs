@@ -1,4 +1,8 @@
-// The work queue and `remote`, against sandboxed BullMQ and with more consumers. bench/README.md has the method.
+// The work queue and `remote`, against sandboxed BullMQ and with more consumers.
+// Each measurement has a new server and new consumers, all on this machine. After a warm-up with a tenth of the tasks,
+// the time runs from the first task until the queue is empty, or the `remote` pipeline has completed. Faster systems
+// get more tasks, so the ratios compare tasks per second. BullMQ uses worker threads, `addBulk` and `removeOnComplete`.
+// Both servers write to files, and neither waits for the disk. The exit code is 1 if a target of loads.mjs is missed.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';

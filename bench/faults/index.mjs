@@ -1,5 +1,8 @@
 // Prints how rearguard and other pools handle faults, and how fast rearguard detects them. The first table also goes into docs/comparison.md.
 //   npm run bench -- faults [--json] [--runs 20] [--only rearguard,piscina]
+// Each pair of a pool and a fault runs in its own process. With `--only`, the comparison stays unchanged.
+// A latency runs from a timestamp that the worker writes just before the fault, until the task's outcome is reported or
+// `quorum$` shows the worker as lost. A configured timeout is subtracted. `--runs` is the number of samples of each.
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { note } from '../support/progress.mjs';

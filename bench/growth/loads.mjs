@@ -1,6 +1,6 @@
 const contestants = [{ name: 'rearguard', label: 'rearguard', pool: 'rearguard' }];
 
-/** The loads of `published.mjs`, which the comparison page shows. */
+/** The loads of `published.mjs`, which RESULTS.md shows. */
 export const PUBLISHED_LOADS = [
   { name: 'inners', title: 'Generators in `mapAsync`', few: 8, many: 2_000 },
   { name: 'feeds', title: 'Quiet Observables in `mapAsync`', few: 8, many: 2_000 },

@@ -1,4 +1,4 @@
-// The loads that the comparison page shows. Each takes the number of others that are open or waiting.
+// The loads that RESULTS.md shows. Each takes the number of others that are open or waiting.
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { from, groupBy, mergeMap, Observable, Subject } from 'rxjs';
 import { endless, endlessRows, listOf, mapAsync, pullFrom, save, solverOf, solveWith, step } from './parts.mjs';

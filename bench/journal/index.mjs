@@ -1,4 +1,7 @@
 // What a journal costs: the same files are hashed with and without one.
+// The time includes loading SQLite, and creating and closing the database. The load `ids` runs only with a journal, and
+// a second process then resumes the finished job. It has targets for the bytes written and for the longest block of the
+// main thread, which is measured once the workers have started. The exit code is 1 if a target is missed.
 import { parseOptions } from '../support/options.mjs';
 import { formatRatio, printLoad } from '../support/print.mjs';
 import { measureLoad } from '../support/rounds.mjs';

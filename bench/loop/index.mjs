@@ -1,4 +1,7 @@
 // The jobs of the ETL recipe against plain loops. Each measurement runs in a new process.
+// The programs of the recipe are compiled with esbuild, and run unchanged. The loops import the same sources and
+// solvers, and write in the same way. The time runs from importing a program until its process can exit. If the output
+// files or the reported invalid lines differ, the exit code is 1.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,5 @@
 // The memory of a job whose results are large, and whose writer is slow. Each measurement runs in a new process.
+// A small `--scale` ends the job before the backlog has grown.
 import { compare } from '../support/compare.mjs';
 import { LOADS } from './loads.mjs';
 

@@ -1,4 +1,6 @@
-// `remote` and `addAll` with a server that is near or far, against BullMQ. bench/README.md has the method.
+// `remote` and `addAll` with a server that is near or far, against BullMQ. bench/RESULTS.md has the method.
+// The number after `@` in a load's name is the round trip in milliseconds. `call@20`, `calls@20`, `turn@20` and
+// `tail@20` guard against a machine that takes tasks too early: compare them with `--before`, at the full `--scale`.
 import { findNatsServer, NO_SERVER } from '../../test/support/nats/nats-server.mjs';
 import { compare } from '../support/compare.mjs';
 import { fail } from '../support/options.mjs';

@@ -1,5 +1,7 @@
 // Measures the memory use and throughput of pipelines. Each measurement runs in a new process.
 //   npm run bench -- pipeline [--only memory,speed] [--tasks 10000000] [--seconds 20] [--capacity N] [--rounds 5] [--before FOLDER] [--save FILE]
+// In `speed`, a million trivial tasks pass through one pool or two, after a warm-up. `--seconds` limits piscina in
+// `mergeMap`, and `--capacity` is that of the unbatched second pool. The exit code is 1 if a printed target is missed.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';

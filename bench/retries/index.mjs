@@ -1,4 +1,6 @@
 // What the options of `mapAsync` cost for calls that succeed at once.
+// 100,000 calls of `async (x) => x` pass through it at a concurrency of 4. Compare the total CPU time. The callback
+// does not read its signal. Rearguard then creates none, whereas the peers' `AbortSignal.timeout` always does.
 import { parseOptions } from '../support/options.mjs';
 import { printLoad } from '../support/print.mjs';
 import { measureLoad } from '../support/rounds.mjs';
