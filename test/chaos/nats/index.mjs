@@ -1,4 +1,4 @@
-// Tests the work queue and `remote` with kills and partitions, and checks every result. bench/README.md says what is judged.
+// Tests the work queue and `remote` with kills and partitions, and checks every result. test/chaos/README.md says what is judged.
 //   npm run chaos:nats -- [--seed 1] [--seeds 10] [--parallel 4] [--modes remote] [--faults cut-server,kill-consumer]
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

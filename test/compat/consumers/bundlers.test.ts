@@ -23,7 +23,7 @@ import { installPackage, uninstallPackage } from '../package/install-package.js'
 import { buildAlone, codeIn, copyExample, platformOf, run } from './build-app.js';
 import { withBundlers } from './bundler-table.js';
 
-const PAGE = fileURLToPath(new URL('../../../docs/compatibility/runtimes.md', import.meta.url));
+const PAGE = fileURLToPath(new URL('../../../docs/guides/bundling.md', import.meta.url));
 
 /** The bundlers, with the folder of the example and the folder from which their version is read. */
 const BUNDLERS = [
@@ -264,7 +264,7 @@ describe('the Vite dev server', () => {
   });
 });
 
-it('docs/compatibility/runtimes.md has the table: `npm run test:release -- --project consumers --update`', async () => {
+it('docs/guides/bundling.md has the table: `npm run test:release -- --project consumers --update`', async () => {
   const tested = BUNDLERS.map(({ name, folder, installed }) => {
     const manifest = new URL(`./${installed}/package.json`, import.meta.url);
     const { version } = JSON.parse(readFileSync(manifest, 'utf8')) as { version: string };

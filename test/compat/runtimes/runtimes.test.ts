@@ -10,7 +10,7 @@ import { withAbilities } from './ability-table.js';
 import { installSuite, type Part, type Run, runChecks, SUITE } from './run-checks.js';
 import { ALSO_FOR_PROCESSES } from './suite/also-for-processes.mjs';
 
-const PAGE = fileURLToPath(new URL('../../../docs/compatibility/runtimes.md', import.meta.url));
+const PAGE = fileURLToPath(new URL('../../../docs/platforms.md', import.meta.url));
 
 const files = readdirSync(`${SUITE}checks`);
 /** The names of the checks, by file. Loading a file does not run them. */
@@ -80,7 +80,7 @@ it('Deno needs only the permission to read files', async () => {
   expect(reports.filter(({ error }) => error)).toEqual([]);
 });
 
-it('docs/compatibility/runtimes.md has the table: `npm run test:release -- --project runtimes --update`', async () => {
+it('docs/platforms.md has the table: `npm run test:release -- --project runtimes --update`', async () => {
   const abilities = await Promise.all(
     RUNTIMES.map(async ({ name }) => {
       const all = await Promise.all(withThreads.map((part) => runOf(name, part)));

@@ -1,4 +1,4 @@
-// Checks what docs/migration.md says about workerpool, against the library itself.
+// Checks how Rearguard differs from workerpool, against the library itself.
 import { fileURLToPath } from 'node:url';
 import { createPool } from 'rearguard';
 import { expect, onTestFinished, test } from 'vitest';

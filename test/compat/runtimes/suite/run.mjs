@@ -24,7 +24,7 @@ async function withinLimit(work) {
 
 for (const [name, check] of Object.entries(checks)) {
   if (name in leftOut) continue;
-  /** What this runtime can do, for the table in docs/compatibility/runtimes.md. */
+  /** What this runtime can do, for the table in docs/platforms.md. */
   const abilities = {};
   let error;
   try {
