@@ -30,7 +30,7 @@ export async function startServers(machines, starts = 4) {
   }
 
   try {
-    // The servers start one at a time, as docs/compatibility/nats.md advises.
+    // The servers start one at a time, as docs/guides/nats.md advises.
     for (const [at, machine] of machines.entries()) {
       const { name, address: host, prefix } = machine;
       const cluster = `cluster { name: chaos, listen: "${host}:${routePorts[at]}", routes: [${routes}] }`;

@@ -24,7 +24,7 @@ export interface Inspector {
 }
 
 export interface Broker {
-  /** The file in the guide. */
+  /** The file that the guide links to. */
   readonly program: string;
   /** Environment variables that the program needs besides the broker's URL. */
   readonly settings?: Record<string, string>;

@@ -1,4 +1,4 @@
-// The guarantees that docs/guides/message-brokers.md makes for each of its programs.
+// The guarantees that docs/guides/distributed.md makes for each of its consumers.
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';

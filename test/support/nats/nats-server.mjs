@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { launch } from '../launch.mjs';
 
-/** Older servers lose tasks: see docs/compatibility/nats.md. */
+/** Older servers lose tasks: see docs/guides/nats.md. */
 export const MIN_VERSION = '2.14.0';
 
 /** Where `npm run nats:server` puts the server. git ignores it. */

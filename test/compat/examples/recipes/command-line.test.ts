@@ -13,6 +13,16 @@ test('the first example prints the results and the failure that the guide shows'
   for (const printed of [stdout, stderr]) expect(guide).toContain(`text\n${printed}\`\`\``);
 });
 
+test('--outcomes prints each task with its result or error', async () => {
+  const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
+  const { stdout } = await start('sh', ['outcomes.sh'], home, { PATH: withCommand().PATH as string }).ended;
+  expect(stdout.trimEnd().split('\n')).toEqual([
+    '{"task":{"id":1,"customer":"Ada","net":100},"result":{"id":1,"gross":120}}',
+    '{"task":{"id":2,"customer":"Bo","net":-5},"error":{"name":"RangeError","message":"order 2 has a negative amount","at":"tax.worker.js:4:22"},"attempts":1}',
+    '{"task":{"id":3,"customer":"Ada","net":40},"result":{"id":3,"gross":48}}',
+  ]);
+});
+
 test('tasks that have failed are corrected with jq and solved again', async () => {
   const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
   const { code, stdout, stderr } = await start('sh', ['again.sh'], home, { PATH: withCommand().PATH as string }).ended;
