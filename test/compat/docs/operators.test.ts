@@ -7,7 +7,7 @@ import { type Measure, measureAll, VALUES } from './operators/measure.js';
 import { HOLD_NOTHING, ROWS } from './operators/rows.js';
 import { read, root } from './pages.js';
 
-const PAGE = 'docs/compatibility/rxjs.md';
+const PAGE = 'docs/guides/backpressure.md';
 const PIPES = ROWS.flatMap(({ pipes }) => pipes);
 const ADVICE = ROWS.flatMap(({ instead = [] }) => instead);
 
@@ -46,20 +46,28 @@ it('recommends a bounded alternative for every unbounded pipeline', () => {
   expect(withoutAdvice.filter((code) => verdictOn(code) !== 'yes')).toEqual([]);
 });
 
+it('leaves only bounded pipes out of the table', () => {
+  const omitted = ROWS.filter(({ shown }) => !shown).flatMap(({ pipes }) => pipes);
+  expect(omitted.filter((code) => verdictOn(code) !== 'yes')).toEqual([]);
+});
+
+it('gives all pipes of a row the same verdict', () => {
+  expect(ROWS.filter(({ pipes }) => new Set(pipes.map(verdictOn)).size > 1)).toEqual([]);
+});
+
 it('shows what was measured', async () => {
-  const cell = (codes: readonly string[]): string => codes.map((code) => `\`${code}\``).join('<br>');
-  // A row whose pipes do not agree is split.
-  const rows = ROWS.flatMap(({ pipes, holds, instead = [] }) =>
-    [...new Set(pipes.map(verdictOn))].map((verdict) => [
-      cell(pipes.filter((code) => verdictOn(code) === verdict)),
-      verdict,
-      holds,
-      cell(instead),
-    ]),
+  const rows = ROWS.flatMap(({ pipes, holds, shown, isSoft }) => {
+    if (!shown) return [];
+    const [operators, advice] = shown;
+    const verdict = verdictOn(pipes[0] as string);
+    return [[operators, isSoft && verdict === 'yes' ? 'soft limit' : verdict, holds, advice]];
+  });
+  const inOrder = ['yes', 'soft limit', 'by time', '**no**'].flatMap((verdict) =>
+    rows.filter((row) => row[1] === verdict),
   );
   const page = withTable(read(PAGE), 'operators', () => [
-    ['Code', 'Bounded', 'What it retains', 'Bounded alternative'],
-    ...rows,
+    ['Operator', 'Bounded', 'What waits', 'Use instead'],
+    ...inOrder,
   ]);
   await expect(page).toMatchFileSnapshot(fileURLToPath(new URL(PAGE, root)));
 });

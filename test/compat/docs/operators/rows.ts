@@ -1,8 +1,13 @@
-/** A row of the table in the guide "Backpressure". Whether its pipes are bounded is measured, not written here. */
+/** Pipes that keep values in the same way. Whether they are bounded is measured, not written here. */
 export interface Row {
   /** Code: operators that are applied to `a$`, or an Observable. It may use RxJS and the names of `measure.ts`. */
   readonly pipes: readonly string[];
+  /** What the pipes keep in memory. */
   readonly holds: string;
+  /** The first and the last cell in the table of the guide "Backpressure", which omits strictly bounded pipes. */
+  readonly shown?: readonly [operators: string, advice: string];
+  /** A soft limit gives way only after longer than the measurement stalls, so it is measured as bounded. */
+  readonly isSoft?: true;
   /** Code that must be bounded. */
   readonly instead?: readonly string[];
 }
@@ -116,7 +121,9 @@ export const ROWS: readonly Row[] = [
       'publishLast(), refCount()',
       'multicast(new Subject()), refCount()',
     ],
-    holds: 'one value at most; the slowest subscriber sets the pace, under a soft limit',
+    holds: 'the backlog of the slowest subscriber',
+    shown: ['`share`, `connect`, `partition`', ''],
+    isSoft: true,
   },
   {
     pipes: [
@@ -127,11 +134,14 @@ export const ROWS: readonly Row[] = [
       'windowWhen(() => tick$), mergeAll()',
       'windowToggle(of(0), () => NEVER), mergeAll()',
     ],
-    holds: 'the open groups or windows, each with its own limit',
+    holds: 'a backlog for each group or window',
+    shown: ['`groupBy`, `window`, `windowTime`', ''],
+    isSoft: true,
   },
   {
     pipes: ['delay(5)', 'delayWhen(slow)', 'observeOn(asyncScheduler)'],
     holds: 'all values that arrive during the delay',
+    shown: ['`delay`, `delayWhen`, `observeOn`', '`mapAsync`'],
     instead: ['mapAsync(slow, { concurrency: 10, ordered: true })'],
   },
   {
@@ -141,27 +151,34 @@ export const ROWS: readonly Row[] = [
       'bufferWhen(() => tick$)',
       'bufferToggle(tick$.pipe(startWith(0)), () => tick$)',
     ],
-    holds: 'all values of a period; emits empty arrays while paused',
+    holds: 'all values of a period',
+    shown: ['`bufferTime`, `buffer`, `bufferWhen`, `bufferToggle`', '`batch` with `time`'],
     instead: ['batch({ count: 3, time: 2 })'],
   },
   {
     pipes: ['mergeMap(slow)', 'flatMap(slow)', 'map(slow), mergeAll()', 'mergeScan((_, x) => slow(x), 0)'],
     holds: 'all calls in progress',
+    shown: ['`mergeMap`, `mergeAll` or `mergeScan` without a concurrency', '`mapAsync`'],
     instead: ['mapAsync(slow, { concurrency: 10 })'],
   },
   {
     pipes: ['share(), delay(5)', 'delay(5), share()'],
-    holds: 'backpressure does not propagate, so the next stage buffers all values',
+    holds: 'the whole backlog',
+    shown: ['`share` together with `delay`', '`mapAsync` in place of `delay`'],
     instead: ['share(), mapAsync(slow, { concurrency: 10, ordered: true })'],
   },
   {
     pipes: ['concatMap(slow)', 'concatMapTo(slow(0))', 'map(slow), concatAll()'],
-    holds: 'a queue under a soft limit',
+    holds: 'a queue',
+    shown: ['`concatMap`, `concatAll`', '`mapAsync`'],
+    isSoft: true,
     instead: ['mapAsync(slow)'],
   },
   {
     pipes: ['mergeMap(slow, 2)', 'mergeMapTo(slow(0), 2)', 'map(slow), mergeAll(2)'],
-    holds: 'a queue under a soft limit',
+    holds: 'a queue',
+    shown: ['`mergeMap` or `mergeAll` with a concurrency', '`mapAsync`'],
+    isSoft: true,
     instead: ['mapAsync(slow, { concurrency: 2 })'],
   },
   {
@@ -173,11 +190,13 @@ export const ROWS: readonly Row[] = [
       'defer(() => a$).pipe(share(), concatMap(slow))',
     ],
     holds: 'a queue that Rearguard cannot see',
+    shown: ['`concatMap` with `connect`, after `new Observable`, or after a shared `merge` or `defer`', '`mapAsync`'],
     instead: ['connect((x$) => x$.pipe(mapAsync(slow)))', 'defer(() => a$).pipe(share(), mapAsync(slow))'],
   },
   {
     pipes: ['concatMap((x) => pullFrom([x])), share()'],
-    holds: 'each inner source ends before it is paused, so the next stage buffers all values',
+    holds: 'the whole backlog',
+    shown: ['`share` after a `concatMap` that returns `pullFrom(array)`', 'the array itself'],
     instead: ['concatMap((x) => [x]), share()'],
   },
   {
@@ -188,14 +207,31 @@ export const ROWS: readonly Row[] = [
       'sequenceEqual(slower$, () => true)',
     ],
     holds: 'all unmatched values of the faster source',
+    shown: ['`zip`, `zipWith`, `sequenceEqual`', '`mapAsync` that awaits an iterator of the slower source'],
     instead: ['mapAsync(async (x) => [x, (await slowerIterator.next()).value])'],
   },
-  { pipes: ['toArray()'], holds: 'all values', instead: ['bufferCount(3)', 'reduce(newer)'] },
-  { pipes: ['distinct()'], holds: 'all keys', instead: ['distinct(undefined, tick$)', 'distinctUntilChanged()'] },
-  { pipes: ['shareReplay()', 'publishReplay(), refCount()'], holds: 'all values', instead: ['shareReplay(5)'] },
+  {
+    pipes: ['toArray()'],
+    holds: 'all values',
+    shown: ['`toArray`', '`bufferCount` or `reduce`'],
+    instead: ['bufferCount(3)', 'reduce(newer)'],
+  },
+  {
+    pipes: ['distinct()'],
+    holds: 'all keys',
+    shown: ['`distinct`', 'its `flushes` argument'],
+    instead: ['distinct(undefined, tick$)', 'distinctUntilChanged()'],
+  },
+  {
+    pipes: ['shareReplay()', 'publishReplay(), refCount()'],
+    holds: 'all values',
+    shown: ['`shareReplay()`', '`shareReplay(count)`'],
+    instead: ['shareReplay(5)'],
+  },
   {
     pipes: ['groupBy((x) => x), mergeAll()'],
     holds: 'a group for each key',
+    shown: ['`groupBy` with ever new keys', 'its `duration` option'],
     instead: ['groupBy((x) => x, { duration: take(1) }), mergeAll()'],
   },
   {
@@ -205,17 +241,20 @@ export const ROWS: readonly Row[] = [
       'range(0, n).pipe(map(make))',
       'generate(0, (i) => i < n, (i) => i + 1).pipe(map(make))',
     ],
-    holds: 'cannot be paused, so its values wait in the next stage',
+    holds: 'the whole backlog',
+    shown: ['`from`, `range`, `generate`, `scheduled`', '`pullFrom`'],
     instead: ['pullFrom(values)'],
   },
   {
     pipes: ['of(0).pipe(expand(nextPage))'],
-    holds: 'cannot be paused',
+    holds: 'the whole backlog',
+    shown: ['`expand`', '`pullFrom` with a generator'],
     instead: ['pullFrom(async function* () { yield* values(); })'],
   },
   {
     pipes: ['interval(1).pipe(take(n), map(make))', "fromEvent(emitter, 'data')"],
-    holds: 'cannot be paused',
+    holds: 'the whole backlog',
+    shown: ['`interval`, `fromEvent`', '`pullFrom` with `overflow`'],
     instead: ["pullFrom(fromEvent(emitter, 'data'), { overflow: { strategy: 'drop-oldest', limit: 10 } })"],
   },
 ];

@@ -1,4 +1,4 @@
-// Verifies the table of consumers in the guide "Backpressure". The browser row is tested in test/compat/browser.
+// Whether the consumers of other libraries pause and stop a pool. Those of browsers are tested in test/compat/browser.
 import 'rxjs9';
 import { once } from 'node:events';
 import { Readable } from 'node:stream';
