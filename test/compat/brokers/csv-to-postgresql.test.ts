@@ -1,0 +1,68 @@
+// The recipe that loads a CSV file, with the one import changed that its page names.
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Client } from 'pg';
+import { expect, it, onTestFinished } from 'vitest';
+import { newProject, ROOT, start } from '../../support/programs.js';
+import { postgreSql } from './brokers.js';
+
+const RECIPES = join(ROOT, 'build/docs/assets/snippets/recipes');
+const SAMPLE = readFileSync(join(RECIPES, 'orders.csv'), 'utf8');
+
+async function newDatabase() {
+  const server = await postgreSql.start();
+  const url = postgreSql.url(server.port);
+  const client = new Client(url);
+  onTestFinished(() => client.end().finally(server.close));
+  await client.connect();
+
+  const home = newProject(RECIPES);
+  for (const from of ['node_modules/rxjs', 'test/compat/node_modules/csv-parse', 'test/compat/node_modules/pg']) {
+    symlinkSync(join(ROOT, from), join(home, from.replace('test/compat/', '')), 'junction');
+  }
+  const program = join(home, 'csv-to-database.js');
+  writeFileSync(program, readFileSync(program, 'utf8').replace('./orders-sqlite.js', './orders-postgresql.js'));
+  const text = 'SELECT id, customer, date::text, cents::int FROM orders ORDER BY id COLLATE "C"';
+  return {
+    client,
+    rows: async () => (await client.query({ text, rowMode: 'array' })).rows,
+    load(content: string) {
+      writeFileSync(join(home, 'orders.csv'), content);
+      return start('node', [program, 'orders.csv', url], home);
+    },
+  };
+}
+
+const manyLines = (count: number) => Array.from({ length: count }, (_, id) => `B${id},x,2026-01-31,1\n`).join('');
+
+it('keeps the first row of each id, reports the others, and updates the rows in a later run', async () => {
+  const { load, rows } = await newDatabase();
+  const again = '007,again,2026-01-31,1\n';
+  expect(await load(SAMPLE + again + manyLines(1_000) + again).ended).toEqual({
+    code: 1,
+    stdout: 'loaded 1002 orders\n',
+    stderr: 'orders.csv: line 5: id "007" is a duplicate\norders.csv: line 1006: id "007" is a duplicate\n',
+  });
+  expect((await rows()).slice(0, 2)).toEqual([
+    ['007', 'Lovelace, Ada', '2026-01-31', 1250],
+    ['A-2', "Zoë O'Brien\nAccounts", '2026-02-01', 199_900],
+  ]);
+
+  expect(await load(SAMPLE.replace('12.50', '13')).ended).toEqual({ code: 0, stdout: 'loaded 2 orders\n', stderr: '' });
+  expect((await rows())[0]).toEqual(['007', 'Lovelace, Ada', '2026-01-31', 1300]);
+});
+
+it('after a kill, a rerun leaves each row there once', async () => {
+  const { client, load, rows } = await newDatabase();
+  await load(SAMPLE).ended;
+  // An uncommitted row with the same id makes the third batch wait.
+  await client.query(`BEGIN; INSERT INTO orders (id) VALUES ('B2500')`);
+  const killed = load(SAMPLE + manyLines(3_500));
+  await expect.poll(async () => (await client.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount).toBe(1);
+  await killed.kill('SIGKILL');
+  await client.query('ROLLBACK');
+  expect((await rows()).length).toBeLessThan(3_502);
+
+  expect(await load(SAMPLE + manyLines(3_500)).ended).toEqual({ code: 0, stdout: 'loaded 3502 orders\n', stderr: '' });
+  expect(await rows()).toHaveLength(3_502);
+});
