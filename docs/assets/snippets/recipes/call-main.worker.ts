@@ -3,6 +3,7 @@ import { exposeSolver } from 'rearguard/worker';
 import type { Api } from './call-main.js';
 
 let channel: InstanceType<typeof BroadcastChannel>;
+// Keep the proxy for as long as the worker lives, because all workers share one connection.
 let main: Remote<Api>;
 
 function setup(channelName: string) {

@@ -3,6 +3,7 @@ import { catchError, EMPTY, expand, from, mergeMap } from 'rxjs';
 import type solver from './page.worker.js';
 
 const worker: WorkerOf<typeof solver> = new URL('./page.worker.js', import.meta.url);
+// Do not set `maxQueue`: it would reject the pages that wait for the rate limit.
 const pool = createPool(worker, {
   concurrencyPerWorker: 4,
   rate: { limit: 20, interval: 1_000 },
@@ -10,6 +11,7 @@ const pool = createPool(worker, {
   retry: { count: 2, delay: 500 },
 });
 
+// The pool does not drop duplicates, not even among child tasks, so the main thread does.
 const seen = new Set<string>();
 
 function visit(url: string) {

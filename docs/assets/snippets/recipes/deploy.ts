@@ -3,11 +3,14 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { createPool } from 'rearguard';
 
+// With `size: 1`, a deployment that cannot start would leave the pool without a worker.
 const pool = createPool(new URL('./primes.worker.js', import.meta.url), { size: 2 });
 
 process.on('SIGHUP', () => {
   pool.recycleWorkers().then(
     () => console.log('deployed'),
+    // The old workers go on serving. Restore the file soon: a crashed worker's replacement loads
+    // it.
     (error) => console.error(`deployment failed: ${error}`),
   );
 });

@@ -21,6 +21,7 @@ let firstLine = 1;
 const pool = createPool(worker, { queueCapacity: 16 });
 drainOnSignals(pool);
 
+// The signal closes the input. Otherwise, a shutdown would wait for a pipe with nothing to send.
 const loaded$ = pullFrom((_, signal) => chunks(addAbortSignal(signal, input))).pipe(
   solveWith(pool, {
     ordered: true,

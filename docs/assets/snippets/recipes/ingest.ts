@@ -1,3 +1,6 @@
+// Posts the paragraphs of text files to a service, and saves its answers in SQLite. Run it with the
+// URL of the service, the folder and the database. To resume, run the same command again.
+
 import { readdir, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { DatabaseSync } from '@photostructure/sqlite';
@@ -56,6 +59,7 @@ async function save(given: Row[], context: MapAsyncContext): Promise<void> {
       insert.run(id, text, JSON.stringify(embeddings[i]));
     }
   } else if (isRefusal && context.attempt < 20) {
+    // This makes all batches wait. It uses up no retry, so the attempts are limited above.
     throw new RetryAfterError(waitAfter(response));
   } else if (![413, 422].includes(response.status)) {
     // Only 413 and 422 blame the data. Any other failure must leave the rows unhandled.
@@ -70,6 +74,7 @@ async function save(given: Row[], context: MapAsyncContext): Promise<void> {
 
 const saving = saveWith(save, {
   concurrency: 4,
+  // Stay below the real quota: tokens are estimated, and rows sent one by one are not counted.
   rate: {
     limit: 20_000,
     interval: 1_000,
@@ -85,6 +90,7 @@ const folder = await realpath(input);
 const files$ = workerPool({
   scheduler: (await readdir(folder)).sort().map((name) => join(folder, name)),
   worker,
+  // Few parsed files wait, so little remains to be saved after Ctrl-C.
   queueCapacity: 2,
   journal: fileJournal(`${output}.journal`, { id: (path: string) => basename(path) }),
   onInterrupted: () => console.error('Interrupted. Run again to resume.'),

@@ -13,12 +13,14 @@ const pool = createPool(worker, { workerData: regions });
 drainOnSignals(pool);
 showProgress(pool.solver('sum'), { unit: 'file' });
 
+// Throwing keeps Ctrl-C from merging only some of the files into a total.
 function onInterrupted(reason: Error): never {
   throw reason;
 }
 
 const totals$ = pullFrom(process.argv.slice(2)).pipe(
   solveWith(pool.solver('sum'), { onInterrupted }),
+  // This holds one result for each file, so keep the results small.
   toArray(),
   solveWith(pool.solver('merge'), { onInterrupted }),
 );

@@ -1,6 +1,7 @@
 import { availableParallelism, totalmem } from 'node:os';
 import { createPool } from 'rearguard';
 
+// Measure these peaks in your own program. They are a budget, and do not limit what a worker uses.
 const MAIN_MIB = 200;
 const WORKER_MIB = 300;
 

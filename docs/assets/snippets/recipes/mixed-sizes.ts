@@ -9,6 +9,8 @@ const files = paths.map((path) => ({ path, large: statSync(path).size > 5_000_00
 workerPool({
   scheduler: files,
   worker,
+  // Large files share a key, so only two run at once. Each small file needs a key of its own:
+  // `undefined` counts as a key too.
   key: (file) => (file.large ? 'large' : file),
   perKey: { concurrency: 2 },
 }).subscribe((line) => console.log(line));

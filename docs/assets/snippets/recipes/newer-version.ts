@@ -11,6 +11,7 @@ async function rebuild(file: string, source: string) {
   builds.set(file, controller);
   try {
     const output = await pool.run(source, { signal: controller.signal });
+    // Write synchronously: an asynchronous write could finish after that of a newer version.
     console.log(`${file}: wrote ${output}`); // Call writeFileSync here.
   } catch (error) {
     console.log(`${file}: ${controller.signal.aborted ? `cancelled ${source}` : error}`);

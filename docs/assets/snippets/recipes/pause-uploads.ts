@@ -5,6 +5,8 @@ const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.met
 let isPaused = false;
 
 async function upload(primes: number) {
+  // `pool.pause()` would not stop the uploads of buffered results, and waiting here would count
+  // towards `timeout`. A graceful shutdown waits for paused uploads, so end the pause then.
   if (isPaused) throw new RetryAfterError(200);
   console.log(`uploaded ${primes}`); // Send the result here.
   if (primes === 4) pauseForOneSecond(); // This stands in for a pause button.

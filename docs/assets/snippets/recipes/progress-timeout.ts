@@ -5,6 +5,8 @@ const pool = createPool(new URL('./steps.worker.js', import.meta.url));
 async function runUntilStalled(durations: number[]) {
   const controller = new AbortController();
   let timer: NodeJS.Timeout | undefined;
+  // The timer starts with the first report, so the solver must report as soon as it starts. A task
+  // that is cancelled like this is never retried.
   const onProgress = () => {
     clearTimeout(timer);
     timer = setTimeout(() => controller.abort(new Error('no progress for 2 s')), 2_000);

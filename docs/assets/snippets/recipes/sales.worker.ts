@@ -11,6 +11,7 @@ function add(totals: Totals, region: string, cents: number) {
   totals.set(region, total);
 }
 
+// Totals travel as results. If a worker kept them, a crash would lose them.
 async function sum(path: string) {
   // The decoder drops a byte order mark, and throws if the file is not UTF-8.
   const text = new TextDecoder('utf-8', { fatal: true }).decode(await readFile(path));

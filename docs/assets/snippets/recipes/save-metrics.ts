@@ -18,6 +18,7 @@ const saving = mapAsync(save, {
   deadLetters: ({ error }) => console.log(`not saved: ${error.message}`),
 });
 
+// `instrument` covers only the pool, so the counts of the saves need a gauge of their own.
 const gauge = provider.getMeter('job').createObservableGauge('saves');
 gauge.addCallback((result) => {
   for (const [state, count] of Object.entries(saving.status)) result.observe(count, { state });

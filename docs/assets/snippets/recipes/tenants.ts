@@ -12,6 +12,7 @@ function* tasksOf(tenant: Tenant) {
   while (!isStopping) yield nextTask(tenant);
 }
 
+// With `groupBy`, all tenants would share one input, and one stalled save would pause them all.
 function pipelineOf(tenant: Tenant) {
   return pullFrom(tasksOf(tenant)).pipe(
     solveWith(pool),
@@ -20,6 +21,8 @@ function pipelineOf(tenant: Tenant) {
   );
 }
 
+// End the sources first, and close the pool last. `drainOnSignals` would make a `solveWith` inside
+// `mergeMap` fail with a `PoolClosedError`.
 function stop(): void {
   isStopping = true;
   tenants$.complete();

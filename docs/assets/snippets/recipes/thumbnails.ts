@@ -30,6 +30,7 @@ const thumbnails$ = workerPool({
   scheduler: photos,
   worker: new URL('./thumbnail.worker.js', import.meta.url),
   queueCapacity: 8,
+  // A transferred task cannot be retried. For retries, send the name and let the worker read it.
   transferList: ({ bytes }: Photo) => [bytes.buffer],
   async processResult(thumbnail: {
     name: string;

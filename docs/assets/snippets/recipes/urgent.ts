@@ -8,6 +8,8 @@ async function count(name: string, priority: number, signal?: AbortSignal) {
   console.log(name);
 }
 
+// `priority` has no effect against tasks of `solveWith`, so the background work uses `run` too.
+// Keep its tasks short, because an urgent call does not interrupt them.
 const background = lastValueFrom(
   pullFrom(['first', 'second', 'third']).pipe(
     mapAsync((name, { signal }) => count(name, -1, signal), { concurrency: 4 }),
