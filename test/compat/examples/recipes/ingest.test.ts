@@ -1,4 +1,4 @@
-// The recipe "Workers, an API and a database", run as a program against a real HTTP server: whatever goes wrong in one
+// The recipe ingest.ts, run as a program against a real HTTP server: whatever goes wrong in one
 // run, the database has every good row after the next.
 import { EventEmitter, once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
