@@ -2,7 +2,8 @@
 
 import { unsupportedReason } from '#platform';
 import { objectTagOf } from '../base/serialization/object-graph.js';
-import { describeType, OptionError } from '../errors.js';
+import { OptionError } from '../errors.js';
+import { describeType } from '../utils/describe.js';
 import { optionOf } from '../utils/interop.js';
 import {
   type Checked,

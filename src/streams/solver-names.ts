@@ -1,9 +1,10 @@
 // The named solvers of a pool, against which its streams and calls are checked.
 
 import { closestName } from '#platform';
-import { describeValue, OptionError } from '../errors.js';
+import { OptionError } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
 import { invalidOption } from '../options/rules.js';
+import { describeValue } from '../utils/describe.js';
 
 export class SolverNames {
   /** Unknown until the first worker is ready. */

@@ -2,7 +2,7 @@
 // signals and objects of options.
 
 import type { Observable } from 'rxjs';
-import { describeType } from '../errors.js';
+import { describeType } from './describe.js';
 
 /** Whether an object has a function under this name. Throws if reading it throws. */
 export function hasMethod(value: object, method: string | symbol): boolean {

@@ -9,7 +9,8 @@ import { pack, unpack } from '../../base/serialization/pack-values.js';
 import { decodeWith, encodeWith, type Serializer } from '../../base/serialization/serializer.js';
 import { MAX_ARGUMENTS } from '../../base/serialization/transfer.js';
 import { hasOnlyIndexKeys } from '../../base/serialization/value-format.js';
-import { describeThrown, RearguardError } from '../../errors.js';
+import { RearguardError } from '../../errors.js';
+import { describeThrown } from '../../utils/describe.js';
 import { isObject } from '../../utils/is-object.js';
 import type { Serializers } from '../pool-api.js';
 

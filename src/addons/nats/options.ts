@@ -1,8 +1,9 @@
 // The options that the queue and the remote pool share.
 
 import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
-import { describeValue, OptionError } from '../../errors.js';
+import { OptionError } from '../../errors.js';
 import { checkAll, invalidOption, isRecord, optional, type Rule, type Rules, satisfying } from '../../options/rules.js';
+import { describeValue } from '../../utils/describe.js';
 import { MAX_DELAY_MS } from '../../utils/timers.js';
 import { clientOptions, isConnection } from './address.js';
 

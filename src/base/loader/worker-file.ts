@@ -4,7 +4,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { describeThrown, describeValue, workerFileNotFound } from '../../errors.js';
+import { workerFileNotFound } from '../../errors.js';
+import { describeThrown, describeValue } from '../../utils/describe.js';
 import { tryOr } from '../../utils/try-or.js';
 import { canImportPackages } from '../platform/node/environment.js';
 import type { LoadRequest } from '../platform/node/marks.js';

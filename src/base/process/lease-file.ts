@@ -18,7 +18,7 @@ import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { describeThrown } from '../../errors.js';
+import { describeThrown } from '../../utils/describe.js';
 import {
   CELLS,
   type LeaseBlock,

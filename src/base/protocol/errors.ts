@@ -9,7 +9,8 @@
 // Any read of a thrown value may run a getter or a proxy trap that throws, which is why so many are guarded.
 
 import { snapshot } from '#codec';
-import { classNameOf, defineProperty, describeObject, escapeControls, isError } from '../../errors.js';
+import { defineProperty } from '../../errors.js';
+import { classNameOf, describeObject, escapeControls, isError } from '../../utils/describe.js';
 import { isObject } from '../../utils/is-object.js';
 import { isDuration } from '../../utils/timers.js';
 import { tryOr } from '../../utils/try-or.js';

@@ -5,7 +5,8 @@
 
 import { pack, snapshot, unpack } from '#codec';
 import { DEVELOPMENT } from '#development';
-import { describeThrown, OptionError } from '../../errors.js';
+import { OptionError } from '../../errors.js';
+import { describeThrown } from '../../utils/describe.js';
 import { tryOr } from '../../utils/try-or.js';
 import { decodeWith, encodeWith, type Serializer } from '../serialization/serializer.js';
 import type { CloneRules } from '../serialization/value-format.js';

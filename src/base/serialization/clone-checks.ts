@@ -5,8 +5,8 @@
 // `.headers` or `[0]`, on the way back.
 
 import { DEVELOPMENT } from '#development';
-import { describeValue } from '../../errors.js';
 import type { TransferList } from '../../task.js';
+import { describeValue } from '../../utils/describe.js';
 import { isObject } from '../../utils/is-object.js';
 import { tryOr } from '../../utils/try-or.js';
 import { binaryBytes } from './byte-size.js';

@@ -1,6 +1,6 @@
 // The messages of threads.js, and the arguments and errors in them.
 
-import { describeType } from '../../errors.js';
+import { describeType } from '../../utils/describe.js';
 
 /** A message of a worker of threads.js 1.x, or any other object that a worker posts. */
 export interface ThreadsJsMessage {
