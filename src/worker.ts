@@ -19,8 +19,8 @@ export type {
   TaskContext,
 } from './base/protocol/solver-types.js';
 export type { Serializer } from './base/serialization/serializer.js';
+export { RetryAfterError } from './errors.js';
 export type { SchedulerModule, TaskFactory } from './options/scheduler-types.js';
-export { RetryAfterError } from './retry-after-error.js';
 export { exposeScheduler, exposeSolver, exposeSolvers } from './solver/expose.js';
 export { transfer } from './solver/task-context.js';
 export type { TransferList } from './task.js';
