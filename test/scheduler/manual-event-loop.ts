@@ -1,4 +1,4 @@
-import type { EventLoop } from '../../src/utils/timers.js';
+import type { EventLoop } from '../../src/utils/time-slice.js';
 
 /** An event loop and a clock that the test controls. */
 export class ManualEnv implements EventLoop {

@@ -11,7 +11,7 @@
 //   sleeping → waiting               The event loop has had a turn. A new time slice begins, and calls `resume`.
 //   any state → stopped              `stop` is called. A running step still finishes, but no other follows.
 
-import { type EventLoop, TimeSlice } from '../../utils/timers.js';
+import { type EventLoop, TimeSlice } from '../../utils/time-slice.js';
 
 /** The first time slice has at least this many steps, so that a small journal is open when `subscribe` returns. */
 const MIN_STEPS = 32;

@@ -10,7 +10,9 @@ import {
   type Unsubscribable,
 } from 'rxjs';
 import { afterPendingEvents, background, captureContext, now, sharedSlice } from '#platform';
-import { clearTimeout, type EventLoop, isInFakeAsync, outsideZone, setTimeout } from '../../utils/timers.js';
+import type { EventLoop } from '../../utils/time-slice.js';
+import { clearTimeout, setTimeout } from '../../utils/timers.js';
+import { isInFakeAsync, outsideZone } from '../../utils/zones.js';
 import { nextTurn } from './next-turn.js';
 import { TimeSlicer } from './time-slicer.js';
 

@@ -17,7 +17,7 @@
 // This file uses neither timers nor animation frames, which tests replace and a hidden page throttles.
 
 import { ArrayQueue } from '../../utils/collections.js';
-import { outsideZone } from '../../utils/timers.js';
+import { outsideZone } from '../../utils/zones.js';
 
 /** The current time slice of this thread. Pools that have work waiting take one slice each, in rotation. */
 export class SharedSlice {

@@ -3,7 +3,8 @@
 
 import { map, noop, timer } from 'rxjs';
 import { DEVELOPMENT } from '#development';
-import { captureZone, clearTimeout, outsideZone, setTimeout, unfaked } from '../../../utils/timers.js';
+import { clearTimeout, setTimeout, unfaked } from '../../../utils/timers.js';
+import { captureZone, outsideZone } from '../../../utils/zones.js';
 import { nextTurn } from '../next-turn.js';
 import type { debugging as debuggingInNode } from '../node/debugging.js';
 import type { captureOrigin as captureOriginInNode } from '../node/environment.js';

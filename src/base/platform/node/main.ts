@@ -8,8 +8,10 @@ import { performance } from 'node:perf_hooks';
 import { Observable, of, type SchedulerLike, switchAll, switchMap, timer } from 'rxjs';
 import { OptionError } from '../../../errors.js';
 import type { PoolOptions } from '../../../options/types.js';
-import { captureZone, SLICE_MS, unfaked } from '../../../utils/timers.js';
+import { SLICE_MS } from '../../../utils/time-slice.js';
+import { unfaked } from '../../../utils/timers.js';
 import { tryOr } from '../../../utils/try-or.js';
+import { captureZone } from '../../../utils/zones.js';
 import {
   findLoader,
   loadRequest,

@@ -2,8 +2,9 @@
 // code generation, or as a single executable.
 
 import { existsSync } from 'node:fs';
-import { clearTimeout, outsideZone, setImmediate, setTimeout } from '../../../utils/timers.js';
+import { clearTimeout, setImmediate, setTimeout } from '../../../utils/timers.js';
 import { tryOr } from '../../../utils/try-or.js';
+import { outsideZone } from '../../../utils/zones.js';
 import type { CompileRecord, MakeRecord } from '../../serialization/value-reader.js';
 
 export const MIB: number = 2 ** 20;

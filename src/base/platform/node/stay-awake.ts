@@ -1,7 +1,8 @@
 // Waking a sleeping thread costs more than a small call does. So a thread that has sent a message keeps its event loop
 // turning for a moment, in case the answer comes at once. It still handles all other events meanwhile.
 
-import { outsideZone, setImmediate } from '../../../utils/timers.js';
+import { setImmediate } from '../../../utils/timers.js';
+import { outsideZone } from '../../../utils/zones.js';
 
 /** An idle loop makes this many turns in about 0.1 ms. Counting turns needs no clock, which a test may have frozen. */
 const TURNS = 64;
