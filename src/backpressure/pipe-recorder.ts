@@ -12,8 +12,9 @@
 // the furthest step flushes the operators after it, and completes no other consumer.
 
 import type { Observable, Subscriber, TeardownLogic } from 'rxjs';
-import { isAsyncIterable, isObservableLike } from '../utils/interop.js';
 import { isObject } from '../utils/is-object.js';
+import { isAsyncIterable } from '../utils/iterators.js';
+import { isObservableLike } from '../utils/observables.js';
 import { tryOr } from '../utils/try-or.js';
 import { forwardsTo, lastStepOf, observableLike } from './rxjs-internals.js';
 

@@ -2,8 +2,9 @@
 // miss whatever the one before has read from a stream. Values are examined only after an attempt has failed.
 
 import { isPlain, objectTagOf, ownValue } from '../base/serialization/object-graph.js';
-import { hasMethod, isRxObservable } from '../utils/interop.js';
 import { isObject } from '../utils/is-object.js';
+import { isRxObservable } from '../utils/observables.js';
+import { hasMethod } from '../utils/properties.js';
 import { tryOr } from '../utils/try-or.js';
 
 const USED_UP =

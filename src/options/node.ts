@@ -4,7 +4,7 @@ import { unsupportedReason } from '#platform';
 import { objectTagOf } from '../base/serialization/object-graph.js';
 import { OptionError } from '../errors.js';
 import { describeType } from '../utils/describe.js';
-import { optionOf } from '../utils/interop.js';
+import { optionOf } from '../utils/properties.js';
 import {
   type Checked,
   invalidOption,

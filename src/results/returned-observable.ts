@@ -1,8 +1,8 @@
 // Recognizes the Observable that a callback of the user has returned, at once or through a promise.
 
 import { Observable } from 'rxjs';
-import { isObservableLike, isRxObservable, subscribeTo } from '../utils/interop.js';
 import { isObject } from '../utils/is-object.js';
+import { isObservableLike, isRxObservable, subscribeTo } from '../utils/observables.js';
 import { tryOr } from '../utils/try-or.js';
 
 /**

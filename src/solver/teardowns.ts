@@ -1,6 +1,6 @@
 // The teardowns of a subscription to an Observable of any library. Workers do not load RxJS, which has its own.
 
-import type { Teardown } from '../utils/interop.js';
+import type { Teardown } from '../utils/observables.js';
 
 /** The number of teardowns from which closed subscriptions are removed. */
 const SWEEP_AT = 64;

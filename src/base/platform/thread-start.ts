@@ -2,8 +2,8 @@
 // worker that it cannot use.
 
 import { SERVER } from '#server';
-import { isThenable } from '../../utils/interop.js';
 import { isObject } from '../../utils/is-object.js';
+import { isThenable } from '../../utils/properties.js';
 import { encodeError } from '../protocol/errors.js';
 import type { Notice, StartFrame } from '../protocol/handshake.js';
 import type { Control, WorkerChannel } from './types.js';

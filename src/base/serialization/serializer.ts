@@ -1,6 +1,6 @@
 // The interface of a custom serializer, and the functions that apply one if it is given.
 
-import { isThenable } from '../../utils/interop.js';
+import { isThenable } from '../../utils/properties.js';
 
 /**
  * Converts values on their way between threads, for example to preserve instances of your classes. A `Packr` from

@@ -7,7 +7,7 @@
 //   a function throws:   error
 
 import type { TransferList } from '../../task.js';
-import type { ObservableReceiver } from '../../utils/interop.js';
+import type { ObservableReceiver } from '../../utils/observables.js';
 import { queueMicrotask } from '../../utils/timers.js';
 import type { SolverHooks, SolverModule, TaskContext } from '../protocol/solver-types.js';
 import { withTransfer } from '../serialization/transfer.js';
