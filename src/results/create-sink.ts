@@ -2,10 +2,11 @@
 
 import type { YieldPoints } from '../base/platform/time-slicer.js';
 import { OrderedSink } from './ordered-sink.js';
-import { type ProcessingOptions, ProcessingSink } from './processing-sink.js';
+import { ProcessingSink } from './processing-sink.js';
 import type { ResultBuffer } from './result-buffer.js';
 import type { ResultSink, SinkEvents } from './sink.js';
 import { handlesFailures } from './sink.js';
+import type { ProcessingOptions } from './sink-item.js';
 
 /**
  * Builds the sinks through which the outcomes of a stream's tasks pass, and returns the first. The sinks in brackets
