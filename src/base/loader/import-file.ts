@@ -6,8 +6,8 @@ import { dirname, extname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { isMainThread, workerData } from 'node:worker_threads';
 import { tryOr } from '../../utils/try-or.js';
-import type { TypeScriptTool } from '../platform/node/marks.js';
 import { isNode, resolveInstalled } from '../platform/node/runtime.js';
+import type { TypeScriptTool } from '../platform/node/typescript-tool.js';
 import { isTypeScript } from './typescript.js';
 
 /** Loads a worker file with the TypeScript tool of the main thread. Resolves to its module namespace. */

@@ -12,9 +12,11 @@
 import { writeSync } from 'node:fs';
 import { clearInterval, clearTimeout, setInterval, setTimeout } from 'node:timers';
 import { getEnvironmentData, isMainThread, parentPort } from 'node:worker_threads';
+import { UP_FD } from '../platform/node/descriptors.js';
 import { toBytes } from '../platform/node/framing.js';
+import { LOAD_REQUEST, LOADER, type Loader, type LoadRequest } from '../platform/node/load-request.js';
 import { removeThreadsJsListeners } from '../platform/node/load-threads.js';
-import { LOAD_REQUEST, LOADER, type Loader, type LoadRequest, markExiting, UP_FD } from '../platform/node/marks.js';
+import { markExiting } from '../platform/node/marks.js';
 import type { ExposeCall } from '../platform/types.js';
 import { type Envelope, type NoSolverReason, SLOW_START_MS } from '../protocol/handshake.js';
 import type { Solve } from '../protocol/solver-types.js';

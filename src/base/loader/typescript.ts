@@ -3,8 +3,8 @@
 
 import { isAbsolute } from 'node:path';
 import { isTsNodeCommand, parseFlags } from '../platform/node/flags.js';
-import type { TestRunner, TsNode, Tsx, TypeScriptTool } from '../platform/node/marks.js';
 import { isNode } from '../platform/node/runtime.js';
+import type { TestRunner, TsNode, Tsx, TypeScriptTool } from '../platform/node/typescript-tool.js';
 
 /**
  * Returns the tool that a worker has to set up in order to load `file` as this thread would.

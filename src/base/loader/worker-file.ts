@@ -8,7 +8,7 @@ import { workerFileNotFound } from '../../errors.js';
 import { describeThrown, describeValue } from '../../utils/describe.js';
 import { tryOr } from '../../utils/try-or.js';
 import { canImportPackages } from '../platform/node/environment.js';
-import type { LoadRequest } from '../platform/node/marks.js';
+import type { LoadRequest } from '../platform/node/load-request.js';
 import { resolveInstalled } from '../platform/node/runtime.js';
 import { warnOnce } from '../platform/node/warnings.js';
 import type { LoadHints, ThreadOptions } from '../platform/types.js';

@@ -1,7 +1,7 @@
 // Kills the worker after its parent exits. It runs in a dedicated thread, because the main thread may be blocked.
 
 import { Socket } from 'node:net';
-import { LIFELINE_FD } from '../platform/node/marks.js';
+import { LIFELINE_FD } from '../platform/node/descriptors.js';
 import { killSelf } from './preload.js';
 
 /** Time that a worker process has to run its teardown after its parent has exited, in ms. */

@@ -2,9 +2,10 @@
 
 import { Buffer } from 'node:buffer';
 import { Socket, type SocketConstructorOpts } from 'node:net';
+import { DOWN_FD, LEASES_FD, UP_FD } from '../platform/node/descriptors.js';
 import { type ForwardMessage, MessageReader, toBytes } from '../platform/node/framing.js';
 import { type DisplayMessage, ERASE_BELOW, endsLine, interceptTerminalWrites } from '../platform/node/live-display.js';
-import { DOWN_FD, LEASES_FD, UP_FD, workerProcess } from '../platform/node/marks.js';
+import { workerProcess } from '../platform/node/marks.js';
 import { encodeError } from '../protocol/errors.js';
 import type { DownFrame } from '../protocol/frames.js';
 import type { WorkerInit } from '../protocol/handshake.js';

@@ -1,6 +1,6 @@
 // Starts a process for `isolation: 'process'` or `fromProcess`, and presents it to the pool as a thread.
 //
-// Besides stdout and stderr (output.ts), the process receives these descriptors, which marks.ts numbers:
+// Besides stdout and stderr (output.ts), the process receives these descriptors, which descriptors.ts numbers:
 //
 //   down pipe     messages from the pool to the worker
 //   up pipe       messages from the worker to the pool, including _notices_ about the process itself
@@ -21,11 +21,12 @@ import { clearTimeout, setTimeout } from '../../utils/timers.js';
 import { tryOr } from '../../utils/try-or.js';
 import { findLoader, loadRequest, resolveWorkerFile, warnOfMissingSolver } from '../loader/worker-file.js';
 import { type DebugPort, takeDebugPort } from '../platform/node/debugging.js';
+import { DOWN_FD, LIFELINE_FD, UP_FD } from '../platform/node/descriptors.js';
 import { environmentOf, type WorkerEnvironment } from '../platform/node/environment.js';
 import { type Flag, parseFlags, printFlags } from '../platform/node/flags.js';
 import { type ForwardMessage, MessageReader, toBytes } from '../platform/node/framing.js';
 import { type DisplayMessage, liveDisplays } from '../platform/node/live-display.js';
-import { DOWN_FD, LIFELINE_FD, UP_FD, workerProcess } from '../platform/node/marks.js';
+import { workerProcess } from '../platform/node/marks.js';
 import { isNode, loadV8, MIB } from '../platform/node/runtime.js';
 import { noteAnswer, stayAwake } from '../platform/node/stay-awake.js';
 import { checkRecursion, isOwnEntry, startupChain } from '../platform/node/worker-recursion.js';

@@ -4,8 +4,9 @@ import { Buffer } from 'node:buffer';
 import { writeSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { serialize } from 'node:v8';
+import { UP_FD } from '../platform/node/descriptors.js';
 import { EMPTY_HEADER } from '../platform/node/framing.js';
-import { OUTPUT_SENT, UP_FD } from '../platform/node/marks.js';
+import { OUTPUT_SENT } from '../platform/node/marks.js';
 import type { Envelope, Output } from '../protocol/handshake.js';
 
 /** Node writes less than 2 GiB at once. */

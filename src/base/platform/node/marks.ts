@@ -1,8 +1,7 @@
-// What a pool leaves for a worker before any message can be sent: the mark by which the worker knows that a pool
-// started it, the request for the loader, and the descriptors of a process. Both sides import this module.
+// The marks by which a thread or a process knows, before any message can be sent, that a pool started it. Both sides
+// import this module.
 
 import { getEnvironmentData, isMainThread, threadId } from 'node:worker_threads';
-import type { ExposeCall } from '../types.js';
 
 /** The key in the environment data under which a new thread finds its mark. */
 export const THREAD_MARK = 'rearguard';
@@ -72,44 +71,8 @@ export const HAS_WORK: symbol = /* @__PURE__ */ Symbol.for('rearguard.begun');
 /** The key of a thread's ancestors in its environment data: see `startupChain`. A process has them in its mark. */
 export const ANCESTORS = 'rearguard.ancestors';
 
-/** What the loader is asked to load. */
-export interface LoadRequest {
-  /** The URL of the worker file. */
-  readonly file: string;
-  /** Undefined if the file was given to `fromThread` or `fromProcess`, so that it must call `exposeScheduler`. */
-  readonly workerId: number | undefined;
-  readonly tool: TypeScriptTool | undefined;
-}
-
-/** The key of the `LoadRequest` in the environment data of a thread. A process receives it as an argument. */
-export const LOAD_REQUEST = 'rearguard.load';
-
-/** The interface that the loader exposes to the code that it loads. */
-export interface Loader {
-  /** The worker file. */
-  readonly url: URL;
-  /** Whether something has imported `rearguard/worker`. */
-  isRuntimeImported: boolean;
-  /** Receives each call of `exposeSolver` or a related function. Throws if the call comes too late. */
-  onCall(call: ExposeCall): void;
-}
-
-/** The loader is a property of `process`, because the file may use another copy of this library. */
-export const LOADER: symbol = /* @__PURE__ */ Symbol.for('rearguard.loader');
-
-/** Undefined if the worker file is the entry of this thread or process. */
-export const currentLoader = (): Loader | undefined => Reflect.get(process, LOADER);
-
-/** The pipe from the pool to a worker process: the first descriptor that it inherits after its standard streams. */
-export const DOWN_FD = 3;
-/** The pipe from the worker to the pool. It is separate from `DOWN_FD`, so that writes can block while reads do not. */
-export const UP_FD = 4;
-/** This pipe carries no data. It closes when the parent process exits. */
-export const LIFELINE_FD = 5;
-/** The lease file. */
-export const LEASES_FD = 6;
-/** A file with the serialized `workerData`, if there is any. The preload reads and closes it. */
-export const WORKER_DATA_FD = 7;
+/** The event of `process` with which a worker process notes that it has forwarded output. */
+export const OUTPUT_SENT = 'rearguard:output';
 
 /**
  * Maximum time that a new thread waits for its id to be written into its mark. It is longer than a thread takes to
@@ -125,28 +88,3 @@ function hasOwnMark(): boolean {
   Atomics.wait(found, 0, 0, MAX_WAIT_MS);
   return found[0] === threadId;
 }
-
-/** The tool that compiles TypeScript for the main thread. Workers do not inherit it, so it is sent to them as JSON. */
-export type TypeScriptTool = Tsx | TsNode | TestRunner | { readonly name: 'node' };
-
-export interface Tsx {
-  readonly name: 'tsx';
-  /** A file from which the package can be resolved. `npx` installs it outside the project. */
-  readonly from: string;
-}
-
-export interface TsNode {
-  readonly name: 'ts-node';
-  readonly from: string;
-  readonly options: object;
-}
-
-export interface TestRunner {
-  readonly name: 'vitest' | 'jest';
-  readonly from: string;
-  /** The format to which it compiles the tests. */
-  readonly format: 'module' | 'commonjs';
-}
-
-/** The event of `process` with which a worker process notes that it has forwarded output. */
-export const OUTPUT_SENT = 'rearguard:output';

@@ -4,7 +4,8 @@ import { realpathSync } from 'node:fs';
 import { getEnvironmentData } from 'node:worker_threads';
 import { OptionError } from '../../../errors.js';
 import { tryOr } from '../../../utils/try-or.js';
-import { ANCESTORS, currentLoader, HAS_WORK, isPoolWorker, workerProcess } from './marks.js';
+import { currentLoader } from './load-request.js';
+import { ANCESTORS, HAS_WORK, isPoolWorker, workerProcess } from './marks.js';
 
 const RECURSION_MESSAGE =
   'a worker starts workers from its own file, directly or through another worker, which would recurse forever: ' +
