@@ -3,7 +3,7 @@ import { createPool, type Pool, pullFrom, solveWith, withPayload } from 'reargua
 import { inlineWorker } from 'rearguard/testing';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Dispatcher } from '../../src/dispatch/dispatcher.js';
-import { FlowControl } from '../../src/dispatch/streaming-results.js';
+import { FlowControl } from '../../src/dispatch/flow-control.js';
 import { TaskCost } from '../../src/dispatch/task-cost.js';
 import { PoolWorker } from '../../src/workers/pool-worker.js';
 import { inVirtualTime, wait } from '../support/fake-time.js';
