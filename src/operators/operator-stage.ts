@@ -2,8 +2,8 @@
 
 import type { Observable, Subscriber } from 'rxjs';
 import { captureContext } from '#platform';
+import type { Ticketed } from '../backpressure/acknowledgement/tickets.js';
 import type { Outlet } from '../backpressure/outlet.js';
-import type { Ticketed } from '../backpressure/tickets.js';
 import type { InContext } from '../results/sink.js';
 import { fromObservable } from '../scheduler/from-observable.js';
 import { EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';

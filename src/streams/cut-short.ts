@@ -17,7 +17,7 @@
 import { count, type Observable, takeUntil, timer } from 'rxjs';
 import { warn } from '#platform';
 import { SERVER } from '#server';
-import { markCutShort } from '../backpressure/operator-tickets.js';
+import { markCutShort } from '../backpressure/acknowledgement/operator-tickets.js';
 import { detachObserver, handlesErrorsLast } from '../backpressure/rxjs-internals.js';
 import { chainsAfter, inletOf, isInInnerStream } from '../backpressure/subscriber-chain.js';
 import type { ChainSubscriber } from '../backpressure/types.js';

@@ -7,8 +7,8 @@
 // Each holder releases its ticket exactly once. The result is acknowledged if all of them were done with it.
 
 import { SERVER } from '#server';
+import type { ConsumerFailure, OutletHandle, Ticket } from '../types.js';
 import { trackTickets } from './operator-tickets.js';
-import type { ConsumerFailure, OutletHandle, Ticket } from './types.js';
 import { BRANCHED_PIPE, problemOf, refusal } from './unsafe-pipe.js';
 
 /** A bundle is compacted when it has grown by this many claims, and has also doubled. */

@@ -6,10 +6,10 @@
 // This file checks the shape of the pipe. `operator-tickets.ts` checks the operators in it.
 
 import { warnOnce } from '#platform';
-import { UnsafePipeError } from '../errors.js';
-import { ignoresValues } from './rxjs-internals.js';
-import { chainsAfter, inletAtEnd } from './subscriber-chain.js';
-import type { InletHandle, OutletHandle, Ticket } from './types.js';
+import { UnsafePipeError } from '../../errors.js';
+import { ignoresValues } from '../rxjs-internals.js';
+import { chainsAfter, inletAtEnd } from '../subscriber-chain.js';
+import type { InletHandle, OutletHandle, Ticket } from '../types.js';
 
 export const NO_SAVE: string =
   'The journal or queue cannot tell when a result is saved, so a crash could lose it. Save each result in saveWith, ' +

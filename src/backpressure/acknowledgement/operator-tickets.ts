@@ -14,9 +14,9 @@
 // `bufferTime` does. Any other ends the job with an `UnsafePipeError`. The rule still fails for a synchronous operator
 // that has a value left after it has emitted, such as `pairwise`.
 
-import { isInner, teardownsOf } from './rxjs-internals.js';
-import { connectionOf } from './subscriber-chain.js';
-import type { ChainSubscriber, Connection, InletHandle, Ticket } from './types.js';
+import { isInner, teardownsOf } from '../rxjs-internals.js';
+import { connectionOf } from '../subscriber-chain.js';
+import type { ChainSubscriber, Connection, InletHandle, Ticket } from '../types.js';
 import { isAtRisk, refusal, WAITING_OPERATOR } from './unsafe-pipe.js';
 
 const SENDER = Symbol.for('rearguard.sender');
