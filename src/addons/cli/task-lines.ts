@@ -1,4 +1,4 @@
-// Says where a failed task has come from, so that a log can name it without showing its content.
+// Finds the line of the input from which a failed task has come, so that a log can name it without its content.
 
 import type { Task } from '../../task.js';
 import type { PoolObservable } from '../pool-api.js';
