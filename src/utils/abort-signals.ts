@@ -26,7 +26,7 @@ const listenerGroups = new WeakMap<AbortSignal, ListenerGroup>();
 
 /**
  * All listeners of one signal, which share one event listener. Node 20 would warn of a leak from the eleventh on. See
- * findings/abort-signal-listener-warning.sh.
+ * test/upstream/abort-signal-listener-warning.sh.
  */
 class ListenerGroup {
   private readonly members = new Set<{ readonly listener: AbortListener }>();

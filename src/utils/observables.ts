@@ -82,7 +82,7 @@ function observerOf(receiver: ObservableReceiver): object {
     next(this: { unsubscribe?(): void } | undefined, value: unknown) {
       receiver.next(value);
       // RxJS 5 and 6 call this on an object of their own, whose `unsubscribe` ends the subscription. See
-      // findings/rxjs6-derives-from-observer.sh.
+      // test/upstream/rxjs6-derives-from-observer.sh.
       if (receiver.closed) this?.unsubscribe?.();
     },
     error: (error: unknown) => receiver.error(error),
@@ -110,7 +110,7 @@ function interopOf(candidate: ObservableCandidate): (() => unknown) | undefined 
 
 /**
  * Whether a value is a browser's `Observable`, as in Chromium 156, also one of another page. It is subscribed to with a
- * signal and returns nothing, and RxJS 7.8 does not recognize it. See findings/browser-observable-and-rxjs.sh.
+ * signal and returns nothing, and RxJS 7.8 does not recognize it. See test/upstream/browser-observable-and-rxjs.sh.
  */
 const isNativeObservable = (candidate: ObservableCandidate): boolean =>
   Object.prototype.toString.call(candidate) === '[object Observable]';

@@ -107,7 +107,7 @@ export function timerScheduler(readClock: () => number, startTimer: StartTimer):
 export function rxjsTimer(work: () => void, ms: number, keepsProcessAlive = true): Subscription {
   const dueAt = asyncScheduler.now() + ms;
   // In RxJS 7.8.2, `TestScheduler.run` can throw if a timer is cancelled at the virtual time at which it is due. Such a
-  // timer is left to fire, and does nothing. See findings/rxjs-test-scheduler-cancels-due-timer.sh.
+  // timer is left to fire, and does nothing. See test/upstream/rxjs-test-scheduler-cancels-due-timer.sh.
   const own = new Subscription(() => {
     if (asyncScheduler.now() !== dueAt) timer.unsubscribe();
   });

@@ -77,7 +77,7 @@ if (threads.isMainThread) {
   const at = process.execArgv.findIndex((flag) => flag.startsWith('data:') && flag.includes(PROCESS_MARK));
   if (at > 0) process.execArgv.splice(at - 1, 2);
   // If the worker passes `execArgv` to a thread, Node rejects V8 flags such as this one. See
-  // findings/worker-inherits-flags-it-refuses.sh.
+  // test/upstream/worker-inherits-flags-it-refuses.sh.
   if (process.execArgv[0] === DEFAULT_STACK_FLAG) process.execArgv.shift();
   // Replace each forwarded stream without reading `process[name]`. Node creates its own stream on the first read, which
   // would make the pipe non-blocking for every process that shares it.

@@ -274,7 +274,7 @@ function checkOpaque(value: object, tag: string): CloneFault | undefined {
   // closed. A `File` is tried nevertheless, because Node 20 and 22 clone it as a `Blob`.
   if (tag in globalThis && tag !== 'File' && binaryBytes(value) !== undefined) return undefined;
   // Deno 2.9.6 refuses a `Headers` or a `URL` only if it is cloned by itself, as here. Inside another value, it arrives
-  // empty. See findings/deno-clones-inner-headers-empty.sh.
+  // empty. See test/upstream/deno-clones-inner-headers-empty.sh.
   const copy = tryOr(() => structuredClone(value));
   if (!copy) return faultOf(`is ${describeClass(value)}, which cannot be cloned`);
   if (isPlain(copy)) return faultOf(`is ${describeClass(value)}, which arrives as an empty object`);

@@ -201,7 +201,7 @@ let areBuffersKept: boolean | undefined;
 
 /**
  * Whether buffers survive a message that cannot be sent. In Deno 2.9.6 they are lost. See
- * findings/deno-failed-clone-empties-buffers.sh.
+ * test/upstream/deno-failed-clone-empties-buffers.sh.
  */
 function keepsBuffers(): boolean {
   if (areBuffersKept !== undefined) return areBuffersKept;

@@ -140,7 +140,7 @@ export const clonedSize = (text: string): number => nodeProcess.getBuiltinModule
 
 /**
  * Whether this is the pointer of a native add-on, which looks like an empty object. Deno 2.9.6 cannot tell. See
- * findings/deno-has-no-is-external.sh.
+ * test/upstream/deno-has-no-is-external.sh.
  */
 export const isExternal = (value: object): boolean => util?.types.isExternal?.(value) ?? false;
 

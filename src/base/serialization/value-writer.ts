@@ -195,7 +195,7 @@ export class ValueWriter extends format.ByteWriter {
     if (sharedBytes > 0) natives.push(sharedBytes);
     // Between threads, a few bytes beside natives are sent as a string. In Node 20.20, a small typed array beside a
     // large transferred buffer causes repeated full garbage collections. See
-    // findings/small-buffer-beside-moved-one-collects-garbage.sh.
+    // test/upstream/small-buffer-beside-moved-one-collects-garbage.sh.
     const text = natives.length > 0 && !this.rules.remote ? this.toText() : undefined;
     const message: format.Packed = natives.length === 0 ? this.toBytes() : [text ?? this.toBytes(), ...natives];
     this.reset();
@@ -394,7 +394,7 @@ export class ValueWriter extends format.ByteWriter {
   private container(tag: number, container: object, depth: number): void {
     this.byte(tag);
     // An error is a native, but its `cause` is written as a member, like any other value. Bun 1.5.0 would not clone it.
-    // See findings/bun-clones-errors-without-cause.sh.
+    // See test/upstream/bun-clones-errors-without-cause.sh.
     if (tag === format.ERROR) this.natives.push(withoutCause(container as Error));
     if (depth < format.MAX_DEPTH) {
       this.members(tag, container, depth + 1);
@@ -468,7 +468,7 @@ export class ValueWriter extends format.ByteWriter {
       throw notCloneable(view, `cannot share its memory with ${remote}`);
     }
     // Structured clone would send the whole buffer, which for a small `Buffer` is Node's pool: 8 kB in Node 20 and 22,
-    // and 64 kB in 24 and 26. See findings/small-buffer-takes-64-kb-in-a-message.sh.
+    // and 64 kB in 24 and 26. See test/upstream/small-buffer-takes-64-kb-in-a-message.sh.
     let span: Span | undefined = { buffer, from, to: from + byteLength };
     span = this.covers?.find(span) ?? span;
     const isTransferred = this.transferred?.includes(buffer);

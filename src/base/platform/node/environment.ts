@@ -3,7 +3,7 @@
 //
 // Flags can hold relative paths, as in `--import ./setup.js`, which a worker would not find after `process.chdir()`. So
 // they are _anchored_: made absolute, against the folder for which they were most likely written. See
-// findings/worker-inherits-flags-it-refuses.sh.
+// test/upstream/worker-inherits-flags-it-refuses.sh.
 
 import { existsSync } from 'node:fs';
 import { basename, dirname, isAbsolute } from 'node:path';

@@ -231,7 +231,7 @@ function openInspector(): InspectorConnection | undefined {
   session.on('NodeWorker.attachedToWorker', ({ params: { sessionId, workerInfo } }) => {
     const replies: AttachedWorker['replies'] = new Map();
     workers.set(sessionId, {
-      // In Node 20 to 26, only the title has the thread's id. See findings/inspector-worker-id-is-no-thread-id.sh.
+      // In Node 20 to 26, only the title has the thread's id. See test/upstream/inspector-worker-id-is-no-thread-id.sh.
       threadId: Number(/^\[worker (\d+)\]/.exec(workerInfo.title)?.[1]),
       replies,
       send: (method, params) => {

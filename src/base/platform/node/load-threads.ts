@@ -32,7 +32,7 @@ export function loadIsolated<T>(load: () => T, reexported: readonly string[]): T
     // Its listeners would answer SIGINT and SIGTERM with `process.exit(0)`, and swallow the uncaught errors of a
     // worker.
     override(process, 'on', () => process),
-    // It would define this global, or add error listeners to it. See findings/threads-js-import-defines-self.sh.
+    // It would define this global, or add error listeners to it. See test/upstream/threads-js-import-defines-self.sh.
     override(globalThis, 'self', {}),
     // It prefers this to `eval('require')`, which fails where code generation is disallowed.
     override(globalThis, '__non_webpack_require__', nodeRequire),
@@ -47,7 +47,7 @@ export function loadIsolated<T>(load: () => T, reexported: readonly string[]): T
   try {
     // Node 20 and 22 remember the relative path by which a file was first required. After the eviction, an `import` of
     // threads.js would mistake these files for circular dependencies, and lack their exports. Absolute paths avoid
-    // that. See findings/threads-js-reimport-lacks-exports.sh.
+    // that. See test/upstream/threads-js-reimport-lacks-exports.sh.
     for (const file of reexported) tryOr(() => nodeRequire(join(nodeRequire.resolve('threads'), '..', file)));
     return load();
   } finally {

@@ -102,7 +102,7 @@ export function cpuQuota(read: (file: string) => string | undefined = readIfPres
 /** Captures the current async context, and the zone if zone.js is loaded. The result runs callbacks in them. */
 export function captureContext(): <R>(work: () => R) => R {
   // `AsyncLocalStorage.snapshot()` does the same, but takes 2.7 kB in Node 20 and 1.5 kB in Node 22 and 24, whereas an
-  // `AsyncResource` takes 0.1 kB. See findings/async-context-snapshot-size.sh.
+  // `AsyncResource` takes 0.1 kB. See test/upstream/async-context-snapshot-size.sh.
   const context = new AsyncResource('rearguard');
   const inZone = captureZone();
   if (inZone) return (work) => context.runInAsyncScope(() => inZone(work));
@@ -126,7 +126,7 @@ export const afterPendingEvents = (then: () => void): void => {
  *
  * Node and Bun use an immediate, because a message to itself is slower in Node, and starves the timers of Bun 1.5.0.
  * `scheduler.yield` is an immediate that fake timers do not replace. Deno uses a message, because immediates would
- * starve the messages of workers. See findings/deno-immediates-before-messages.sh.
+ * starve the messages of workers. See test/upstream/deno-immediates-before-messages.sh.
  */
 function afterTurn(work: () => void): void {
   if (process.versions.deno) nextTurn(work);

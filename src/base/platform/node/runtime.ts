@@ -20,7 +20,7 @@ export const loadV8 = (): typeof import('node:v8') => (v8 ??= process.getBuiltin
 /**
  * Runs `work` in the next turn of the event loop, after messages that have arrived. Deno 2.9.6 calls back
  * `setImmediate` many times before it receives a message, but a timer only once. See
- * findings/deno-immediates-before-messages.sh.
+ * test/upstream/deno-immediates-before-messages.sh.
  */
 export const afterMessages: (work: () => void) => void = /* @__PURE__ */ (() =>
   process.versions.deno ? (work) => void setTimeout(work, 0) : (work) => void setImmediate(work))();

@@ -2,7 +2,7 @@
 // output is sent with the results instead, and the main thread writes it.
 //
 // Node 20 to 26 would also lose the queued output of a thread that is terminated.
-// See findings/terminated-worker-loses-output.sh.
+// See test/upstream/terminated-worker-loses-output.sh.
 
 import { Buffer } from 'node:buffer';
 import { Writable } from 'node:stream';
@@ -29,7 +29,7 @@ export function forwardOutput(post: (notice: Envelope) => void, onSent: () => vo
     let bytes = 0;
     const write: Writable['_write'] = (data, encoding, written) => {
       // In Node 20 to 26, a clone of a small Buffer includes the whole pool that it was allocated from, so copy its
-      // bytes. See findings/small-buffer-takes-64-kb-in-a-message.sh.
+      // bytes. See test/upstream/small-buffer-takes-64-kb-in-a-message.sh.
       const chunk =
         typeof data === 'string' && encoding === 'utf8' ? data : new Uint8Array(Buffer.from(data, encoding));
       bytes += chunk.length;

@@ -8,7 +8,7 @@ test.each([true, false])('a pool runs a task in a worker whose crossOriginIsolat
   expect(await page.call('double', 21)).toEqual({ doubled: 42, isolated, sharesMemory: isolated });
 });
 
-// WebKit does this to some isolated pages: see findings/webkit-blocks-revalidated-worker.sh.
+// WebKit does this to some isolated pages: see test/upstream/webkit-blocks-revalidated-worker.sh.
 test('a pool starts another worker if the first fails to load', async () => {
   const page = await openPage({ isolated: true });
   expect(await page.call('double', 21, ['/missing.worker.js'])).toMatchObject({ doubled: 42 });

@@ -119,7 +119,7 @@ export async function serveExampleDev(name: string): Promise<Served> {
 /** Forbids code generation from strings, among other things. */
 const STRICT = { 'Content-Security-Policy': "default-src 'self'" };
 
-/** Vite's 304 responses lack the isolation headers: see findings/webkit-blocks-revalidated-worker.sh. */
+/** Vite's 304 responses lack the isolation headers: see test/upstream/webkit-blocks-revalidated-worker.sh. */
 const NO_CACHE = { 'Cache-Control': 'no-store' };
 
 /** Serves the built page. */
