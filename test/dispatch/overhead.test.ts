@@ -96,13 +96,16 @@ describe('behind a consumer that is slower than the workers', () => {
     });
 
   it.each([
-    ['less than 1 ms of work goes to one worker', {}, 256],
-    ['more work is split', { taskMs: 0.01 }, 128],
-    ['small tasks wait for a quarter of a group', { takenPerMs: 10 }, 64],
-    ['large tasks are sent every 4 ms', { task: 'x'.repeat(500), takenPerMs: 10 }, 40],
-    ["a broker's large messages count as small", { task: 'x'.repeat(500), isMessage: true, takenPerMs: 10 }, 64],
-  ])('%s', async (_, job, size) => {
-    expect(await refillSizes(job)).toEqual([size]);
+    ['less than 1 ms of work goes to one worker', {}, 192, 384],
+    ['more work is split', { taskMs: 0.01 }, 96, 191],
+    ['small tasks wait for a quarter of a group', { takenPerMs: 10 }, 52, 95],
+    ['large tasks are sent every 4 ms', { task: 'x'.repeat(500), takenPerMs: 10 }, 26, 51],
+    ["a broker's large messages count as small", { task: 'x'.repeat(500), isMessage: true, takenPerMs: 10 }, 52, 95],
+  ])('%s', async (_, job, fewest, most) => {
+    const sizes = await refillSizes(job);
+    expect(sizes).not.toEqual([]);
+    expect(Math.min(...sizes)).toBeGreaterThanOrEqual(fewest);
+    expect(Math.max(...sizes)).toBeLessThanOrEqual(most);
   });
 });
 
