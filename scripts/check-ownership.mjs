@@ -1,5 +1,5 @@
 // Rejects assignments in src/dispatch and src/workers to a field of a class from another file, and assignments from
-// anywhere else to the fields of their classes. docs/architecture.md lists the owners.
+// anywhere else to the fields of their classes. src/dispatch/README.md lists the owners.
 //   node scripts/check-ownership.mjs [PROJECT_FOLDER]
 import { join, relative, resolve, sep } from 'node:path';
 import ts from 'typescript';
