@@ -18,7 +18,10 @@ import type { Serializer } from '../base/serialization/serializer.js';
  *
  * The function must not return a promise. To await something first, write an async generator.
  *
- * Once `signal` is aborted, an error from the source counts as its end, and not as a failure.
+ * Once `signal` is aborted, an error from the source counts as its end, and not as a failure. That includes an error in
+ * a generator's `finally` block, so catch and log it there.
+ *
+ * A string is not a scheduler. If an object has only a `subscribe` method, wrap it in `new Observable(…)`.
  *
  * See [the guide on schedulers](../../docs/guides/schedulers.md).
  */
