@@ -27,16 +27,16 @@ it('a paused consumer has no open statement or transaction that a timeout of the
 it('with an offset: a run after kill -9 continues at the first row that is not saved', async () => {
   const consumers = new Consumers();
   const startOne = (saves: number) => consumers.start('offset.js', { BROKER_URL: url() }, saves);
-  // Row 30 fails long before its turn, and must not move the offset.
-  await queue().publish(ids(130).map((id) => (id === 30 ? 'no JSON' : bodyOf(id))));
+  // Row 24 fails before its turn, and must not move the offset. Even one worker gets eight rows ahead of a stalled save.
+  await queue().publish(ids(130).map((id) => (id === 24 ? 'no JSON' : bodyOf(id))));
   const first = await startOne(20);
-  await first.reaches(() => first.asked > 20 && consumers.executions().includes(31));
+  await first.reaches(() => first.asked > 20 && consumers.executions().includes(25));
   first.signal('SIGKILL');
   await first.ended;
 
   const second = await startOne(Number.POSITIVE_INFINITY);
-  expect(await second.ended).toEqual({ code: 0, stdout: '', stderr: 'row 30 has failed\n' });
-  expect([...consumers.saved.keys()]).toEqual(ids(130).filter((id) => id !== 30));
+  expect(await second.ended).toEqual({ code: 0, stdout: '', stderr: 'row 24 has failed\n' });
+  expect([...consumers.saved.keys()]).toEqual(ids(130).filter((id) => id !== 24));
   expect(second.asked).toBe(109);
 });
 
