@@ -108,24 +108,6 @@ const diagrams: Record<string, (recorder: MarbleRecorder) => Promise<string>> = 
     return recorder.develop('drain(): accepted tasks finish', 24);
   },
 
-  cancel: (recorder) => {
-    const scheduler = recorder.marbles('scheduler');
-    const call = recorder.marbles('unsubscribe()');
-    const worker = recorder.workers(2, { a: 5, b: 4, c: 6, d: 5, e: 5, f: 5, g: 5 });
-    const pool$ = workerPool({
-      scheduler: pulled('abcdefghij', scheduler),
-      worker,
-      size: 2,
-      queueCapacity: 1,
-    });
-    const subscription = recorder.show('pool$', pool$).subscribe();
-    setTimeout(() => {
-      call('!');
-      subscription.unsubscribe();
-    }, 7 * FRAME_MS);
-    return recorder.develop('unsubscribe(): running tasks are aborted', 24);
-  },
-
   overflow: (recorder) => {
     const scheduler = recorder.show('scheduler', letters('abcdefgh', 1));
     const worker = recorder.workers(1, { a: 5, b: 5, c: 5, d: 5, e: 5, f: 5, g: 5, h: 5 });
