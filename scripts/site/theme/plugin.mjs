@@ -39,8 +39,9 @@ function linked(project, name) {
 /** A link, or a name with a capital in it, such as `createPool` or `PoolOptions.gracePeriod`. Options are linked by `option-links.mjs`. */
 const NAME_IN_COMMENT = /<a\b.*?<\/a>|<code>([a-z]*[A-Z][\w$.]*)<\/code>/gs;
 
+/** A link to a file that is shown as text. Text has no anchors, so the link loses its own. */
 const AS_TEXT =
-  /(media\/[^"/]+\.(?:tsx?|mjs|cjs|js|json|sh|yaml|html|vue|svelte|astro|conf|ndjson|csv|md)|media\/LICENSE)(?=")/g;
+  /(media\/[^"/]+\.(?:tsx?|mjs|cjs|js|json|sh|yaml|html|vue|svelte|astro|conf|ndjson|csv|md)|media\/LICENSE)(?:#[^"]*)?(?=")/g;
 
 const SAMPLE = readFileSync(join(docs, 'assets/snippets/readme/main.ts'), 'utf8');
 
@@ -146,7 +147,7 @@ export function load(app) {
 
   const shown = new Set();
   app.renderer.on(PageEvent.END, (page) => {
-    page.contents = page.contents?.replaceAll(LINK_IN_SUMMARY, '$1').replaceAll(AS_TEXT, (file) => {
+    page.contents = page.contents?.replaceAll(LINK_IN_SUMMARY, '$1').replaceAll(AS_TEXT, (_, file) => {
       shown.add(file);
       return `${file}.txt`;
     });

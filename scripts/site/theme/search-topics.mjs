@@ -5,8 +5,8 @@ import { isOptions } from './reference-groups.mjs';
 /** Between the weights that TypeDoc gives to the title of a page (10) and to its text (1). */
 const TOPIC_WEIGHT = 8;
 
-/** A heading, the title of a link to the reference, such as `CreatePoolOptions.maxQueue`, or a linked module of Node. */
-const TOPIC = /(?<=^#{2,} ).+|(?<=\.ts "(?:\w+\.)?)[\w$]+(?="\))|(?<=\[`node:)\w+/gm;
+/** A heading, the title of a link to the reference, such as `CreatePoolOptions.maxQueue`, or a module of Node. */
+const TOPIC = /(?<=^#{2,} ).+|(?<=\.ts "(?:\w+\.)?)[\w$]+(?="\))|(?<=`node:)\w+/gm;
 
 /** Ranks an option or a method beside the guides. */
 const MEMBER_BOOST = 35;
