@@ -22,7 +22,7 @@ test('the watcher compresses old, new and growing files, survives a failure, and
   await waitUntil(hasCopy('new', 'start'));
   for (let piece = 0; piece < 50; piece++) appendFileSync(join(input, 'new'), '.');
   await waitUntil(hasCopy('new', `start${'.'.repeat(50)}`));
-  await running.printed(/^folder: .*EISDIR/, 'stderr');
+  await running.until('stderr', /^folder: .*EISDIR/m);
   running.signal('SIGINT');
 
   expect(await running.ended).toMatchObject({ code: 130, stdout: expect.stringMatching(/Stopped\n$/) });
