@@ -1,0 +1,314 @@
+// Runs the TypeScript that the changelog prints under "After". The tests have those lines word for word.
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { realpath } from 'node:fs/promises';
+import { basename, join, relative } from 'node:path';
+import { build } from 'esbuild';
+import {
+  batch,
+  createPool,
+  mapAsync,
+  type Pool,
+  PoolClosedError,
+  pullFrom,
+  saveWith,
+  solveWith,
+  workerPool,
+} from 'rearguard';
+import { fileJournal, type Journal } from 'rearguard/journal';
+import { bundleWorkers } from 'rearguard/plugin';
+import { inlineWorker } from 'rearguard/testing';
+import { count, distinct, lastValueFrom, type Observable, of, Subject, toArray } from 'rxjs';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ROOT, start, temporaryFolder } from '../../support/programs.js';
+import { warnings } from '../../support/warnings.js';
+import { read } from './pages.js';
+
+const worker = inlineWorker((task: unknown) => task);
+const id = String;
+const newPath = () => join(temporaryFolder(), 'job.journal');
+const numbers = (length: number) => Array.from({ length }, (_, index) => index);
+const collect = <T>(values$: Observable<T>) => lastValueFrom(values$.pipe(toArray()));
+const saved = <T>(pool$: Observable<T>) => collect(pool$.pipe(saveWith((result) => result)));
+
+/** Creates a project that has Rearguard and these files. */
+function projectWith(files: Record<string, string>): string {
+  const home = temporaryFolder();
+  mkdirSync(join(home, 'node_modules'));
+  symlinkSync(ROOT, join(home, 'node_modules/rearguard'), 'junction');
+  writeFileSync(join(home, 'package.json'), '{ "type": "module" }');
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(home, name), text);
+  return home;
+}
+
+it('every statement that the changelog prints under "After" is in a file that a test runs', () => {
+  // The formatter wraps long lines, and adds commas.
+  const bare = (code: string) => code.replace(/^ *\/\/.*|\s/gm, '').replace(/,(?=[)}]|$)/g, '');
+  const snippets = ['recipes/batch-job.ts', 'recipes/etl.ts', 'recipes/etl-lines.ts', 'servers/users.conf'];
+  const files = ['test/compat/docs/upgrading.test.ts', ...snippets.map((file) => `docs/assets/snippets/${file}`)];
+  const tested = files.map((file) => bare(read(file))).join('\n');
+
+  const blocks = read('CHANGELOG.md').match(/(?<=^```(?:ts|text)\n).*?(?=^```)/gms) ?? [];
+  const afters = blocks.flatMap((block) => block.split(/^(?:\/\/|#) After.*\n/m).slice(1));
+  const statements = afters.flatMap((code) => code.split(/(?<=^\S.*[;"])\n/m));
+  expect(statements).not.toEqual([]);
+  expect(statements.filter((statement) => !tested.includes(bare(statement)))).toEqual([]);
+});
+
+it('every upgrade step has a "Before" and an "After"', () => {
+  const steps = read('CHANGELOG.md').split(/^### /m).slice(1);
+  expect(steps).not.toEqual([]);
+  expect(steps.filter((step) => !/^(\/\/|#) Before.*^(\/\/|#) After/ms.test(step))).toEqual([]);
+});
+
+describe('a job with a journal', () => {
+  it('delivers a result until saveWith has saved it', async () => {
+    const path = newPath();
+    const save = vi.fn(async (result: unknown) => result).mockRejectedValueOnce(new Error('disk full'));
+    async function run() {
+      const pool$ = workerPool({ scheduler: ['a'], worker, journal: fileJournal(path, { id }) });
+      await lastValueFrom(pool$.pipe(saveWith(save)), { defaultValue: undefined });
+    }
+    await expect(run()).rejects.toThrow('disk full');
+    await run();
+    await run();
+    expect(save.mock.calls.map(([result]) => result)).toEqual(['a', 'a']);
+  });
+
+  it('can go on saving in processResult', async () => {
+    const path = newPath();
+    const processResult = vi.fn((result: unknown) => result);
+    async function run() {
+      const pool$ = workerPool({ scheduler: ['a', 'b'], worker, processResult, journal: fileJournal(path, { id }) });
+      return await lastValueFrom(
+        pool$.pipe(
+          saveWith((result) => result),
+          count(),
+        ),
+      );
+    }
+    expect([await run(), await run()]).toEqual([2, 0]);
+    expect(processResult).toHaveBeenCalledTimes(2);
+  });
+
+  it('skips a finished task that has changed, with skipChangedTasks', async () => {
+    const previous = process.cwd();
+    process.chdir(temporaryFolder());
+    onTestFinished(() => process.chdir(previous));
+    const id = (task: { name: string }) => task.name;
+    function run(time: number) {
+      const journal = fileJournal('job.journal', { id, skipChangedTasks: true });
+      return saved(workerPool({ scheduler: [{ name: 'a', time }], worker, journal }));
+    }
+    expect([await run(1), await run(2)]).toEqual([[{ name: 'a', time: 1 }], []]);
+  });
+
+  it('resumes with another spelling of its folder, if it resolves the path', async () => {
+    const [home, path, names] = [temporaryFolder(), newPath(), ['a.ndjson']];
+    async function run(input: string) {
+      const folder = await realpath(input);
+      const scheduler = names.map((name) => join(folder, name));
+      return saved(
+        workerPool({ scheduler, worker, journal: fileJournal(path, { id: (file: string) => basename(file) }) }),
+      );
+    }
+    expect([await run(home), await run(relative('.', home))]).toEqual([[join(home, 'a.ndjson')], []]);
+  });
+
+  it('resumes with other workerData, once force has given it a name', async () => {
+    const path = newPath();
+    const first = (journal: Journal<string>) =>
+      saved(workerPool({ scheduler: ['a'], worker, workerData: { token: 'old' }, journal }));
+    await first(fileJournal(path, { id }));
+    await first(fileJournal(path, { id, job: 'import', force: true }));
+
+    const [scheduler, token] = [['a', 'b'], 'new'];
+    const pool$ = workerPool({
+      scheduler,
+      worker,
+      workerData: { token },
+      journal: fileJournal(path, { id, job: 'import' }),
+    });
+    expect(await saved(pool$)).toEqual(['b']);
+  });
+
+  it('advances by a whole page in each run, with skipChangedTasks', async () => {
+    const [path, rows] = [newPath(), numbers(300)];
+    const scheduler = (from: number) => rows.slice(from, from + 100);
+    const job = () => workerPool({ scheduler, worker, journal: fileJournal(path, { skipChangedTasks: true }) });
+    expect([(await saved(job())).length, (await saved(job())).length]).toEqual([100, 100]);
+  });
+
+  it('runs a repeated batch once, after distinct', async () => {
+    const rows = [...numbers(100), ...numbers(100)].map((id) => ({ id }));
+    const journal = fileJournal(newPath(), { id: (rows: { id: number }[]) => `${rows[0]?.id}`, duplicateIds: 'skip' });
+    const job$ = pullFrom(rows).pipe(
+      distinct((row) => row.id),
+      batch({ count: 100 }),
+      solveWith(worker, { journal }),
+    );
+    expect(await saved(job$)).toEqual([rows.slice(0, 100)]);
+  });
+
+  it('counts each result once across a stop, with batch', async () => {
+    warnings();
+    const path = newPath();
+    let total = 0;
+    const addToTotal = (results: unknown[]) => (total += results.length);
+    function run(stopAt?: number) {
+      const pool = createPool(worker, { size: 1, queueCapacity: 2 });
+      onTestFinished(() => pool.terminate());
+      function processResult(result: unknown) {
+        if (result === stopAt) void pool.close();
+        return result;
+      }
+      const job$ = pullFrom(numbers(100)).pipe(solveWith(pool, { processResult, journal: fileJournal(path, { id }) }));
+      const saved$ = job$.pipe(batch({ count: 1_000 }), saveWith(addToTotal));
+      return collect(saved$);
+    }
+    await expect(run(10)).rejects.toThrow(PoolClosedError);
+    expect(total).toBeGreaterThan(10);
+    await run();
+    expect(total).toBe(100);
+  });
+});
+
+it('a stopped job reaches its cleanup, and the code after it', async () => {
+  warnings();
+  const pool = createPool(worker, { size: 1, queueCapacity: 2 });
+  const job$ = pullFrom(numbers(100)).pipe(solveWith(pool));
+  const print = vi.fn(() => void pool.close());
+  const database = { end: vi.fn(async () => {}) };
+  try {
+    await job$.forEach(print);
+  } catch (error) {
+    if (!(error instanceof PoolClosedError)) throw error;
+  } finally {
+    await database.end();
+  }
+  expect(print.mock.calls.length).toBeLessThan(100);
+  expect(database.end).toHaveBeenCalledOnce();
+});
+
+describe('terminating the pool after a test', () => {
+  let pool: Pool<unknown, unknown>;
+  afterEach(() => pool.terminate());
+
+  it('does not wait for a stuck step', async () => {
+    const warned = warnings();
+    const stuck = vi.fn(() => new Promise(() => {}));
+    pool = createPool(worker);
+    pullFrom([1])
+      .pipe(solveWith(pool), mapAsync(stuck))
+      .subscribe({ error() {} });
+    await expect.poll(() => stuck).toHaveBeenCalled();
+    onTestFinished(() => expect(warned).toEqual([]));
+  });
+});
+
+describe('a worker whose teardown clears its timer', () => {
+  function run(ending: string) {
+    const home = projectWith({
+      'heartbeat.worker.js': `
+        import { writeFile } from 'node:fs/promises';
+        import { exposeSolver } from 'rearguard/worker';
+        const solve = (task) => task;
+        const writeHeartbeat = () => writeFile('heartbeat', '');
+        const timer = setInterval(writeHeartbeat, 50);
+        export default exposeSolver(solve, { teardown: () => clearInterval(timer) });`,
+      'main.js': `
+        import { createPool } from 'rearguard';
+        const pool = createPool(new URL('./heartbeat.worker.js', import.meta.url), { size: 1 });
+        await pool.run(1);
+        ${ending}`,
+    });
+    return start('node', ['main.js'], home).ended;
+  }
+
+  it('stops without a warning', async () => {
+    expect(await run('await pool.close();')).toEqual({ code: 0, stdout: '', stderr: '' });
+  });
+
+  it('lets a listener of beforeExit run once if nobody closes the pool', async () => {
+    const ending = `
+      const printSummary = () => console.log('summary');
+      process.once('beforeExit', printSummary);`;
+    expect(await run(ending)).toEqual({ code: 0, stdout: 'summary\n', stderr: '' });
+  });
+});
+
+it('mapAsync passes on a wrapped Subject, and runs a promised Observable', async () => {
+  const [ids$, rows$, subject] = [of('a'), of('row'), new Subject<string>()];
+  const subjectOf = (_id: string) => subject;
+  const post$ = (row: string) => of(`posted ${row}`);
+  const wrapped$ = ids$.pipe(mapAsync(async (id) => ({ updates$: subjectOf(id) })));
+  const posted$ = rows$.pipe(mapAsync(async (row) => post$(row)));
+  expect(await collect(posted$)).toEqual(['posted row']);
+  expect(await collect(wrapped$)).toEqual([{ updates$: subject }]);
+});
+
+it('a concurrencyPerWorker of a million is accepted', async () => {
+  const pool = createPool(worker, { concurrencyPerWorker: 1_000_000 });
+  onTestFinished(() => pool.close());
+  expect(await pool.run('a')).toBe('a');
+});
+
+it('a task with priority overtakes only the tasks within queueCapacity', async () => {
+  warnings();
+  const tasks$ = new Subject<number>();
+  const priority = (task: number) => (task === 2_999 ? 1 : 0);
+  const results$ = tasks$.pipe(solveWith(worker, { priority, queueCapacity: 1_024 }));
+  const results = collect(results$);
+  for (const task of numbers(3_000)) tasks$.next(task);
+  tasks$.complete();
+  expect((await results).indexOf(2_999)).toBeGreaterThan(1_500);
+});
+
+it('bundleWorkers finds a worker whose URL has moved into a .js file', async () => {
+  const home = projectWith({
+    'words.worker.js': `
+      import { exposeSolver } from 'rearguard/worker';
+      export default exposeSolver((text) => text.split(' ').length);`,
+    'worker-url.js': `export const worker = new URL('./words.worker.js', import.meta.url);`,
+    'main.custom': `
+      import { createPool } from 'rearguard';
+      import { worker } from './worker-url.js';
+      console.log(await createPool(worker, { size: 1 }).run('two words'));`,
+  });
+  await build({
+    absWorkingDir: home,
+    entryPoints: ['main.custom'],
+    loader: { '.custom': 'js' },
+    outdir: 'dist',
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    packages: 'external',
+    plugins: [bundleWorkers.esbuild()],
+  });
+  expect(await start('node', ['dist/main.js'], home).ended).toEqual({ code: 0, stdout: '2\n', stderr: '' });
+});
+
+it('the error of a getter among the options passes unchanged', () => {
+  class MissingSetting extends Error {}
+  const options = {
+    get size(): number {
+      throw new MissingSetting();
+    },
+  };
+  expect.assertions(1);
+  try {
+    createPool(worker, options);
+  } catch (error) {
+    const isMissing = error instanceof MissingSetting;
+    expect(isMissing).toBe(true);
+  }
+});
+
+it('the built-in AbortController cancels a task with its reason', async () => {
+  const pool = createPool(worker);
+  onTestFinished(() => pool.close());
+  const controller = new AbortController();
+  const result = pool.run('a', { signal: controller.signal });
+  controller.abort();
+  await expect(result).rejects.toMatchObject({ name: 'AbortError' });
+});
