@@ -1,4 +1,4 @@
-import { withBlock } from '../../support/generated-table.js';
+import { replaceBlock } from '../../../bench/support/markdown.mjs';
 import { RUNTIMES } from '../../support/runtimes.mjs';
 
 /** The capabilities of one runtime. */
@@ -29,5 +29,5 @@ export function withAbilities(page: string, found: readonly Abilities[]): string
   ];
   const versions = RUNTIMES.map(({ name, version }) => `${name.replace(/ \d+$/, '')} ${version}`);
   const tested = `Tested with ${versions.slice(0, -1).join(', ')} and ${versions.at(-1)}.`.replace(/, Node /g, ', ');
-  return withBlock(page, 'abilities', `${table.join('')}\n${tested}\n`);
+  return replaceBlock(page, 'abilities', `${table.join('')}\n${tested}`);
 }
