@@ -7,7 +7,7 @@ import { binaryBytes, countSharedOnce, platformClassOf, primitiveBytes } from '.
 const BYTES_PER_SAMPLE = 512;
 
 /**
- * - `quick` lists all binary data and media, but only some other objects. It may count a small object twice, and may
+ * - `quick` lists all binary data, media and instances without fields, but only some other objects. It may count a small object twice, and may
  *   skip the named properties of an array.
  * - `full` lists every object and counts it once, which is slower.
  */
@@ -44,14 +44,23 @@ export function scan(value: unknown, mode: ScanMode = 'quick'): { objects: Set<o
       if (repeats < objects.size / 16) continue;
       return scan(value, 'full');
     }
+    const bytesBefore = bytes;
     if (isContainer) forEachMember(object, visit, listsAll);
     else bytes += size;
+    if (isContainer && bytes === bytesBefore && isEmptyInstance(object)) objects.add(object);
     // Binary data and media are always listed, and a container only if the next sample is due.
     if (isContainer && bytes - sampledAt < BYTES_PER_SAMPLE) continue;
     objects.add(object);
     if (isContainer) sampledAt = bytes;
   }
   return { objects, bytes };
+}
+
+/** Whether this is an instance of a user's class, and has no fields. A platform object has the name of a global. */
+export function isEmptyInstance(object: object): boolean {
+  if (Array.isArray(object) || isPlain(object)) return false;
+  const tag = objectTagOf(object);
+  return (tag === 'Object' || !(tag in globalThis)) && Object.keys(object).length === 0;
 }
 
 /** Marks the shared memory among these objects as known to this thread. Returns the size of what was new. */
