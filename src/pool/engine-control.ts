@@ -127,12 +127,14 @@ function connectWorkers(engine: PoolEngine): void {
     // If the transport of a `remote` worker has failed, the pool fails instead of replacing that worker.
     if (SERVER && loss.isPermanent) shutdown.fail(new SpawnError(loss.reason, { cause: loss.cause }));
     for (const listener of listeners.all) listener.workerLost?.(id, loss);
-    // A loss while the workers stop is a failed teardown, unless the worker still ran an abandoned task: one that had
-    // timed out or was cancelled. Such a task may be the cause of the loss, and has been reported already.
-    if (workers.isStopping && !dispatcher.runsAbandoned(id)) {
+    if (SERVER && loss.isUnfinished) {
+      shutdown.recordTeardownError(`worker ${id} ${loss.reason}`);
+    } else if (workers.isStopping && !loss.isRejection && !dispatcher.runsAbandoned(id)) {
+      // A loss while the workers stop is a failed teardown, unless the worker still ran an abandoned task: one that had
+      // timed out or was cancelled. Such a task may be the cause of the loss, and has been reported already.
       shutdown.recordTeardownError(`worker ${id} ${loss.reason} before it had stopped`, loss.cause);
     } else if (!loss.isPermanent) {
-      // The monitor warns of the loss if no task fails with it. A permanent loss has failed the pool instead.
+      // The monitor reports the loss if no task fails with it. A permanent loss has failed the pool instead.
       monitor.losses.add(id, loss);
     }
   };

@@ -1,15 +1,17 @@
 // Calls `onOutcome` for the items of a `ProcessingSink`. processing-sink.ts shows the way that an item takes.
 
-import { warn } from '#platform';
+import { reportUnheard } from '../backpressure/unheard-errors.js';
 import type { YieldPoints } from '../base/platform/time-slicer.js';
 import type { FailedAttempt, Task } from '../task.js';
 import { describeThrown } from '../utils/describe.js';
 import { type CallHandlers, CallQueue } from './call-queue.js';
+import type { SinkEvents } from './sink.js';
 import type { AnyOutcome, Cancellation, ProcessingOptions, SinkItem } from './sink-item.js';
 
 /** The part of `ProcessingSink` that its reporter uses. */
 interface ReportedSink {
   readonly muted: Cancellation;
+  readonly events: SinkEvents;
   resume(work: () => void): void;
   release(item: SinkItem): void;
   endStream(error: unknown, item?: SinkItem): boolean;
@@ -116,7 +118,8 @@ export class OutcomeReporter {
     const endsStream = this.sink.endStream(error, item);
     if (!endsStream && !this.hasWarned) {
       this.hasWarned = true;
-      warn(
+      reportUnheard(
+        this.sink.events,
         'REARGUARD_CALLBACK_THREW',
         'Your onOutcome callback threw while the job was already ending, so your error handler will not see this ' +
           `failure. Catch errors inside the callback. The error: ${describeThrown(error)}`,

@@ -1,0 +1,28 @@
+// The exit code of the process, which tells of a signal, and of a loss that no error has reported.
+
+import { warn } from './warnings.js';
+
+let received: string | undefined;
+
+/** Remembers a signal that tells the process to end. Others, such as `SIGHUP`, may only ask for a restart. */
+export function noteSignal(signal: string): void {
+  if (signal === 'SIGINT' || signal === 'SIGTERM') received = signal;
+}
+
+/** See `Signals.received`. */
+export function receivedSignal(): string | undefined {
+  if (!process.exitCode) received = undefined;
+  return received;
+}
+
+/** Warns of a loss that the program gets no error for, and sets the exit code to 1, unless it has another. */
+export function warnAndFail(code: string, message: string): void {
+  if (process.exitCode) {
+    warn(code, message);
+    return;
+  }
+  // If there was a signal, the program has taken it back, and this exit code must not revive it.
+  received = undefined;
+  process.exitCode = 1;
+  warn(code, `Rearguard has set the exit code to 1. ${message}`);
+}
