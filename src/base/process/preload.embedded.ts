@@ -37,6 +37,11 @@ function reportAtLoad(thrown: unknown): void {
   process.exit(1);
 }
 
+/** Does for Bun what `reportFatalErrors` does later: throws a rejection, so that the pool learns its reason. */
+function throwAtLoad(reason: unknown): void {
+  if (process.listenerCount('unhandledRejection') === 1) throw reason;
+}
+
 /**
  * Keeps the exit of this process from changing the blocking mode of the output streams that it shares with the pool. At
  * exit, Node resets each standard stream to the mode that it had at the start.
@@ -70,7 +75,8 @@ if (threads.isMainThread) {
     // Move the listener to the end, so that the application's exit handlers run before the kill.
     process.off('exit', atExit).on('exit', atExit);
   };
-  const endReportsAtLoad = () => process.off('uncaughtExceptionMonitor', reportAtLoad);
+  const endReportsAtLoad = () =>
+    process.off('uncaughtExceptionMonitor', reportAtLoad).off('unhandledRejection', throwAtLoad);
   const mark: ProcessMark = { isProgram, ancestors, orphaned, endReportsAtLoad };
   Reflect.set(process, Symbol.for(PROCESS_MARK), mark);
   // Remove this script and the flag before it from `execArgv`, which processes that the worker forks would inherit.
@@ -109,13 +115,7 @@ if (threads.isMainThread) {
     closeSync(WORKER_DATA_FD);
     process.getBuiltinModule('node:module').syncBuiltinESMExports();
   }
-  // On an unhandled rejection, Bun (tested with 1.5.0) exits without calling the listeners for uncaught errors, so the
-  // pool would not learn the reason. Throw it instead, unless the application listens for rejections too.
-  if (process.versions.bun) {
-    process.on('unhandledRejection', (reason) => {
-      if (process.listenerCount('unhandledRejection') === 1) throw reason;
-    });
-  }
+  if (process.versions.bun) process.on('unhandledRejection', throwAtLoad);
   // The guard thread kills this process after the pool has gone, even if a task blocks the main thread.
   new threads.Worker(guard, { eval: true, execArgv: [], env: {}, name: 'rearguard guard' }).unref();
   // An application's `--require` or `--import` script runs before this one, and may have given Node's own stream to
