@@ -1,7 +1,7 @@
 // Runs the TypeScript that the changelog prints under "After". The tests have those lines word for word.
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
-import { basename, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { build } from 'esbuild';
 import {
   batch,
@@ -17,11 +17,12 @@ import {
 import { fileJournal, type Journal } from 'rearguard/journal';
 import { bundleWorkers } from 'rearguard/plugin';
 import { inlineWorker } from 'rearguard/testing';
-import { count, distinct, lastValueFrom, type Observable, of, Subject, toArray } from 'rxjs';
+import { bufferCount, count, distinct, lastValueFrom, Observable, of, Subject, toArray } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ROOT, start, temporaryFolder } from '../../support/programs.js';
+import { start, temporaryFolder } from '../../support/programs.js';
 import { warnings } from '../../support/warnings.js';
 import { read } from './pages.js';
+import { projectWith } from './project.js';
 
 const worker = inlineWorker((task: unknown) => task);
 const id = String;
@@ -29,16 +30,6 @@ const newPath = () => join(temporaryFolder(), 'job.journal');
 const numbers = (length: number) => Array.from({ length }, (_, index) => index);
 const collect = <T>(values$: Observable<T>) => lastValueFrom(values$.pipe(toArray()));
 const saved = <T>(pool$: Observable<T>) => collect(pool$.pipe(saveWith((result) => result)));
-
-/** Creates a project that has Rearguard and these files. */
-function projectWith(files: Record<string, string>): string {
-  const home = temporaryFolder();
-  mkdirSync(join(home, 'node_modules'));
-  symlinkSync(ROOT, join(home, 'node_modules/rearguard'), 'junction');
-  writeFileSync(join(home, 'package.json'), '{ "type": "module" }');
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(home, name), text);
-  return home;
-}
 
 it('every statement that the changelog prints under "After" is in a file that a test runs', () => {
   // The formatter wraps long lines, and adds commas.
@@ -170,6 +161,39 @@ describe('a job with a journal', () => {
     await run();
     expect(total).toBe(100);
   });
+
+  it('counts each result once with batch, but not with bufferCount, if a later pool is closed', async () => {
+    warnings();
+    async function totalWith(group: (results$: Observable<unknown>) => Observable<unknown[]>) {
+      const path = newPath();
+      let total = 0;
+      function run(stopAt?: number) {
+        const later = createPool(
+          inlineWorker((results: unknown[]) => results.length),
+          { size: 1 },
+        );
+        onTestFinished(() => later.terminate());
+        function processResult(result: unknown) {
+          if (result === stopAt) void later.close();
+          return result;
+        }
+        const journal = fileJournal(path, { id });
+        const job$ = workerPool({ scheduler: numbers(100), worker, size: 1, queueCapacity: 2, processResult, journal });
+        return collect(
+          job$.pipe(
+            group,
+            solveWith(later),
+            saveWith((length) => (total += length)),
+          ),
+        );
+      }
+      await expect(run(10)).rejects.toThrow(PoolClosedError);
+      await run();
+      return total;
+    }
+    expect(await totalWith(bufferCount(1_000))).toBeGreaterThan(100);
+    expect(await totalWith(batch({ count: 1_000 }))).toBe(100);
+  });
 });
 
 it('a stopped job reaches its cleanup, and the code after it', async () => {
@@ -187,6 +211,151 @@ it('a stopped job reaches its cleanup, and the code after it', async () => {
   }
   expect(print.mock.calls.length).toBeLessThan(100);
   expect(database.end).toHaveBeenCalledOnce();
+});
+
+/** Runs a program, which has a `pool` whose worker file is `worker`. */
+function runWithPool(main: string, worker = 'export default (task) => task;') {
+  const home = projectWith({
+    'worker.js': worker,
+    'main.js': `
+      import { createPool, drainOnSignals, pullFrom, solveWith, workerPool } from 'rearguard';
+      const worker = new URL('./worker.js', import.meta.url);
+      const pool = createPool(worker, { size: 1, queueCapacity: 2 });
+      ${main}`,
+  });
+  return start('node', ['main.js'], home).ended;
+}
+
+const SILENT = { code: 0, stdout: '', stderr: '' };
+const failedWith = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
+
+describe('onInterrupted', () => {
+  it('keeps the exit code at 0 for a subscriber without an error callback', async () => {
+    const run = (job: string) =>
+      runWithPool(`
+        function* poll() { for (;;) yield 1; }
+        const print = () => void pool.close();
+        ${job}`);
+    expect(await run('pullFrom(poll).pipe(solveWith(pool)).subscribe(print);')).toMatchObject(
+      failedWith('INTERRUPTED'),
+    );
+    expect(await run('pullFrom(poll).pipe(solveWith(pool, { onInterrupted() {} })).subscribe(print);')).toEqual(SILENT);
+  });
+
+  it('flushes a buffer behind a hand-written operator', async () => {
+    warnings();
+    const tasks$ = pullFrom(numbers(99));
+    let pool: Pool<unknown, unknown>;
+    function log(value: unknown) {
+      void pool.close();
+      return value;
+    }
+    const logged = (source$: Observable<unknown>) =>
+      new Observable((subscriber) => {
+        const subscription = source$.subscribe({
+          next: (value) => subscriber.next(log(value)),
+          error: (error) => subscriber.error(error),
+          complete: () => subscriber.complete(),
+        });
+        return () => subscription.unsubscribe();
+      });
+    const save = vi.fn();
+
+    pool = createPool(worker, { size: 1, queueCapacity: 2 });
+    await expect(tasks$.pipe(solveWith(pool), logged, bufferCount(100)).forEach(save)).rejects.toThrow(PoolClosedError);
+    expect(save).not.toHaveBeenCalled();
+
+    pool = createPool(worker, { size: 1, queueCapacity: 2 });
+    const batches$ = tasks$.pipe(solveWith(pool, { onInterrupted() {} }), logged, bufferCount(100));
+    await batches$.forEach(save);
+    expect(save).toHaveBeenCalledOnce();
+  });
+});
+
+describe.skipIf(process.platform === 'win32')('after a signal', () => {
+  it('a later job runs only once the exit code is cleared', async () => {
+    const run = (ending: string) =>
+      runWithPool(`
+        function* endless() { for (;;) yield 1; }
+        const [first$, second$] = [endless, ['a']].map((scheduler) =>
+          workerPool({ scheduler, worker, size: 1, onInterrupted() {} }));
+        drainOnSignals(first$);
+        drainOnSignals(second$);
+        let results = 0;
+        await first$.forEach(() => ++results === 1 && process.kill(process.pid, 'SIGTERM'));
+        const print = (result) => console.log(result);
+        ${ending}`);
+    expect(await run('await second$.forEach(print);')).toEqual({ ...SILENT, code: 143 });
+    expect(await run('process.exitCode = 0; await second$.forEach(print);')).toEqual({ ...SILENT, stdout: 'a\n' });
+  });
+
+  it('a job behind tee -i saves each row once', async () => {
+    async function savedRows(command: string): Promise<string[]> {
+      const home = projectWith({
+        'worker.js': 'export default (task) => new Promise((resolve) => setTimeout(resolve, 20, task));',
+        'job.js': `
+          import { appendFileSync } from 'node:fs';
+          import { setTimeout as sleep } from 'node:timers/promises';
+          import { drainOnSignals, saveWith, workerPool } from 'rearguard';
+          import { fileJournal } from 'rearguard/journal';
+          const worker = new URL('./worker.js', import.meta.url);
+          const journal = fileJournal('job.journal', { id: String });
+          const job$ = workerPool({ scheduler: ['a', 'b', 'c'], worker, size: 1, journal, onInterrupted() {} });
+          drainOnSignals(job$);
+          async function save(row) {
+            if (row === 'a' && process.env.IS_STOPPED) {
+              // Like Ctrl-C, this reaches the whole process group.
+              process.kill(0, 'SIGINT');
+              await sleep(300);
+            }
+            appendFileSync('rows', row);
+            console.log(row);
+          }
+          job$.pipe(saveWith(save)).subscribe();`,
+      });
+      const PATH = `${dirname(process.execPath)}:${process.env.PATH}`;
+      // The trap makes the shell wait for the job. `detached` gives the shell a process group of its own.
+      await start('sh', ['-c', `trap : INT; ${command}`], home, { PATH, IS_STOPPED: '1' }, { detached: true }).ended;
+      await start('node', ['job.js'], home).ended;
+      return [...readFileSync(join(home, 'rows'), 'utf8')].sort();
+    }
+    expect((await savedRows('node job.js | tee job.log')).slice(0, 2)).toEqual(['a', 'a']);
+    expect(await savedRows('node job.js | tee -i job.log')).toEqual(['a', 'b', 'c']);
+  });
+});
+
+it('a rejection in a worker fails the program, unless it is caught', async () => {
+  const run = (call: string) =>
+    runWithPool(
+      'await pool.run(1);',
+      `const sendMetrics = async () => { throw new Error('offline'); };
+      export default (task) => { ${call} };`,
+    );
+  expect(await run('void sendMetrics(task);')).toMatchObject(failedWith('UnhandledRejectionError'));
+  expect(await run('sendMetrics(task).catch(() => {});')).toEqual(SILENT);
+});
+
+it('terminate() sets the exit code if teardown fails, unless that catches its error', async () => {
+  const run = (teardown: string) =>
+    runWithPool(
+      'await pool.run(1); await pool.terminate();',
+      `import { exposeSolver } from 'rearguard/worker';
+      const connection = { async end() { throw new Error('closed already'); } };
+      ${teardown}
+      export default exposeSolver((task) => task, { teardown });`,
+    );
+  expect(await run('const teardown = () => connection.end();')).toMatchObject(failedWith('UNREPORTED_ERROR'));
+  expect(await run('const teardown = () => connection.end().catch(() => {});')).toEqual(SILENT);
+});
+
+it('a URL is refused, and its text arrives', async () => {
+  const run = (call: string) =>
+    runWithPool(
+      `const url = new URL('https://example.com/'); ${call}`,
+      'export default ({ url }) => console.log(url);',
+    );
+  expect(await run('await pool.run({ url });')).toMatchObject(failedWith('DataCloneError'));
+  expect(await run('await pool.run({ url: url.href });')).toEqual({ ...SILENT, stdout: 'https://example.com/\n' });
 });
 
 describe('terminating the pool after a test', () => {
@@ -226,6 +395,15 @@ describe('a worker whose teardown clears its timer', () => {
 
   it('stops without a warning', async () => {
     expect(await run('await pool.close();')).toEqual({ code: 0, stdout: '', stderr: '' });
+  });
+
+  it('is needed, or an unclosed pool ends the program with an error', async () => {
+    const poller = `
+      import { writeFile } from 'node:fs/promises';
+      setInterval(() => writeFile('heartbeat', ''), 10);
+      export default (task) => task;`;
+    const main = 'await createPool(worker, { size: 1, stopTimeout: 500 }).run(1);';
+    expect(await runWithPool(main, poller)).toMatchObject(failedWith('TeardownError'));
   });
 
   it('lets a listener of beforeExit run once if nobody closes the pool', async () => {
