@@ -88,6 +88,7 @@ export class LingeringThreads {
   endingOf(worker: WorkerId): ThreadEnding {
     let timers: Subscription | undefined;
     let isInNativeCall = false;
+    let isOver = false;
     return {
       inNativeCall() {
         isInNativeCall = true;
@@ -96,8 +97,8 @@ export class LingeringThreads {
         const { timeout, clock } = this;
         const force = (): void => void thread.terminate();
         if (!isInNativeCall) force();
-        // `begin` may be called again, but the timers start only once.
-        if (timers) return;
+        // `begin` may be called again, but the timers start only once. Deno reports the exit during `terminate`.
+        if (timers || isOver) return;
         const own = clock.schedule(force, timeout);
         timers = own;
         const warn = (): void => warnOnce('REARGUARD_WORKER_IN_NATIVE_CALL', () => lingeringWarning(worker, timeout));
@@ -119,6 +120,7 @@ export class LingeringThreads {
         else own.add(clock.schedule(release, FORCE_MS));
       },
       over: () => {
+        isOver = true;
         timers?.unsubscribe();
         if (this.lingering.delete(worker)) this.changed();
       },
