@@ -97,9 +97,19 @@ it('warns in a stream with a journal', async () => {
   expect(codes()).toEqual(WARNED);
 });
 
-it.each([rows, views, shallowCopies])('warns for a task that is passed to run(): %o', async (make) => {
+it.each([views, shallowCopies])('warns for a task that is passed to run(): %o', async (make) => {
   const pool = open();
   await Promise.all(Array.from<unknown, unknown>(make(), (row) => pool.run(row)));
+  expect(codes()).toEqual(WARNED);
+});
+
+it('warns for a record of primitives that is passed to run(), if the pool has a serializer', async () => {
+  const serializer = { encode: JSON.stringify, decode: (text: unknown) => JSON.parse(text as string) };
+  await using pool = createPool(
+    inlineWorker((task: unknown) => nextTurn(task), { serializer }),
+    { size: 1, serializer },
+  );
+  await Promise.all(Array.from(rows(), (row) => pool.run(row)));
   expect(codes()).toEqual(WARNED);
 });
 
@@ -116,6 +126,12 @@ it('there is no warning in production', async () => {
   onTestFinished(() => void vi.unstubAllEnvs());
   const pool = open();
   await all(solveOn(pool, rows()));
+  await Promise.all(Array.from(shallowCopies(), (row) => pool.run(row)));
+  expect(codes()).toEqual([]);
+});
+
+it('there is no warning for a record of primitives that is passed to run(), because it is copied', async () => {
+  const pool = open();
   await Promise.all(Array.from(rows(), (row) => pool.run(row)));
   expect(codes()).toEqual([]);
 });

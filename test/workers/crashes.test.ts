@@ -5,7 +5,18 @@ import { describe, expect, it } from 'vitest';
 import { gate } from '../support/gate.js';
 import { describeOnThreads, isolation } from '../support/isolation.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
-import { all, anyWorker, closed, echoes, open, runPool, type TestTask, typedFixture, until } from '../support/pools.js';
+import {
+  all,
+  anyWorker,
+  closed,
+  echoes,
+  expectEnd,
+  open,
+  runPool,
+  type TestTask,
+  typedFixture,
+  until,
+} from '../support/pools.js';
 import { start } from '../support/programs.js';
 import { outcomesOn } from '../support/solve-on.js';
 import { useBatchesOf } from '../support/stream-tuning.js';
@@ -196,7 +207,10 @@ describe('uncaught errors', () => {
       },
     );
 
-    it.each(['uncaught', 'unhandled'])('reruns only the task that left an error %s', async (action) => {
+    it.each([
+      ['uncaught', undefined],
+      ['unhandled', 'UnhandledRejectionError'],
+    ])('reruns only the task that left an error %s', async (action, errorOfClose) => {
       const turns = [
         { do: action, message: 'once' },
         { do: 'echo', value: 'done again' },
@@ -205,7 +219,8 @@ describe('uncaught errors', () => {
       const outcomes = await all(outcomesOn(pool, [...otherTasks, { do: 'inTurn', turns }, ...otherTasks]));
       expect(outcomes).toHaveLength(121);
       expect(outcomes.filter(({ attempts }) => attempts > 1)).toMatchObject([{ value: 'done again', attempts: 2 }]);
-      expect(await closed(pool)).toMatchObject({ done: 121, retried: 1, lostWorkers: 1 });
+      expect(await pool.close().catch(({ name }) => name)).toBe(errorOfClose);
+      expect(await expectEnd(pool)).toMatchObject({ done: 121, retried: 1, lostWorkers: 1 });
     });
   });
 });

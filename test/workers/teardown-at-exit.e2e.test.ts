@@ -1,4 +1,4 @@
-// The workers of a pool that nobody closes run `teardown` before the process exits.
+// The workers of a pool that nobody closes stop gracefully before the process exits.
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -25,6 +25,11 @@ describe.each(['thread', 'process'])('each %s of an unclosed pool', (isolation) 
     expect(await run('forgets', isolation)).toEqual({ code: 0, stdout: '', stderr: '', rows: upTo(100) });
   });
 
+  it('finishes its files, even without a teardown', async () => {
+    const stdout = `${upTo(30).join('\n')}\n`;
+    expect(await run('unawaited writes', isolation)).toMatchObject({ code: 0, stdout, stderr: '' });
+  });
+
   it.each(['before', 'after'])('first serves a beforeExit hook that was added %s the pool', async (order) => {
     expect(await run(`hook ${order} the pool`, isolation)).toEqual({
       code: 0,
@@ -44,6 +49,20 @@ it('a teardown that fails at the exit fails the program', async () => {
   expect(await run('failing teardown')).toMatchObject({ code: 1, stderr });
 });
 
+it('an inline worker runs its teardown before the program exits', async () => {
+  expect(await run('inline')).toEqual({ code: 0, stdout: '', stderr: '', rows: [0] });
+});
+
+it('a worker that still writes after stopTimeout fails the program', async () => {
+  const stderr = expect.stringMatching(/TeardownError: .*may be incomplete.*stopTimeout/);
+  expect(await run('endless writes')).toMatchObject({ code: 1, stderr });
+});
+
+it('an unhandled rejection in a worker fails the program', async () => {
+  const stderr = expect.stringMatching(/UnhandledRejectionError: .*ENOENT/);
+  expect(await run('failing write')).toMatchObject({ code: 1, stderr });
+});
+
 it('a worker that is being recycled runs its teardown before the program exits', async () => {
   expect(await run('recycles')).toEqual({ code: 0, stdout: '', stderr: '', rows: [0] });
 });
@@ -56,6 +75,24 @@ it('open pools share one beforeExit listener, and leave none after close and ter
   expect(await run('closes')).toMatchObject({ code: 0, stdout: '1\n0\n', stderr: '' });
 });
 
-it('an unclosed pool without teardown does not make beforeExit come again', async () => {
-  expect(await run('no teardown')).toMatchObject({ code: 0, stdout: 'beforeExit\n', stderr: '' });
+it('a permanent beforeExit hook runs three times', async () => {
+  expect(await run('permanent hook')).toMatchObject({ code: 0, stdout: 'beforeExit\n'.repeat(3), stderr: '' });
+});
+
+describe('a call that comes while the workers stop', () => {
+  it('gets a new worker if it is from a beforeExit hook', async () => {
+    const stdout = '1 rows in this worker\n';
+    expect(await run('hook that calls later')).toEqual({ code: 0, stdout, stderr: '', rows: [0, 1] });
+  });
+
+  it.each(['timer', 'timer that is faster than its tasks', 'timer for two pools', 'timer beside a hook'])(
+    "does not keep the process alive if it is from an unref'd %s",
+    async (name) => {
+      expect(await run(name)).toMatchObject({ code: 0, stderr: '' });
+    },
+  );
+
+  it('runs if something else keeps the process alive', async () => {
+    expect(await run('goes on')).toMatchObject({ code: 0, stdout: '1\n', stderr: '' });
+  });
 });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { createPool, type PoolOptions, workerPool } from 'rearguard';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { all, type TestTask, typedFixture } from '../support/pools.js';
+import { all, report, type TestTask, typedFixture } from '../support/pools.js';
 import { temporaryFolder } from '../support/programs.js';
 import { warnings } from '../support/warnings.js';
 
@@ -17,6 +17,8 @@ const lineCount = (path: string) => readFileSync(path, 'utf8').split('\n').lengt
 const stopTimeout = 600_000;
 /** Compressing this takes far longer than stopping a worker. */
 const bytes = 3_000_000;
+const endlessLog = () => ({ do: 'log', path: newPath(), lines: Infinity });
+const STILL_WRITING = { name: 'TeardownError', message: expect.stringMatching(/may be incomplete.*stopTimeout/) };
 
 describe.each(['thread', 'process'] as const)('a %s that stops gracefully', (isolation) => {
   const runJob = (task: TestTask) => all(workerPool({ scheduler: [task], worker, isolation, size: 1, stopTimeout }));
@@ -56,16 +58,11 @@ describe.each(['thread', 'process'] as const)('a %s that stops gracefully', (iso
     expect(lineCount(path)).toBe(21);
   });
 
-  it('is ended with one warning if it still writes after stopTimeout', async () => {
+  it('makes close reject, without a warning, if it still writes after stopTimeout', async () => {
     const warned = warnings();
-    const pool = await poolAfter({ do: 'log', path: newPath(), lines: Infinity }, { stopTimeout: 1_000 });
-    await pool.close();
-    expect(warned).toEqual([
-      [
-        expect.stringMatching(/may be incomplete.*stopTimeout/),
-        { type: 'RearguardWarning', code: 'REARGUARD_WORKER_STILL_BUSY' },
-      ],
-    ]);
+    const pool = await poolAfter(endlessLog(), { stopTimeout: 1_000 });
+    await expect(pool.close()).rejects.toMatchObject(STILL_WRITING);
+    expect(warned).toEqual([]);
   });
 
   it('does not wait for an open connection or a timer', async () => {
@@ -97,5 +94,25 @@ describe.each(['thread', 'process'] as const)('a %s that stops gracefully', (iso
       name: 'TeardownError',
       message: expect.stringContaining('ENOENT'),
     });
+  });
+});
+
+describe('a worker that still writes after stopTimeout', () => {
+  const options = { size: 1, stopTimeout: 1_000 };
+
+  it('fails its job, after the results', async () => {
+    const { results, failure } = await report(workerPool({ scheduler: [endlessLog()], worker, ...options }));
+    expect(results).toHaveLength(1);
+    expect(failure?.error).toMatchObject(STILL_WRITING);
+  });
+
+  it('warns if it was recycled, and the pool goes on until close rejects', async () => {
+    const warned = warnings();
+    const pool = createPool(worker, { ...options, recycle: { maxTasks: 1 } });
+    onTestFinished(() => pool.terminate());
+    await pool.run(endlessLog());
+    await expect.poll(() => warned).toMatchObject([[STILL_WRITING.message, { code: 'REARGUARD_TEARDOWN_FAILED' }]]);
+    await pool.run({ do: 'log', path: newPath(), lines: 0 });
+    await expect(pool.close()).rejects.toMatchObject(STILL_WRITING);
   });
 });

@@ -69,6 +69,20 @@ test('in development, a clone error has the path', async () => {
   expect(await page.call('cloneErrorMessage')).toBe('task.list[0] is a function, which cannot be cloned');
 });
 
+test('an instance is refused if it has data, but would arrive empty', async () => {
+  const page = await openPage();
+  const refused = expect.stringContaining('would arrive as an empty object');
+  expect(await page.call('instancesWithoutFields')).toEqual({
+    task: refused,
+    inLargeTask: refused,
+    result: refused,
+    progress: refused,
+    workerData: refused,
+    withoutData: { zone: {} },
+    platformObject: [1, 2],
+  });
+});
+
 test('a value that is too deep for the browser fails its task, and not the pool', async () => {
   const page = await openPage();
   // Each engine has its own limits. A `SpawnError` would mean that the workers were blamed instead of the task.

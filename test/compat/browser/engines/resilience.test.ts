@@ -69,6 +69,14 @@ describe('a stray error', () => {
   });
 });
 
+test('an unhandled rejection that no task has failed with makes close reject, unless it is a cancellation', async () => {
+  const page = await openPage();
+  for (const kind of ['error', 'string']) {
+    expect(await page.call('closeAfterRejection', kind)).toMatch(/^UnhandledRejectionError.*not saved/);
+  }
+  expect(await page.call('closeAfterRejection', 'cancelled')).toBe('closed');
+});
+
 test('a message listener that throws is named as a cause, and the bundler is not', async () => {
   const page = await openPage();
   const error = await page.call('runOnce', 'listener');

@@ -7,6 +7,7 @@ export const ALSO_FOR_PROCESSES = {
   'flow.mjs': {},
   'limits.mjs': {},
   'tasks.mjs': {},
+  'unfinished-work.mjs': {},
   'values.mjs': {
     'shared memory stays shared': 'processes share no memory: see processes.mjs',
     'a buffer is transferred to the worker and back, and is detached in the sender': 'a process gets a copy',

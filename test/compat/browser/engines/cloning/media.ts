@@ -48,3 +48,11 @@ globalThis.structuredClone = (value, options) => {
   copies.push(copy);
   return copy;
 };
+
+/** Only its `toJSON` shows its data. */
+export class Price {
+  readonly #cents = 250;
+  toJSON(): number {
+    return this.#cents;
+  }
+}

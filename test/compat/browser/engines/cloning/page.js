@@ -1,6 +1,6 @@
 import { createPool, fromThread, mapAsync, pullFrom, solveWith, withPayload } from 'rearguard';
 import { firstValueFrom, lastValueFrom, map, range, take, toArray } from 'rxjs';
-import { copies, create, instancesIn, isOpen, MIB, openBitmaps, transferListOf } from './media.js';
+import { copies, create, instancesIn, isOpen, MIB, openBitmaps, Price, transferListOf } from './media.js';
 
 function startWorker() {
   const worker = new Worker('/solvers.worker.js', { type: 'module' });
@@ -182,6 +182,21 @@ export const resultBeforeEndlessTask = () =>
   firstValueFrom(pullFrom([false, true, true, true]).pipe(solveWith(pool.solver('block'))));
 
 export const cloneErrorMessage = () => run('echo', { list: [() => 1] }).catch(({ cause }) => cause.message);
+
+/** Sends instances without public fields. Returns the copy of each, or its error. */
+export async function instancesWithoutFields() {
+  const end = (call) => call.catch((error) => String(error.cause ?? error));
+  const withWorkerData = async () => createPool(startWorker, { size: 1, workerData: new Price() }).close();
+  return {
+    task: await end(run('echo', { price: new Price() })),
+    inLargeTask: await end(run('echo', [...Array(2_000).fill('row'), { price: new Price() }])),
+    result: await end(run('price')),
+    progress: await end(run('reportPrice', 0, { onProgress: () => undefined })),
+    workerData: await end(withWorkerData()),
+    withoutData: await end(run('echo', { zone: new (class Zone {})() })),
+    platformObject: await end(run('echo', new DOMPoint(1, 2)).then(({ x, y }) => [x, y])),
+  };
+}
 
 /** Sends and receives a deeply nested value. Returns how the two calls ended, and the result of a later one. */
 export async function afterDeepValues(depth) {

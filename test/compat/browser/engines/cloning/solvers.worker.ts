@@ -1,5 +1,5 @@
 import { exposeScheduler, exposeSolvers, type TaskContext, transfer } from 'rearguard/worker';
-import { copies, create, instancesIn, type Kind, openBitmaps, transferListOf } from './media.js';
+import { copies, create, instancesIn, type Kind, openBitmaps, Price, transferListOf } from './media.js';
 
 // The worker takes each frame out of the call that has brought it, so the call's argument is copied first.
 // In Chromium, `data` is null if the message was nested too deeply. Throwing here would hide that from the pool.
@@ -41,6 +41,8 @@ exposeSolvers({
   cancelledStreams: () => cancelledStreams,
   copiesOf: (kind: Kind) => instancesIn(copies, kind).length,
   echo: (value: unknown) => value,
+  price: () => ({ price: new Price() }),
+  reportPrice: (_: unknown, { reportProgress }: TaskContext) => reportProgress(new Price()),
   sendBack: ({ media }: { media: object }) => transfer({ media }, transferListOf(media)),
   increment: ({ shared }: { shared: { count: number } }) => ++shared.count,
   incrementIn([kind, task]: [string, never]) {

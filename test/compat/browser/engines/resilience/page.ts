@@ -1,5 +1,5 @@
 import { createPool, fromThread, sharedPool, solveWith, workerPool } from 'rearguard';
-import { lastValueFrom, of } from 'rxjs';
+import { filter, firstValueFrom, lastValueFrom, of } from 'rxjs';
 
 const workerOf =
   (file: string, name = '') =>
@@ -29,6 +29,16 @@ export const runOnce = (file: string, name?: string) =>
 export function schedule(file: string, name?: string) {
   const scheduler = fromThread<number>(workerOf(file, name));
   return lastValueFrom(workerPool<number, number>({ scheduler, worker: workerOf('double'), size: 1 })).catch(String);
+}
+
+/** Returns how `close` ends after a call has left a rejection unhandled, and its worker was lost. */
+export async function closeAfterRejection(kind: string) {
+  const forgetful = createPool<string, void>(workerOf('forgets-await'), { size: 1 });
+  const client = new AbortController();
+  const onProgress = () => client.abort(new Error('the client has left'));
+  await Promise.allSettled([forgetful.run(kind, { signal: client.signal, onProgress })]);
+  await firstValueFrom(forgetful.status$.pipe(filter(({ lostWorkers }) => lostWorkers === 1)));
+  return forgetful.close().then(() => 'closed', String);
 }
 
 export async function countWorkers(cores: number, size?: number) {
