@@ -1,7 +1,7 @@
 import { createPool, drainOnSignals, mapAsync, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import * as rx from 'rxjs';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { fakeTimeForEach, settle, wait } from '../support/fake-time.js';
 import { collect, counted, stuck } from '../support/pipes.js';
 import { emitSignal } from '../support/signals.js';
@@ -176,9 +176,6 @@ describe('a graceful shutdown', () => {
   });
 
   it('by a signal waits for a slow sink that keeps saving', async () => {
-    onTestFinished(() => {
-      process.exitCode = undefined;
-    });
     const pool$ = workerPool({ scheduler: counted(200), worker: quick, ...SMALL, queueCapacity: 200 });
     drainOnSignals(pool$, { signals: ['SIGUSR2'] });
     const run = collect(pool$.pipe(mapAsync(taking(1000))));
@@ -240,9 +237,6 @@ describe('a graceful shutdown', () => {
       ['lets it finish', true, { values: [1, 2, 3], ending: 'complete' }],
       ['cancels it at the timeout', false, { values: [], ending: { name: 'AbortError' } }],
     ])('%s', async (_, finishes, expected) => {
-      onTestFinished(() => {
-        process.exitCode = undefined;
-      });
       const end = stuck<number>();
       const listeners = process.listenerCount('SIGUSR2');
       const pool$ = workerPool({ ...SMALL, scheduler: [1, 2, 3], worker: quick });

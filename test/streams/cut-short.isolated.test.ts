@@ -1,4 +1,6 @@
 // How a job ends that a shutdown has cut short. Its error waits for every drain in the process, so this file has its own.
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import {
   type CreatePoolOptions,
   createPool,
@@ -32,9 +34,10 @@ import {
   tap,
   toArray,
 } from 'rxjs';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { fakeTimeForEach, pass, passUntil, settle, settled, wait } from '../support/fake-time.js';
 import { collect } from '../support/pipes.js';
+import { ROOT } from '../support/programs.js';
 import { emitSignal } from '../support/signals.js';
 import { warnings } from '../support/warnings.js';
 
@@ -49,7 +52,17 @@ vi.mock('../../src/base/platform/node/runtime.js', async (original) => ({
 
 const ROWS = [...Array(1_000).keys()];
 const STOP_AT = 15;
-const INTERRUPTED = [expect.stringContaining('incomplete'), expect.objectContaining({ code: 'REARGUARD_INTERRUPTED' })];
+const interrupted = (text: RegExp) => [
+  expect.stringMatching(text),
+  expect.objectContaining({ code: 'REARGUARD_INTERRUPTED' }),
+];
+const INTERRUPTED = interrupted(/^The pool was shut down.*incomplete/);
+const UNHEARD = interrupted(/^Rearguard has set the exit code to 1\. .*incomplete.*onInterrupted/);
+
+/** A second copy of RxJS, with another source text, as in an application's bundle. */
+const bundled: typeof import('rxjs') = createRequire(import.meta.url)(
+  join(ROOT, 'node_modules/rxjs/dist/bundles/rxjs.umd.min.js'),
+);
 
 const solve = (row: number): Promise<number> => wait(10).then(() => row);
 const worker = inlineWorker(solve);
@@ -88,9 +101,6 @@ async function loopOver(values$: Observable<unknown>): Promise<void> {
 }
 
 fakeTimeForEach();
-afterEach(() => {
-  process.exitCode = undefined;
-});
 
 describe('a job that is cut short', () => {
   it.each<[string, (job$: Observable<unknown>) => Promise<unknown>]>([
@@ -109,12 +119,14 @@ describe('a job that is cut short', () => {
     const [error] = await settled(consume(job$).finally(expectAllSaved));
     expect(error).toBeInstanceOf(PoolClosedError);
     expect(error).toMatchObject({ done: finished.length, cancelled: 0 });
+    expect(process.exitCode).toBeUndefined();
   });
 
   it.each<[string, MonoTypeOperatorFunction<number>]>([
     ['mapAsync', mapAsync((row: number) => wait(1).then(() => row))],
     ['share', share()],
     ['shareReplay', shareReplay(1)],
+    ['the share of a second copy of RxJS', bundled.share()],
   ])('does so behind %s too', async (_, step) => {
     warnings();
     const { job$, expectAllSaved } = closedJob(step);
@@ -141,11 +153,68 @@ describe('a job that is cut short', () => {
     expect(state).toEqual({ completed: false, error: expect.any(PoolClosedError) });
   });
 
-  it('also warns, because firstValueFrom leaves before the error', async () => {
+  it('gives the error to a subscriber whose complete callback calls a method named complete', async () => {
+    warnings();
+    const bar = { complete: vi.fn(), fail: vi.fn() };
+    closedJob().job$.subscribe({ error: (error) => bar.fail(error), complete: () => bar.complete() });
+    await settle();
+    expect([bar.fail.mock.calls, bar.complete.mock.calls]).toEqual([[[expect.any(PoolClosedError)]], []]);
+  });
+
+  it('gives the error to a hand-written operator whose teardown is a function', async () => {
+    warnings();
+    const handWritten: MonoTypeOperatorFunction<number> = (rows$) =>
+      new Observable((out) => {
+        const subscription = rows$.subscribe({
+          next: (row) => out.next(row),
+          error: (error) => out.error(error),
+          complete: () => out.complete(),
+        });
+        return () => subscription.unsubscribe();
+      });
+    expect(await settled(closedJob(handWritten).job$.forEach(noop))).toEqual([expect.any(PoolClosedError)]);
+  });
+
+  it('sets the exit code if firstValueFrom leaves with a partial total', async () => {
     const warned = warnings();
-    const { job$ } = closedJob();
-    await passUntil(firstValueFrom(job$.pipe(toArray())));
-    expect(warned).toEqual([INTERRUPTED]);
+    await passUntil(firstValueFrom(closedJob().job$.pipe(toArray())));
+    const leftEarly = interrupted(/^Rearguard has set the exit code to 1\. .*Use lastValueFrom/);
+    expect([process.exitCode, warned]).toEqual([1, [INTERRUPTED, leftEarly]]);
+  });
+
+  it('sets no exit code if the save of its partial total fails', async () => {
+    warnings();
+    const save = mapAsync(() => Promise.reject(new Error('not saved')));
+    const [error] = await settled(closedJob().job$.pipe(toArray(), save).forEach(noop));
+    expect([String(error), process.exitCode]).toEqual([expect.stringContaining('not saved'), undefined]);
+  });
+
+  it('sets no exit code if one of its subscribers gets the error', async () => {
+    warnings();
+    const job$ = workerPool({ scheduler: ROWS, worker, ...SMALL });
+    job$.pipe(stopping(() => job$.drain({ waiting: 'cancel' }))).subscribe();
+    const [total, error] = await settled(firstValueFrom(job$.pipe(toArray())), job$.forEach(noop));
+    expect([total, error, process.exitCode]).toEqual([expect.any(Array), expect.any(PoolClosedError), undefined]);
+  });
+
+  it("leaves the program's own exit code", async () => {
+    const warned = warnings();
+    process.exitCode = 7;
+    closedJob().job$.subscribe();
+    await settle();
+    expect([process.exitCode, warned]).toEqual([7, [INTERRUPTED]]);
+  });
+
+  it('leaves the exit code of a signal to the program, which may clear it', async () => {
+    const warned = warnings();
+    const job$ = workerPool({ scheduler: ROWS, worker, ...SMALL });
+    drainOnSignals(job$);
+    job$.subscribe();
+    await pass(100);
+    emitSignal('SIGTERM');
+    process.exitCode = 0;
+    await settle();
+    expect([process.exitCode, warned]).toEqual([0, [INTERRUPTED]]);
   });
 
   it('does not warn if a loop gets the error', async () => {
@@ -161,6 +230,12 @@ describe('a job that is cut short', () => {
     await passUntil(job$.forEach(noop));
     expectAllSaved();
     expect([onInterrupted.mock.calls, warned]).toEqual([[[expect.any(PoolClosedError)]], []]);
+  });
+
+  it('sets no exit code if it has onInterrupted, but no error callback', async () => {
+    closedJob(identity, { onInterrupted: noop }).job$.subscribe();
+    await settle();
+    expect(process.exitCode).toBeUndefined();
   });
 
   it('is not started again by retry after a signal', async () => {
@@ -202,6 +277,17 @@ describe("after the program's own drain(), a job", () => {
     expect(warned).toEqual([]);
   });
 
+  it.each([
+    ['finish', undefined],
+    ['cancel', 1],
+  ] as const)('that has no error callback, with waiting: %s, has the exit code %s', async (waiting, exitCode) => {
+    warnings();
+    const job$ = workerPool({ scheduler: ROWS, worker, ...SMALL });
+    job$.pipe(stopping(() => job$.drain({ waiting }))).subscribe();
+    await settle();
+    expect(process.exitCode).toBe(exitCode);
+  });
+
   it("completes without a warning if waiting: 'cancel' has found no task to cancel", async () => {
     const warned = warnings();
     async function* slowRows() {
@@ -223,16 +309,15 @@ describe("after the program's own drain(), a job", () => {
   });
 });
 
-describe('a job that is cut short completes with a warning', () => {
+describe('a job that is cut short completes, and sets the exit code,', () => {
   const handWritten: MonoTypeOperatorFunction<number> = (rows$) =>
-    new Observable((out) => {
-      const subscription = rows$.subscribe({
+    new Observable((out) =>
+      rows$.subscribe({
         next: (row) => out.next(row),
         error: (error) => out.error(error),
         complete: () => out.complete(),
-      });
-      return () => subscription.unsubscribe();
-    });
+      }),
+    );
   const withBoundMethods: MonoTypeOperatorFunction<number> = (rows$) =>
     new Observable((out) =>
       rows$.subscribe({ next: out.next.bind(out), error: out.error.bind(out), complete: out.complete.bind(out) }),
@@ -247,14 +332,23 @@ describe('a job that is cut short completes with a warning', () => {
   it.each<[string, MonoTypeOperatorFunction<number>]>([
     ['a Subject', throughSubject],
     ['a share of a deferred job', (rows$) => defer(() => rows$).pipe(share())],
-    ['a hand-written operator', handWritten],
+    ['a hand-written operator that returns its subscription', handWritten],
     ['a hand-written operator with bound methods', withBoundMethods],
   ])('behind %s, and saves every finished result', async (_, step) => {
     const warned = warnings();
     const { job$, expectAllSaved } = closedJob(step);
     await passUntil(job$.forEach(noop));
     expectAllSaved();
-    expect(warned).toEqual([INTERRUPTED]);
+    expect([process.exitCode, warned]).toEqual([1, [UNHEARD]]);
+  });
+
+  it('behind a share of a deferred job in a second copy of RxJS, and saves every finished result', async () => {
+    const warned = warnings();
+    const { job$, expectAllSaved } = closedJob((rows$) => bundled.defer(() => rows$).pipe(bundled.share()));
+    await passUntil(job$.forEach(noop));
+    expectAllSaved();
+    // The first test that uses the second copy is also warned of it.
+    expect([process.exitCode, warned.at(-1)]).toEqual([1, UNHEARD]);
   });
 
   it('if its subscriber has no error callback', async () => {
@@ -262,9 +356,11 @@ describe('a job that is cut short completes with a warning', () => {
     const { job$, expectAllSaved } = closedJob();
     await passUntil(new Promise<void>((complete) => job$.subscribe({ complete })));
     expectAllSaved();
-    expect(warned).toEqual([INTERRUPTED]);
+    expect([process.exitCode, warned]).toEqual([1, [UNHEARD]]);
   });
+});
 
+describe('a job that is cut short completes with only a warning', () => {
   it('if its source pushes, and has lost no task', async () => {
     const warned = warnings();
     const pool = open();
@@ -273,6 +369,7 @@ describe('a job that is cut short completes with a warning', () => {
     for (const row of [1, 2, 3]) requests.next(row);
     await settle(pool.close());
     expect([run, warned]).toEqual([{ values: [1, 2, 3], ending: 'complete' }, [INTERRUPTED]]);
+    expect(process.exitCode).toBeUndefined();
   });
 
   it('if a later pool has stopped it, and accepts that', async () => {
@@ -286,7 +383,7 @@ describe('a job that is cut short completes with a warning', () => {
       ),
     );
     await settle();
-    expect([run.ending, warned]).toEqual(['complete', [INTERRUPTED]]);
+    expect([run.ending, warned, process.exitCode]).toEqual(['complete', [INTERRUPTED], undefined]);
     await passUntil(first.close());
   });
 });
@@ -334,9 +431,9 @@ it.each<[string, MonoTypeOperatorFunction<number>]>([
 ])('the error of a job that is cut short empties no buffer behind %s', async (_, step) => {
   const warned = warnings();
   const { job$, expectAllSaved } = closedJob(step);
-  await settled(job$.forEach(noop));
+  const [error] = await settled(job$.forEach(noop));
   expectAllSaved();
-  expect(warned).toEqual([INTERRUPTED]);
+  expect(warned).toEqual([error ? INTERRUPTED : UNHEARD]);
 });
 
 describe('the error of a job that is cut short', () => {
