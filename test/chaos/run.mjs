@@ -96,11 +96,12 @@ async function closed(pool, plan, ledger) {
   try {
     await pool.close();
   } catch (error) {
+    const behaviours = plan.streams.flatMap(({ tasks }) => tasks.flatMap((task) => task.behaviours));
     // A stray error can come after the result, when the worker is already tearing down.
-    const strays = plan.streams.some(({ tasks }) =>
-      tasks.some(({ behaviours }) => behaviours.some((behaviour) => behaviour === 'kill' || behaviour === 'stray')),
-    );
-    if (!(strays && error?.name === 'TeardownError')) ledger.violate(`close() rejects: ${error}`);
+    const isStray = error?.name === 'TeardownError' && (behaviours.includes('kill') || behaviours.includes('stray'));
+    // The task of a rejection may have succeeded in its next attempt.
+    const isRejection = error?.name === 'UnhandledRejectionError' && behaviours.includes('unhandled');
+    if (!isStray && !isRejection) ledger.violate(`close() rejects: ${error}`);
   }
 }
 
