@@ -56,6 +56,16 @@ describe('each call gets its own values of a record that is refilled', () => {
     expect(await refill((query) => pool.run(query))).toEqual(PAGES);
   });
 
+  it('if the record is refilled while its call waits for a retry', async () => {
+    const query = { page: 1 };
+    const pool = open((task: Query, { attempt }) => (attempt > 1 ? task.page : JSON.parse('')));
+    const delay = () => {
+      queueMicrotask(() => query.page++);
+      return 1;
+    };
+    expect(await pool.run(query, { retry: { count: 1, delay } })).toBe(1);
+  });
+
   it('if the calls are made in a callback of the pool', async () => {
     const pool = open(({ page }: Query, { reportProgress }) => {
       reportProgress(page);

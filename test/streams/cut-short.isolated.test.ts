@@ -19,6 +19,7 @@ import {
   connect,
   defer,
   firstValueFrom,
+  forkJoin,
   identity,
   lastValueFrom,
   type MonoTypeOperatorFunction,
@@ -119,6 +120,15 @@ describe('a job that is cut short', () => {
     const [error] = await settled(consume(job$).finally(expectAllSaved));
     expect(error).toBeInstanceOf(PoolClosedError);
     expect(error).toMatchObject({ done: finished.length, cancelled: 0 });
+    expect(process.exitCode).toBeUndefined();
+  });
+
+  it('leaves the exit code alone if its subscriber gets the error of another stopped job', async () => {
+    warnings();
+    const pool = open();
+    const job = () => pullFrom(ROWS).pipe(solveWith(pool));
+    const [error] = await settled(lastValueFrom(forkJoin([job(), job().pipe(stopping(() => pool.close()))])));
+    expect(error).toBeInstanceOf(PoolClosedError);
     expect(process.exitCode).toBeUndefined();
   });
 

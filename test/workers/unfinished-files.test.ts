@@ -75,6 +75,14 @@ describe.each(['thread', 'process'] as const)('a %s that stops gracefully', (iso
     expect(warned).toEqual([]);
   });
 
+  it('waits for a thread of its own only while that works', async () => {
+    const warned = warnings();
+    const path = newPath();
+    await runJob({ do: 'askHelper', path, lines: 120 });
+    expect(lineCount(path)).toBe(120);
+    expect(warned).toEqual([]);
+  });
+
   it("fails no job with a timer's error, if it uses no file", async () => {
     const path = newPath();
     await expect(runJob({ do: 'beat', path })).resolves.toHaveLength(1);
