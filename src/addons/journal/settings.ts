@@ -1,0 +1,31 @@
+// The validated options of a journal.
+
+export interface JournalSettings extends CommandSettings {
+  readonly path: string;
+  readonly id: ((task: unknown) => string | number | bigint) | undefined;
+  readonly job: string;
+  readonly force: boolean;
+  readonly replay: 'none' | 'results';
+  readonly retryFailed: boolean;
+  readonly incremental: boolean;
+  readonly skipChangedTasks: boolean;
+  readonly duplicateIds: 'error' | 'skip' | 'redelivered' | undefined;
+  readonly syncInterval: number | 'always';
+}
+
+/** The settings that only the `rearguard` command can give. */
+export interface CommandSettings {
+  /** Distinguishes jobs with the same worker file, whereas `job` replaces that file as their identity. */
+  readonly variant?: string | undefined;
+  /**
+   * Given if the id is the whole task. Returns another id for a task whose id has already come in this run. It takes
+   * precedence over `duplicateIds`.
+   */
+  readonly renameRepeat?: ((id: string) => string) | undefined;
+  /** Whether results are replayed in the order in which they were stored, so that they match an existing file. */
+  readonly keepsReplayOrder?: boolean | undefined;
+  /** Whether a failure ends the job although it is handled. */
+  readonly failsFast?: boolean | undefined;
+  /** Whether the input had lines that never became tasks. The command reports those itself. */
+  readonly hasInvalidLines?: (() => boolean) | undefined;
+}
