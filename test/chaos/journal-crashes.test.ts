@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { crashChangingJob } from './journal/changing-job.mjs';
 import { crashJob } from './journal/crash-job.mjs';
 import { jobOf, randomFrom } from './journal/job.mjs';
 
@@ -17,6 +18,17 @@ it.each([
   expect(violations).toEqual([]);
   expect(kills).toBeGreaterThan(0);
 });
+
+it.each(['saveWith', 'output'])(
+  'an incremental job that changes between kills ends as a clean run: %s',
+  async (consumer) => {
+    const random = randomFrom(`1 incremental ${consumer}`);
+    const small = { consumer, byId: true, count: 400, size: 1, isolation: 'thread', kills: 3, workMs: 20 };
+    const { violations, changes } = await crashChangingJob({ ...jobOf('incremental', random), ...small }, random);
+    expect(violations).toEqual([]);
+    expect(changes).toBeGreaterThan(0);
+  },
+);
 
 it('a job that is killed while it writes and replays segments loses no row, and keeps no unused segment', async () => {
   const random = randomFrom('1 segments');

@@ -3,6 +3,7 @@
 //   npm run chaos:journal -- --kills 100 --seed 5 --only iterate
 //   npm run chaos:journal -- --seed 5 --only iterate --first 3   from the third job of that scenario on
 import { parseArgs } from 'node:util';
+import { crashChangingJob } from './changing-job.mjs';
 import { crashJob } from './crash-job.mjs';
 import { jobOf, randomFrom, SCENARIOS } from './job.mjs';
 
@@ -45,11 +46,13 @@ const number = (value) => value.toLocaleString('en');
 const segmentFacts = ({ written, orphaned, replayed, cutReplays }) =>
   `${number(written)} segments written, ${number(orphaned)} of them orphaned by a kill, ` +
   `${number(replayed)} rows replayed from segments, ${number(cutReplays)} replays cut by a kill`;
-const facts = ({ kills, again, twice, ...segments }) =>
-  `${number(kills)} kills, ${number(again)} tasks restarted, ${number(twice)} results delivered again` +
+const facts = ({ kills, again, twice, changes, ...segments }) =>
+  `${number(kills)} kills, ${number(again)} tasks restarted` +
+  (twice === undefined ? '' : `, ${number(twice)} results delivered again`) +
+  (changes > 0 ? `, ${number(changes)} changes of the input or the code` : '') +
   (segments.written > 0 ? `; ${segmentFacts(segments)}` : '');
 
-const total = { kills: 0, again: 0, twice: 0, written: 0, orphaned: 0, replayed: 0, cutReplays: 0 };
+const total = { kills: 0, again: 0, twice: 0, changes: 0, written: 0, orphaned: 0, replayed: 0, cutReplays: 0 };
 let jobs = 0;
 for (; total.kills < kills; jobs++) {
   const scenario = scenarios[jobs % scenarios.length];
@@ -59,8 +62,8 @@ for (; total.kills < kills; jobs++) {
   const job = jobOf(scenario, random);
   // Spread a small number of kills across all scenarios.
   job.kills = Math.min(job.kills, Math.ceil(kills / scenarios.length), kills - total.kills);
-  const each = await crashJob(job, random);
-  for (const name of Object.keys(total)) total[name] += each[name];
+  const each = await (job.incremental ? crashChangingJob : crashJob)(job, random);
+  for (const name of Object.keys(total)) total[name] += each[name] ?? 0;
   const progress = `${total.kills} of ${kills}, ${Math.round(performance.now() / 1000)} s`;
   console.log(`[${progress}] ${scenario} ${round} (${describe(job)}): ${facts(each)}`);
   if (each.violations.length === 0) continue;

@@ -29,6 +29,12 @@ const CHANGES = {
     return { ...CHANGES[consumer](random), count: 30, children: false, long: 'all', kills: 10 };
   },
   segments: (random) => ({ ...CHANGES.large(random), count: 4, yields: true, kills: 5, workMs: 400 }),
+  // See changing-job.mjs. Only the command can do without ids.
+  incremental(random) {
+    const consumer = pick(random, 'saveWith', 'saveWith', 'replay', 'output', 'output');
+    const byId = consumer !== 'output' || random() < 0.5;
+    return { consumer, byId, incremental: true, children: false, saves: pick(random, 1, 8) };
+  },
 };
 
 export const SCENARIOS = Object.keys(CHANGES);

@@ -11,13 +11,21 @@ const MAX_POLLS = 60_000 / POLL_MS;
 /** Whether the job is run by `rearguard run`, which writes the results themselves to the file `taken`. */
 export const isCommand = ({ consumer }) => consumer === 'output';
 
-/** The arguments of Node for a run of the job. */
-export function commandOf(job) {
-  if (!isCommand(job)) return [at('child.mjs')];
+function runCommandOf(job, worker, flags) {
   const run = [at('../../../dist/node/cli/rearguard.js'), 'run', '--size', `${job.size}`];
   run.push('--journal', job.journal, '--resume', '--output', job.taken, ...(job.ordered ? ['--ordered'] : []));
-  return [...run, '--lines', '--isolation', job.isolation, at('job.worker.mjs'), job.tasks];
+  return [...run, ...flags, '--isolation', job.isolation, worker, job.tasks];
 }
+
+/** The arguments of Node for a run of the job. */
+export const commandOf = (job) =>
+  isCommand(job) ? runCommandOf(job, at('job.worker.mjs'), ['--lines']) : [at('child.mjs')];
+
+/** The same for an incremental job. */
+export const changingCommandOf = (job) =>
+  isCommand(job)
+    ? runCommandOf(job, job.worker, ['--incremental', ...(job.byId ? ['--id', 'id'] : [])])
+    : [at('changing-child.mjs')];
 
 /**
  * Runs Node until it ends or is killed: `startMs` after its start, or `workMs` after it has saved its first result. In the
