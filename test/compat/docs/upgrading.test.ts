@@ -1,5 +1,5 @@
 // Runs the TypeScript that the changelog prints under "After". The tests have those lines word for word.
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import { build } from 'esbuild';
@@ -12,13 +12,16 @@ import {
   pullFrom,
   saveWith,
   solveWith,
+  TooManyFailuresError,
+  UnsafePipeError,
   workerPool,
 } from 'rearguard';
-import { fileJournal, type Journal } from 'rearguard/journal';
+import { fileJournal, type Journal, JournalError, readJournal } from 'rearguard/journal';
 import { bundleWorkers } from 'rearguard/plugin';
 import { inlineWorker } from 'rearguard/testing';
-import { bufferCount, count, distinct, lastValueFrom, Observable, of, Subject, toArray } from 'rxjs';
+import { bufferCount, count, distinct, lastValueFrom, Observable, of, Subject, take, toArray } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { withCommand } from '../../support/command.js';
 import { start, temporaryFolder } from '../../support/programs.js';
 import { warnings } from '../../support/warnings.js';
 import { read } from './pages.js';
@@ -63,6 +66,14 @@ describe('a job with a journal', () => {
     await run();
     await run();
     expect(save.mock.calls.map(([result]) => result)).toEqual(['a', 'a']);
+  });
+
+  it('refuses a last mapAsync before its first call, even if that returns nothing', async () => {
+    warnings();
+    const save = vi.fn(async () => {});
+    const pool$ = workerPool({ scheduler: ['a'], worker, journal: fileJournal(newPath(), { id }) });
+    await expect(collect(pool$.pipe(mapAsync(save)))).rejects.toThrow(UnsafePipeError);
+    expect(save).not.toHaveBeenCalled();
   });
 
   it('can go on saving in processResult', async () => {
@@ -120,6 +131,111 @@ describe('a job with a journal', () => {
       journal: fileJournal(path, { id, job: 'import' }),
     });
     expect(await saved(pool$)).toEqual(['b']);
+  });
+
+  it('needs a name for a shared counter, and for data that cannot be hashed', async () => {
+    const run = (path: string, workerData: unknown, job?: string) =>
+      saved(workerPool({ scheduler: ['a'], worker, workerData, journal: fileJournal(path, { id, job }) }));
+    const counterAt = (value: number) => new Int32Array(new SharedArrayBuffer(4)).fill(value);
+    const [unnamed, named] = [newPath(), newPath()];
+    await run(unnamed, counterAt(0));
+    await expect(run(unnamed, counterAt(1))).rejects.toThrow('workerData has changed');
+    expect([await run(named, counterAt(0), 'import'), await run(named, counterAt(1), 'import')]).toEqual([['a'], []]);
+
+    await expect(run(newPath(), new Blob(['a']))).rejects.toThrow('cannot be compared');
+    expect(await run(newPath(), new Blob(['a']), 'import')).toEqual(['a']);
+  });
+
+  it('replays the results of vanished tasks only with skipChangedTasks, and forgets them with incremental', async () => {
+    const path = newPath();
+    const run = (scheduler: string[], journal: Journal<string>) => collect(workerPool({ scheduler, worker, journal }));
+    await run(['a'], fileJournal(path, { id, replay: 'results' }));
+    await expect(run(['b'], fileJournal(path, { id, replay: 'results' }))).rejects.toThrow(JournalError);
+
+    const keeping = fileJournal(path, { id, replay: 'results', skipChangedTasks: true });
+    expect(await run(['b'], keeping)).toEqual(['a', 'b']);
+    const forgetting = fileJournal(path, { id, replay: 'results', incremental: true });
+    expect(await run(['b'], forgetting)).toEqual(['b']);
+    expect(await run(['b'], keeping)).toEqual(['b']);
+  });
+
+  it('replays in the order of the input, or with skipChangedTasks in that of storing', async () => {
+    const path = newPath();
+    const run = (scheduler: string[], journal: Journal<string>) =>
+      collect(workerPool({ scheduler, worker, size: 1, journal }));
+    const journal = fileJournal(path, { id, replay: 'results' });
+    await run(['a', 'b'], journal);
+    expect(await run(['b', 'a'], journal)).toEqual(['b', 'a']);
+    const uncompared = fileJournal(path, { id, replay: 'results', skipChangedTasks: true });
+    expect(await run(['b', 'a'], uncompared)).toEqual(['a', 'b']);
+  });
+
+  it('with incremental, forgets tasks after a take before the pool or a new version, but not after a later take', async () => {
+    warnings();
+    const [path, tasks$, save] = [newPath(), pullFrom(numbers(100)), (result: unknown) => result];
+    function journalOf(version: number) {
+      const journal = fileJournal(path, { id, incremental: true, job: `marked ${version}` });
+      return journal;
+    }
+    const runAll = async (version: number) =>
+      (await saved(tasks$.pipe(solveWith(worker, { journal: journalOf(version) })))).length;
+    const stored = async () => (await readJournal(path).summary()).done;
+    const journal = journalOf(1);
+
+    await runAll(1);
+    await saved(tasks$.pipe(take(10), solveWith(worker, { journal })));
+    expect(await stored()).toBe(10);
+    expect(await runAll(1)).toBe(90);
+
+    const first$ = tasks$.pipe(solveWith(worker, { journal }), saveWith(save), take(10));
+    await collect(first$);
+    expect(await stored()).toBe(100);
+    expect(await runAll(2)).toBe(100);
+  });
+
+  it('solves the tasks that were read during a replay, unless the drain cancels them', async () => {
+    async function solvedAfter(stop: (pool$: { drain(options?: { waiting: 'cancel' }): void }) => void) {
+      const path = newPath();
+      const solve = vi.fn((task: string) => task);
+      const options = { worker: inlineWorker(solve), size: 1, onInterrupted() {} };
+      const job = (scheduler: string[]) => workerPool({ ...options, scheduler, journal: fileJournal(path, { id }) });
+      const fail = () => Promise.reject(new Error('disk full'));
+      await expect(collect(job(['unsaved']).pipe(saveWith(fail)))).rejects.toThrow('disk full');
+      solve.mockClear();
+
+      const pool$ = job(['new', 'unsaved']);
+      await collect(pool$.pipe(saveWith(() => stop(pool$))));
+      return solve.mock.calls.map(([task]) => task);
+    }
+    expect(await solvedAfter((pool$) => pool$.drain())).toEqual(['new']);
+    const cancelled = await solvedAfter((pool$) => {
+      pool$.drain({ waiting: 'cancel' });
+    });
+    expect(cancelled).toEqual([]);
+  });
+
+  it('stops at 1,000 bad neighbours in every run, until the limit is raised', async () => {
+    const [scheduler, journal, deadLetters] = [numbers(1_001), fileJournal(newPath(), { id }), vi.fn()];
+    const worker = inlineWorker((task: number) => (task < 1_000 ? Promise.reject(new Error('bad row')) : task));
+    const stopping$ = workerPool({ scheduler, worker, size: 1, journal, deadLetters });
+    await expect(saved(stopping$)).rejects.toThrow(TooManyFailuresError);
+    await expect(saved(stopping$)).rejects.toThrow(TooManyFailuresError);
+    expect(deadLetters).toHaveBeenCalledTimes(2 * 999);
+
+    const pool$ = workerPool({ scheduler, worker, journal, deadLetters, maxFailuresInARow: Infinity });
+    await saved(pool$);
+    expect(await readJournal(journal.path).summary()).toMatchObject({ done: 1, failed: 1_000 });
+  });
+
+  it('advances past a stored failure only with skipChangedTasks', async () => {
+    const [path, rows] = [newPath(), numbers(300)];
+    const scheduler = (from: number) => rows.slice(from, from + 100);
+    const worker = inlineWorker((task: number) => (task === 1 ? Promise.reject(new Error('bad row')) : task));
+    async function run(skipChangedTasks: boolean) {
+      const journal = fileJournal(path, { skipChangedTasks });
+      return (await saved(workerPool({ scheduler, worker, journal, deadLetters() {} }))).length;
+    }
+    expect([await run(false), await run(false), await run(true)]).toEqual([99, 0, 100]);
   });
 
   it('advances by a whole page in each run, with skipChangedTasks', async () => {
@@ -193,6 +309,57 @@ describe('a job with a journal', () => {
     }
     expect(await totalWith(bufferCount(1_000))).toBeGreaterThan(100);
     expect(await totalWith(batch({ count: 1_000 }))).toBe(100);
+  });
+});
+
+describe.skipIf(process.platform === 'win32')('the command with a journal', () => {
+  const RUN = 'rearguard run worker.js tasks.ndjson --journal job.journal';
+  const failed = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
+
+  function newJob() {
+    const home = projectWith({
+      'worker.js': `export default (task) => { if (task < 0) throw new Error('negative'); return task; };`,
+    });
+    const PATH = withCommand().PATH as string;
+    return {
+      run(flags: string, tasks: unknown[]) {
+        writeFileSync(join(home, 'tasks.ndjson'), tasks.map((task) => `${JSON.stringify(task)}\n`).join(''));
+        return start('sh', ['-c', `${RUN} ${flags}`], home, { PATH }).ended;
+      },
+      editWorker: () => appendFileSync(join(home, 'worker.js'), '\n// edited'),
+      output: () => readFileSync(join(home, 'out.ndjson'), 'utf8').trimEnd().split('\n').sort(),
+    };
+  }
+
+  it('fails after a line was corrected, until --skip-changed or --incremental', async () => {
+    const { run, output } = newJob();
+    await run('--output out.ndjson --resume', [1, 2]);
+    expect(await run('--output out.ndjson --resume', [1, 3])).toMatchObject(failed('--incremental'));
+    expect(await run('--output out.ndjson --resume --skip-changed', [1, 3])).toMatchObject({ code: 0 });
+    expect(output()).toEqual(['1', '2', '3']);
+    expect(await run('--output out.ndjson --incremental', [1, 3])).toMatchObject({ code: 0 });
+    expect(output()).toEqual(['1', '3']);
+  });
+
+  it('fails after the worker was edited, until --force or --incremental', async () => {
+    const { run, editWorker } = newJob();
+    await run('--output out.ndjson --resume', [1]);
+    editWorker();
+    expect(await run('--output out.ndjson --resume', [1])).toMatchObject(failed("the worker's code has changed"));
+    expect(await run('--output out.ndjson --resume --force', [1])).toMatchObject({ code: 0 });
+    editWorker();
+    expect(await run('--output out.ndjson --incremental', [1])).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('All tasks run again'),
+    });
+  });
+
+  it('stops at a bad line in every run with --fail-fast, until a run without it has stored the failure', async () => {
+    const { run } = newJob();
+    expect(await run('--resume --fail-fast', [-1])).toMatchObject(failed('negative'));
+    expect(await run('--resume --fail-fast', [-1])).toMatchObject(failed('negative'));
+    expect(await run('--resume', [-1, 2])).toMatchObject({ code: 1, stdout: '2\n' });
+    expect(await run('--resume --fail-fast', [-1, 2, 3])).toMatchObject({ code: 1, stdout: '3\n' });
   });
 });
 

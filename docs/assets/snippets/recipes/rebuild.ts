@@ -1,0 +1,32 @@
+import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { saveWith, type WorkerOf, workerPool } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
+import { count, lastValueFrom } from 'rxjs';
+import type solver from './rebuild.worker.js';
+
+const worker: WorkerOf<typeof solver> = new URL('./rebuild.worker.js', import.meta.url);
+const names = new Set((await readdir('input')).filter((name) => name.endsWith('.json')));
+await mkdir('output', { recursive: true });
+
+async function* files() {
+  for (const name of names) {
+    const { size, ctimeMs } = await stat(join('input', name));
+    yield { name, size, ctimeMs };
+  }
+}
+
+const journal = fileJournal('output/rebuild.journal', {
+  id: (file) => file.name,
+  incremental: true,
+});
+const saved$ = workerPool({ scheduler: files, worker, journal }).pipe(
+  saveWith(({ name, bytes }) => writeFile(join('output', `${name}.gz`), bytes)),
+  count(),
+);
+console.log(`Files rebuilt: ${await lastValueFrom(saved$)}`);
+
+// Only a job that has succeeded gets here.
+for (const name of await readdir('output')) {
+  if (name.endsWith('.json.gz') && !names.has(name.slice(0, -3))) await rm(join('output', name));
+}
