@@ -67,6 +67,8 @@ export async function crashChangingJob(kind, random) {
       if (before.stored.has(result)) violations.push(`${result} was executed again, although it is unchanged`);
       if (!seen.stored.has(result)) report.again++;
     }
+    // Without ids, an edited task is another task, which cannot overwrite anything.
+    if (job.byId) violations.push(...overwritten(seen));
     const expected = tasks.map(({ id, version }) => `${id}:${version}:${edition}`);
     if (end.code === 0) violations.push(...afterCompleteRun(job, expected, seen));
   }
@@ -101,16 +103,23 @@ async function storedResults(job, violations) {
   return stored;
 }
 
+/** An outcome must not outlive what its task has written, because an undone edit would make it valid again. */
+function* overwritten({ begun, stored }) {
+  const written = latestById(begun);
+  for (const result of stored) {
+    const latest = written.get(idOf(result));
+    if (latest !== result) yield `the journal has ${result}, which a worker has overwritten with ${latest}`;
+  }
+}
+
 /** `expected` has the results of a clean run. */
-function* afterCompleteRun(job, expected, { begun, stored }) {
+function* afterCompleteRun(job, expected, { stored }) {
   yield* differences('the journal', [...stored], expected);
   const taken = linesOf(job.taken).map((line) => (isCommand(job) ? JSON.parse(line) : line));
-  // In these logs, the last line of an id stands for a file or a row that has been overwritten.
+  // In the log of `saveWith`, the last line of an id stands for a file or a row that has been overwritten.
   const ids = new Set(expected.map(idOf));
-  const current = (log) => [...latestById(log).values()].filter((result) => ids.has(idOf(result)));
-  // Without ids, an edited task is another task, which cannot overwrite anything.
-  if (job.byId) yield* differences('what the workers have written', current(begun), expected);
-  yield* differences('the destination', job.consumer === 'saveWith' ? current(taken) : taken, expected);
+  const current = [...latestById(taken).values()].filter((result) => ids.has(idOf(result)));
+  yield* differences('the destination', job.consumer === 'saveWith' ? current : taken, expected);
   if (job.ordered && job.consumer !== 'saveWith' && taken.join() !== expected.join()) {
     yield 'the output is not in the order of the tasks';
   }
