@@ -13,6 +13,8 @@ export interface HeldTask {
   readonly task: unknown;
   readonly value: unknown;
   readonly key: TaskKey;
+  /** Whether it has made a stored outcome void. It waits too, so that the tasks keep their order. */
+  readonly runsAgain?: boolean;
 }
 
 /** A queue that knows when it holds as much as that of a pool would. */
