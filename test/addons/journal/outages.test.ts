@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pullFrom, saveWith, TooManyFailuresError, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
-import { from } from 'rxjs';
+import { concat, defer, from } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { folder, type JobOptions, job, numbered, sql, type Task } from '../../support/journaled.js';
 import { all } from '../../support/pools.js';
@@ -101,8 +101,12 @@ describe('the default limit', () => {
   const tasks = upTo(1_000);
   const outage = { id: String, scheduler: tasks, solve: failing('x'.repeat(1_000)), batchSize: 100 };
 
-  it('is 1,000', async () => {
-    const { letters, error } = await job({ ...outage, scheduler: pullFrom(tasks) }).run();
+  it.each([
+    ['pullFrom', pullFrom(tasks)],
+    ['pullFrom inside defer', defer(() => pullFrom(tasks))],
+    ['pullFrom inside concat', concat(pullFrom(tasks.slice(0, 10)), pullFrom(tasks.slice(10)))],
+  ])('is 1,000 for %s', async (_, scheduler) => {
+    const { letters, error } = await job({ ...outage, scheduler }).run();
     expect([letters.length, error]).toEqual([999, STOPPED]);
   });
 
