@@ -7,7 +7,7 @@ import { tryOr } from '../../utils/try-or.js';
 import { readFailed } from '../journal/read-journal.js';
 import { parseJson } from '../task-json.js';
 import { hasContent } from './files.js';
-import { readLines, UndecodableLine } from './input-lines.js';
+import { readLines, textOf } from './input-lines.js';
 import { taskLine } from './json.js';
 import { ReplayedFile } from './resumable-files.js';
 
@@ -22,7 +22,7 @@ export async function removeStaleLetters(path: string, journal: string): Promise
   }
   const lines: string[] = [];
   for await (const block of readLines(createReadStream(path))) {
-    for (const line of block) lines.push(line instanceof UndecodableLine ? line.text : line);
+    for (const line of block) lines.push(textOf(line));
   }
   const isKept = (line: string): boolean => {
     const letter = Object(tryOr(() => parseJson(line)));

@@ -6,8 +6,8 @@ import { fileVersion } from '../../base/loader/worker-file.js';
 import type { WorkerSource } from '../../options/types.js';
 import { namedSolver, spreadArgs } from '../pool-api.js';
 import { UsageError } from './flags.js';
-import { parseSecretJson } from './input.js';
 import { utf8 } from './input-lines.js';
+import { parseSecretJson } from './parse-task.js';
 import type { RunArguments } from './run-arguments.js';
 
 /** @throws UsageError: there is no such file. */

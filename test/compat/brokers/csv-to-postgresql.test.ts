@@ -17,7 +17,7 @@ async function newDatabase() {
   await client.connect();
 
   const home = newProject(RECIPES);
-  for (const from of ['node_modules/rxjs', 'test/compat/node_modules/csv-parse', 'test/compat/node_modules/pg']) {
+  for (const from of ['node_modules/rxjs', 'node_modules/papaparse', 'test/compat/node_modules/pg']) {
     symlinkSync(join(ROOT, from), join(home, from.replace('test/compat/', '')), 'junction');
   }
   const program = join(home, 'csv-to-database.js');

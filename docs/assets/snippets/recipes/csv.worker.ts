@@ -3,7 +3,11 @@ import type { Row } from './read-csv.js';
 
 export type Order = ReturnType<typeof toOrder>;
 
-function toOrder({ line, id, customer, date, amount }: Row) {
+function toOrder({ line, problem, id, customer, date, amount }: Row) {
+  if (problem) throw new Error(problem);
+  if (`${id}${customer}${date}${amount}`.includes('\uFFFD')) {
+    throw new Error('the row is not UTF-8: save the file as "CSV UTF-8"');
+  }
   if (!/^[\w-]+$/.test(id)) throw new Error(`id "${id}" must look like A-17`);
   if (customer.includes('\0')) throw new Error('customer has a zero byte');
   if (new Date(date).toJSON() !== `${date}T00:00:00.000Z`) {

@@ -3,6 +3,8 @@ import type { Order } from './csv.worker.js';
 
 export async function openOrders(url: string, run: string) {
   const db = new Client(url);
+  // Without a listener, a lost connection crashes the program. The next query fails too, and stops it.
+  db.on('error', ({ message }) => console.error(`the database connection is lost: ${message}`));
   await db.connect();
   await db.query(`CREATE TABLE IF NOT EXISTS orders
     (id text PRIMARY KEY, customer text, date date, cents bigint, run text)`);

@@ -1,0 +1,1 @@
+rearguard run tax.worker.js orders.csv --ordered
