@@ -363,6 +363,21 @@ describe.skipIf(process.platform === 'win32')('the command with a journal', () =
   });
 });
 
+it.skipIf(process.platform === 'win32').each([
+  ['rearguard run worker.js pairs.json --format ndjson', '[1,2]\n[3,4]\n'],
+  ['(echo; cat orders.json) | rearguard run worker.js', '[{"id":1},{"id":2}]\n'],
+  ['rearguard run worker.js orders.json', '{"id":1}\n{"id":2}\n'],
+])('the command reads arrays as the changelog says: %s', async (command, stdout) => {
+  expect(read('CHANGELOG.md')).toContain(`\n${command}\n`);
+  const home = projectWith({
+    'worker.js': 'export default (task) => task;',
+    'pairs.json': '[1,2]\n[3,4]\n',
+    'orders.json': '[{"id":1},{"id":2}]',
+  });
+  const { ended } = start('sh', ['-c', `${command} --size 1`], home, { PATH: withCommand().PATH as string });
+  expect(await ended).toMatchObject({ code: 0, stdout });
+});
+
 it('a stopped job reaches its cleanup, and the code after it', async () => {
   warnings();
   const pool = createPool(worker, { size: 1, queueCapacity: 2 });

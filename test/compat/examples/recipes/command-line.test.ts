@@ -13,6 +13,13 @@ test('the first example prints the results and the failure that the guide shows'
   for (const printed of [stdout, stderr]) expect(guide).toContain(`text\n${printed}\`\`\``);
 });
 
+test('the CSV example prints the results that the guide shows', async () => {
+  const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
+  const { code, stdout, stderr } = await start('sh', ['csv.sh'], home, { PATH: withCommand().PATH as string }).ended;
+  expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+  expect(guide).toContain(`text\n${stdout}\`\`\``);
+});
+
 test('--outcomes prints each task with its result or error', async () => {
   const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
   const { stdout } = await start('sh', ['outcomes.sh'], home, { PATH: withCommand().PATH as string }).ended;
