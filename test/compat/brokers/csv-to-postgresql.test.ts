@@ -1,5 +1,7 @@
 // The recipe that loads a CSV file, with the one import changed that its page names.
+import { execFileSync } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Client } from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
@@ -26,6 +28,12 @@ async function newDatabase() {
   return {
     client,
     rows: async () => (await client.query({ text, rowMode: 'array' })).rows,
+    /** Starts the program on a named pipe, so that it waits for its rows. */
+    async loadFromPipe() {
+      execFileSync('mkfifo', [join(home, 'pipe.csv')]);
+      const running = start('node', [program, 'pipe.csv', url], home);
+      return { running, pipe: await open(join(home, 'pipe.csv'), 'w') };
+    },
     load(content: string) {
       writeFileSync(join(home, 'orders.csv'), content);
       return start('node', [program, 'orders.csv', url], home);
@@ -65,4 +73,33 @@ it('after a kill, a rerun leaves each row there once', async () => {
 
   expect(await load(SAMPLE + manyLines(3_500)).ended).toEqual({ code: 0, stdout: 'loaded 3502 orders\n', stderr: '' });
   expect(await rows()).toHaveLength(3_502);
+});
+
+const DROP_OTHERS = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+  WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()`;
+
+/** The program's own messages, and no stack. */
+const STOPPED = /^(the database connection is lost: .+\n)*\w+\.csv: stopped: .*connection.*\n(the database .+\n)*$/i;
+
+it('stops with a message if the connection drops between two queries', async () => {
+  const { client, loadFromPipe, rows } = await newDatabase();
+  const { running, pipe } = await loadFromPipe();
+  await client.query(DROP_OTHERS);
+  await running.until('stderr', /the database connection is lost: terminating connection/);
+  await pipe.writeFile(SAMPLE);
+  await pipe.close();
+  expect(await running.ended).toEqual({ code: 1, stdout: '', stderr: expect.stringMatching(STOPPED) });
+  expect(await rows()).toEqual([]);
+});
+
+it('stops with a message if the connection drops during a query, and keeps the earlier batches', async () => {
+  const { client, load, rows } = await newDatabase();
+  await load(SAMPLE).ended;
+  await client.query(`BEGIN; INSERT INTO orders (id) VALUES ('B2500')`);
+  const running = load(SAMPLE + manyLines(3_500));
+  await expect.poll(async () => (await client.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount).toBe(1);
+  await client.query(DROP_OTHERS);
+  expect(await running.ended).toEqual({ code: 1, stdout: '', stderr: expect.stringMatching(STOPPED) });
+  await client.query('ROLLBACK');
+  expect(await rows()).toHaveLength(2_000);
 });

@@ -7,21 +7,23 @@ const COLUMNS = ['id', 'customer', 'date', 'amount'] as const;
 export type Row = Record<(typeof COLUMNS)[number], string> & { line: number; problem?: string };
 
 export async function* readCsv(path: string): AsyncGenerator<Row> {
-  let names: string[] | undefined;
+  let names: string[] = [];
   for await (const { cells, line } of readRows(path)) {
-    while (cells.length > (names?.length ?? 0) && cells.at(-1) === '') cells.pop();
-    if (cells.every((cell) => cell === '') || /^sep=/i.test(cells[0])) continue;
-    if (!names) names = checkHeader(cells);
-    else if (cells.length !== names.length) {
-      yield { line, problem: `the row has ${cells.length} fields, not ${names.length}` } as Row;
-    } else yield { ...Object.fromEntries(names.map((name, at) => [name, cells[at]])), line } as Row;
+    while (cells.length > names.length && cells.at(-1) === '') cells.pop();
+    if (cells.every((cell) => cell === '')) continue;
+    if (names.length > 0) {
+      const row = Object.fromEntries(COLUMNS.map((name) => [name, cells[names.indexOf(name)]]));
+      if (cells.length !== names.length) {
+        row.problem = `the header has ${names.length} fields, but the row has ${cells.length}`;
+      }
+      yield { ...row, line } as Row;
+    } else if (!/^sep=/i.test(`${cells}`)) names = checkHeader(cells);
   }
-  if (!names) throw new Error('the file is empty');
+  if (names.length === 0) throw new Error('the file is empty');
 }
 
 function checkHeader(header: string[]) {
-  if (header.join().includes('\0'))
-    throw new Error('the file is not UTF-8: save it as "CSV UTF-8"');
+  if (`${header}`.includes('\0')) throw new Error('the file is not UTF-8: save it as "CSV UTF-8"');
   const names = header.map((name) => name.toLowerCase());
   const wrong = COLUMNS.find((column) => names.filter((name) => name === column).length !== 1);
   if (wrong) throw new Error(`the first line needs one column "${wrong}", but has: ${header}`);
@@ -31,22 +33,33 @@ function checkHeader(header: string[]) {
 async function* readRows(path: string) {
   let [delimiter, row, line, lastLine] = ['', '', 1, 0];
   for await (const text of readLines(path)) {
-    lastLine++;
-    row += `${text}\n`;
-    if (row.length > 1_000_000) break;
-    if (lastLine > line && !text.includes('"')) continue;
-    const { data, errors, meta } = Papa.parse<string[]>(row, { delimiter, skipEmptyLines: true });
-    const isOpen = errors.some(({ code }) => code === 'MissingQuotes');
-    const isStray = errors.some(({ code }) => code === 'InvalidQuotes');
+    const continuesRow = ++lastLine > line;
+    row += continuesRow ? `\n${text}` : text;
+    // To find the end of a quoted field, parse each later line as if it began that field.
+    const latest = parse(continuesRow ? `"${text}` : text, delimiter);
+    const isOpen = latest.errors.some(({ code }) => code === 'MissingQuotes');
+    const isStray = latest.errors.some(({ code }) => code === 'InvalidQuotes');
+    if (continuesRow && (isStray || row.length > 1_000_000)) break;
     if (isOpen && !isStray) continue;
+    const { data, meta } = continuesRow ? parse(row, delimiter) : latest;
     // A field such as `"Nord" Ltd` is not a quoted field.
     const cells = isOpen ? text.split(meta.delimiter) : (data[0] ?? []);
-    if (lastLine > line && (isStray || cells.some((cell) => /\n.*\t/.test(cell)))) break;
-    if (cells.length > 1) delimiter = meta.delimiter;
+    // Many TSV files have no quoting, so two quotes that are meant as text may enclose rows.
+    if (delimiter === '\t' && cells.some((cell) => /\n.*\t/.test(cell))) break;
+    if (cells.length > 1) delimiter ||= meta.delimiter;
     yield { cells: cells.map((cell) => cell.trim()), line };
     [row, line] = ['', lastLine + 1];
   }
   if (row) throw new Error(`line ${line}: a quote does not close where its field ends`);
+}
+
+function parse(text: string, delimiter: string) {
+  return Papa.parse<string[]>(`${text}\n`, {
+    // A space after a comma matters only before a quote, because fields are trimmed.
+    delimiter: text.includes(', "') ? delimiter : delimiter.replace(' ', ''),
+    delimitersToGuess: [', ', ',', ';', '|', '\t'],
+    skipEmptyLines: true,
+  });
 }
 
 async function* readLines(path: string) {
