@@ -3,6 +3,7 @@ const BENCHES = {
   batch: async () => (await import('./batch/index.mjs')).batch,
   browser: async () => (await import('./browser/index.mjs')).browser,
   calls: async () => (await import('./calls/index.mjs')).calls,
+  command: async () => (await import('./command/index.mjs')).command,
   distributed: async () => (await import('./distributed/index.mjs')).distributed,
   faults: async () => (await import('./faults/index.mjs')).faults,
   functions: async () => (await import('./calls/functions.mjs')).functions,
