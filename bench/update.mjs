@@ -13,7 +13,8 @@ import { segments } from './segments/index.mjs';
 import { nameFilter, parse } from './support/options.mjs';
 import { tables } from './tables.mjs';
 
-const CALLS = 'start,serial,empty,short,long,one-core,contended,sparse,server,busy,transfer,observable,mapAsync';
+const CALLS =
+  'start,serial,empty,short,long,one-core,contended,sparse,server,server-warm,busy,transfer,transfer-warm,observable,mapAsync';
 const POOLS = 'rearguard,piscina,tinypool';
 const OPTIONS = {
   tables: { type: 'string' },

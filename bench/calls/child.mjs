@@ -46,7 +46,7 @@ async function spawnThreads() {
   };
 }
 
-async function caller(pool, calls = callsPerCaller) {
+async function caller(pool, calls) {
   for (let id = 0; id < calls * Number(scale); id++) {
     const input = task(id);
     const result = await pool.run(input, transferList && { transferList: transferList(input) });
@@ -91,9 +91,10 @@ async function measureCalls() {
   await rollCall(SIZE, callsOn(pool));
   await settle();
   startBusyProcesses(load.busyProcesses ?? 0);
-  await caller(pool, warmUp);
+  const callAll = (calls) => Promise.all(Array.from({ length: callers }, () => caller(pool, calls)));
+  await callAll(warmUp);
   const readClocks = startClocks();
-  await (values ? pipeline(pool) : Promise.all(Array.from({ length: callers }, () => caller(pool))));
+  await (values ? pipeline(pool) : callAll(callsPerCaller));
   const measured = readClocks();
   await stopPool(pool);
   return measured;

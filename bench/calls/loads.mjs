@@ -1,5 +1,5 @@
 // The loads. `task` makes the task of each call, and `transferList` names the buffers that it hands over.
-// A load with `warmUp` first makes that many calls, which are not timed. A load with `values`
+// With `warmUp`, each caller first makes that many calls, which are not timed. A load with `values`
 // is one of `pipelines.mjs`.
 const contestant = (name) => ({ name, label: name, pool: name });
 const pools = ['rearguard', 'piscina', 'tinypool'].map(contestant);
@@ -17,6 +17,15 @@ const warm = (name, title, more) => ({
 });
 const computing = (steps, calls) => ({ task: (id) => ({ id, steps }), warmUp: calls / 2, callsPerCaller: calls });
 
+const server = { callers: 8, callsPerCaller: 750, task: (id) => ({ id, steps: 80_000 }) };
+const transfer = {
+  callers: 8,
+  callsPerCaller: 200,
+  task: (id) => ({ id, steps: 400_000, bytes: new Uint8Array(2 ** 20) }),
+  transferList: ({ bytes }) => [bytes.buffer],
+  contestants: pools,
+};
+
 export const LOADS = [
   { name: 'start', title: 'Start a pool, run a task on each worker and stop', contestants: pools },
   { name: 'serial', title: 'One call at a time, the first 5,000', callers: 1, callsPerCaller: 5000, contestants },
@@ -29,24 +38,11 @@ export const LOADS = [
     callsPerCaller: 10_000,
   }),
   { name: 'sparse', title: 'One call every 2 ms', callers: 1, callsPerCaller: 600, pauseMs: 2, contestants },
-  {
-    name: 'server',
-    title: '8 concurrent callers, short tasks',
-    callers: 8,
-    callsPerCaller: 750,
-    task: (id) => ({ id, steps: 80_000 }),
-    contestants,
-  },
+  { name: 'server', title: '8 concurrent callers, short tasks, the first 6,000', ...server, contestants },
+  warm('server-warm', '8 concurrent callers, short tasks, warm', { ...server, warmUp: 2250 }),
   { name: 'busy', title: '64 concurrent callers', callers: 64, callsPerCaller: 400, contestants },
-  {
-    name: 'transfer',
-    title: 'Transfer 1 MiB per call',
-    callers: 8,
-    callsPerCaller: 200,
-    task: (id) => ({ id, steps: 400_000, bytes: new Uint8Array(2 ** 20) }),
-    transferList: ({ bytes }) => [bytes.buffer],
-    contestants: pools,
-  },
+  { name: 'transfer', title: 'Transfer 1 MiB per call, the first 1,600', ...transfer },
+  warm('transfer-warm', 'Transfer 1 MiB per call, warm', { ...transfer, warmUp: 800 }),
   { name: 'observable', title: '`run$` in `mergeMap`, 64 at a time', values: 25_000, contestants: pools },
   {
     name: 'mapAsync',
