@@ -55,9 +55,13 @@ export class ThreadSource<T> implements Source {
   private outcome: { readonly error: EncodedError | undefined } | undefined;
   /** What `upstream` is told once the scheduler has ended. */
   private hasUnreadInput = false;
-  /** What the sink is told after the backlog: `nothing` once it has been told, or has closed this source. Tasks that arrive once it is set are dropped. */
+  /**
+   * What the sink is told after the backlog: `nothing` once it has been told, or has closed this source. Tasks that
+   * arrive once it is set are dropped.
+   */
   private ending: { readonly error: unknown } | 'end' | 'nothing' | undefined;
   private hasYielded = false;
+  private isDelivering = false;
   private phase: 'starting' | 'ready' | 'leaving' | 'stopped' | 'lost' = 'starting';
   private stopTimer: Subscription | undefined;
   private reported: MemberState = 'starting';
@@ -247,9 +251,15 @@ export class ThreadSource<T> implements Source {
 
   /** Delivers as much of the backlog as was requested, and after its last task the end or failure. */
   private deliver(): void {
-    const tasks = this.backlog.takeUpTo(this.outstanding);
-    this.outstanding -= tasks.length;
-    if (tasks.length > 0) this.sink.next(tasks);
+    // The sink may request more while it takes tasks. The loop then delivers those next.
+    if (this.isDelivering) return;
+    this.isDelivering = true;
+    while (this.outstanding > 0 && this.backlog.size > 0) {
+      const tasks = this.backlog.takeUpTo(this.outstanding);
+      this.outstanding -= tasks.length;
+      this.sink.next(tasks);
+    }
+    this.isDelivering = false;
     const { ending } = this;
     if (ending && ending !== 'nothing' && this.backlog.size === 0) {
       this.ending = 'nothing';
