@@ -6,10 +6,10 @@ import { detach } from '../../src/base/serialization/transfer.js';
 import type { TaskFactory } from '../../src/options/scheduler-types.js';
 import { SolverRuntime } from '../../src/solver/runtime.js';
 import { schedulerSolver } from '../../src/solver/scheduler-solver.js';
-import { tasks as tasksFrame } from './manual-solver-runtime.js';
+import { settled, tasks as tasksFrame } from './manual-solver-runtime.js';
 
-/** A scheduler's thread whose clock and event loop the test controls. */
-export class ManualSchedulerRuntime {
+/** A scheduler's worker whose clock and event loop the test controls. */
+export class ManualSchedulerWorker {
   now = 0;
   /** Calls of `leave` and `exit`, in order. */
   readonly ends: string[] = [];
@@ -32,7 +32,7 @@ export class ManualSchedulerRuntime {
     };
     this.runtime = new SolverRuntime(
       schedulerSolver({ tasks }),
-      { ...init, workerData, shared: createSharedBuffer(), isScheduler: true },
+      { ...init, workerData, shared: createSharedBuffer() },
       {
         post: (sent, transfer) => {
           const message = detach(sent, transfer);
@@ -59,6 +59,16 @@ export class ManualSchedulerRuntime {
   close(): void {
     this.runtime.receive({ type: 'drain' });
     this.request(Infinity);
+  }
+
+  exit(): void {
+    this.runtime.receive({ type: 'exit' });
+  }
+
+  /** Runs turns of the event loop until nothing waits for one. */
+  async rest(): Promise<void> {
+    do await settled();
+    while (this.turn());
   }
 
   /** Runs one turn of the event loop. Returns false if nothing was waiting for it. */
