@@ -314,7 +314,7 @@ describe('a journal', () => {
     await all(run(path, { scheduler }));
     const letters: DeadLetter<unknown>[] = [];
     expect(await all(run(path, { scheduler, deadLetters: (each: never) => letters.push(each) }))).toEqual([7]);
-    expect(letters).toMatchObject([{ task: "{ way: 'result', value: Fuse { left: 1 } }" }]);
+    expect(letters).toMatchObject([{ task: { way: 'result', value: new Fuse(1) } }]);
   });
 
   it('reports that the serializer cannot decode a stored result', async () => {
