@@ -241,9 +241,14 @@ export class ThreadSource<T> implements Source {
   /** Called when the thread has ended. A `loss` before the scheduler's end may have taken tasks with it. */
   private gone(loss?: Loss): void {
     const isLost = loss && !this.outcome && !this.ending;
-    if (isLost) {
-      this.ending = { error: new SourceError(`the scheduler ${this.isolation} ${loss.reason}`, { cause: loss.cause }) };
-    } else this.ended();
+    // A runtime reports a rejection only after the turn in which a synchronous scheduler may have sent all its tasks.
+    const hasThrownLate = loss?.cause !== undefined && this.outcome && !this.outcome.error && !this.releasing;
+    if (!isLost) this.ended();
+    if (isLost || hasThrownLate) {
+      const error = new SourceError(`the scheduler ${this.isolation} ${loss.reason}`, { cause: loss.cause });
+      if (this.ending === 'nothing') reportReleaseError(this.options.stage, error);
+      else if (isLost || this.ending === 'end') this.ending = { error };
+    }
     this.stopTimer?.unsubscribe();
     this.phase = isLost ? 'lost' : 'stopped';
     this.deliver();
