@@ -43,7 +43,8 @@ async function* readRows(path: string) {
     if (isOpen && !isStray) continue;
     const { data, meta } = continuesRow ? parse(row, delimiter) : latest;
     // A field such as `"Nord" Ltd` is not a quoted field.
-    const cells = isOpen ? text.split(meta.delimiter) : (data[0] ?? []);
+    const isUnquoted = isOpen || (isStray && delimiter === '\t');
+    const cells = isUnquoted ? text.split(meta.delimiter) : (data[0] ?? []);
     // Many TSV files have no quoting, so two quotes that are meant as text may enclose rows.
     if (delimiter === '\t' && cells.some((cell) => /\n.*\t/.test(cell))) break;
     if (cells.length > 1) delimiter ||= meta.delimiter;
@@ -54,12 +55,9 @@ async function* readRows(path: string) {
 }
 
 function parse(text: string, delimiter: string) {
-  return Papa.parse<string[]>(`${text}\n`, {
-    // A space after a comma matters only before a quote, because fields are trimmed.
-    delimiter: text.includes(', "') ? delimiter : delimiter.replace(' ', ''),
-    delimitersToGuess: [', ', ',', ';', '|', '\t'],
-    skipEmptyLines: true,
-  });
+  // Spaces before an opening quote would make it a part of the text.
+  const tight = delimiter === '\t' ? text : text.replace(/([,;|]) +"(?![",;|\n]|$)/g, '$1"');
+  return Papa.parse<string[]>(`${tight}\n`, { delimiter, skipEmptyLines: true });
 }
 
 async function* readLines(path: string) {
