@@ -42,7 +42,7 @@ async function* readRows(path: string) {
     if (continuesRow && (isStray || row.length > 1_000_000)) break;
     if (isOpen && !isStray) continue;
     const { data, meta } = continuesRow ? parse(row, delimiter) : latest;
-    // A field such as `"Nord" Ltd` is not a quoted field.
+    // A field such as `"North" Ltd` is not a quoted field.
     const isUnquoted = isOpen || (isStray && delimiter === '\t');
     const cells = isUnquoted ? text.split(meta.delimiter) : (data[0] ?? []);
     // Many TSV files have no quoting, so two quotes that are meant as text may enclose rows.
