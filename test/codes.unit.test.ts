@@ -18,9 +18,10 @@ test('the page explains each code of the source once, and no other', () => {
 });
 
 test('each error class has a code of its own, under which the page names it', () => {
-  const entries = [...source.matchAll(/^export class (\w+).* extends \w*Error\b.*\{$([\s\S]*?)^\}/gm)].map(
-    ([, name, body = '']) => `\`${captured(body, /readonly code\b.* = '(\w+)'/g)}\` (\`${name}\`)`,
-  );
+  // Only the command sees a `FormatError`, and prints its message.
+  const entries = [
+    ...source.matchAll(/^export class (?!FormatError)(\w+).* extends \w*Error\b.*\{$([\s\S]*?)^\}/gm),
+  ].map(([, name, body = '']) => `\`${captured(body, /readonly code\b.* = '(\w+)'/g)}\` (\`${name}\`)`);
   expect(captured(page, /^- (`\w+` \(`\w+`\))/gm)).toEqual(entries.sort());
 });
 
