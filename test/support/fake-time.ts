@@ -34,7 +34,7 @@ export async function settle(work?: Promise<unknown>): Promise<void> {
 }
 
 /** Moves the clock from timer to timer until `work` settles, and returns it. Rejects if it takes more than `limitMs`. */
-export async function passUntil<V>(work: Promise<V>, limitMs = HANGS_AFTER_MS): Promise<V> {
+export async function passUntil<V>(work: Promise<V>, limitMs = HANGS_AFTER_MS, maxIdleTurns = IDLE_TURNS): Promise<V> {
   const startedAt = Date.now();
   let isSettled = false;
   void Promise.allSettled([work]).then(() => {
@@ -46,7 +46,7 @@ export async function passUntil<V>(work: Promise<V>, limitMs = HANGS_AFTER_MS): 
     // A pending promise may be about to set a timer, which must be counted before it fires.
     await (idleTurns > 0 ? pass(0) : vi.advanceTimersToNextTimerAsync());
     const elapsed = Date.now() - startedAt;
-    if (idleTurns > IDLE_TURNS || elapsed > limitMs) throw new Error(`still unsettled after ${elapsed} ms`);
+    if (idleTurns > maxIdleTurns || elapsed > limitMs) throw new Error(`still unsettled after ${elapsed} ms`);
   }
   return work;
 }
@@ -63,12 +63,15 @@ export async function finish(...work: Promise<unknown>[]): Promise<unknown[]> {
 }
 
 /** Runs `work` with fake timers that start at 0 and move as in `passUntil`. Process warnings are suppressed. */
-export async function inVirtualTime<R>(work: () => Promise<R>, { hasSharedMemory = true } = {}): Promise<R> {
+export async function inVirtualTime<R>(
+  work: () => Promise<R>,
+  { hasSharedMemory = true, maxIdleTurns = IDLE_TURNS } = {},
+): Promise<R> {
   vi.useFakeTimers({ now: 0 });
   const warnings = vi.spyOn(process, 'emitWarning').mockReturnValue();
   if (!hasSharedMemory) vi.stubGlobal('SharedArrayBuffer', undefined);
   try {
-    return await passUntil(work());
+    return await passUntil(work(), HANGS_AFTER_MS, maxIdleTurns);
   } finally {
     vi.unstubAllGlobals();
     warnings.mockRestore();
