@@ -1,16 +1,12 @@
-// Compiles the examples and documentation snippets into `build`, and copies their other files. Type checking happens
-// elsewhere, because some of them import packages that only `npm run test:e2e` installs.
+// Compiles the examples for Node into `build`, and copies their other files. Type checking happens elsewhere, because
+// some of them import packages that only `npm run test:e2e` installs.
 import { execFileSync } from 'node:child_process';
 import { cpSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 
-for (const folder of ['examples', 'docs/assets/snippets']) {
-  rmSync(join('build', folder), { recursive: true, force: true });
-  cpSync(folder, join('build', folder), {
-    recursive: true,
-    // Without a package.json of their own, the programs find `rearguard` as the package that contains them.
-    filter: (file) => !/\.ts$|tsconfig|node_modules|package(-lock)?\.json$/.test(file),
-  });
-  const tsc = ['node_modules/@typescript/native/bin/tsc', '--project', folder, '--noCheck'];
-  execFileSync(process.execPath, tsc, { stdio: 'inherit' });
-}
+/** The demos and the integrations have their own packages and builds. */
+const NOT_COPIED = /\.ts$|tsconfig|^examples[\\/](demos|integrations)$/;
+
+rmSync('build/examples', { recursive: true, force: true });
+cpSync('examples', 'build/examples', { recursive: true, filter: (file) => !NOT_COPIED.test(file) });
+const tsc = ['node_modules/@typescript/native/bin/tsc', '--project', 'examples', '--noCheck'];
+execFileSync(process.execPath, tsc, { stdio: 'inherit' });

@@ -6,7 +6,7 @@ import { build } from 'esbuild';
 const LINES_PER_WRITE = 10_000;
 const RECIPE = ['etl', 'etl-ranges', 'etl-lines', 'chunk.worker', 'range.worker', 'order.worker'];
 
-const recipe = (name) => fileURLToPath(new URL(`../../docs/assets/snippets/recipes/${name}.ts`, import.meta.url));
+const recipe = (name) => fileURLToPath(new URL(`../../examples/recipes/${name}.ts`, import.meta.url));
 const program = (name) => fileURLToPath(new URL(`./programs/${name}.mjs`, import.meta.url));
 
 /** Compiles the programs of the ETL recipe, and the loops that import their sources and solvers. */

@@ -49,7 +49,7 @@ import { createOperator, type MapAsyncOperator, type MapAsyncOptions } from './m
  * @returns an operator that emits what your function returns, and whose `status` property counts the calls.
  * @throws OptionError: `save` is not a function, or an option is unknown or invalid.
  * @example
- * {@includeCode ../../docs/assets/snippets/guides/save-with.ts}
+ * {@includeCode ../../examples/journal/save-with.ts}
  */
 export function saveWith<T, R>(
   save: (

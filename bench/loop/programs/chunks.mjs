@@ -1,5 +1,5 @@
-import { chunks, openInput } from '../../../docs/assets/snippets/recipes/chunks.ts';
-import { cleanChunk } from '../../../docs/assets/snippets/recipes/clean-orders.ts';
+import { chunks, openInput } from '../../../examples/recipes/chunks.ts';
+import { cleanChunk } from '../../../examples/recipes/clean-orders.ts';
 import { inputPath, loopOverChunks } from './loops.mjs';
 
 await loopOverChunks(chunks(await openInput(inputPath)), cleanChunk);

@@ -1,4 +1,4 @@
-import { lines, openInput } from '../../../docs/assets/snippets/recipes/chunks.ts';
+import { lines, openInput } from '../../../examples/recipes/chunks.ts';
 import { cleanCostlyOrder } from './costly-solver.mjs';
 import { inputPath, loopOverLines } from './loops.mjs';
 

@@ -1,4 +1,4 @@
-import { cleanOrder } from '../../../docs/assets/snippets/recipes/clean-orders.ts';
+import { cleanOrder } from '../../../examples/recipes/clean-orders.ts';
 import { work } from '../work.mjs';
 
 const STEPS = Number(process.env.BENCH_STEPS);

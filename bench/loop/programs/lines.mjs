@@ -1,5 +1,5 @@
-import { lines, openInput } from '../../../docs/assets/snippets/recipes/chunks.ts';
-import { cleanOrder } from '../../../docs/assets/snippets/recipes/clean-orders.ts';
+import { lines, openInput } from '../../../examples/recipes/chunks.ts';
+import { cleanOrder } from '../../../examples/recipes/clean-orders.ts';
 import { inputPath, loopOverLines } from './loops.mjs';
 
 await loopOverLines(lines(await openInput(inputPath)), cleanOrder);

@@ -43,7 +43,7 @@ const NAME_IN_COMMENT = /<a\b.*?<\/a>|<code>([a-z]*[A-Z][\w$.]*)<\/code>/gs;
 const AS_TEXT =
   /(media\/[^"/]+\.(?:tsx?|mjs|cjs|js|json|sh|yaml|html|vue|svelte|astro|conf|ndjson|csv|md)|media\/LICENSE)(?:#[^"]*)?(?=")/g;
 
-const SAMPLE = readFileSync(join(docs, 'assets/snippets/readme/main.ts'), 'utf8');
+const SAMPLE = readFileSync(join(docs, '../examples/getting-started/main.ts'), 'utf8');
 
 /** A link within what opens and closes a section. Keyboards and screen readers cannot tell the two apart. */
 const LINK_IN_SUMMARY = /(<summary\b(?:(?!<\/summary>).)*?)<a href="#[^"]*" aria-label="Permalink".*?<\/a>/gs;

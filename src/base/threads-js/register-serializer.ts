@@ -23,10 +23,10 @@ export const registered: ThreadsJsSerializer[] = [];
  *   `threads/worker`.
  * @example
  * The file `serializer.worker.js`:
- * {@includeCode ../../../docs/assets/snippets/guides/serializer.worker.js}
+ * {@includeCode ../../../examples/values/serializer.worker.js}
  * The main file:
- * {@includeCode ../../../docs/assets/snippets/guides/serializer.ts}
- * {@includeCode ../../../docs/assets/snippets/guides/serializer.out}
+ * {@includeCode ../../../examples/values/serializer.ts}
+ * {@includeCode ../../../examples/values/serializer.out}
  */
 export function registerSerializer(serializer: ThreadsJsSerializer): void {
   registered.push(serializer);

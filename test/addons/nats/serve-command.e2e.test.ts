@@ -8,7 +8,7 @@ import { natsServer } from '../../support/nats/server.js';
 import { ROOT, start, temporaryFolder } from '../../support/programs.js';
 
 const WORKER = 'test/fixtures/nats/file-gate.worker.mjs';
-const SNIPPETS = join(ROOT, 'build/docs/assets/snippets/remote');
+const SNIPPETS = join(ROOT, 'build/examples/nats/remote');
 const server = natsServer();
 
 const startMachine = (name: string, args: string[], url = server().url) =>

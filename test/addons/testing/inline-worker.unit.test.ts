@@ -4,8 +4,8 @@ import { exposeSolver, exposeSolvers } from 'rearguard/worker';
 import { asapScheduler, asyncScheduler, count, map, type Observable, observeOn, takeUntil, timer } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import flaky from '../../../docs/assets/snippets/guides/flaky.worker.js';
-import { readPages } from '../../../docs/assets/snippets/guides/pipeline.js';
+import flaky from '../../../examples/errors/flaky.worker.js';
+import { readPages } from '../../../examples/errors/pipeline.js';
 import { OptionError } from '../../../src/errors.js';
 import { inlineLinks } from '../../../src/workers/inline-link.js';
 

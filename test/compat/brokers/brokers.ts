@@ -111,7 +111,7 @@ export const postgreSql: Broker = {
     const client = new Client(url);
     await client.connect();
     await client.query('DROP SCHEMA public CASCADE; CREATE SCHEMA public');
-    await client.query(readFileSync(join(ROOT, 'docs/assets/snippets/queues/texts.sql'), 'utf8'));
+    await client.query(readFileSync(join(ROOT, 'examples/brokers/texts.sql'), 'utf8'));
     const count = async (condition: string): Promise<number> =>
       (await client.query(`SELECT count(*)::int FROM texts WHERE ${condition}`)).rows[0].count;
     return {

@@ -8,7 +8,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { newProject, ROOT, start } from '../../support/programs.js';
 import { postgreSql } from './brokers.js';
 
-const RECIPES = join(ROOT, 'build/docs/assets/snippets/recipes');
+const RECIPES = join(ROOT, 'build/examples/recipes');
 const SAMPLE = readFileSync(join(RECIPES, 'orders.csv'), 'utf8');
 
 async function newDatabase() {

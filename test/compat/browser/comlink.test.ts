@@ -12,7 +12,7 @@ test('the program with Comlink and the one with rearguard print the same', async
   for (const side of ['before', 'after']) {
     const home = join(ROOT, 'build/browser/comlink', side);
     rmSync(home, { recursive: true, force: true });
-    cpSync(join(ROOT, 'docs/assets/snippets/migration/comlink', side), home, { recursive: true });
+    cpSync(join(ROOT, 'examples/migration/comlink', side), home, { recursive: true });
     writeFileSync(join(home, 'index.html'), PAGE);
     expect(await buildApp(home, side === 'before' ? 'none' : 'production')).toEqual([]);
     const served = await servePreview(home, { isolated: false });

@@ -99,7 +99,7 @@ function useDemo(way: Way, options: Device): void {
   beforeAll(async () => {
     [browser, served] = await Promise.all([
       startBrowser(way.browser),
-      serveExample('examples/browser', 'build/demo', way),
+      serveExample('examples/demos/mandelbrot', 'build/demo', way),
     ]);
     expect(served.warnings).toEqual([]);
   });
@@ -294,7 +294,7 @@ describe.each(IS_RELEASE ? SMALL_SCREENS : [])('with eight cores at $width × $h
 });
 
 test('the React demo shows the name and the logo', async () => {
-  const site = await serveExample('examples/react', 'build/react');
+  const site = await serveExample('examples/demos/react', 'build/react');
   onTestFinished(() => site.close());
   const visitor = await startBrowser(BROWSER);
   onTestFinished(() => visitor.close());
@@ -306,8 +306,9 @@ test('the React demo shows the name and the logo', async () => {
 
 test('installing the demos keeps their lock file, although it has an outdated copy of the root manifest', async () => {
   const clone = join(ROOT, `build/browser/clone-${BROWSER}`);
-  const lock = 'examples/package-lock.json';
-  for (const file of [lock, 'examples/package.json', 'examples/.npmrc']) cpSync(join(ROOT, file), join(clone, file));
+  const lock = 'examples/demos/package-lock.json';
+  for (const file of [lock, 'examples/demos/package.json', 'examples/demos/.npmrc'])
+    cpSync(join(ROOT, file), join(clone, file));
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   writeFileSync(join(clone, 'package.json'), JSON.stringify({ ...manifest, version: '99.0.0' }));
   await runProgram('npm', ['run', 'install:examples', '--', '--package-lock-only', '--offline'], { cwd: clone });

@@ -4,10 +4,8 @@ import { IS_RELEASE } from '../release.js';
 import { type Served, serveExample, serveExampleDev } from './support/app.js';
 import { BROWSER, startBrowser } from './support/browsers.js';
 
-const ways: [string, () => Promise<Served>][] = [
-  ['from a build', () => serveExample('docs/assets/snippets/vite', 'build/vite')],
-];
-if (IS_RELEASE) ways.push(['from a dev server', () => serveExampleDev('docs/assets/snippets/vite')]);
+const ways: [string, () => Promise<Served>][] = [['from a build', () => serveExample('examples/vite', 'build/vite')]];
+if (IS_RELEASE) ways.push(['from a dev server', () => serveExampleDev('examples/vite')]);
 
 test.each(ways)('the example in the guide counts the primes below a million, %s', async (_, serve) => {
   const served = await serve();

@@ -19,8 +19,8 @@ async function openCopy(name: string, additions: Record<string, string> = {}) {
   const root = join(home, name);
   rmSync(home, { recursive: true, force: true });
   for (const folder of [name, 'shared'])
-    cpSync(join(ROOT, 'examples', folder), join(home, folder), { recursive: true });
-  symlinkSync(join(ROOT, 'examples/node_modules'), join(home, 'node_modules'), 'junction');
+    cpSync(join(ROOT, 'examples/demos', folder), join(home, folder), { recursive: true });
+  symlinkSync(join(ROOT, 'examples/demos/node_modules'), join(home, 'node_modules'), 'junction');
   const rewrite = (file: string, change: (code: string) => string) =>
     writeFileSync(join(root, file), change(readFileSync(join(root, file), 'utf8')));
   for (const [file, addition] of Object.entries(additions)) rewrite(file, (code) => code + addition);

@@ -6,7 +6,12 @@ import { ROOT, serveExampleDev } from './support/app.js';
 import { startBrowser } from './support/browsers.js';
 import { buildForProduction } from './support/builds.js';
 
-const PAGES = ['docs/assets/snippets/vite', 'examples/browser', 'examples/typeahead', 'examples/image-pipeline'];
+const PAGES = [
+  'examples/vite',
+  'examples/demos/mandelbrot',
+  'examples/demos/typeahead',
+  'examples/demos/image-pipeline',
+];
 
 const isOfPool = (id: string): boolean => id.startsWith(join(ROOT, 'dist')) || id.includes('/node_modules/threads/');
 
@@ -30,7 +35,7 @@ test.each(PAGES)('the initial bundle of %s has none of the pool', async (folder)
 
 if (IS_RELEASE) {
   test('the demo draws without a reload when the dev server starts with an empty cache', async () => {
-    const served = await serveExampleDev('examples/browser');
+    const served = await serveExampleDev('examples/demos/mandelbrot');
     onTestFinished(() => served.close());
     const browser = await startBrowser('chromium');
     onTestFinished(() => browser.close());

@@ -5,7 +5,7 @@ import { runProgram } from '../../support/launch.mjs';
 import { ROOT } from '../../support/programs.js';
 import { npmEnvironment, userEnvironment } from '../package/user-environment.js';
 
-export const EXAMPLES: string = join(ROOT, 'test/compat/integrations/bundlers');
+export const EXAMPLES: string = join(ROOT, 'examples/integrations/bundlers');
 const TOOLS = fileURLToPath(new URL('./node_modules/', import.meta.url));
 
 /** The search path for the examples' commands. Vite and esbuild come from the repository's own packages. */

@@ -121,7 +121,7 @@ describe.each(['vite', 'webpack', 'rspack', 'rollup', 'esbuild'])('bundleWorkers
 
 // Up to 3.3, unplugin damages a binary file that passes through its loader.
 describe.each(['unplugin@~2.3.0', 'unplugin@^3.8.0'])('a page with assets and %s', (unplugin) => {
-  const picture = readFileSync(new URL('../../../examples/image-pipeline/samples/cat.jpg', import.meta.url));
+  const picture = readFileSync(new URL('../../../examples/demos/image-pipeline/samples/cat.jpg', import.meta.url));
   let project: string;
   beforeAll(async () => {
     project = await installPackage('assets', unplugin);

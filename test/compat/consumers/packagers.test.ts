@@ -137,7 +137,7 @@ describe.concurrent('a pool runs', () => {
   });
 
   it('when only the traced dependencies and the worker file are copied', async () => {
-    cpSync(join(ROOT, 'test/compat/integrations/bundlers/node'), join(home, 'needed-files'), { recursive: true });
+    cpSync(join(ROOT, 'examples/integrations/bundlers/node'), join(home, 'needed-files'), { recursive: true });
     await run('nft', ['build', 'needed-files/main.js'], home);
     cpSync(join(home, 'needed-files/square.worker.js'), join(home, 'dist/needed-files/square.worker.js'));
     const folder = join(alone, 'needed-files');

@@ -4,7 +4,7 @@ import { ROOT } from '../../support/programs.js';
 import { RUNTIMES } from '../../support/runtimes.mjs';
 import { run } from './build-app.js';
 
-export const EXAMPLES: string = join(ROOT, 'test/compat/integrations/packagers');
+export const EXAMPLES: string = join(ROOT, 'examples/integrations/packagers');
 
 /** Returns the executable of a Node version, such as `Node 20`. */
 export function nodeOf(name: string): string {
@@ -20,7 +20,7 @@ export const runWith = (node: string, command: string, cwd: string): Promise<str
 /** Prepares an example for building in a new folder of a project where the package is installed. Returns the folder. */
 export function copyExample(home: string, example: string): string {
   const app = mkdtempSync(join(home, `${example}-`));
-  cpSync(join(ROOT, 'test/compat/integrations/bundlers/node'), join(app, 'node'), { recursive: true });
+  cpSync(join(ROOT, 'examples/integrations/bundlers/node'), join(app, 'node'), { recursive: true });
   cpSync(join(EXAMPLES, example), app, { recursive: true });
   return app;
 }
@@ -30,7 +30,7 @@ export function makeProject(home: string, folder: string): string {
   const tarball = readdirSync(home).find((file) => file.endsWith('.tgz')) as string;
   const dependencies = { rearguard: `file:${join(home, tarball)}`, rxjs: '~7.8.1' };
   mkdirSync(folder);
-  cpSync(join(ROOT, 'test/compat/integrations/bundlers/node'), folder, { recursive: true });
+  cpSync(join(ROOT, 'examples/integrations/bundlers/node'), folder, { recursive: true });
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ private: true, type: 'module', dependencies }));
   writeFileSync(join(folder, 'yarn.lock'), '');
   return folder;

@@ -9,10 +9,7 @@ test('pages and sources pass the spell check (add technical terms to spelling-wo
   expect(await start('node', [...cspell, '--no-progress', '--no-summary']).ended).toEqual(SILENT);
 });
 
-test.each(['docs/assets/snippets', 'test/compat', 'test/compat/browser'])(
-  '%s passes the type check',
-  async (folder) => {
-    const tsc = ['node_modules/@typescript/native/bin/tsc', '--project', folder, '--noEmit'];
-    expect(await start('node', tsc).ended).toEqual(SILENT);
-  },
-);
+test.each(['examples', 'test/compat', 'test/compat/browser'])('%s passes the type check', async (folder) => {
+  const tsc = ['node_modules/@typescript/native/bin/tsc', '--project', folder, '--noEmit'];
+  expect(await start('node', tsc).ended).toEqual(SILENT);
+});

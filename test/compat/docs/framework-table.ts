@@ -33,7 +33,7 @@ export const withFrameworks = (page: string): string =>
     ['', 'Configuration', 'Development', 'Production'],
     ...FRAMEWORKS.map(({ name, folder, from, setting, development = 'yes' }) => {
       const { dependencies, devDependencies } = JSON.parse(
-        read(`test/compat/integrations/frameworks/${folder}/package.json`),
+        read(`examples/integrations/frameworks/${folder}/package.json`),
       );
       return [`${name} ${{ ...dependencies, ...devDependencies }[from]}`, setting, development, 'yes'];
     }),

@@ -29,12 +29,12 @@ describe.each(PAGES)('%s', (page) => {
 });
 
 // If no page shows what NAME.ts prints, NAME.out has it.
-it.each(filesIn('docs/assets/snippets', '.out'))('%s is what its example prints', async (file) => {
+it.each(filesIn('examples', '.out'))('%s is what its example prints', async (file) => {
   await expect(await printedBy(file.replace(/\.out$/, '.ts'))).toMatchFileSnapshot(fileURLToPath(new URL(file, root)));
 });
 
 it('stdin.ts reads piped input', async () => {
-  const program = fileURLToPath(new URL('build/docs/assets/snippets/guides/stdin.js', root));
+  const program = fileURLToPath(new URL('build/examples/schedulers/stdin.js', root));
   const { stdout } = await runProgram(process.execPath, [program], { input: 'two words\nand three more\n' });
   expect(stdout).toBe('2\n3\n');
 });
@@ -42,13 +42,31 @@ it('stdin.ts reads piped input', async () => {
 /** This is a stub for a dependency of an example. */
 const AROUND = /\/flaky-server\.ts$/;
 
+const TOPICS = [
+  'backpressure',
+  'errors',
+  'flow-control',
+  'journal',
+  'monitoring',
+  'schedulers',
+  'shutdown',
+  'testing',
+  'values',
+  'workers',
+];
+
+/** Each folder has every worker that its programs need, so that it still runs after a user has copied it. */
+const isCopy = (file: string): boolean =>
+  !shown.has(file) &&
+  TOPICS.map((topic) => `examples/${topic}/${posix.basename(file)}`).some(
+    (other) => shown.has(other) && read(other) === read(file),
+  );
+
 it.each([
-  ...filesIn('docs/assets/snippets/guides', '.ts', '.js'),
-  ...filesIn('docs/assets/snippets/recipes', '.ts', '.js', '.sh', '.ndjson', '.yaml').filter(
-    (file) => !AROUND.test(file),
-  ),
-  ...filesIn('docs/assets/snippets/migration', '.js', '.cjs', '.sh'),
-  ...filesIn('docs/assets/snippets/readme', '.ts', '.js'),
+  ...TOPICS.flatMap((topic) => filesIn(`examples/${topic}`, '.ts', '.js')).filter((file) => !isCopy(file)),
+  ...filesIn('examples/recipes', '.ts', '.js', '.sh', '.ndjson', '.yaml').filter((file) => !AROUND.test(file)),
+  ...filesIn('examples/migration', '.js', '.cjs', '.sh'),
+  ...filesIn('examples/getting-started', '.ts', '.js'),
 ])('%s is shown somewhere', (file) => {
   expect(shown).toContain(file);
 });

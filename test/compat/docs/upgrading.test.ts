@@ -37,8 +37,8 @@ const saved = <T>(pool$: Observable<T>) => collect(pool$.pipe(saveWith((result) 
 it('every statement that the changelog prints under "After" is in a file that a test runs', () => {
   // The formatter wraps long lines, and adds commas.
   const bare = (code: string) => code.replace(/^ *\/\/.*|\s/gm, '').replace(/,(?=[)}]|$)/g, '');
-  const snippets = ['recipes/batch-job.ts', 'recipes/etl.ts', 'recipes/etl-lines.ts', 'servers/users.conf'];
-  const files = ['test/compat/docs/upgrading.test.ts', ...snippets.map((file) => `docs/assets/snippets/${file}`)];
+  const snippets = ['recipes/batch-job.ts', 'recipes/etl.ts', 'recipes/etl-lines.ts', 'nats/servers/users.conf'];
+  const files = ['test/compat/docs/upgrading.test.ts', ...snippets.map((file) => `examples/${file}`)];
   const tested = files.map((file) => bare(read(file))).join('\n');
 
   const blocks = read('CHANGELOG.md').match(/(?<=^```(?:ts|text)\n).*?(?=^```)/gms) ?? [];

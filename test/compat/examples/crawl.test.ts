@@ -98,7 +98,7 @@ test('the recipe requests each page once, and repeats only the requests that fai
   onTestFinished(() => server.close().closeAllConnections());
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 
-  const { code, stdout, stderr } = await runExample('docs/assets/snippets/recipes/crawl.js', origin);
+  const { code, stdout, stderr } = await runExample('examples/recipes/crawl.js', origin);
 
   expect(requests.sort()).toEqual(['/', '/about', '/down', '/down', '/down', '/gone', '/new', '/news', '/old']);
   const lines = stdout.replaceAll(origin, '').trim().split('\n');
@@ -109,6 +109,6 @@ test('the recipe requests each page once, and repeats only the requests that fai
 
 test('the child tasks of the recipe count every file of a tree once', async () => {
   const folder = site({ a: '1', 'b/c': '22', 'b/d/e': '4444', 'f/g': '88888888' });
-  const { stdout, stderr } = await runExample('docs/assets/snippets/recipes/folder-size.js', folder);
+  const { stdout, stderr } = await runExample('examples/recipes/folder-size.js', folder);
   expect({ stdout, stderr }).toEqual({ stdout: '15 bytes\n', stderr: '' });
 });

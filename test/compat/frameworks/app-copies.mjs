@@ -1,12 +1,12 @@
 // The example apps are copied into `build` and run there, because their tests edit and build them.
-// A copy is as deep in the repository as its app, so that `file:../../../../..` names rearguard for both.
+// A copy is as deep in the repository as its app, so that `file:../../../..` names rearguard for both.
 import { cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-const SOURCES = join(ROOT, 'test/compat/integrations/frameworks');
-const COPIES = join(ROOT, 'build/test/compat/frameworks');
+const SOURCES = join(ROOT, 'examples/integrations/frameworks');
+const COPIES = join(ROOT, 'build/integrations/frameworks');
 
 export const APPS = readdirSync(SOURCES).filter((name) => !name.includes('.'));
 

@@ -4,7 +4,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { Flowable } from 'rsocket-flowable';
 import { take } from 'rxjs';
 import { expect, it, vi } from 'vitest';
-import { fromPublisher } from '../../../docs/assets/snippets/guides/from-publisher.js';
+import { fromPublisher } from '../../../examples/schedulers/from-publisher.js';
 import { all } from '../../support/pools.js';
 
 /** Runs a pool on a Flowable of 500 numbers, which then completes, or fails with `error`. */

@@ -8,9 +8,9 @@ import { onTestFinished } from 'vitest';
 import { installApp } from './app.js';
 import { buildForProduction } from './builds.js';
 
-/** Copies a folder of snippets to a new project, and adds or replaces `files`. */
+/** Copies a folder of examples to a new project, and adds or replaces `files`. */
 export function copySnippets(name: string, folder: string, files: Record<string, string>): string {
-  const home = installApp(`recipes-${name}`, `../../../docs/assets/snippets/${folder}`);
+  const home = installApp(`recipes-${name}`, `../../../examples/${folder}`);
   const page = '<!doctype html><link rel="icon" href="data:,"><script type="module" src="./page.js"></script>';
   // Without a package.json, the project would inherit the repository's `sideEffects: false`.
   const all = { 'package.json': '{ "type": "module" }', 'index.html': page, ...files };

@@ -12,11 +12,11 @@ async function redisUrl(): Promise<string> {
 }
 
 test('the program with BullMQ and the one with rearguard print the same', async () => {
-  const program = 'build/docs/assets/snippets/migration/bullmq/before/main.js';
+  const program = 'build/examples/migration/bullmq/before/main.js';
   const before = await start('env', [`REDIS_URL=${await redisUrl()}`, process.execPath, program]).ended;
   expect(before).toEqual({ code: 0, stdout: '832040\n', stderr: '' });
-  expect(await runExample('docs/assets/snippets/migration/bullmq/after/main.js')).toEqual(before);
-  const home = newProject(join(ROOT, 'docs/assets/snippets/migration/bullmq/after'));
+  expect(await runExample('examples/migration/bullmq/after/main.js')).toEqual(before);
+  const home = newProject(join(ROOT, 'examples/migration/bullmq/after'));
   expect(await start('sh', ['command.sh'], home, { PATH: withCommand().PATH as string }).ended).toEqual(before);
 });
 

@@ -6,7 +6,7 @@ test.each(['piscina', 'tinypool', 'jest-worker', 'workerpool', 'poolifier', 'thr
   async (name) => {
     const main = name === 'jest-worker' ? 'main.cjs' : 'main.js';
     const [before, after] = await Promise.all(
-      ['before', 'after'].map((side) => runExample(`docs/assets/snippets/migration/${name}/${side}/${main}`)),
+      ['before', 'after'].map((side) => runExample(`examples/migration/${name}/${side}/${main}`)),
     );
     // The promise of poolifier's destroy() sometimes never settles, and Node then exits with 13.
     const code = expect.toBeOneOf(name === 'poolifier' ? [0, 13] : [0]);

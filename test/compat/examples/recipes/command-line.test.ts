@@ -7,21 +7,21 @@ import { newProject, ROOT, start } from '../../../support/programs.js';
 const guide = readFileSync(join(ROOT, 'docs/guides/cli.md'), 'utf8');
 
 test('the first example prints the results and the failure that the guide shows', async () => {
-  const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
+  const home = newProject(join(ROOT, 'examples/cli'));
   const { code, stdout, stderr } = await start('sh', ['first.sh'], home, { PATH: withCommand().PATH as string }).ended;
   expect(code).toBe(1);
   for (const printed of [stdout, stderr]) expect(guide).toContain(`text\n${printed}\`\`\``);
 });
 
 test('the CSV example prints the results that the guide shows', async () => {
-  const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
+  const home = newProject(join(ROOT, 'examples/cli'));
   const { code, stdout, stderr } = await start('sh', ['csv.sh'], home, { PATH: withCommand().PATH as string }).ended;
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
   expect(guide).toContain(`text\n${stdout}\`\`\``);
 });
 
 test('--outcomes prints each task with its result or error', async () => {
-  const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
+  const home = newProject(join(ROOT, 'examples/cli'));
   const { stdout } = await start('sh', ['outcomes.sh'], home, { PATH: withCommand().PATH as string }).ended;
   expect(stdout.trimEnd().split('\n')).toEqual([
     '{"task":{"id":1,"customer":"Ada","net":100},"result":{"id":1,"gross":120}}',
@@ -31,7 +31,7 @@ test('--outcomes prints each task with its result or error', async () => {
 });
 
 test('tasks that have failed are corrected with jq and solved again', async () => {
-  const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
+  const home = newProject(join(ROOT, 'examples/cli'));
   const { code, stdout, stderr } = await start('sh', ['again.sh'], home, { PATH: withCommand().PATH as string }).ended;
   expect({ code, stdout }).toEqual({ code: 0, stdout: '' });
   expect(stderr).toMatch(/^rearguard run: .*RangeError: order 2 has a negative amount \(tax\.worker\.js:4:\d+\)\n$/);
@@ -41,7 +41,7 @@ test('tasks that have failed are corrected with jq and solved again', async () =
 });
 
 test('rerunning the command solves only the remaining tasks', async () => {
-  const home = newProject(join(ROOT, 'docs/assets/snippets/cli'));
+  const home = newProject(join(ROOT, 'examples/cli'));
   // The reader of the guide has the files of the previous example.
   await start('sh', ['again.sh'], home, { PATH: withCommand().PATH as string }).ended;
   const again = () => start('sh', ['journal.sh'], home, { PATH: withCommand().PATH as string }).ended;

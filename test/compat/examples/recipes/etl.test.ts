@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { itOnPosix } from '../../../support/posix.js';
 import { ROOT, start, temporaryFolder } from '../../../support/programs.js';
 
-const RECIPES = 'docs/assets/snippets/recipes';
+const RECIPES = 'examples/recipes';
 const EARLIER_OUTPUT = 'from an earlier run\n';
 const INVALID_ID = 'id must be an integer of at most 15 digits';
 

@@ -1,8 +1,8 @@
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { splitLines } from '../../../../docs/assets/snippets/recipes/chunks.js';
-import { pieces, readPiece } from '../../../../docs/assets/snippets/recipes/pieces.js';
+import { splitLines } from '../../../../examples/recipes/chunks.js';
+import { pieces, readPiece } from '../../../../examples/recipes/pieces.js';
 import { temporaryFolder } from '../../../support/programs.js';
 
 test.each([

@@ -14,7 +14,7 @@ const MAX_QUEUE = 100;
 
 describe.each(['express', 'fastify'])('the %s server', (framework) => {
   async function startServer() {
-    const server = start('node', [`build/docs/assets/snippets/recipes/${framework}.js`], ROOT, { PORT: '0' });
+    const server = start('node', [`build/examples/recipes/${framework}.js`], ROOT, { PORT: '0' });
     const [, origin] = await server.until('stdout', /^listening on (http:\S+)\n/);
     return { ...server, url: `${origin}/primes` };
   }
@@ -102,7 +102,7 @@ describe.each(['express', 'fastify'])('the %s server', (framework) => {
 describe('the service in a pod', () => {
   /** Starts a program of the recipe in a copy of its folder, with other code in the worker file. */
   function startWithWorker(program: string, code: string) {
-    const home = newProject(join(ROOT, 'build/docs/assets/snippets/recipes'));
+    const home = newProject(join(ROOT, 'build/examples/recipes'));
     writeFileSync(join(home, 'primes.worker.js'), code);
     return { home, ...start('node', [`kubernetes/${program}`, '0'], home) };
   }
@@ -111,7 +111,7 @@ describe('the service in a pod', () => {
     (await fetch(`http://127.0.0.1:${port}/${path}`)).status;
 
   test('becomes ready, drains on SIGTERM, and exits', async () => {
-    const { until, signal, ended } = startExample('docs/assets/snippets/recipes/kubernetes/service.js', '0');
+    const { until, signal, ended } = startExample('examples/recipes/kubernetes/service.js', '0');
     const [, port] = await until('stdout', /^health on port (\d+)\n/);
     await waitFor(async () => expect(await codeOf(port, 'ready')).toBe(200));
     for (const path of ['ready', 'alive']) {
@@ -140,7 +140,7 @@ describe('the service in a pod', () => {
   });
 
   test('gets past its probe task with a sound solver', async () => {
-    const ending = await runExample('docs/assets/snippets/recipes/kubernetes/probe.js');
+    const ending = await runExample('examples/recipes/kubernetes/probe.js');
     expect(ending).toMatchObject({ code: 0, stdout: 'ready\n', stderr: '' });
   });
 
@@ -154,8 +154,7 @@ describe('the service in a pod', () => {
   });
 
   test('has enough time to drain before SIGKILL', () => {
-    const read = (file: string): string =>
-      readFileSync(`${ROOT}/docs/assets/snippets/recipes/kubernetes/${file}`, 'utf8');
+    const read = (file: string): string => readFileSync(`${ROOT}/examples/recipes/kubernetes/${file}`, 'utf8');
     const number = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1]?.replace('_', ''));
     const within = number(read('service.ts'), /timeout: ([\d_]+)/);
     const stopTimeout = number(read('service.ts'), /stopTimeout: ([\d_]+)/);

@@ -15,7 +15,7 @@ function crashOnce() {
 
 /** Runs a copy of a program, with `statement` inserted into its worker file in front of the code `before`. */
 async function runWithCrash(main: string, worker: string, before: string, statement: string) {
-  const home = newProject(join(ROOT, 'build/docs/assets/snippets/recipes'));
+  const home = newProject(join(ROOT, 'build/examples/recipes'));
   symlinkSync(join(ROOT, 'test/compat/node_modules/comlink'), join(home, 'node_modules/comlink'), 'junction');
   const source = readFileSync(join(home, worker), 'utf8');
   writeFileSync(join(home, worker), source.replace(before, `${statement}; ${before}`) + CRASH_ONCE);

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { ROOT, start, temporaryFolder } from '../../../support/programs.js';
 import { browserBuildIn } from '../../browser/support/builds.js';
 
-const APP = join(ROOT, 'docs/assets/snippets/vite');
+const APP = join(ROOT, 'examples/vite');
 
 test('Vite bundles the app and its worker, and nothing of Node with them', async () => {
   const outDir = temporaryFolder();

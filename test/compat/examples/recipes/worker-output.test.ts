@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { newProject, ROOT, start } from '../../../support/programs.js';
 
 function run(files: Record<string, string>) {
-  const home = newProject(join(ROOT, 'build/docs/assets/snippets/guides'));
+  const home = newProject(join(ROOT, 'build/examples/monitoring'));
   for (const [name, code] of Object.entries(files)) writeFileSync(join(home, name), code);
   return start('node', ['main.js'], home).ended;
 }
