@@ -8,12 +8,13 @@ export type Row = Record<(typeof COLUMNS)[number], string> & { line: number; pro
 
 export async function* readCsv(path: string): AsyncGenerator<Row> {
   let names: string[] = [];
-  for await (const { cells, line } of readRows(path)) {
+  for await (const { cells, line, isAmbiguous } of readRows(path)) {
     while (cells.length > names.length && cells.at(-1) === '') cells.pop();
     if (cells.every((cell) => cell === '')) continue;
     if (names.length > 0) {
       const row = Object.fromEntries(COLUMNS.map((name) => [name, cells[names.indexOf(name)]]));
-      if (cells.length !== names.length) {
+      if (isAmbiguous) row.problem = 'a quote inside a quoted field must be doubled';
+      else if (cells.length !== names.length) {
         row.problem = `the header has ${names.length} fields, but the row has ${cells.length}`;
       }
       yield { ...row, line } as Row;
@@ -42,13 +43,15 @@ async function* readRows(path: string) {
     if (continuesRow && (isStray || row.length > 1_000_000)) break;
     if (isOpen && !isStray) continue;
     const { data, meta } = continuesRow ? parse(row, delimiter) : latest;
-    // A field such as `"North" Ltd` is not a quoted field.
-    const isUnquoted = isOpen || (isStray && delimiter === '\t');
-    const cells = isUnquoted ? text.split(meta.delimiter) : (data[0] ?? []);
+    const isUnquoted = isStray && delimiter === '\t';
+    const cells = isUnquoted ? text.split('\t') : (data[0] ?? []);
+    // The parser takes `"North" Ltd` and the rest of the line for one quoted field.
+    if (isOpen && !isUnquoted) cells.push(...`"${cells.pop()}`.split(meta.delimiter));
     // Many TSV files have no quoting, so two quotes that are meant as text may enclose rows.
     if (delimiter === '\t' && cells.some((cell) => /\n.*\t/.test(cell))) break;
     if (cells.length > 1) delimiter ||= meta.delimiter;
-    yield { cells: cells.map((cell) => cell.trim()), line };
+    const isAmbiguous = isStray && !isOpen && !isUnquoted;
+    yield { cells: cells.map((cell) => cell.trim()), line, isAmbiguous };
     [row, line] = ['', lastLine + 1];
   }
   if (row) throw new Error(`line ${line}: a quote does not close where its field ends`);
