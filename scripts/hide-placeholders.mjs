@@ -1,9 +1,10 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
 
-/** Keeps Git from showing or committing the built files that replace the placeholders in `dist`. */
+/**
+ * Keeps Git from showing or committing the built files that replace the placeholders in `dist`. Outside a clone, or
+ * without Git, there is nothing to hide, so a failure is ignored.
+ */
 export function hidePlaceholders() {
-  if (!existsSync('.git')) return;
-  const input = execFileSync('git', ['ls-files', 'dist']);
-  execFileSync('git', ['update-index', '--skip-worktree', '--stdin'], { input });
+  const { stdout: input } = spawnSync('git', ['ls-files', 'dist']);
+  spawnSync('git', ['update-index', '--skip-worktree', '--stdin'], { input });
 }

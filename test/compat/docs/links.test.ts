@@ -1,41 +1,19 @@
 import { existsSync } from 'node:fs';
-import { dirname, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { filesIn, linksOf, PAGES, prose, read, root } from './pages.js';
+import { deadLinksOf, problemWith } from './links.js';
+import { filesIn, PAGES, prose, read, root } from './pages.js';
 
-/** Returns the anchors of a page as GitHub generates them: one per heading, plus explicit ones. */
-function anchorsOf(text: string): Set<string> {
-  const anchors = new Set([...text.matchAll(/<a (?:id|name)="([^"]+)"/g)].map(([, id]) => id as string));
-  const seen = new Map<string, number>();
-  for (const [, heading] of prose(text).matchAll(/^#{1,6} +(.+?)\s*#*$/gm)) {
-    const slug = (heading as string)
-      .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
-      .toLowerCase()
-      .replace(/[^\p{L}\p{N}\p{M}_\- ]/gu, '')
-      .replaceAll(' ', '-');
-    const before = seen.get(slug) ?? 0;
-    seen.set(slug, before + 1);
-    anchors.add(before === 0 ? slug : `${slug}-${before}`);
-  }
-  return anchors;
-}
-
-/** Returns the problem with a link, or undefined if the link is valid. */
-function problemWith(page: string, link: string): string | undefined {
-  if (/^[a-z][a-z0-9+.-]*:/i.test(link)) return undefined;
-  const [path = '', anchor] = link.split('#');
-  const file = path === '' ? page : posix.join(dirname(page), decodeURI(path));
-  if (file.startsWith('..')) return `${link}: leads out of the repository`;
-  if (!existsSync(new URL(file, root))) return `${link}: no such file`;
-  if (anchor === undefined) return undefined;
-  if (!file.endsWith('.md')) return `${link}: only pages have anchors that last`;
-  return anchorsOf(read(file)).has(anchor) ? undefined : `${link}: no such heading`;
-}
+/** A page that ships cannot link to these folders, so it names their files by the path from the root. */
+const NAMED_FILE = /(?<=`)(?:src|test|scripts|bench)\/[\w./-]+\.\w+(?=`)/g;
 
 describe.each([...PAGES, 'CHANGELOG.md'])('%s', (page) => {
   it('has no broken links', () => {
-    const complaints = linksOf(read(page)).map((link) => problemWith(page, link));
-    expect(complaints.filter((one) => one !== undefined)).toEqual([]);
+    expect(deadLinksOf(page, root)).toEqual([]);
+  });
+
+  it('names only files that exist', () => {
+    const named = prose(read(page)).match(NAMED_FILE) ?? [];
+    expect(named.filter((file) => !existsSync(new URL(file, root)))).toEqual([]);
   });
 });
 
@@ -46,8 +24,8 @@ const PATH_OF_PAGE = /(?<![\w./-])(?:docs|src)\/[\w/-]+\.md(?:#[\w-]+)?/g;
 
 it('the source cites only pages and headings that exist', () => {
   const cited = filesIn('src', '.ts').flatMap((file) => [
-    ...(read(file).match(LINK_IN_COMMENT) ?? []).map((link) => ({ file, problem: problemWith(file, link) })),
-    ...(read(file).match(PATH_OF_PAGE) ?? []).map((path) => ({ file, problem: problemWith('README.md', path) })),
+    ...(read(file).match(LINK_IN_COMMENT) ?? []).map((link) => ({ file, problem: problemWith(file, link, root) })),
+    ...(read(file).match(PATH_OF_PAGE) ?? []).map((path) => ({ file, problem: problemWith('README.md', path, root) })),
   ]);
   expect(cited).not.toEqual([]);
   expect(cited.filter(({ problem }) => problem !== undefined)).toEqual([]);

@@ -236,5 +236,5 @@ it('has diagrams in doc comments', () => {
 });
 
 it.each(comments)('$file contains an up-to-date diagram', ({ text }) => {
-  expect(filesIn(DIAGRAMS, '.txt').map(read)).toContain(text);
+  expect(filesIn(DIAGRAMS, '.txt').map((file) => read(file))).toContain(text);
 });
