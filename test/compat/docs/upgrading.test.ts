@@ -1,5 +1,5 @@
 // Runs the TypeScript that the changelog prints under "After". The tests have those lines word for word.
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import { build } from 'esbuild';
@@ -7,6 +7,7 @@ import {
   batch,
   createPool,
   mapAsync,
+  type PausableObservable,
   type Pool,
   PoolClosedError,
   pullFrom,
@@ -29,6 +30,7 @@ import { projectWith } from './project.js';
 
 const worker = inlineWorker((task: unknown) => task);
 const id = String;
+const PATH = withCommand({ PATH: `${dirname(process.execPath)}:${process.env.PATH}` }).PATH as string;
 const newPath = () => join(temporaryFolder(), 'job.journal');
 const numbers = (length: number) => Array.from({ length }, (_, index) => index);
 const collect = <T>(values$: Observable<T>) => lastValueFrom(values$.pipe(toArray()));
@@ -49,7 +51,9 @@ it('every statement that the changelog prints under "After" is in a file that a 
 });
 
 it('every upgrade step has a "Before" and an "After"', () => {
-  const steps = read('CHANGELOG.md').split(/^### /m).slice(1);
+  const steps = read('CHANGELOG.md')
+    .split(/^(?=#{2,} )/m)
+    .filter((section) => section.startsWith('#### '));
   expect(steps).not.toEqual([]);
   expect(steps.filter((step) => !/^(\/\/|#) Before.*^(\/\/|#) After/ms.test(step))).toEqual([]);
 });
@@ -312,6 +316,116 @@ describe('a job with a journal', () => {
   });
 });
 
+describe('a job of 300 rows', () => {
+  type Page = { rows: number[] };
+  type Save = (row: number) => number;
+  type Job<T> = (pool$: PausableObservable<T>, save: Save) => Observable<unknown> | Promise<void>;
+  const ROWS = numbers(300);
+  const PAGES = numbers(100).map((page) => ({ rows: ROWS.slice(3 * page, 3 * page + 3) }));
+
+  /** Its `run` runs a pipe on the same journal each time. The save fails once it has `limit` rows. */
+  function newJob<T>(scheduler: T[]) {
+    warnings();
+    const journal = fileJournal<T>(newPath(), { id: (task) => JSON.stringify(task) });
+    const rows = new Set<number>();
+    async function run(job: Job<T>, limit = Infinity) {
+      function save(row: number) {
+        if (rows.size >= limit) throw new Error('disk full');
+        rows.add(row);
+        return row;
+      }
+      const running = job(workerPool({ scheduler, worker: inlineWorker((task: T) => task), journal }), save);
+      await (running instanceof Promise ? running : collect(running));
+    }
+    return { run, rows };
+  }
+
+  /** Stops a job after 130 rows, which is in the middle of a page, and resumes it. Counts the rows of both runs. */
+  async function rowsAfterResume<T>(scheduler: T[], job: Job<T>) {
+    const { run, rows } = newJob(scheduler);
+    await expect(run(job, 130)).rejects.toThrow('disk full');
+    expect(rows.size).toBe(130);
+    await run(job);
+    return rows.size;
+  }
+
+  describe('whose second pool saves', () => {
+    const before: Job<number> = (pool$, save) => pool$.pipe(solveWith(inlineWorker(save)), count());
+    const after: Job<number> = (pool$, save) => {
+      const savingWorker = inlineWorker(save);
+      return pool$.pipe(
+        solveWith(savingWorker),
+        saveWith((result) => result),
+        count(),
+      );
+    };
+
+    it('is refused, and loses no row by that', async () => {
+      const { run, rows } = newJob(ROWS);
+      await expect(run(before)).rejects.toThrow(UnsafePipeError);
+      await run(after);
+      expect(rows.size).toBe(300);
+    });
+
+    it('has all rows after a stop and a resume, with saveWith after that pool', async () => {
+      expect(await rowsAfterResume(ROWS, after)).toBe(300);
+    });
+
+    it('loses rows with saveWith between the pools', async () => {
+      const between: Job<number> = (pool$, save) =>
+        pool$.pipe(
+          saveWith((result) => result),
+          solveWith(inlineWorker(save)),
+          count(),
+        );
+      expect(await rowsAfterResume(ROWS, between)).toBeLessThan(300);
+    });
+  });
+
+  describe('with a generator', () => {
+    const secondWorker = inlineWorker((row: number) => row);
+    async function* allRows(pool$: AsyncIterable<Page>) {
+      for await (const page of pool$) yield* page.rows;
+    }
+    async function* rowsOf(page: Page) {
+      yield* page.rows;
+    }
+
+    const loop: Job<Page> = async (pool$, save) => {
+      for await (const row of allRows(pool$)) save(row);
+    };
+    const newLoop: Job<Page> = (pool$, save) => pool$.pipe(mapAsync(rowsOf), saveWith(save));
+    const secondPipe =
+      (saving: typeof saveWith): Job<Page> =>
+      (pool$, save) =>
+        pullFrom(() => allRows(pool$)).pipe(solveWith(secondWorker), saving(save));
+    const onePipe: Job<Page> = (pool$, save) => pool$.pipe(mapAsync(rowsOf), solveWith(secondWorker), saveWith(save));
+
+    describe.each([
+      ['a loop', loop, newLoop],
+      ['a second pipe that ends in mapAsync', secondPipe(mapAsync), onePipe],
+      ['a second pipe that ends in saveWith', secondPipe(saveWith), onePipe],
+    ])('that feeds %s', (_, before, after) => {
+      it('is refused before its first save, and loses no row by that', async () => {
+        const { run, rows } = newJob(PAGES);
+        await expect(run(before)).rejects.toThrow(UnsafePipeError);
+        expect(rows.size).toBe(0);
+        await run(after);
+        expect(rows.size).toBe(300);
+      });
+
+      it('has all rows after a stop and a resume, once the generator is in mapAsync', async () => {
+        expect(await rowsAfterResume(PAGES, after)).toBe(300);
+      });
+
+      it('loses rows with saveWith before the generator', async () => {
+        const hidden: Job<Page> = (pool$, save) => before(pullFrom(pool$.pipe(saveWith((result) => result))), save);
+        expect(await rowsAfterResume(PAGES, hidden)).toBeLessThan(300);
+      });
+    });
+  });
+});
+
 describe.skipIf(process.platform === 'win32')('the command with a journal', () => {
   const RUN = 'rearguard run worker.js tasks.ndjson --journal job.journal';
   const failed = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
@@ -320,7 +434,6 @@ describe.skipIf(process.platform === 'win32')('the command with a journal', () =
     const home = projectWith({
       'worker.js': `export default (task) => { if (task < 0) throw new Error('negative'); return task; };`,
     });
-    const PATH = withCommand().PATH as string;
     return {
       run(flags: string, tasks: unknown[]) {
         writeFileSync(join(home, 'tasks.ndjson'), tasks.map((task) => `${JSON.stringify(task)}\n`).join(''));
@@ -374,7 +487,7 @@ it.skipIf(process.platform === 'win32').each([
     'pairs.json': '[1,2]\n[3,4]\n',
     'orders.json': '[{"id":1},{"id":2}]',
   });
-  const { ended } = start('sh', ['-c', `${command} --size 1`], home, { PATH: withCommand().PATH as string });
+  const { ended } = start('sh', ['-c', `${command} --size 1`], home, { PATH });
   expect(await ended).toMatchObject({ code: 0, stdout });
 });
 
@@ -495,7 +608,6 @@ describe.skipIf(process.platform === 'win32')('after a signal', () => {
           }
           job$.pipe(saveWith(save)).subscribe();`,
       });
-      const PATH = `${dirname(process.execPath)}:${process.env.PATH}`;
       // The trap makes the shell wait for the job. `detached` gives the shell a process group of its own.
       await start('sh', ['-c', `trap : INT; ${command}`], home, { PATH, IS_STOPPED: '1' }, { detached: true }).ended;
       await start('node', ['job.js'], home).ended;
@@ -594,6 +706,92 @@ describe('a worker whose teardown clears its timer', () => {
       process.once('beforeExit', printSummary);`;
     expect(await run(ending)).toEqual({ code: 0, stdout: 'summary\n', stderr: '' });
   });
+});
+
+describe.skipIf(process.platform === 'win32')('the files of a job', () => {
+  /** Returns a function that runs lines of the changelog in a new project. */
+  function newShell() {
+    const home = projectWith({
+      'tax.worker.js': `export default (task) => { if (task < 0) throw new Error('negative'); return task; };`,
+      'orders.ndjson': '1\n-25\n',
+      'job.js': `
+        import { saveWith, workerPool } from 'rearguard';
+        import { fileJournal } from 'rearguard/journal';
+        const worker = new URL('./tax.worker.js', import.meta.url);
+        const journal = fileJournal('job.journal', { id: String });
+        workerPool({ scheduler: [1], worker, journal }).pipe(saveWith((result) => console.log(result))).subscribe();`,
+    });
+    function run(lines: string) {
+      expect(read('CHANGELOG.md')).toContain(`\n${lines}\n`);
+      return start('sh', ['-c', lines], home, { PATH }).ended;
+    }
+    return { run, pathOf: (file: string) => join(home, file) };
+  }
+
+  it('the copy of a journal has its finished tasks', async () => {
+    const { run, pathOf } = newShell();
+    await run('node job.js');
+    expect(await run('mkdir backup && cp job.journal* backup/\nnode job.js')).toEqual(SILENT);
+    expect(await readJournal(pathOf('backup/job.journal')).summary()).toMatchObject({ done: 1 });
+  });
+
+  it.each([
+    ['600', 'node job.js'],
+    ['640', 'touch job.journal && chmod 640 job.journal\nnode job.js'],
+  ])('a journal has mode %s after %j', async (mode, lines) => {
+    const { run, pathOf } = newShell();
+    expect(await run(lines)).toEqual({ ...SILENT, stdout: '1\n' });
+    expect((statSync(pathOf('job.journal')).mode & 0o777).toString(8)).toBe(mode);
+  });
+
+  it('a failed task is in the file of --dead, and only its position is in the log', async () => {
+    const { run, pathOf } = newShell();
+    await run('rearguard run tax.worker.js orders.ndjson 2> failed.log');
+    const log = readFileSync(pathOf('failed.log'), 'utf8');
+    expect(log).toContain('orders.ndjson:2');
+    expect(log).not.toContain('-25');
+
+    await run('rearguard run tax.worker.js orders.ndjson --dead failed.ndjson');
+    const letter = JSON.parse(readFileSync(pathOf('failed.ndjson'), 'utf8'));
+    expect(letter).toMatchObject({ task: -25, error: { message: 'negative' } });
+  });
+});
+
+it("a scheduler's thread holds up the end of its job, unless it clears its timer", async () => {
+  /** Returns the milliseconds from the only result to the end of the job. */
+  async function delayOf(scheduler: string, stopTimeout: number) {
+    const home = projectWith({
+      'worker.js': 'export default (task) => task;',
+      'rows.worker.js': `
+        import { writeFile } from 'node:fs/promises';
+        import { exposeScheduler } from 'rearguard/worker';
+        const rows = ['a'];
+        const writeHeartbeat = () => writeFile('heartbeat', '');
+        const timer = setInterval(writeHeartbeat, 50);
+        ${scheduler}`,
+      'main.js': `
+        import { fromThread, workerPool } from 'rearguard';
+        const scheduler = fromThread(new URL('./rows.worker.js', import.meta.url));
+        const worker = new URL('./worker.js', import.meta.url);
+        let resultAt;
+        await workerPool({ scheduler, worker, size: 1, stopTimeout: ${stopTimeout} }).forEach(() => (resultAt = Date.now()));
+        console.log(Date.now() - resultAt);`,
+    });
+    const ending = await start('node', ['main.js'], home).ended;
+    expect(ending).toMatchObject({ code: 0, stderr: '' });
+    return Number(ending.stdout);
+  }
+  const before = 'export default exposeScheduler(function* () { yield* rows; });';
+  const after = `
+    export default exposeScheduler(function* () {
+      try {
+        yield* rows;
+      } finally {
+        clearInterval(timer);
+      }
+    });`;
+  expect(await delayOf(before, 3_000)).toBeGreaterThan(1_000);
+  expect(await delayOf(after, 20_000)).toBeLessThan(10_000);
 });
 
 it('mapAsync passes on a wrapped Subject, and runs a promised Observable', async () => {
