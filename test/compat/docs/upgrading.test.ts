@@ -2,6 +2,7 @@
 import { appendFileSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { build } from 'esbuild';
 import {
   batch,
@@ -318,7 +319,7 @@ describe('a job with a journal', () => {
 
 describe('a job of 300 rows', () => {
   type Page = { rows: number[] };
-  type Save = (row: number) => number;
+  type Save = (row: number) => Promise<number>;
   type Job<T> = (pool$: PausableObservable<T>, save: Save) => Observable<unknown> | Promise<void>;
   const ROWS = numbers(300);
   const PAGES = numbers(100).map((page) => ({ rows: ROWS.slice(3 * page, 3 * page + 3) }));
@@ -329,7 +330,9 @@ describe('a job of 300 rows', () => {
     const journal = fileJournal<T>(newPath(), { id: (task) => JSON.stringify(task) });
     const rows = new Set<number>();
     async function run(job: Job<T>, limit = Infinity) {
-      function save(row: number) {
+      async function save(row: number) {
+        // A save that takes time lets rows wait before it. Those are the ones that a stop could lose.
+        await setImmediate();
         if (rows.size >= limit) throw new Error('disk full');
         rows.add(row);
         return row;
@@ -392,7 +395,7 @@ describe('a job of 300 rows', () => {
     }
 
     const loop: Job<Page> = async (pool$, save) => {
-      for await (const row of allRows(pool$)) save(row);
+      for await (const row of allRows(pool$)) await save(row);
     };
     const newLoop: Job<Page> = (pool$, save) => pool$.pipe(mapAsync(rowsOf), saveWith(save));
     const secondPipe =
