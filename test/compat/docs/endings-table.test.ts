@@ -13,7 +13,7 @@ const WORKER = 'export default (task) => new Promise((resolve) => setTimeout(res
 /** `job()` is cut short at its third result. The program prints how it has ended. */
 const PRELUDE = `
   import { createPool, drainOnSignals, pullFrom, solveWith, workerPool } from 'rearguard';
-  import { count, EMPTY, firstValueFrom, merge, share, Subject, tap } from 'rxjs';
+  import { count, EMPTY, firstValueFrom, lastValueFrom, merge, share, Subject, tap } from 'rxjs';
 
   const worker = new URL('./worker.js', import.meta.url);
   const small = { size: 1, queueCapacity: 4 };
@@ -36,60 +36,82 @@ const PRELUDE = `
     return pool$.pipe(atThird(() => pool$.drain(options)));
   }`;
 
-/** The programs of each situation, which must all end in the same way. */
-const SITUATIONS: Record<string, readonly string[]> = {
-  'You have set `onInterrupted`.': ['job({ onInterrupted() {} }).subscribe(observer);'],
-  'You called `drain()`, and no task was cancelled.': ['drained().subscribe(observer);'],
-  'A `for await` loop reads the results.': [
-    'try { for await (const _ of pullFrom(job())); observer.complete(); } catch (error) { observer.error(error); }',
-  ],
-  'The source is a Subject, and no task was cancelled.': [
-    'const source$ = new Subject(); job({ source$ }).subscribe(observer); for (const n of [1, 2, 3]) source$.next(n);',
-  ],
-  'The subscriber has no `error` callback, is a Subject, or leaves early, as `firstValueFrom` does.': [
-    'job().subscribe({ complete: observer.complete });',
-    'const results$ = new Subject(); results$.subscribe(observer); job().subscribe(results$);',
-    'firstValueFrom(job().pipe(count())).then(observer.complete, observer.error);',
-  ],
-  'Otherwise, also behind `share`': [
+/** How a program has ended: what its subscriber has received, whether it has warned, and its exit code. */
+type Ending = readonly [received: string, warning: 'warns' | 'is silent', code: number | null];
+
+/** The programs for each way to read the results, which must all end in the same way. */
+const READERS: Record<string, readonly string[]> = {
+  '`lastValueFrom`, or `subscribe` with an `error` callback': [
+    'lastValueFrom(job()).then(observer.complete, observer.error);',
     'job().subscribe(observer);',
     'job().pipe(share()).subscribe(observer);',
     "drained({ waiting: 'cancel' }).subscribe(observer);",
   ],
+  'A `for await` loop': [
+    'try { for await (const _ of pullFrom(job())); observer.complete(); } catch (error) { observer.error(error); }',
+  ],
+  '`subscribe` without an `error` callback': ['job().subscribe({ complete: observer.complete });'],
+  '`firstValueFrom`, or `subscribe(subject)`': [
+    'firstValueFrom(job().pipe(count())).then(observer.complete, observer.error);',
+    'const results$ = new Subject(); results$.subscribe(observer); job().subscribe(results$);',
+  ],
 };
 
-const ENDINGS: Record<string, string> = { 'complete\n': 'completes', 'PoolClosedError\n': '`PoolClosedError`' };
+const SENTENCES: Record<string, string> = {
+  'PoolClosedError, warns, 0': 'You get a `PoolClosedError` and a warning.',
+  'PoolClosedError, is silent, 0': 'You get a `PoolClosedError`.',
+  'complete, warns, 1': 'The job completes with a warning, and the exit code is 1.',
+};
 
-/** Runs a program, and returns the cells of its row. */
-async function cellsOf(program: string): Promise<string[]> {
+async function endingOf(program: string): Promise<Ending> {
   const home = projectWith({ 'worker.js': WORKER, 'main.js': `${PRELUDE}\n${program}` });
   const { code, stdout, stderr } = await start('node', ['main.js'], home).ended;
   const warnings = [...new Set(stderr.match(/REARGUARD_\w+/g))];
-  expect(Object.keys(ENDINGS), `${program}\n${stderr}`).toContain(stdout);
-  expect(warnings, program).toEqual(stderr ? ['REARGUARD_INTERRUPTED'] : []);
+  expect(warnings, `${program}\n${stderr}`).toEqual(stderr ? ['REARGUARD_INTERRUPTED'] : []);
   expect(stderr.includes('Rearguard has set the exit code to 1.'), program).toBe(code === 1);
-  return [ENDINGS[stdout] as string, stderr ? 'yes' : 'no', String(code)];
+  return [stdout.trimEnd(), stderr ? 'warns' : 'is silent', code];
 }
 
 it('a stopped job ends as the guide says', async () => {
-  const rows = [['Situation', 'Ending', 'Warning', 'Exit code']];
-  for (const [situation, programs] of Object.entries(SITUATIONS)) {
-    const all = await Promise.all(programs.map(cellsOf));
-    const [cells = []] = all;
-    expect(all, situation).toEqual(programs.map(() => cells));
-    rows.push([situation, ...cells]);
+  const rows = [['You read the results with', 'When the job is cut short']];
+  for (const [reader, programs] of Object.entries(READERS)) {
+    const endings = (await Promise.all(programs.map(endingOf))).map((each) => each.join(', '));
+    const [ending = ''] = endings;
+    expect(endings, reader).toEqual(programs.map(() => ending));
+    rows.push([reader, SENTENCES[ending] ?? ending]);
   }
   await expect(withTable(read(PAGE), 'endings', () => rows)).toMatchFileSnapshot(fileURLToPath(new URL(PAGE, root)));
 });
 
+it.each<[string, string, Ending]>([
+  ['has onInterrupted', 'job({ onInterrupted() {} }).subscribe(observer);', ['complete', 'is silent', 0]],
+  ['is drained without a cancelled task', 'drained().subscribe(observer);', ['complete', 'is silent', 0]],
+  [
+    'reads a Subject',
+    'const source$ = new Subject(); job({ source$ }).subscribe(observer); for (const n of [1, 2, 3]) source$.next(n);',
+    ['complete', 'warns', 0],
+  ],
+  [
+    'reads a Subject, and has cancelled tasks',
+    `const scheduler = new Subject();
+    const pool$ = workerPool({ size: 1, scheduler, worker });
+    pool$.subscribe(observer);
+    for (const n of [1, 2, 3]) scheduler.next(n);
+    pool$.drain({ waiting: 'cancel' });`,
+    ['PoolClosedError', 'warns', 0],
+  ],
+])('a stopped job that %s ends as the text around the table says', async (_, program, ending) => {
+  expect(await endingOf(program)).toEqual(ending);
+});
+
 it('a share that follows merge keeps the error from the subscriber, as the doc comment says', async () => {
   const program = "merge(drained({ waiting: 'cancel' }), EMPTY).pipe(share()).subscribe(observer);";
-  expect(await cellsOf(program)).toEqual(['completes', 'yes', '1']);
+  expect(await endingOf(program)).toEqual(['complete', 'warns', 1]);
 });
 
 it.skipIf(process.platform === 'win32').each([
-  ['job({ hasSignal: true }).subscribe({ complete: observer.complete });', 'completes'],
-  ['job({ hasSignal: true }).subscribe(observer);', '`PoolClosedError`'],
+  ['job({ hasSignal: true }).subscribe({ complete: observer.complete });', 'complete'],
+  ['job({ hasSignal: true }).subscribe(observer);', 'PoolClosedError'],
 ])('a signal keeps its own exit code: %s', async (program, ending) => {
-  expect(await cellsOf(program)).toEqual([ending, 'yes', '143']);
+  expect(await endingOf(program)).toEqual([ending, 'warns', 143]);
 });

@@ -1,5 +1,5 @@
-// Generates the table in the guide on graceful shutdown, which combines each place where a pool waits for user code
-// with each shutdown method.
+// Combines each place where a pool waits for user code with each shutdown method. The table in the guide on graceful
+// shutdown is generated from the waits of `close()` and `drain()`.
 import { fileURLToPath } from 'node:url';
 import { createPool, mapAsync, type Pool, pullFrom, type SolveOptions, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
@@ -55,7 +55,7 @@ const PLACES: Record<string, (hang: Hang) => Place> = {
     solve: (task) => (task === 0 ? JSON.parse('') : new Promise((resolve) => setTimeout(resolve, 20, task))),
     options: { deadLetters: { next: hang } },
   }),
-  'a later `mapAsync`, while the pool has results for it': (hang) => ({ stage: mapAsync(hang) }),
+  'a later `mapAsync`': (hang) => ({ stage: mapAsync(hang) }),
   'a loop over the results': (hang) => ({
     pull(pool, options) {
       const results = pullFrom(pullFrom(counted(Infinity)).pipe(solveWith(pool, options)))[Symbol.asyncIterator]();
@@ -124,24 +124,67 @@ async function cell(placeOf: (hang: Hang) => Place, ending: Ending, isInside: bo
   expect.soft(warned, `${ending}: ${logged}`).toBeLessThanOrEqual(1);
   if (ms === undefined) {
     expect([ending, warned]).toEqual([expect.stringMatching(/close|drain/), 1]);
-    return '**hangs**, warns';
+    return 'hangs, warns';
   }
   expect(ms).toBeLessThanOrEqual(STOP_MS + 500);
-  const shortWait = ms < DEFAULT_GRACE_MS ? 'immediate' : '`gracePeriod`';
-  return `${ms < 1000 ? shortWait : '`stopTimeout`'}${warned ? ', warns' : ''}`;
+  const shortWait = ms < DEFAULT_GRACE_MS ? 'immediate' : 'gracePeriod';
+  return `${ms < 1000 ? shortWait : 'stopTimeout'}${warned ? ', warns' : ''}`;
 }
 
+/** The waits at each place, in the order of `ENDINGS`. A dash means that the case is not measured. */
+const WAITS: Record<string, readonly string[]> = {
+  'a read of the scheduler': ENDINGS.map(() => 'stopTimeout, warns'),
+  '`finally` of the scheduler': ENDINGS.map(() => 'stopTimeout, warns'),
+  '`processResult`': ['hangs, warns', 'hangs, warns', 'stopTimeout', 'stopTimeout', 'immediate'],
+  '`onOutcome`': ['hangs, warns', 'hangs, warns', 'stopTimeout', 'stopTimeout', 'stopTimeout'],
+  '`deadLetters.next`': ['hangs, warns', 'hangs, warns', 'stopTimeout', 'stopTimeout', 'immediate'],
+  'a later `mapAsync`': ['hangs, warns', 'hangs, warns', 'immediate', 'immediate', 'immediate'],
+  'a loop over the results': ['immediate', '–', 'immediate', 'immediate', 'immediate'],
+  'the solver': ['hangs, warns', 'hangs, warns', 'gracePeriod', 'stopTimeout', 'stopTimeout'],
+  '`setup`': ['hangs, warns', 'hangs, warns', 'gracePeriod', 'immediate', 'immediate'],
+  '`teardown`': ['stopTimeout', 'stopTimeout', 'stopTimeout', 'immediate', 'immediate'],
+};
+
+/** The rows of the guide, each with the places that it stands for. */
+const ROWS: Record<string, readonly string[]> = {
+  "The solver, or the worker's `setup` function": ['the solver', '`setup`'],
+  'A callback of the pool: `processResult`, `onOutcome` or `deadLetters`': [
+    '`processResult`',
+    '`onOutcome`',
+    '`deadLetters.next`',
+  ],
+  'A `mapAsync` after the pool, while more results wait for it': ['a later `mapAsync`'],
+  'The generator that supplies your tasks, or its `finally` block': [
+    'a read of the scheduler',
+    '`finally` of the scheduler',
+  ],
+  "The worker's `teardown` function": ['`teardown`'],
+};
+
+const inWords = (wait: string): string =>
+  wait
+    .replace(', warns', '')
+    .replace('hangs', 'for ever')
+    .replace('stopTimeout', `${STOP_MS / 1000} seconds`);
+
 it('every wait for user code either ends or warns, as the guide says', async () => {
-  const rows = [['What never returns', ...ENDINGS]];
+  const waits: Record<string, string[]> = {};
   for (const [name, placeOf] of Object.entries(PLACES)) {
-    const row = [name];
+    const row: string[] = [];
     for (const ending of ENDINGS) {
       const outside = await cell(placeOf, ending, false);
       if (!placeOf(() => new Promise(() => undefined)).hasNoInside)
         expect.soft(await cell(placeOf, ending, true), `${name}, ${ending}, from inside`).toBe(outside);
       row.push(outside);
     }
-    rows.push(row);
+    waits[name] = row;
+  }
+  expect(waits).toEqual(WAITS);
+
+  const rows = [['If this never returns', '`close()` and `drain()` wait']];
+  for (const [title, places] of Object.entries(ROWS)) {
+    const graceful = new Set(places.flatMap((place) => waits[place]?.slice(0, 2) ?? place).map(inWords));
+    rows.push([title, [...graceful].join(' or ')]);
   }
   vi.useRealTimers();
   await expect(withTable(read(PAGE), 'waits', () => rows)).toMatchFileSnapshot(fileURLToPath(new URL(PAGE, root)));
