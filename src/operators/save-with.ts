@@ -36,8 +36,8 @@ import { createOperator, type MapAsyncOperator, type MapAsyncOptions } from './m
  *
  * **Errors** With a journal or a queue, the job fails with an `UnsafePipeError` if a result reaches a subscriber, a
  * loop or a stream without having passed a `saveWith`. None is needed for a result that is `undefined`, for a
- * `subscribe()` without a callback for results, or with the journal's option `replay: 'results'`. But only the last of
- * these lets a pipe end in `mapAsync`, because that may be a dry run.
+ * `subscribe()` directly on the pool without a callback for results, or with the journal's option `replay: 'results'`.
+ * But only the last of these lets a pipe end in `mapAsync`, because that may be a dry run.
  *
  * **Shutdown** Do not await `pool.close()` inside your function, because the pool waits for that function in turn.
  *
