@@ -32,7 +32,10 @@ import { createOperator, type MapAsyncOperator, type MapAsyncOptions } from './m
  *
  * **Other operators** Before it, use `map`, `filter`, `tap`, `concatAll` on arrays, `batch` and `mapAsync`, in one pipe
  * with one subscriber. After it, use any operator. Do not put it behind a Subject, or inside an operator such as
- * `concatMap`.
+ * `concatMap`. After another `saveWith`, such a save may go unnoticed, so that its failure loses results.
+ *
+ * **A pipe inside your function** must not hide failures, so set `deadLetters` on `saveWith`, and not on its steps. If
+ * it has a pool, return that pool's Observable. A stop of that pool goes unnoticed inside `mapAsync` or `processResult`.
  *
  * **Errors** With a journal or a queue, the job fails with an `UnsafePipeError` if a result reaches a subscriber, a
  * loop or a stream without having passed a `saveWith`. None is needed for a result that is `undefined`, for a

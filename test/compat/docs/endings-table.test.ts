@@ -51,10 +51,6 @@ const READERS: Record<string, readonly string[]> = {
     'try { for await (const _ of pullFrom(job())); observer.complete(); } catch (error) { observer.error(error); }',
   ],
   '`subscribe` without an `error` callback': ['job().subscribe({ complete: observer.complete });'],
-  '`firstValueFrom`, or `subscribe(subject)`': [
-    'firstValueFrom(job().pipe(count())).then(observer.complete, observer.error);',
-    'const results$ = new Subject(); results$.subscribe(observer); job().subscribe(results$);',
-  ],
 };
 
 const SENTENCES: Record<string, string> = {
@@ -104,8 +100,11 @@ it.each<[string, string, Ending]>([
   expect(await endingOf(program)).toEqual(ending);
 });
 
-it('a share that follows merge keeps the error from the subscriber, as the doc comment says', async () => {
-  const program = "merge(drained({ waiting: 'cancel' }), EMPTY).pipe(share()).subscribe(observer);";
+it.each([
+  'firstValueFrom(job().pipe(count())).then(observer.complete, observer.error);',
+  'const results$ = new Subject(); results$.subscribe(observer); job().subscribe(results$);',
+  "merge(drained({ waiting: 'cancel' }), EMPTY).pipe(share()).subscribe(observer);",
+])('the error reaches nobody, as the doc comment of onInterrupted says: %s', async (program) => {
   expect(await endingOf(program)).toEqual(['complete', 'warns', 1]);
 });
 

@@ -153,7 +153,7 @@ const ROWS: Record<string, readonly string[]> = {
     '`onOutcome`',
     '`deadLetters.next`',
   ],
-  'A `mapAsync` after the pool, while more results wait for it': ['a later `mapAsync`'],
+  'A save in `mapAsync`, so that the pool cannot deliver its other results': ['a later `mapAsync`'],
   'The generator that supplies your tasks, or its `finally` block': [
     'a read of the scheduler',
     '`finally` of the scheduler',
