@@ -153,7 +153,7 @@ const ROWS: Record<string, readonly string[]> = {
     '`onOutcome`',
     '`deadLetters.next`',
   ],
-  'A save in `mapAsync`, so that the pool cannot deliver its other results': ['a later `mapAsync`'],
+  'Your save in `mapAsync`, while the pool still has results to emit': ['a later `mapAsync`'],
   'The generator that supplies your tasks, or its `finally` block': [
     'a read of the scheduler',
     '`finally` of the scheduler',
