@@ -148,12 +148,12 @@ const WAITS: Record<string, readonly string[]> = {
 /** The rows of the guide, each with the places that it stands for. */
 const ROWS: Record<string, readonly string[]> = {
   "The solver, or the worker's `setup` function": ['the solver', '`setup`'],
-  'A callback of the pool: `processResult`, `onOutcome` or `deadLetters`': [
+  'A callback that receives results or failures, such as [`deadLetters`](error-handling.md)': [
     '`processResult`',
     '`onOutcome`',
     '`deadLetters.next`',
   ],
-  'Your save in `mapAsync`, while the pool still has results to emit': ['a later `mapAsync`'],
+  'A save in `mapAsync` that blocks the pool\'s other results': ['a later `mapAsync`'],
   'The generator that supplies your tasks, or its `finally` block': [
     'a read of the scheduler',
     '`finally` of the scheduler',
