@@ -37,5 +37,7 @@ const builds$ = changes$.pipe(
 );
 
 // Write the output synchronously here: an asynchronous write could finish after a newer one.
-await builds$.forEach((line) => console.log(line));
+await builds$.forEach((line) => {
+  console.log(line);
+});
 await pool.close();

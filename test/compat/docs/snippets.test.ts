@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
@@ -69,4 +70,24 @@ it.each([
   ...filesIn('examples/getting-started', '.ts', '.js'),
 ])('%s is shown somewhere', (file) => {
   expect(shown).toContain(file);
+});
+
+/** The files that a program imports or starts as workers, by their paths from the root. */
+const neededBy = (file: string): string[] =>
+  [...read(file).matchAll(/(?:from |import |import\(|new URL\()'(\.[^']+)'/g)]
+    .map(([, path]) => beside(file, path as string))
+    .map((path) => (existsSync(new URL(path, root)) ? path : path.replace(/\.js$/, '.ts')));
+
+describe.each([...TOPICS, 'brokers', 'getting-started', 'nats', 'recipes'])('a copy of examples/%s', (topic) => {
+  const files = filesIn(`examples/${topic}`, '.ts', '.js');
+  const needed = files.flatMap(neededBy);
+
+  it('needs no file of another folder', () => {
+    expect(needed.filter((file) => !file.startsWith(`examples/${topic}/`))).toEqual([]);
+  });
+
+  it('has no worker that nothing uses or shows', () => {
+    const workers = files.filter((file) => file.includes('.worker.'));
+    expect(workers.filter((file) => !needed.includes(file) && !shown.has(file))).toEqual([]);
+  });
 });
