@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
@@ -29,8 +29,13 @@ describe.each(PAGES)('%s', (page) => {
   });
 });
 
+// The packages of these two folders include a link to the repository, in which a recursive listing would go round.
+const OUTPUTS = readdirSync(new URL('examples/', root), { withFileTypes: true })
+  .filter((entry) => entry.isDirectory() && !['demos', 'integrations'].includes(entry.name))
+  .flatMap(({ name }) => filesIn(`examples/${name}`, '.out'));
+
 // If no page shows what NAME.ts prints, NAME.out has it.
-it.each(filesIn('examples', '.out'))('%s is what its example prints', async (file) => {
+it.each(OUTPUTS)('%s is what its example prints', async (file) => {
   await expect(await printedBy(file.replace(/\.out$/, '.ts'))).toMatchFileSnapshot(fileURLToPath(new URL(file, root)));
 });
 
