@@ -76,10 +76,18 @@ document.addEventListener('DOMContentLoaded', () => {
   const { get, set } = Object.getOwnPropertyDescriptor(HTMLInputElement.prototype, 'value');
   // TypeDoc selects the text by its length, so the length must not change.
   const wordsOf = (text) => text.replaceAll(/\b\w(?=[-+])|(?<=[-+])\w\b|[-+:^~]/g, ' ');
+  // The index has these digits. `search-topics.mjs` says why.
+  const withWideDigits = (text) => text.replaceAll(/\d/g, (digit) => '０１２３４５６７８９'[digit]);
   Object.defineProperty(document.getElementById('tsd-search-input'), 'value', {
     get() {
-      return wordsOf(get.call(this));
+      return withWideDigits(wordsOf(get.call(this)));
     },
     set,
   });
+  // "No results found" repeats the query, and should show the digits that were typed.
+  const status = document.getElementById('tsd-search-status');
+  new MutationObserver(() => {
+    const query = status.querySelector('strong');
+    if (query) query.textContent = query.textContent.normalize('NFKC');
+  }).observe(status, { childList: true });
 });

@@ -39,15 +39,24 @@ function inScope(reflection) {
   ];
 }
 
+/** Solvers and schedulers receive a `signal` too, so that name is linked only where the option is in scope. */
+const wellKnownOptions = (project) =>
+  WELL_KNOWN.flatMap((name) => documented(project, name).children).filter(({ name }) => name !== 'signal');
+
+const allOptions = (project) => project.getReflectionsByKind(ReflectionKind.SomeMember).filter(isOption);
+
+/** The options that a page can name: the well-known ones, and those that share their name with no other. */
+export function optionsByName(project) {
+  const own = allOptions(project).filter(({ inheritedFrom }) => !inheritedFrom);
+  const unique = own.filter((option) => !own.some((other) => other !== option && other.name === option.name));
+  const wellKnown = wellKnownOptions(project).filter((option) => own.includes(option));
+  return new Map([...wellKnown, ...unique].toReversed().map((option) => [option.name, option]));
+}
+
 export function linkOptions(project) {
-  // Solvers and schedulers receive a `signal` too, so that name is linked only where the option is in scope.
-  const wellKnown = WELL_KNOWN.flatMap((name) => documented(project, name).children).filter(
-    ({ name }) => name !== 'signal',
-  );
+  const wellKnown = wellKnownOptions(project);
   // Unlike `id` or `limit`, a name of several words means the same everywhere.
-  const distinctive = project
-    .getReflectionsByKind(ReflectionKind.SomeMember)
-    .filter((member) => isOption(member) && /[A-Z]/.test(member.name));
+  const distinctive = allOptions(project).filter(({ name }) => /[A-Z]/.test(name));
 
   for (const owner of Object.values(project.reflections)) {
     if (!owner.comment) continue;

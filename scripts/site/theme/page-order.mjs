@@ -1,8 +1,6 @@
 /** The site's navigation, with paths relative to `docs`. The "Previous" and "Next" links follow the same order. */
 export const GROUPS = {
   'Getting started': ['getting-started.md'],
-  /** See `reference-order.mjs`. */
-  Reference: [],
   Guides: [
     'guides/schedulers.md',
     'guides/workers.md',
@@ -15,8 +13,12 @@ export const GROUPS = {
   Tooling: ['guides/bundling.md', 'guides/browsers.md', 'guides/testing.md', 'guides/cli.md'],
   Production: ['guides/monitoring.md', 'guides/checkpointing.md', 'guides/distributed.md', 'guides/nats.md'],
   Recipes: ['recipes/batch-job.md', 'recipes/csv-to-database.md', 'recipes/etl.md', 'recipes/http-server.md'],
+  Examples: ['../examples/README.md'],
+  /** See `reference-order.mjs`. */
+  Reference: [],
   'Limits and errors': ['guarantees.md', 'platforms.md', 'errors.md'],
-  'Other libraries': ['libraries.md', 'migration.md', 'comparison.md'],
+  'Other libraries': ['libraries.md', 'migration.md', 'comparison.md', '../bench/RESULTS.md'],
+  Project: ['../CHANGELOG.md', '../SECURITY.md', '../CONTRIBUTING.md'],
   Internals: ['architecture.md'],
 };
 

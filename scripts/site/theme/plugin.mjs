@@ -1,17 +1,18 @@
 // A TypeDoc plugin for `npm run docs`. It puts the pages in order, names them after their first heading, and draws the marble diagrams in doc comments.
-// It points links to source files, and names in doc comments, at their reference pages.
-// It also shows linked source files as text, because a server would offer them for download or take .ts for a video.
-import { readFileSync, renameSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Application, Converter, DefaultTheme, JSX, MarkdownEvent, PageEvent, RendererEvent } from 'typedoc';
 import { drawMarbles } from '../draw-marbles.mjs';
+import { showLinkedFiles } from './linked-files.mjs';
+import { linkNames } from './name-links.mjs';
 import { hideOpaqueDefinitions } from './opaque-types.mjs';
 import { linkOptions } from './option-links.mjs';
 import { GROUPS, PAGES } from './page-order.mjs';
-import { documented, pagesByUse, regroup } from './reference-groups.mjs';
+import { pagesByUse, regroup } from './reference-groups.mjs';
 import { ReferenceContext } from './reference-pages.mjs';
 import { indexTopics } from './search-topics.mjs';
+import { keepCodeInHeadings, SectionRouter } from './sections.mjs';
 
 const docs = fileURLToPath(new URL('../../../docs', import.meta.url));
 
@@ -27,21 +28,8 @@ const drawn = (text) => {
   return `<p><img alt="${said}" src="data:image/svg+xml;base64,${source}"></p>`;
 };
 
-/** A link to a source file with a name as its title: `[text](../../src/pool/pool.ts "Pool.run")`. */
-const TO_REFERENCE = /\]\([^\s)]+\.ts "([\w$.]+)"\)/g;
-
-function linked(project, name) {
-  const found = documented(project, name);
-  if (!found) throw new Error(`a page links to ${name}, which is not in the reference`);
-  return found;
-}
-
-/** A link, or a name with a capital in it, such as `createPool` or `PoolOptions.gracePeriod`. Options are linked by `option-links.mjs`. */
-const NAME_IN_COMMENT = /<a\b.*?<\/a>|<code>([a-z]*[A-Z][\w$.]*)<\/code>/gs;
-
-/** A link to a file that is shown as text. Text has no anchors, so the link loses its own. */
-const AS_TEXT =
-  /(media\/[^"/]+\.(?:tsx?|mjs|cjs|js|json|sh|yaml|html|vue|svelte|astro|conf|ndjson|csv|md)|media\/LICENSE)(?:#[^"]*)?(?=")/g;
+const CELL = /<td>(.*?)<\/td>/g;
+const isLong = (html) => html.replaceAll(/<[^>]*>/g, '').length > 150;
 
 const SAMPLE = readFileSync(join(docs, '../examples/getting-started/main.ts'), 'utf8');
 
@@ -78,9 +66,9 @@ class SiteTheme extends DefaultTheme {
 /** Links to the pages before and after this one in the menu. */
 function neighbours(context) {
   const { model, project } = context.page;
-  if (!model.isDocument()) return JSX.createElement(JSX.Fragment, null);
   const pages = project.groups.flatMap((group) => group.children).filter((each) => each.isDocument());
   const at = pages.indexOf(model);
+  if (at < 0) return JSX.createElement(JSX.Fragment, null);
   const link = (page, rel, label) =>
     page &&
     JSX.createElement('a', { href: context.urlTo(page), rel }, JSX.createElement('span', null, label), page.name);
@@ -99,6 +87,7 @@ export function load(app) {
       [...PAGES.keys()].map((page) => join(docs, page)),
     );
     app.options.setValue('groupOrder', [...Object.keys(GROUPS), '*']);
+    app.options.setValue('markdownItLoader', keepCodeInHeadings);
   });
 
   app.converter.on(Converter.EVENT_CREATE_DOCUMENT, (_context, page) => {
@@ -112,17 +101,17 @@ export function load(app) {
   app.converter.on(Converter.EVENT_END, ({ project }) => regroup(project));
   app.converter.on(Converter.EVENT_END, ({ project }) => linkOptions(project));
 
+  linkNames(app);
+  showLinkedFiles(app);
   indexTopics(app);
+  app.renderer.defineRouter('site', SectionRouter);
   app.renderer.defineTheme('site', SiteTheme);
   app.renderer.hooks.on('content.end', neighbours);
 
   app.renderer.on(
     MarkdownEvent.PARSE,
     (event) => {
-      const { model, project } = event.page;
-      event.parsedText = event.parsedText
-        .replace(MARBLES, (_, text) => drawn(text))
-        .replace(TO_REFERENCE, (_, name) => `](${app.renderer.router.relativeUrl(model, linked(project, name))})`);
+      event.parsedText = event.parsedText.replace(MARBLES, (_, text) => drawn(text));
     },
     100,
   );
@@ -132,28 +121,16 @@ export function load(app) {
     (event) => {
       event.parsedText = event.parsedText
         .replaceAll('<table>', '<div class="table"><div class="scroller"><table>')
-        .replaceAll('</table>', '</table></div></div>');
-      const { model, project } = event.page;
-      if (!model.isDeclaration()) return;
-      event.parsedText = event.parsedText.replace(NAME_IN_COMMENT, (whole, name) => {
-        const target = name && (model.parent.getChildByName(name) ?? documented(project, name));
-        if (!target || target === model) return whole;
-        const page = target.isReference() ? target.getTargetReflectionDeep() : target;
-        return `<a href="${app.renderer.router.relativeUrl(model, page)}">${whole}</a>`;
-      });
+        .replaceAll('</table>', '</table></div></div>')
+        .replaceAll(CELL, (whole, html) => (isLong(html) ? `<td class="long">${html}</td>` : whole));
     },
     -100,
   );
 
-  const shown = new Set();
   app.renderer.on(PageEvent.END, (page) => {
-    page.contents = page.contents?.replaceAll(LINK_IN_SUMMARY, '$1').replaceAll(AS_TEXT, (_, file) => {
-      shown.add(file);
-      return `${file}.txt`;
-    });
+    page.contents = page.contents?.replaceAll(LINK_IN_SUMMARY, '$1');
   });
   app.renderer.on(RendererEvent.END, ({ outputDirectory }) => {
-    for (const file of shown) renameSync(join(outputDirectory, file), join(outputDirectory, `${file}.txt`));
     console.log(`Open ${pathToFileURL(join(outputDirectory, 'index.html'))}`);
   });
 }

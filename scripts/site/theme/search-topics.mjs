@@ -1,13 +1,16 @@
-// Ranks the page that explains a subject above the pages that only mention it, and keeps options and methods in view.
+// Ranks the section that explains a subject above the sections that only mention it, and keeps options and methods in view.
 import { IndexEvent, ReflectionKind } from 'typedoc';
 import { isOptions } from './reference-groups.mjs';
+import { sectionsOf } from './sections.mjs';
 
 /** Between the weights that TypeDoc gives to the title of a page (10) and to its text (1). */
 const TOPIC_WEIGHT = 8;
 
-/** A heading, the title of a link to the reference, such as `CreatePoolOptions.maxQueue`, or a module of Node. */
-const TOPIC = /(?<=^#{2,} ).+|(?<=\.ts "(?:\w+\.)?)[\w$]+(?="\))|(?<=`node:)\w+/gm;
+/** A heading, or a module of Node. */
+const TOPIC = /(?<=^#{2,} ).+|(?<=`node:)\w+/gm;
 
+/** Ranks a page above its sections if the query is in its title. */
+const PAGE_BOOST = 4;
 /** Ranks an option or a method beside the guides. */
 const MEMBER_BOOST = 35;
 /** If several types have a member of one name, only the first is ranked up, and these come first. */
@@ -22,8 +25,15 @@ const isOptionOrMethod = (each) => each.kindOf(ReflectionKind.Method) || isOptio
  */
 const exactTerm = (name) => `_${name}_`;
 
-/** Lunr 2.3.9 can confuse two words with digits when it loads an index, and a search that meets them then throws. */
-const withoutNumberedWords = (text) => text.replace(/[^\s-]+/g, (word) => (/\d/.test(word) ? '' : word));
+/**
+ * Lunr 2.3.9 can confuse two words with digits when it loads an index, and a search that meets them then throws: see
+ * test/upstream/lunr-confuses-words-with-digits.sh. So the index has full-width digits, and `browser.js` puts the same
+ * into the query. Lunr would trim them like punctuation.
+ */
+const withWideDigits = (text) =>
+  text.replace(/[^\s-]+/g, (word) =>
+    /\d/.test(word) ? exactTerm(word.replace(/\d/g, (digit) => '０１２３４５６７８９'[digit])) : word,
+  );
 
 /** Returns one entry for each name of an option or a method. */
 function mainMembers(entries) {
@@ -38,23 +48,27 @@ function topicsOf(text) {
   return [...(text.match(TOPIC) ?? []), ...observables.map(exactTerm)].join('\n');
 }
 
-/** Returns what the search knows about a page or a name of the reference. */
-function fieldsOf(entry, isMainMember) {
-  if (!entry.isDocument()) return { name: entry.name, topics: isMainMember ? exactTerm(entry.name) : '' };
-  const parts = entry.content.map((part) => part.text);
-  return { name: entry.name, document: parts.join('\n'), topics: topicsOf(parts.join('')) };
+/** Returns what the search lists for a page or a name of the reference, and what it knows about each entry. */
+function entriesOf(reflection, isMainMember) {
+  const { name } = reflection;
+  if (!reflection.isDocument()) return [[reflection, { name, topics: isMainMember ? exactTerm(name) : '' }]];
+  return sectionsOf(reflection).map(({ entry, text }) => [
+    entry,
+    { name: entry === reflection ? name : '', document: text, topics: topicsOf(text) },
+  ]);
 }
 
-/** Adds the topics of each page to the search index, and ranks options and methods up. */
+/** Puts the sections of each page and their topics into the search index, and ranks options and methods up. */
 export function indexTopics(app) {
-  app.renderer.on(IndexEvent.PREPARE_INDEX, ({ searchResults, searchFields, searchFieldWeights }) => {
-    searchFieldWeights.topics = TOPIC_WEIGHT;
-    const members = mainMembers(searchResults);
-    for (const [at, entry] of searchResults.entries()) {
-      for (const [field, text] of Object.entries(fieldsOf(entry, members.has(entry)))) {
-        searchFields[at][field] = withoutNumberedWords(text);
-      }
-      if (members.has(entry)) entry.relevanceBoost = MEMBER_BOOST;
-    }
+  app.renderer.on(IndexEvent.PREPARE_INDEX, (event) => {
+    event.searchFieldWeights.topics = TOPIC_WEIGHT;
+    const members = mainMembers(event.searchResults);
+    for (const member of members) member.relevanceBoost = MEMBER_BOOST;
+    for (const page of event.searchResults.filter((each) => each.isDocument())) page.relevanceBoost = PAGE_BOOST;
+    const entries = event.searchResults.flatMap((each) => entriesOf(each, members.has(each)));
+    event.searchResults = entries.map(([entry]) => entry);
+    event.searchFields = entries.map(([, fields]) =>
+      Object.fromEntries(Object.entries(fields).map(([field, text]) => [field, withWideDigits(text)])),
+    );
   });
 }
