@@ -1,8 +1,8 @@
-// Shows the files and folders of the repository that pages link to, such as the examples.
-import { mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
+// Shows the files of the repository that pages link to, such as the examples.
+import { mkdirSync, renameSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Converter, DocumentReflection, PageEvent, RendererEvent } from 'typedoc';
+import { PageEvent, RendererEvent } from 'typedoc';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const pathInRepository = (file) => relative(root, file).replaceAll('\\', '/');
@@ -11,32 +11,7 @@ const pathInRepository = (file) => relative(root, file).replaceAll('\\', '/');
 const LINK_TO_COPY = /(?<=<a href="(?:\.\.\/)*media\/)([^"#]+)[^"]*/g;
 const IMAGE = /\.(?:svg|png|jpg)$/;
 
-function filesIn(folder) {
-  return readdirSync(folder, { withFileTypes: true })
-    .filter(({ name }) => !name.startsWith('.') && name !== 'node_modules')
-    .flatMap((entry) =>
-      entry.isDirectory() ? filesIn(join(folder, entry.name)).map((file) => `${entry.name}/${file}`) : entry.name,
-    );
-}
-
-/** Gives each linked folder a page that lists its files. The page has no group, so it is not in the menu. */
-function listFolders(project) {
-  for (const folder of project.files.getMediaPaths().filter((path) => statSync(path).isDirectory())) {
-    const name = pathInRepository(folder);
-    const items = filesIn(folder).flatMap((file) => [
-      { kind: 'text', text: `\n- [\`${file}\`](` },
-      { kind: 'relative-link', text: file, target: project.files.registerAbsolute(`${folder}/${file}`).target },
-      { kind: 'text', text: ')' },
-    ]);
-    const page = new DocumentReflection(name, project, [{ kind: 'text', text: `# ${name}\n` }, ...items], {});
-    project.addChild(page);
-    project.registerReflection(page, undefined, folder);
-  }
-}
-
 export function showLinkedFiles(app) {
-  app.converter.on(Converter.EVENT_END, ({ project }) => listFolders(project));
-
   // TypeDoc copies all files into one folder, with names such as `main-17.ts`. Each gets its path back, and the ending
   // `.txt`, because a server would offer it for download or take `.ts` for a video.
   const moves = new Map();
