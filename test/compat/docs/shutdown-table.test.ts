@@ -153,7 +153,7 @@ const ROWS: Record<string, readonly string[]> = {
     '`onOutcome`',
     '`deadLetters.next`',
   ],
-  'A save in `mapAsync`, unless it is one of the last of the job': ['a later `mapAsync`'],
+  'A save in `mapAsync`, while other results wait for it': ['a later `mapAsync`'],
   'The generator that supplies your tasks, or its `finally` block': [
     'a read of the scheduler',
     '`finally` of the scheduler',
