@@ -1,5 +1,5 @@
 // A link checker. It starts with one page, and visits every page that can be reached from there exactly once.
-//   node build/examples/crawl/main.js [--processes] [FOLDER] [START]     default: build/site, made by `npm run docs`
+//   node --import tsx main.ts [--processes] [FOLDER] [START]     default: build/site, made by `npm run docs`
 import { existsSync } from 'node:fs';
 import { join, normalize, resolve } from 'node:path';
 import { parseArgs } from 'node:util';

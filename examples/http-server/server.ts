@@ -1,5 +1,5 @@
 // A small HTTP server that computes in a pool of workers: GET /factors/1001 answers {"of":"1001","primes":["7","11","13"]}.
-//   node build/examples/http-server/server.js [--port N] [--workers N] [--limit SECONDS]
+//   node --import tsx server.ts [--port N] [--workers N] [--limit SECONDS]
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { parseArgs } from 'node:util';

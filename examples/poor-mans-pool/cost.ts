@@ -1,5 +1,5 @@
 // Measures the overhead of the pool: the tasks of the demo without their delays.
-//   node build/examples/poor-mans-pool/cost.js
+//   node --import tsx cost.ts
 import { type WorkerOf, workerPool } from 'rearguard';
 import type solver from './arithmetic.worker.js';
 import type { Task } from './tasks.js';

@@ -1,6 +1,6 @@
 // The demo of the original pool: random calculations that take up to three seconds. The scheduler runs in a process
 // of its own. The controller prints and keeps each result, and prints the states of the quorum whenever one changes.
-//   node build/examples/poor-mans-pool/main.js [--seed N] [--workers N] [--fast]
+//   node --import tsx main.ts [--seed N] [--workers N] [--fast]
 import { parseArgs } from 'node:util';
 import { fromProcess, type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';

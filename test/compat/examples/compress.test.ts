@@ -63,6 +63,6 @@ test('claims no speed-up for an empty folder, which is relative to where npm was
 
 test('rejects a missing folder in one line', async () => {
   const folder = join(temporaryFolder(), 'missing');
-  const stderr = `${folder} is not a folder. Usage: npm start -- [FOLDER]\n`;
+  const stderr = `${folder} is not a folder. Pass the folder to compress as the argument.\n`;
   expect(await runExample(MAIN, folder)).toEqual({ code: 2, stdout: '', stderr });
 });
