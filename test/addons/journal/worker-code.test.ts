@@ -39,7 +39,23 @@ function newProject(defaults: FileJournalOptions, files: Record<string, string> 
   return { home, path, worker, journal, run, write, edit: (layout: string) => write('w.mjs', rendering(layout)) };
 }
 
+/** Makes a journal look as earlier releases wrote it. */
+function removeHash(path: string): void {
+  const writer = new JournalWriter(path, path, 'always', () => {});
+  writer.startRun({ ...writer.meta('job'), codeHash: undefined }, writer.meta('runs'));
+  writer.close();
+}
+
 describe('an edited worker', () => {
+  it('is refused by a journal that replays, although a run that did not replay has had the edit first', async () => {
+    const { run, edit } = newProject({ replay: 'results' });
+    await run(['a']);
+    edit('new');
+    expect(await run(['a', 'b'], { replay: 'none' })).toEqual(['b new']);
+    expect(await run(['a', 'b'])).toMatchObject(REFUSED);
+    expect(await run(['a', 'b'], { force: true })).toEqual(['a old', 'b new']);
+  });
+
   it('is refused by a journal that replays, until the edit is undone or force is set', async () => {
     const { run, edit } = newProject({ replay: 'results' });
     await run(['a']);
@@ -82,9 +98,7 @@ describe('an edited worker', () => {
   it('resumes a journal without a hash, as earlier releases wrote it, and adds one', async () => {
     const { run, edit, path } = newProject({ replay: 'results' });
     await run(['a']);
-    const writer = new JournalWriter(path, path, 'always', () => {});
-    writer.startRun({ ...writer.meta('job'), codeHash: undefined }, writer.meta('runs'));
-    writer.close();
+    removeHash(path);
     edit('new');
     expect(await run(['a'])).toEqual(['a old']);
     edit('newer');
@@ -177,6 +191,18 @@ describe('an incremental job', () => {
     edit('new');
     expect(await run(['a', 'b'], { incremental: false })).toEqual(['b new']);
     expect(await run(['a', 'b'])).toEqual(['a new', 'b new']);
+  });
+
+  it.each([
+    [{}, ['a new']],
+    [{ force: true }, []],
+  ])('trusts a journal without a hash only with force: %o', async (options, results) => {
+    warnings();
+    const { run, edit, path } = newProject({ incremental: true });
+    await run(['a'], { incremental: false });
+    removeHash(path);
+    edit('new');
+    expect([await run(['a'], options), await run(['a'])]).toEqual([results, []]);
   });
 
   it('does not take the results of a lasting pool for those of its edited file', async () => {
