@@ -92,6 +92,13 @@ describe('rearguard run --incremental', () => {
     expect(stderr).toMatch(message);
   });
 
+  it('refuses an empty file among several, and keeps its results', async () => {
+    const script = `${incremental} first second; : > second; ${incremental} first second; echo $?; wc -l < out`;
+    const { stdout, stderr } = await shell(script, { ...job, second: orders({ d: 4 }) });
+    expect(stdout.match(/\d+/g)).toEqual(['2', '4']);
+    expect(stderr).toContain('second is empty');
+  });
+
   it.each(['cat first | $rerun', '$rerun first <(cat first)'])('refuses a pipe: %s', async (line) => {
     const { stdout, stderr, names } = await shell(
       `rerun='${run} --journal j --incremental --output out'; ${line}; echo $?`,
