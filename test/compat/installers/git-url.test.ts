@@ -10,10 +10,11 @@ import { npmEnvironment } from '../package/user-environment.js';
 
 const GIT_URL = `git+${pathToFileURL(join(ROOT, '.git')).href}`;
 const TOOLS = join(ROOT, 'test/compat/installers/node_modules');
+const NPM_12 = `node "${TOOLS}/npm/bin/npm-cli.js" install --allow-git=root`;
 const programOf = (runtime: string) => RUNTIMES.find(({ name }) => name === runtime)?.command[0] as string;
 
 /** Installs the package with a command, and runs an example that uses a worker. */
-async function runAfter(command: string, node = 'Node 20') {
+async function runAfter(command: string, node: string) {
   const cwd = temporaryFolder();
   cpSync(join(ROOT, 'build/examples/getting-started'), cwd, { recursive: true });
   writeFileSync(join(cwd, 'package.json'), '{ "private": true, "type": "module" }');
@@ -24,16 +25,16 @@ async function runAfter(command: string, node = 'Node 20') {
 
 test.each([
   ['Yarn 1', `node "${TOOLS}/yarn/bin/yarn.js" add --registry "$(npm config get registry)"`, 'Node 20'],
-  ['npm 12', `node "${TOOLS}/npm/bin/npm-cli.js" install --allow-git=root`, 'Node 24'],
+  ['npm 12', NPM_12, 'Node 24'],
 ])('%s builds the package', async (_, command, node) => {
   expect(await runAfter(command, node)).toMatchObject({ exitCode: 0, stdout: '168 primes\n' });
 });
 
 test.each([
   ['Bun', `"${programOf('Bun')}" add`],
-  ['npm --ignore-scripts', 'npm install --ignore-scripts'],
+  ['npm 12 with --ignore-scripts', `${NPM_12} --ignore-scripts`],
 ])('%s builds nothing, so the import fails with the remedy', async (_, command) => {
-  expect(await runAfter(command)).toMatchObject({
+  expect(await runAfter(command, 'Node 24')).toMatchObject({
     exitCode: 1,
     stderr: expect.stringContaining('was not built. Run npm ci and npm pack'),
   });
