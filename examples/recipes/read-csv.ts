@@ -8,8 +8,11 @@ export type Row = Record<(typeof COLUMNS)[number], string> & { line: number; pro
 
 export async function* readCsv(path: string): AsyncGenerator<Row> {
   let names: string[] = [];
+  let width = 0;
   for await (const { cells, line, isAmbiguous } of readRows(path)) {
-    while (cells.length > names.length && cells.at(-1) === '') cells.pop();
+    if (names.length === 0) width = cells.length;
+    // Empty columns at the end do not count. But more cells than the header has may be shifted.
+    while (cells.length > names.length && cells.length <= width && cells.at(-1) === '') cells.pop();
     if (cells.every((cell) => cell === '')) continue;
     if (names.length > 0) {
       const row = Object.fromEntries(COLUMNS.map((name) => [name, cells[names.indexOf(name)]]));
@@ -46,12 +49,13 @@ async function* readRows(path: string) {
     const isUnquoted = isStray && delimiter === '\t';
     const cells = isUnquoted ? text.split('\t') : (data[0] ?? []);
     // The parser takes `"North" Ltd` and the rest of the line for one quoted field.
-    if (isOpen && !isUnquoted) cells.push(...`"${cells.pop()}`.split(meta.delimiter));
+    const rest = isOpen && !isUnquoted ? `"${cells.pop()}`.trim().split(meta.delimiter) : [];
+    cells.push(...rest);
     // Many TSV files have no quoting, so two quotes that are meant as text may enclose rows.
     if (delimiter === '\t' && cells.some((cell) => /\n.*\t/.test(cell))) break;
     if (cells.length > 1) delimiter ||= meta.delimiter;
-    const isAmbiguous = isStray && !isOpen && !isUnquoted;
-    yield { cells: cells.map((cell) => cell.trim()), line, isAmbiguous };
+    const isAmbiguous = isOpen ? rest.some((cell) => cell.endsWith('"')) : isStray && !isUnquoted;
+    yield { cells: cells.map((cell) => cell.replace(/^ +""$/, '').trim()), line, isAmbiguous };
     [row, line] = ['', lastLine + 1];
   }
   if (row) throw new Error(`line ${line}: a quote does not close where its field ends`);
@@ -59,7 +63,8 @@ async function* readRows(path: string) {
 
 function parse(text: string, delimiter: string) {
   // Spaces before an opening quote would make it a part of the text.
-  const tight = delimiter === '\t' ? text : text.replace(/([,;|]) +"(?![",;|\n]|$)/g, '$1"');
+  const spaced = new RegExp(`([${delimiter || ',;|'}]) +"(?=("")*[^",;|\\n])`, 'g');
+  const tight = delimiter === '\t' ? text : text.replace(spaced, '$1"');
   return Papa.parse<string[]>(`${tight}\n`, { delimiter, skipEmptyLines: true });
 }
 
