@@ -59,8 +59,7 @@ export function nameFilter(option, list, candidates) {
 }
 
 function otherBuild(folder) {
-  if (!existsSync(resolve(folder, 'dist/types')))
-    fail(`--before must be a built checkout of rearguard: got ${folder}`);
+  if (!existsSync(resolve(folder, 'dist/types'))) fail(`--before must be a built checkout of rearguard: got ${folder}`);
   const env = { BENCH_BUILD: pathToFileURL(resolve(folder)).href };
   return { name: 'before', label: 'other build', pool: 'rearguard', env };
 }

@@ -13,7 +13,7 @@ beforeAll(async () => {
 afterAll(() => engine?.close());
 
 async function openExample(name: string) {
-  const served = await serveExample(`examples/${name}`, `build/browser/${name}`, { isolated: false });
+  const served = await serveExample(`examples/demos/${name}`, `build/browser/${name}`, { isolated: false });
   onTestFinished(() => served.close());
   const tab = await engine.open(served.url);
   onTestFinished(() => tab.close());
