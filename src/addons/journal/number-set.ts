@@ -60,7 +60,7 @@ export class NumberSet implements Iterable<number> {
    * @param other - 0 to add them, and 1 to delete them
    */
   private fill(first: number, last: number, other: 0 | 1): void {
-    for (let start = first; start <= last; ) {
+    for (let start = first; start <= last;) {
       const page = pageOf(start);
       const end = Math.min(last + 1, (page + 1) * PAGE_SIZE);
       const bounds = this.pages.get(page) ?? [];

@@ -53,6 +53,8 @@ describe('an edited worker', () => {
     edit('new');
     expect(await run(['a', 'b'], { replay: 'none' })).toEqual(['b new']);
     expect(await run(['a', 'b'])).toMatchObject(REFUSED);
+    edit('old');
+    expect(await run(['a', 'b'])).toMatchObject(REFUSED);
     expect(await run(['a', 'b'], { force: true })).toEqual(['a old', 'b new']);
   });
 
