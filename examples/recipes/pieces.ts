@@ -25,7 +25,7 @@ export async function statPlainFile(path: string): Promise<Stats> {
 /** Splits a regular file into pieces of about `bytes` bytes, each of whole lines. */
 export async function* pieces(path: string, bytes: number): AsyncGenerator<Piece> {
   const stats = await statPlainFile(path);
-  for (let from = 0; from < stats.size; ) {
+  for (let from = 0; from < stats.size;) {
     const to = await endOfLine(path, from + bytes, stats.size);
     yield { path, from, to };
     from = to;

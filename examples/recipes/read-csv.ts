@@ -55,7 +55,9 @@ async function* readRows(path: string) {
     if (delimiter === '\t' && cells.some((cell) => /\n.*\t/.test(cell))) break;
     if (cells.length > 1) delimiter ||= meta.delimiter;
     const isAmbiguous = isOpen ? rest.some((cell) => cell.endsWith('"')) : isStray && !isUnquoted;
-    yield { cells: cells.map((cell) => cell.replace(/^ +""$/, '').trim()), line, isAmbiguous };
+    // `, "",` is an empty field, unless the row has two quotes as text.
+    const isEmpty = (cell: string) => /^ +""$/.test(cell) && !row.includes('""""');
+    yield { cells: cells.map((cell) => (isEmpty(cell) ? '' : cell.trim())), line, isAmbiguous };
     [row, line] = ['', lastLine + 1];
   }
   if (row) throw new Error(`line ${line}: a quote does not close where its field ends`);

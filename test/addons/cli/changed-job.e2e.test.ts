@@ -92,11 +92,17 @@ describe('rearguard run --incremental', () => {
     expect(stderr).toMatch(message);
   });
 
-  it('refuses an empty file among several, and keeps its results', async () => {
-    const script = `${incremental} first second; : > second; ${incremental} first second; echo $?; wc -l < out`;
-    const { stdout, stderr } = await shell(script, { ...job, second: orders({ d: 4 }) });
-    expect(stdout.match(/\d+/g)).toEqual(['2', '4']);
-    expect(stderr).toContain('second is empty');
+  it.each([': >', 'echo >', 'true | gzip >'])('keeps the results of one file of several after %s', async (empty) => {
+    const [file, pack] = empty.includes('gzip') ? ['second.gz', 'gzip second;'] : ['second', ''];
+    const rerun = `${incremental} --ordered first ${file}`;
+    const script = `${pack} ${rerun}; cp ${file} good; ${empty} ${file}; ${rerun}; echo $?; cp good ${file}; ${rerun}`;
+    const { stdout, stderr, read } = await shell(script, { ...job, second: orders({ d: 4 }) });
+    expect({ stdout, ran: read('ran'), out: read('out') }).toEqual({
+      stdout: '2\n',
+      ran: 'abcd',
+      out: `${FIRST_RESULTS}"d8"\n`,
+    });
+    expect(stderr).toContain(`${file} has no task`);
   });
 
   it.each(['cat first | $rerun', '$rerun first <(cat first)'])('refuses a pipe: %s', async (line) => {
