@@ -36,6 +36,6 @@ test.each([
 ])('%s builds nothing, so the import fails with the remedy', async (_, command) => {
   expect(await runAfter(command, 'Node 24')).toMatchObject({
     exitCode: 1,
-    stderr: expect.stringContaining('was not built. Run npm ci and npm pack'),
+    stderr: expect.stringContaining('was not built. Run npm ci, npm run build and npm pack'),
   });
 });

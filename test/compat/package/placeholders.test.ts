@@ -8,7 +8,7 @@ import { ROOT, start, temporaryFolder } from '../../support/programs.js';
 const { exports, bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const git = async (...args: string[]) => (await runProgram('git', args, { cwd: ROOT })).stdout;
 const tracked = (await git('ls-files', 'dist')).trim().split('\n');
-const REMEDY = 'was not built. Run npm ci and npm pack';
+const REMEDY = 'was not built. Run npm ci, npm run build and npm pack';
 
 test('Git has a placeholder for each entry point, and no built file', async () => {
   const entryPoints = new Set(JSON.stringify([exports, bin]).match(/dist\/[\w/-]+\.c?js/g));
