@@ -26,7 +26,7 @@ export async function shrink(plan, violations, { budgetMs, printProgress }) {
     }
     return false;
   };
-  for (let before; before !== JSON.stringify(best.plan) && performance.now() < until; ) {
+  for (let before; before !== JSON.stringify(best.plan) && performance.now() < until;) {
     before = JSON.stringify(best.plan);
     for (const smaller of [withoutStreams, withoutTasks, withoutKinds, withoutOptions]) {
       await smaller(() => best.plan, isBetter);
@@ -51,7 +51,7 @@ async function withoutTasks(best, isBetter) {
       piece >= 1;
       piece = piece === 1 ? 0 : Math.ceil(piece / 2)
     ) {
-      for (let from = 0; from < best().streams[at].tasks.length; ) {
+      for (let from = 0; from < best().streams[at].tasks.length;) {
         const tasks = best().streams[at].tasks.toSpliced(from, piece);
         if (!(await isBetter(withTasks(best(), at, tasks)))) from += piece;
       }

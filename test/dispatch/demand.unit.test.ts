@@ -48,7 +48,7 @@ describe('demand in virtual time', () => {
     const seen = { pulled: 0, released: 0 };
     function* scheduler() {
       try {
-        for (; seen.pulled < count; ) yield seen.pulled++;
+        for (; seen.pulled < count;) yield seen.pulled++;
       } finally {
         seen.released++;
       }

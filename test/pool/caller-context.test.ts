@@ -114,7 +114,7 @@ describe('the async context', () => {
             see();
             pulled++;
             // A slow scheduler has to yield to the event loop.
-            for (const until = performance.now() + 0.5; performance.now() < until; );
+            for (const until = performance.now() + 0.5; performance.now() < until;);
             return count++ < TASKS
               ? { done: false, value: { do: 'echo', value: count } }
               : { done: true, value: undefined };
@@ -165,7 +165,7 @@ describe('the async context', () => {
         ),
         'fromThread, inline': fromThread(
           exposeScheduler(function* () {
-            for (const own = steps(), all = { [Symbol.iterator]: () => own }; ; ) {
+            for (const own = steps(), all = { [Symbol.iterator]: () => own }; ;) {
               yield* all;
               return;
             }

@@ -229,7 +229,7 @@ describe('incomplete streams', () => {
           own,
           (function* () {
             for (let n = 1; n <= 200; n++) {
-              for (const until = performance.now() + 0.2; performance.now() < until; );
+              for (const until = performance.now() + 0.2; performance.now() < until;);
               if (n === 150) void own.close();
               count = n;
               yield n;

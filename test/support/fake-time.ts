@@ -41,7 +41,7 @@ export async function passUntil<V>(work: Promise<V>, limitMs = HANGS_AFTER_MS, m
     isSettled = true;
   });
   await pass(0);
-  for (let idleTurns = 0; !isSettled; ) {
+  for (let idleTurns = 0; !isSettled;) {
     idleTurns = vi.getTimerCount() > 0 ? 0 : idleTurns + 1;
     // A pending promise may be about to set a timer, which must be counted before it fires.
     await (idleTurns > 0 ? pass(0) : vi.advanceTimersToNextTimerAsync());

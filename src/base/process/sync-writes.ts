@@ -18,7 +18,7 @@ export const fdOf = (stream: Output['stream']): number => (stream === 'stdout' ?
 
 /** Writes all bytes, and blocks while the pipe is full. Returns false if its reader has closed it. */
 export function writeAll(fd: number, bytes: Uint8Array): boolean {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     try {
       at += writeSync(fd, bytes.subarray(at, at + MAX_WRITE));
     } catch (error) {

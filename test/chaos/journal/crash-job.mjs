@@ -95,7 +95,7 @@ export async function crashJob(kind, random) {
     return { workMs: share * other * job.workMs, stuck };
   }
 
-  for (let isComplete = false; !isComplete; ) {
+  for (let isComplete = false; !isComplete;) {
     isComplete = await run(report.kills < job.kills ? { ...nextMoment(), isGroup: random() < 0.5 } : undefined);
     if (violations.length > 0) return report;
   }

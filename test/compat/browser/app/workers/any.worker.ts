@@ -70,7 +70,7 @@ export default exposeSolver<Task, unknown>(
         })();
       case 'report':
         begun.postMessage(task.n);
-        for (const end = performance.now() + (task.spinMs ?? 0); performance.now() < end; );
+        for (const end = performance.now() + (task.spinMs ?? 0); performance.now() < end;);
         if (task.closes) self.close();
         // The promise is already resolved, so the next task begins before the worker reads another message.
         return Promise.resolve(new Uint8Array(task.bytes ?? 1).fill(task.n));

@@ -8,7 +8,7 @@ const solver = 'echo';
 
 /** Takes a millisecond, so a busy machine can only lower the number of calls in a slice. */
 function render(): void {
-  for (const until = performance.now() + 1; performance.now() < until; );
+  for (const until = performance.now() + 1; performance.now() < until;);
 }
 
 /** Resolves when the given number of further tasks is done. */

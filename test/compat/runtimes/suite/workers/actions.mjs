@@ -64,7 +64,7 @@ const actions = {
   // Streaming results
   *plod({ ms }) {
     for (;;) {
-      for (const end = performance.now() + ms; performance.now() < end; );
+      for (const end = performance.now() + ms; performance.now() < end;);
       yield 'a step';
     }
   },
@@ -128,7 +128,7 @@ const actions = {
   },
   /** Makes garbage for a while. */
   litter({ ms }) {
-    for (const end = performance.now() + ms; performance.now() < end; ) new Array(100_000).fill(0.5);
+    for (const end = performance.now() + ms; performance.now() < end;) new Array(100_000).fill(0.5);
     return 'done';
   },
   // Buffers
