@@ -8,9 +8,10 @@ test.each(['piscina', 'tinypool', 'jest-worker', 'workerpool', 'poolifier', 'thr
     const [before, after] = await Promise.all(
       ['before', 'after'].map((side) => runExample(`examples/migration/${name}/${side}/${main}`)),
     );
-    // The promise of poolifier's destroy() sometimes never settles, and Node then exits with 13.
-    const code = expect.toBeOneOf(name === 'poolifier' ? [0, 13] : [0]);
-    expect(before).toEqual({ code, stdout: expect.stringMatching(/\d/), stderr: '' });
-    expect(after).toEqual({ ...before, code: 0 });
+    // The promise of poolifier's destroy() sometimes never settles. Node then exits with 13, and may warn.
+    const isUnsettled = name === 'poolifier' && before?.code === 13;
+    const stdout = expect.stringMatching(/\d/);
+    expect(before).toMatchObject(isUnsettled ? { stdout } : { code: 0, stdout, stderr: '' });
+    expect(after).toEqual({ code: 0, stdout: before?.stdout, stderr: '' });
   },
 );
