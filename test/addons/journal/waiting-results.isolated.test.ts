@@ -62,7 +62,7 @@ it('acknowledges none of 110,000 results in toArray or reduce until their save s
   await expect(lastValueFrom(job$.pipe(toArray(), failingSave))).rejects.toBe(STOPPED);
   await expect(lastValueFrom(sum$.pipe(failingSave))).rejects.toBe(STOPPED);
   expect([await saveRows(sum$), await saveRows(job$)]).toEqual([[(total * (total - 1)) / 2], []]);
-}, 120_000);
+});
 
 const ROWS = 6_000;
 
