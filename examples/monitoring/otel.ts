@@ -1,12 +1,10 @@
 import { trace } from '@opentelemetry/api';
-import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 import { createPool, type WorkerOf } from 'rearguard';
 import { instrument } from 'rearguard/otel';
-import { exporter } from './span-exporter.js';
+import { startTracing } from './start-tracing.js';
 import type solver from './traced.worker.js';
 
-const provider = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(exporter)] });
-provider.register();
+const provider = startTracing();
 
 const worker: WorkerOf<typeof solver> = new URL('./traced.worker.js', import.meta.url);
 const pool = createPool(worker, { size: 1 });

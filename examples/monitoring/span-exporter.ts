@@ -1,4 +1,4 @@
-import type { SpanExporter } from '@opentelemetry/sdk-trace-node';
+import type { SpanExporter } from '@opentelemetry/sdk-trace';
 
 /** Prints the names of spans. Replace it with the exporter for your tracing backend. */
 export const exporter: SpanExporter = {

@@ -1,12 +1,10 @@
 import { trace } from '@opentelemetry/api';
-import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 import { traced } from 'rearguard/otel';
 import { exposeSolver } from 'rearguard/worker';
-import { exporter } from './span-exporter.js';
+import { startTracing } from './start-tracing.js';
 
 // Each thread needs its own SDK. Give it the same exporter as on the main thread.
-const provider = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(exporter)] });
-provider.register();
+const provider = startTracing();
 const tracer = trace.getTracer('words');
 
 export default exposeSolver(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BEHAVIOURS, HANGS, KINDS, STRAYS } from './behaviours.mjs';
 
 /** Long enough for a busy machine, and short enough for hundreds of timeouts in one run. */

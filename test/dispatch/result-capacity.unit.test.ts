@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ResultCapacity } from '../../src/dispatch/result-capacity.js';
 import { TaskCost } from '../../src/dispatch/task-cost.js';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createPool, mapAsync, type Pool, pullFrom, solveWith } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { concatMap, tap } from 'rxjs';

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { saveWith, solveWith, workerPool } from 'rearguard';
 import { fileJournal, JournalError } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';

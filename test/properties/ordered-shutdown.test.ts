@@ -1,5 +1,5 @@
 // An application that stores the offset of its last outcome can resume only if no earlier outcome is missing.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createPool, drainOnSignals, pullFrom, type SolveOptions, solveWith, workerPool } from 'rearguard';
 import type { Observable } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';

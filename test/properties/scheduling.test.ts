@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { executionsOf, forAll } from './support/invariants.js';
 import { maxOf, mostly, oneOf, type Rate, rates, scenarios } from './support/scenario.js';

@@ -1,5 +1,5 @@
 // The option `maxFailuresInARow` of pools, `mapAsync` and `saveWith`. `addons/journal/outages.test.ts` adds a journal.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type DeadLetter,
   mapAsync,

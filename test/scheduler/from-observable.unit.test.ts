@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { asyncScheduler, concat, EMPTY, NEVER, Observable, of, range, Subject, scheduled, throwError } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { OverflowError } from '../../src/errors.js';

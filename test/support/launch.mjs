@@ -29,7 +29,7 @@ export function launch(command, args, { dieWithParent = false, prefix = [], ...o
   // execa's own buffers can be read only after the end.
   const subprocess = runProgram(file, rest, { stdin: 'ignore', ...options, buffer: false, reject: false });
   /** @type {import('node:child_process').ChildProcessWithoutNullStreams} */
-  const child = subprocess;
+  const child = subprocess.nodeChildProcess;
   if (dieWithParent) killOnExit(child);
 
   const output = { stdout: '', stderr: '' };

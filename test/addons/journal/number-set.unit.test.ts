@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { NumberSet } from '../../../src/addons/journal/number-set.js';
 import { runs } from '../../support/property-runs.js';

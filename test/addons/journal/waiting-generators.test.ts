@@ -1,5 +1,5 @@
 // A generator task that waits for its retry puts its results aside in segments, and takes them back when it ends.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { TaskContext } from 'rearguard/testing';
 import { NEVER, timer } from 'rxjs';
 import { beforeEach, expect, it } from 'vitest';

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { inspect } from 'node:util';
 import vm from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { builtIn, decodeError, encodeError } from '../../../src/base/protocol/errors.js';
 import { runs } from '../../support/property-runs.js';

@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { createHash } from 'node:crypto';
 import { serialize } from 'node:v8';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createPool, pullFrom, solveWith } from 'rearguard';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { toText } from '../../../src/addons/journal/values.js';

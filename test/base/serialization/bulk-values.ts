@@ -1,5 +1,5 @@
 // Values on both sides of each threshold at which a codec takes another path.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** `count` strings with `total` characters in all. */
 export const lines = (count: number, total: number, fill = 'x'): string[] =>

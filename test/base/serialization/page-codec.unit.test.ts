@@ -1,6 +1,6 @@
 // The codec of browsers, with `structuredClone` in place of `postMessage`.
 import { deepStrictEqual } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createFrameReader, createPoolCodec, sizeOf, snapshot } from '../../../src/base/protocol/clone-codec.js';
 import type { TasksFrame } from '../../../src/base/protocol/frames.js';

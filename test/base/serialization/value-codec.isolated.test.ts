@@ -5,7 +5,7 @@ import { createHistogram } from 'node:perf_hooks';
 import { rootCertificates } from 'node:tls';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { compileRecord } from '../../../src/base/platform/node/runtime.js';
 import { CloneWarning } from '../../../src/base/serialization/clone-checks.js';
@@ -45,7 +45,7 @@ const anything = fc.anything({
   withSet: true,
   withSparseArray: true,
   withTypedArray: true,
-  withUnicodeString: true,
+  stringUnit: 'binary',
 });
 const text = fc.oneof(
   fc.string({ maxLength: 80, size: 'max' }),

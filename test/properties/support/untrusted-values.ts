@@ -1,6 +1,6 @@
 // Values that an attacker might choose: names that mean something to JavaScript or to the protocol, text that is not
 // safe to print, and sizes on both sides of the thresholds at which a codec takes another path.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BULK_VALUES, bytes } from '../../base/serialization/bulk-values.js';
 
 const words = (text: string): string[] => text.split(' ');
