@@ -3,7 +3,7 @@
 
 import { readdir, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { DatabaseSync } from '@photostructure/sqlite';
+import { DatabaseSync } from 'node:sqlite';
 import {
   batch,
   drainOnSignals,

@@ -1,4 +1,4 @@
-import { DatabaseSync } from '@photostructure/sqlite';
+import { DatabaseSync } from 'node:sqlite';
 import type { Order } from './csv.worker.js';
 
 export async function openOrders(path: string, run: string) {

@@ -3,11 +3,11 @@
 /** The step at index `n` turns format `n + 1` into the next one. A released step must never change. */
 const STEPS = [
   // The table starts empty, because each run restores the entries that it lacks.
-  `DROP INDEX db.outcomes_id;
-CREATE TABLE db.ids (hash INTEGER, seq INTEGER, PRIMARY KEY (hash, seq)) WITHOUT ROWID;
-PRAGMA db.user_version = 2;`,
-  `CREATE TABLE db.segments (segment INTEGER PRIMARY KEY, results TEXT NOT NULL, checksum INTEGER NOT NULL);
-PRAGMA db.user_version = 3;`,
+  `DROP INDEX outcomes_id;
+CREATE TABLE ids (hash INTEGER, seq INTEGER, PRIMARY KEY (hash, seq)) WITHOUT ROWID;
+PRAGMA user_version = 2;`,
+  `CREATE TABLE segments (segment INTEGER PRIMARY KEY, results TEXT NOT NULL, checksum INTEGER NOT NULL);
+PRAGMA user_version = 3;`,
 ];
 
 /** Returns the SQL that turns a journal of this format into a current one. It is empty if there is nothing to do. */

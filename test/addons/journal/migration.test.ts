@@ -55,8 +55,8 @@ const outcomesOf = async (path: string): Promise<unknown> =>
   );
 
 const schemaOf = (path: string) => ({
-  format: sql(path, 'PRAGMA db.user_version')[0]?.[0],
-  objects: sql(path, 'SELECT type, name, tbl_name, sql FROM db.sqlite_schema ORDER BY name'),
+  format: sql(path, 'PRAGMA user_version')[0]?.[0],
+  objects: sql(path, 'SELECT type, name, tbl_name, sql FROM sqlite_schema ORDER BY name'),
 });
 
 async function currentSchema() {
@@ -148,11 +148,11 @@ describe.each(FORMATS.slice(0, -1))('the migration from format %i', (format) => 
   it('leaves the old format if any statement fails, and the next run makes up for it', async () => {
     const steps: string[] = [];
     const stopListing = beforeEachStatement((statement) => {
-      if (/^(CREATE|DROP|ALTER|PRAGMA db\.user_version)/.test(statement)) steps.push(statement);
+      if (/^(CREATE|DROP|ALTER|PRAGMA user_version)/.test(statement)) steps.push(statement);
     });
     await run(storedJournal(format, 'ids'), 'ids');
     stopListing();
-    expect(steps.at(-1)).toBe(`PRAGMA db.user_version = ${SCHEMA_VERSION}`);
+    expect(steps.at(-1)).toBe(`PRAGMA user_version = ${SCHEMA_VERSION}`);
     for (const step of steps) {
       const path = storedJournal(format, 'ids');
       const schema = schemaOf(path);
@@ -169,7 +169,7 @@ describe.each(FORMATS.slice(0, -1))('the migration from format %i', (format) => 
 
 it('refuses a newer format in a run and in a reader, and changes no byte', async () => {
   const path = storedJournal(SCHEMA_VERSION, 'ids');
-  sql(path, `PRAGMA db.user_version = ${SCHEMA_VERSION + 1}`);
+  sql(path, `PRAGMA user_version = ${SCHEMA_VERSION + 1}`);
   const bytes = readFileSync(path);
   for (const open of [() => run(path, 'ids', { force: true }), () => recordsOf(path)]) {
     const error = await open().catch((thrown: unknown) => thrown);

@@ -92,7 +92,7 @@ it('keeps the results in memory if they cannot be put aside', async () => {
   await run({ scheduler: [] });
   sql(
     path,
-    "CREATE TRIGGER db.full AFTER INSERT ON segments WHEN new.segment = 1 BEGIN SELECT RAISE(ABORT, 'no space'); END",
+    "CREATE TRIGGER full AFTER INSERT ON segments WHEN new.segment = 1 BEGIN SELECT RAISE(ABORT, 'no space'); END",
   );
   expect(await inVirtualTime(run)).toMatchObject({ results: rowsOf('a', 6), error: undefined });
   expect((await run(REPLAY)).results).toEqual(rowsOf('a', 6));

@@ -2,12 +2,9 @@
 import { cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, posix, win32 } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { ROOT, start } from '../../support/programs.js';
+import { start } from '../../support/programs.js';
 import { installPackage, uninstallPackage } from '../package/install-package.js';
 import { Wine } from './wine.js';
-
-const SQLITE = '@photostructure/sqlite';
-const { devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 
 const PLATFORM = process.env.TEST_IN_WINE ? 'win32' : process.platform;
 const { sep } = PLATFORM === 'win32' ? win32 : posix;
@@ -15,7 +12,7 @@ const { sep } = PLATFORM === 'win32' ? win32 : posix;
 let home: string;
 let wine: Wine | undefined;
 beforeAll(async () => {
-  home = await installPackage('smoke', `${SQLITE}@${devDependencies[SQLITE]}`);
+  home = await installPackage('smoke');
   if (process.env.TEST_IN_WINE) wine = new Wine(join(home, 'wine'));
   await wine?.install();
 });
