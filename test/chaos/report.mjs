@@ -1,5 +1,5 @@
+import { styleText } from 'node:util';
 import Table from 'cli-table3';
-import pc from 'picocolors';
 import { everyTask, slackOf } from './oracle.mjs';
 
 const STYLE = { head: [], border: [], 'padding-left': 0, 'padding-right': 0 };
@@ -96,7 +96,7 @@ export function history(plan, violations) {
 /** Whether a plan predicts exactly how each of its tasks ends. */
 export const isExact = (plan) => !slackOf(plan).expected;
 
-export const verdict = (good, text) => (good ? pc.green(text) : pc.red(text));
+export const verdict = (good, text) => styleText(good ? 'green' : 'red', text);
 
 /** Overwrites the progress line if stderr is a terminal. */
 export function printProgress(text) {
